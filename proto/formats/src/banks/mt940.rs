@@ -13,6 +13,9 @@ const WRAPPED: usize = 64;
 /// References that say that there is none, or that it stands in the text.
 const NO_REFERENCE: [&str; 6] = ["NONREF", "EREF", "PREF", "MREF", "NOTPROVIDED", "KREF+"];
 
+/// Fields that may stand behind a text. Any other tag there is text that was wrapped before a colon.
+const BEHIND_TEXT: [&str; 10] = ["20", "60F", "60M", "61", "62F", "62M", "64", "65", "86", "NS"];
+
 /// A field, with the lines of its text.
 struct Field<'a> {
     line: u64,
@@ -28,30 +31,42 @@ fn begins(line: &str) -> Option<(&str, &str)> {
     (is_number || tag == "NS").then_some((tag, text))
 }
 
-/// Whether a text has the balance that every such statement begins with.
+fn has_field(text: &str, tags: &[&str]) -> bool {
+    text.lines().any(|line| begins(line.trim()).is_some_and(|(tag, _)| tags.contains(&tag)))
+}
+
+/// Whether a text has the balance that every such statement begins with, or the floor limit of its sibling MT942.
 pub(crate) fn is_mt940(text: &str) -> bool {
-    let is_opening = |line: &str| begins(line.trim()).is_some_and(|(tag, _)| matches!(tag, "60F" | "60M"));
-    text.lines().any(is_opening)
+    has_field(text, &["60F", "60M", "34F"])
 }
 
 /// Fields of each message. Lines between messages belong to none.
-fn messages(text: &str) -> Vec<Vec<Field<'_>>> {
+///
+/// # Errors
+/// A balance or an entry stands there.
+fn messages(text: &str) -> Result<Vec<Vec<Field<'_>>>, Fault> {
     let mut messages: Vec<Vec<Field<'_>>> = Vec::new();
-    let mut is_over = true;
+    let (mut is_over, mut is_closed) = (true, false);
     for (line, number) in text.lines().zip(1..) {
         let line = line.trim_matches(char::is_control).trim_end();
-        match begins(line) {
+        let in_text =
+            !is_over && messages.last().and_then(|fields| fields.last()).is_some_and(|field| field.tag == "86");
+        match begins(line).filter(|(tag, _)| !in_text || BEHIND_TEXT.contains(tag)) {
             Some(("20", text)) => {
                 messages.push(vec![Field { line: number, tag: "20", text: vec![text] }]);
-                is_over = false;
+                (is_over, is_closed) = (false, false);
             }
             Some((tag, text)) if !is_over => {
+                is_closed |= tag.starts_with("62");
                 messages.last_mut().into_iter().for_each(|fields| {
                     fields.push(Field { line: number, tag, text: vec![text] });
                 });
             }
-            // No line of a text begins with a dash.
-            None if line.starts_with('-') => is_over = true,
+            Some(("60F" | "60M" | "61", _)) => {
+                return Err(Fault::line(number, "it belongs to no statement, which begins with :20:"));
+            }
+            // Before the closing balance, a dash is text that was wrapped there.
+            None if line.starts_with("-}") || (is_closed && line.starts_with('-')) => is_over = true,
             None if !is_over && !line.is_empty() => {
                 let field = messages.last_mut().and_then(|fields| fields.last_mut());
                 field.into_iter().for_each(|field| field.text.push(line));
@@ -59,13 +74,17 @@ fn messages(text: &str) -> Vec<Vec<Field<'_>>> {
             _ => {}
         }
     }
-    messages
+    Ok(messages)
 }
 
 /// Reads the statements of a file.
 pub(crate) fn mt940(text: &str) -> Result<Understood, Faults> {
+    if !has_field(text, &["60F", "60M"]) {
+        let why = "it is MT942, a report within the day, which has no balances: ask the bank for statements in MT940";
+        return Err(Fault::file(why).into());
+    }
     let (mut statements, mut faults) = (Vec::new(), Vec::new());
-    for message in messages(text) {
+    for message in messages(text)? {
         match statement(&message) {
             Ok(statement) => statements.push(statement),
             Err(fault) => faults.push(fault),
@@ -125,16 +144,12 @@ fn statement(fields: &[Field<'_>]) -> Result<Statement, Fault> {
         return Err(Fault::line(closing.line, message));
     }
     let mut entries: Vec<Entry> = Vec::new();
-    let mut is_of_entry = false;
-    for field in fields {
-        match field.tag {
-            "61" => entries.push(entry(field, currency)?),
-            "86" | "NS" if is_of_entry => entries.last_mut().into_iter().for_each(|entry| {
-                entry.text = format!("{} {}", told(&field.text), entry.text).trim().to_owned();
-            }),
-            _ => {}
-        }
-        is_of_entry = field.tag == "61";
+    for (place, field) in fields.iter().enumerate().filter(|(_, field)| field.tag == "61") {
+        let entry = entry(field, currency)?;
+        // Some banks begin each line of the text as a field of its own.
+        let texts = fields[place + 1..].iter().take_while(|next| matches!(next.tag, "86" | "NS"));
+        let parts = texts.map(|next| told(&next.text)).chain([entry.text]).filter(|part| !part.is_empty());
+        entries.push(Entry { text: parts.collect::<Vec<_>>().join(" "), ..entry });
     }
     entries.retain(|entry| entry.amount_minor != 0);
     let sum = super::sum(&entries);
@@ -286,5 +301,38 @@ mod tests {
         }
         assert!(read(":60F:C260101EUR1,\n").unwrap_err().contains("begins with :20:"));
         assert!(!is_mt940("date,amount\n2026-01-01,5\n"));
+    }
+
+    fn text_of(told: &str) -> String {
+        let text = format!(":20:X\n:60F:C260101EUR1,\n:61:260101D1,NMSC\n{told}\n:62F:C260101EUR0,\n-\n");
+        read(&text).unwrap().remove(0).entries.remove(0).text
+    }
+
+    #[test]
+    fn the_text_of_an_entry_is_whole_however_it_is_wrapped() {
+        for (told, expected) in [
+            (":86:Mugs\n-\nblue", "Mugs - blue"),
+            (":86:Mugs\n-10 percent", "Mugs -10 percent"),
+            (":86:Paid at 9\n:45:10 ST-77", "Paid at 9 :45:10 ST-77"),
+            ("Acme\n:86:Mugs\n:86:ST-77", "Mugs ST-77 Acme"),
+        ] {
+            assert_eq!(text_of(told), expected);
+        }
+    }
+
+    #[test]
+    fn what_stands_outside_a_statement_is_refused() {
+        let first = ":20:X\n:60F:C260101EUR1,\n:62F:C260101EUR1,\n-\n";
+        for more in [":61:260102D1,NMSC\n", ":60F:C260101EUR1,\n:61:260102D1,NMSC\n:62F:C260102EUR0,\n"] {
+            let told = read(&format!("{first}{more}")).unwrap_err();
+            assert!(told.starts_with("line 5: it belongs to no statement"), "{told}");
+        }
+    }
+
+    #[test]
+    fn a_report_within_the_day_is_refused_by_its_name() {
+        let text = ":20:X\n:25:1\n:34F:EUR0,\n:13D:2601021200+0100\n:61:260102D1,NMSC\n-\n";
+        let told = crate::understand(text.into(), &crate::Kept::default(), None).unwrap_err().to_string();
+        assert!(told.starts_with("it is MT942"), "{told}");
     }
 }
