@@ -130,7 +130,7 @@ pub fn read(bytes: Vec<u8>, kept: &Kept, currency: Option<Currency>) -> Result<U
     let text = decoded.text;
     let begins: String = text.trim_start().chars().take(HEADER).collect();
     let mut understood = if begins.to_uppercase().contains("<OFX>") {
-        banks::ofx(&text)?
+        banks::ofx(&text, currency)?
     } else if x12::is_x12(&begins) {
         orders::x12(&text, kept, currency)?
     } else if begins.starts_with('<') {

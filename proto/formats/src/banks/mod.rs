@@ -98,15 +98,23 @@ fn joined(statements: Vec<Statement>) -> Result<Vec<Statement>, Faults> {
     let mut faults = Vec::new();
     let mut all = Vec::with_capacity(accounts.len());
     for mut statements in accounts {
-        // Some banks put the latest first.
-        if gap(&statements).is_some() {
+        // Some banks put the latest first. Balances tell, else days.
+        if statements.iter().any(|one| one.opening_minor.is_none()) {
+            statements.sort_by_key(|one| (one.from, one.to));
+        } else if gap(&statements).is_some() {
             statements.reverse();
             if gap(&statements).is_some() {
                 statements.reverse();
             }
         }
         faults.extend(gap(&statements));
+        let mut is_unbroken = true;
         all.extend(statements.into_iter().reduce(|mut one, next| {
+            // A later balance tells the first one, unless days are missing between them.
+            is_unbroken &= next.from.days() <= one.to.days() + 1;
+            if one.opening_minor.is_none() && is_unbroken {
+                one.opening_minor = next.opening_minor.map(|opening| opening.saturating_sub(one.sum_minor()));
+            }
             one.from = one.from.min(next.from);
             one.to = one.to.max(next.to);
             one.entries.extend(next.entries);

@@ -10,6 +10,9 @@ use super::{Entry, Statement, joined};
 use crate::amount::minor;
 use crate::{Content, Understood};
 
+/// Statements of accounts and of cards.
+const STATEMENTS: [&str; 2] = ["STMTRS", "CCSTMTRS"];
+
 /// An element with the text behind it.
 struct Tag<'a> {
     line: u64,
@@ -76,7 +79,6 @@ impl Open {
 struct Draft {
     line: u64,
     currency: Option<Currency>,
-    bank: String,
     account: String,
     from: Option<BusinessDate>,
     to: Option<BusinessDate>,
@@ -87,7 +89,8 @@ struct Draft {
 
 impl Draft {
     fn amount(&self, tag: &Tag<'_>) -> Result<i64, Fault> {
-        let missing = || Fault::line(tag.line, "the statement names no currency (CURDEF)");
+        let missing =
+            || Fault::line(tag.line, "the statement names no currency (CURDEF): say which with --currency USD");
         // Some banks write a comma before decimals.
         let value = if tag.value.contains('.') { tag.value.clone() } else { tag.value.replace(',', ".") };
         minor(&value, self.currency.ok_or_else(missing)?).map_err(|why| Fault::line(tag.line, why))
@@ -95,7 +98,7 @@ impl Draft {
 
     fn finish(self) -> Result<Statement, Fault> {
         let missing = |what: &str| Fault::line(self.line, format!("the statement names no {what}"));
-        let currency = self.currency.ok_or_else(|| missing("currency (CURDEF)"))?;
+        let currency = self.currency.ok_or_else(|| missing("currency (CURDEF): say which with --currency USD"))?;
         let mut entries = self.entries.into_iter().map(Open::finish).collect::<Result<Vec<_>, _>>()?;
         entries.retain(|entry| entry.amount_minor != 0);
         if entries.windows(2).any(|pair| pair[0].date > pair[1].date) {
@@ -115,44 +118,78 @@ impl Draft {
     }
 }
 
-/// Reads the statements of a file.
-pub(crate) fn ofx(text: &str) -> Result<Understood, Faults> {
-    let (mut statements, mut draft) = (Vec::new(), Draft::default());
-    let (mut in_balance, mut in_currency) = (false, false);
+/// Reads the statements of a file. `currency` is that of statements that name none.
+pub(crate) fn ofx(text: &str, currency: Option<Currency>) -> Result<Understood, Faults> {
     let text = without_cdata(text);
-    for tag in tags(&text) {
+    let tags: Vec<Tag<'_>> = tags(&text).collect();
+    let mut statements = Vec::new();
+    for (place, first) in tags.iter().enumerate().filter(|(_, tag)| STATEMENTS.contains(&tag.name)) {
+        let rest = &tags[place + 1..];
+        let end = rest.iter().position(|tag| STATEMENTS.contains(&tag.name.trim_start_matches('/')));
+        let Some(end) = end.filter(|end| rest[*end].name.starts_with('/')) else {
+            return Err(
+                Fault::line(first.line, "the statement that begins here has no end: the file is cut off").into()
+            );
+        };
+        statements.push(statement(Draft { line: first.line, currency, ..Draft::default() }, &rest[..end])?);
+    }
+    let of_securities = tags.iter().filter(|tag| tag.name == "INVSTMTRS").count();
+    if statements.is_empty() {
+        let why = match error(&tags) {
+            _ if of_securities > 0 => "it is a statement of securities, which is not read".to_owned(),
+            Some(error) => format!("it holds no statement, but the bank's error {error}"),
+            None => "it is OFX without a statement of an account".to_owned(),
+        };
+        return Err(Fault::file(why).into());
+    }
+    let understood = Understood::new("bank statement in OFX", Content::Statements(joined(statements)?));
+    Ok(understood.note(of_securities, format_args!("left out, statements of securities")))
+}
+
+/// Code and words of the first error that the bank reports.
+fn error(tags: &[Tag<'_>]) -> Option<String> {
+    let is_error = |tag: &Tag<'_>| tag.name == "SEVERITY" && tag.value == "ERROR";
+    let status = tags.split(|tag| tag.name == "STATUS").find(|status| status.iter().any(is_error))?;
+    let said = status.iter().filter(|tag| matches!(tag.name, "CODE" | "MESSAGE"));
+    Some(said.map(|tag| tag.value.as_str()).collect::<Vec<_>>().join(": "))
+}
+
+/// Reads the elements within a statement.
+fn statement(mut draft: Draft, tags: &[Tag<'_>]) -> Result<Statement, Fault> {
+    let (mut in_balance, mut in_currency) = (false, false);
+    for tag in tags {
         let last = draft.entries.last_mut();
         match tag.name {
-            "STMTRS" | "CCSTMTRS" => draft = Draft { line: tag.line, ..Draft::default() },
-            "/STMTRS" | "/CCSTMTRS" => statements.push(std::mem::take(&mut draft).finish()?),
+            // Banks leave blank what they do not say, and write zeros for such a day.
+            "CURDEF" | "BALAMT" if tag.value.is_empty() => {}
+            "DTASOF" | "DTSTART" | "DTEND" if tag.value.bytes().all(|byte| byte == b'0') => {}
             "CURDEF" => {
                 let currency = Currency::entered(&tag.value).map_err(|reject| Fault::line(tag.line, reject.message))?;
                 draft.currency = Some(currency);
             }
-            "BANKID" => draft.bank.clone_from(&tag.value),
             "ACCTID" if draft.account.is_empty() => draft.account.clone_from(&tag.value),
-            "DTSTART" => draft.from = Some(day(&tag)?),
-            "DTEND" => draft.to = Some(day(&tag)?),
+            "DTSTART" => draft.from = Some(day(tag)?),
+            "DTEND" => draft.to = Some(day(tag)?),
             "LEDGERBAL" => in_balance = true,
             "/LEDGERBAL" | "AVAILBAL" => in_balance = false,
-            "BALAMT" if in_balance => draft.balance.0 = Some(draft.amount(&tag)?),
-            "DTASOF" if in_balance => draft.balance.1 = Some(day(&tag)?),
+            "BALAMT" if in_balance => draft.balance.0 = Some(draft.amount(tag)?),
+            "DTASOF" if in_balance => draft.balance.1 = Some(day(tag)?),
             "STMTTRN" => {
                 draft.entries.push(Open { line: tag.line, date: None, amount_minor: None, text: String::new() });
             }
             "DTPOSTED" => {
-                let date = day(&tag)?;
+                let date = day(tag)?;
                 last.into_iter().for_each(|entry| entry.date = Some(date));
             }
             "TRNAMT" => {
-                let amount_minor = draft.amount(&tag)?;
+                let amount_minor = draft.amount(tag)?;
                 draft.entries.last_mut().into_iter().for_each(|entry| entry.amount_minor = Some(amount_minor));
             }
             "CURRENCY" => in_currency = true,
             "/CURRENCY" => in_currency = false,
             "CURSYM" if in_currency && draft.currency.is_some_and(|currency| currency.code() != tag.value) => {
                 let message = format!("the entry is in {}, which is not the currency of its statement", tag.value);
-                return Err(Fault::line(tag.line, message).into());
+                return Err(Fault::line(tag.line, message));
             }
             "NAME" | "MEMO" | "REFNUM" => last.into_iter().for_each(|entry| {
                 // Many banks repeat the name.
@@ -163,10 +200,7 @@ pub(crate) fn ofx(text: &str) -> Result<Understood, Faults> {
             _ => {}
         }
     }
-    if statements.is_empty() {
-        return Err(Fault::file("it is OFX without a statement of an account").into());
-    }
-    Ok(Understood::new("bank statement in OFX", Content::Statements(joined(statements)?)))
+    draft.finish()
 }
 
 #[cfg(test)]
@@ -183,7 +217,7 @@ mod tests {
     }
 
     fn read(text: &str) -> Statement {
-        match ofx(text).unwrap().content {
+        match understood(text).unwrap().content {
             Content::Statements(mut statements) => statements.remove(0),
             other => panic!("{other:?}"),
         }
@@ -214,8 +248,57 @@ mod tests {
             ("<NAME>", "<CURRENCY><CURSYM>USD</CURRENCY><NAME>", "line 3: the entry is in USD, which is not"),
         ] {
             let text = text("20260131").replace(from, to);
-            let told = ofx(&text).unwrap_err().to_string();
+            let told = understood(&text).unwrap_err();
             assert!(told.starts_with(wrong), "{told}");
         }
+    }
+
+    fn understood(text: &str) -> Result<Understood, String> {
+        let currency = Currency::new("NZD").ok();
+        crate::understand(text.into(), &crate::Kept::default(), currency).map_err(|faults| faults.to_string())
+    }
+
+    #[test]
+    fn what_a_bank_leaves_blank_is_not_said() {
+        for (from, to) in [("<DTASOF>20260131", "<DTASOF>00000000"), ("<DTASOF>20260131", "<DTASOF>"), ("10.00", "")] {
+            let statement = read(&text("20260131").replace(from, to));
+            assert_eq!((statement.opening_minor, statement.sum_minor()), (None, -660), "{to}");
+        }
+        assert_eq!(read(&text("20260131").replace("EUR", "")).currency.code(), "NZD");
+    }
+
+    #[test]
+    fn periods_are_put_in_order_and_open_before_the_first() {
+        let period = |from: &str, to: &str, amount: &str| {
+            format!(
+                "<CCSTMTRS><CURDEF>EUR<ACCTID>1<DTSTART>{from}<DTEND>{to}<STMTTRN><DTPOSTED>{to}<TRNAMT>{amount}</STMTTRN>\
+                 <LEDGERBAL><BALAMT>10<DTASOF>20260331</LEDGERBAL></CCSTMTRS>"
+            )
+        };
+        let march = period("20260301", "20260331", "3");
+        let both = read(&format!("<OFX>{march}{}</OFX>", period("20260201", "20260228", "2")));
+        let amounts: Vec<i64> = both.entries.iter().map(|entry| entry.amount_minor).collect();
+        assert_eq!((both.opening_minor, amounts), (Some(500), vec![200, 300]));
+        // February may have entries.
+        assert_eq!(read(&format!("<OFX>{march}{}</OFX>", period("20260101", "20260131", "2"))).opening_minor, None);
+    }
+
+    #[test]
+    fn a_file_without_its_statement_says_why() {
+        let whole = text("20260131");
+        let securities = "<INVSTMTRS><CURDEF>EUR<STMTTRN><TRNAMT>1.2345</STMTTRN></INVSTMTRS>";
+        for (text, wrong) in [
+            (format!("<OFX>{securities}</OFX>"), "it is a statement of securities"),
+            (
+                "<OFX><STATUS><CODE>2000<SEVERITY>ERROR<MESSAGE>Closed today</STATUS></OFX>".to_owned(),
+                "it holds no statement, but the bank's error 2000: Closed today",
+            ),
+            (whole.replace("</OFX>", "\n<STMTRS><CURDEF>EUR"), "line 4: the statement that begins here has no end"),
+        ] {
+            let told = understood(&text).unwrap_err();
+            assert!(told.starts_with(wrong), "{told}");
+        }
+        let both = understood(&whole.replace("</OFX>", securities)).unwrap();
+        assert_eq!(both.notes, ["left out, statements of securities: 1"]);
     }
 }
