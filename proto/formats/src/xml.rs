@@ -45,6 +45,11 @@ pub(crate) fn text_of<'a>(node: Node<'a, 'a>, paths: &[&str]) -> String {
     paths.iter().map(|path| text(node, path)).find(|text| !text.is_empty()).unwrap_or_default()
 }
 
+/// Whether the first element on a path is true, in either spelling of XML Schema.
+pub(crate) fn is_true<'a>(node: Node<'a, 'a>, path: &str) -> bool {
+    matches!(text(node, path).as_str(), "true" | "1")
+}
+
 impl<'a> Xml<'a> {
     fn new(document: &'a Document<'a>, root: Node<'a, 'a>) -> Self {
         let ends = document.input_text().bytes().enumerate().filter(|(_, byte)| *byte == b'\n');
@@ -159,13 +164,15 @@ pub(crate) fn read(text: &str, wrapped_in: &str) -> Result<Understood, Faults> {
         let why = "it is an invoice in ZUGFeRD 1, which is not read: ask the supplier for Factur-X or XRechnung, or enter it by hand";
         return Err(Fault::file(why).into());
     }
-    match space.rsplit(':').next().unwrap_or_default() {
-        version if version.starts_with("camt.053") => banks::camt(Xml::new(&document, root), version),
-        version if version.starts_with("camt.05") => {
+    // National variants put more behind the version, and some files name none.
+    match space.split([':', '/']).find(|part| part.starts_with("camt.05")) {
+        Some(version) if version.starts_with("camt.053") => banks::camt(Xml::new(&document, root), version),
+        None if find(root, "BkToCstmrStmt").is_some() => banks::camt(Xml::new(&document, root), "camt.053"),
+        Some(version) => {
             let why = format!("it is {version}, which has no balances: ask the bank for statements in camt.053");
             Err(Fault::file(why).into())
         }
-        _ => Err(Fault::file(format!("XML with the root {name} is not known; {}", crate::KNOWN)).into()),
+        None => Err(Fault::file(format!("XML with the root {name} is not known; {}", crate::KNOWN)).into()),
     }
 }
 

@@ -8,7 +8,7 @@ use stockmesh_tables::Faults;
 use stockmesh_types::{BusinessDate, Currency};
 
 use super::{Entry, Statement, joined, sum, unbalanced};
-use crate::xml::{Xml, all, find, text, text_of, words};
+use crate::xml::{Xml, all, find, is_true, text, text_of, words};
 use crate::{Content, Understood};
 
 /// References that say that there is none.
@@ -76,6 +76,10 @@ fn balance<'a>(xml: &Xml<'a>, statement: Node<'a, 'a>, codes: &[&str], currency:
 }
 
 fn statement<'a>(xml: &Xml<'a>, node: Node<'a, 'a>, passed: &mut PassedOver) -> Option<Statement> {
+    if find(node, "Bal").is_none() {
+        xml.wrong(node, "the statement has no balances");
+        return None;
+    }
     let account = text_of(node, &["Acct/Id/IBAN", "Acct/Id/Othr/Id"]).replace(' ', "");
     let named = text(node, "Acct/Ccy");
     let of_balance = find(node, "Bal/Amt").and_then(|amount| amount.attribute("Ccy")).unwrap_or_default();
@@ -93,7 +97,7 @@ fn statement<'a>(xml: &Xml<'a>, node: Node<'a, 'a>, passed: &mut PassedOver) -> 
         }
         let read = read_entry(xml, entry, currency, only_day);
         passed.of_nothing += read.iter().filter(|one| one.amount_minor == 0).count();
-        let is_reversal = matches!(text(entry, "RvslInd").as_str(), "true" | "1");
+        let is_reversal = is_true(entry, "RvslInd");
         for one in read.into_iter().filter(|one| one.amount_minor != 0) {
             turned.push(is_reversal);
             entries.push(one);
@@ -259,5 +263,24 @@ mod tests {
     fn entries_of_one_day_need_no_date_and_are_booked() {
         let bare = entry("5", "DBIT", "").replace("<Sts><Cd>BOOK</Cd></Sts>", "").replace("BookgDt", "Other");
         assert_eq!(read(&bare, "95").unwrap().0[0].0, -500);
+    }
+
+    #[test]
+    fn a_statement_is_known_by_its_content_whatever_its_namespace() {
+        let balance = |code| {
+            format!(
+                "<Bal><Tp><CdOrPrtry><Cd>{code}</Cd></CdOrPrtry></Tp><Amt Ccy='EUR'>1</Amt><Dt><Dt>2026-01-05</Dt></Dt></Bal>"
+            )
+        };
+        let format = |space: &str, within: &str| {
+            let text = format!("<Document {space}><BkToCstmrStmt><Stmt>{within}</Stmt></BkToCstmrStmt></Document>");
+            crate::xml::read(&text, "").map(|read| read.format).map_err(|faults| faults.to_string())
+        };
+        let balances = balance("OPBD") + &balance("CLBD");
+        for (space, version) in [("", "camt.053"), ("xmlns='ISO:camt.053.001.02:national:003'", "camt.053.001.02")] {
+            assert_eq!(format(space, &balances), Ok(format!("bank statement in {version}")));
+        }
+        let told = format("", &entry("5", "CRDT", "")).unwrap_err();
+        assert_eq!(told, "line 1: the statement has no balances");
     }
 }

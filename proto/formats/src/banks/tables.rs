@@ -11,7 +11,7 @@ use crate::kept::{BankTable, Kept};
 use crate::{Content, Understood};
 
 /// Tables that are known: name, and what each column is.
-const KNOWN: [(&str, &[(&str, &str)]); 6] = [
+const KNOWN: [(&str, &[(&str, &str)]); 7] = [
     (
         "Sparkasse",
         &[
@@ -58,6 +58,17 @@ const KNOWN: [(&str, &[(&str, &str)]); 6] = [
             ("text", "Omschrijving"),
             ("text", "Naam"),
             ("text", "Tegenrekening"),
+        ],
+    ),
+    (
+        "bunq",
+        &[
+            ("account", "Account"),
+            ("date", "Date"),
+            ("amount", "Amount"),
+            ("text", "Description"),
+            ("text", "Name"),
+            ("text", "Counterparty"),
         ],
     ),
     (
@@ -234,5 +245,13 @@ mod tests {
         assert_eq!(entries, [(3, 150), (2, -500)]);
         let gap = read(&text.replace("96,50", "90,50"), &kept).unwrap_err();
         assert!(gap.starts_with("line 2: the balance is 90.50 EUR, and the rows before it give 96.50 EUR"), "{gap}");
+    }
+
+    #[test]
+    fn the_table_of_bunq_is_known_in_english() {
+        let text = "Date,Amount,Account,Counterparty,Name,Description\n2026-01-05,\"-4,20\",NL01 BUNQ 1,,Acme,Mugs\n";
+        let statement = read(text, &Kept::default()).unwrap();
+        assert_eq!((statement.account.as_str(), statement.sum_minor()), ("NL01BUNQ1", -420));
+        assert_eq!(statement.entries[0].text, "Mugs Acme");
     }
 }
