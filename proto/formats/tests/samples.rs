@@ -231,7 +231,10 @@ fn rounding_freight_and_groups_of_lines_are_in_the_totals() {
         }
     };
     let rounded = "<cbc:PayableRoundingAmount currencyID=\"EUR\">0.10</cbc:PayableRoundingAmount><cbc:PayableAmount";
-    let read_ubl: (i64, usize, Vec<(String, i64)>) = read("invoice-ubl.xml", &[("<cbc:PayableAmount", rounded)]);
+    let read_ubl: (i64, usize, Vec<(String, i64)>) = read(
+        "invoice-ubl.xml",
+        &[("<cbc:PayableAmount", rounded), ("336.9</cbc:PayableAmount", "337</cbc:PayableAmount")],
+    );
     assert_eq!(read_ubl, (33_700, 2, vec![("Rounding".to_owned(), 10)]));
     let group = "<ram:IncludedSupplyChainTradeLineItem><ram:AssociatedDocumentLineDocument><ram:LineID>0</ram:LineID>\
                  <ram:LineStatusReasonCode>GROUP</ram:LineStatusReasonCode></ram:AssociatedDocumentLineDocument>\
@@ -243,8 +246,39 @@ fn rounding_freight_and_groups_of_lines_are_in_the_totals() {
         ("<ram:SpecifiedTradePaymentTerms>", freight),
         ("<ram:TaxBasisTotalAmount>314.86", "<ram:TaxBasisTotalAmount>317.86"),
         ("<ram:GrandTotalAmount>336.9", "<ram:GrandTotalAmount>339.9"),
+        ("<ram:DuePayableAmount>336.9", "<ram:DuePayableAmount>339.9"),
     ];
     assert_eq!(read("invoice-cii-facturx.xml", &changes), (33_990, 2, vec![("Freight".to_owned(), 300)]));
+}
+
+#[test]
+fn the_amount_due_is_what_is_left_of_the_total() {
+    for (name, due) in
+        [("invoice-ubl.xml", "</cbc:PayableAmount"), ("invoice-cii-facturx.xml", "</ram:DuePayableAmount")]
+    {
+        let text = String::from_utf8(own(name)).unwrap().replace(&format!("336.9{due}"), &format!("340{due}"));
+        let told = read(text.into_bytes()).unwrap_err();
+        assert!(
+            told.contains("the amount due is 340.00 EUR, and the total less what was paid is 336.90 EUR"),
+            "{told}"
+        );
+    }
+}
+
+#[test]
+fn a_charge_may_be_marked_with_a_digit() {
+    let charge = "<cac:AllowanceCharge><cbc:ChargeIndicator>1</cbc:ChargeIndicator><cbc:Amount>3</cbc:Amount>\
+                  </cac:AllowanceCharge><cac:TaxTotal>";
+    let ubl = String::from_utf8(own("invoice-ubl.xml")).unwrap().replacen("<cac:TaxTotal>", charge, 1);
+    let charge = "<ram:SpecifiedTradeAllowanceCharge><ram:ChargeIndicator><udt:Indicator>1</udt:Indicator></ram:ChargeIndicator>\
+                  <ram:ActualAmount>3</ram:ActualAmount></ram:SpecifiedTradeAllowanceCharge><ram:SpecifiedTradePaymentTerms>";
+    let cii = String::from_utf8(own("invoice-cii-facturx.xml")).unwrap();
+    let cii = cii.replacen("<ram:SpecifiedTradePaymentTerms>", charge, 1);
+    for (text, net) in [(ubl, "</cbc:TaxExclusiveAmount"), (cii, "</ram:TaxBasisTotalAmount")] {
+        let text = text.replace(&format!("314.86{net}"), &format!("317.86{net}")).replace("336.9<", "339.9<");
+        let Content::Invoice(invoice) = read(text.into_bytes()).unwrap().content else { panic!("{net}") };
+        assert_eq!((invoice.adjustments[0].net_minor, invoice.total_minor), (300, 33_990));
+    }
 }
 
 #[test]

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::Understood;
 use crate::amount::{number, percent};
-use crate::xml::{Xml, all, find, text, words};
+use crate::xml::{Xml, all, find, is_true, text, words};
 
 /// Lines that add up others, or tell something: the lines below them have the goods.
 const NO_GOODS: [&str; 2] = ["GROUP", "INFORMATION"];
@@ -69,7 +69,7 @@ fn invoice(xml: &Xml<'_>) -> Option<Invoice> {
         return None;
     }
     let adjustments = all(settlement, "SpecifiedTradeAllowanceCharge").into_iter().map(|node| {
-        let sign = if text(node, "ChargeIndicator/Indicator") == "true" { 1 } else { -1 };
+        let sign = if is_true(node, "ChargeIndicator/Indicator") { 1 } else { -1 };
         Adjustment { reason: text(node, "Reason"), net_minor: sign * xml.amount(node, "ActualAmount", currency) }
     });
     let services = all(settlement, "SpecifiedLogisticsServiceCharge").into_iter().map(|node| Adjustment {
@@ -97,6 +97,7 @@ fn invoice(xml: &Xml<'_>) -> Option<Invoice> {
         net_minor: xml.amount(sums, "TaxBasisTotalAmount", currency),
         tax_minor: tax.and_then(|node| xml.amount_of(node, currency)).unwrap_or(0),
         total_minor: xml.amount(sums, "GrandTotalAmount", currency),
+        due_minor: find(sums, "DuePayableAmount").and_then(|node| xml.amount_of(node, currency)),
     };
     round(&mut adjustments, &mut totals, xml.amount_or_0(sums, "RoundingAmount", currency));
     let issued = xml.must(document, "IssueDateTime/DateTimeString")?;

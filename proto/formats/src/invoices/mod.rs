@@ -170,6 +170,8 @@ struct Totals {
     net_minor: i64,
     tax_minor: i64,
     total_minor: i64,
+    /// `None`: the invoice does not say it.
+    due_minor: Option<i64>,
 }
 
 /// Takes up what was rounded on the whole invoice, as an adjustment without tax. Some suppliers have it in their total already.
@@ -199,6 +201,12 @@ fn check_totals<'a>(xml: &Xml<'a>, at: Node<'a, 'a>, invoice: &Invoice, totals: 
             let [stated, found] = [stated, found].map(|minor| shown(minor, invoice.currency));
             xml.wrong(at, format!("{name} is {stated}, and the invoice comes to {found}"));
         }
+    }
+    let left_minor = totals.total_minor - invoice.prepaid_minor;
+    if let Some(due_minor) = totals.due_minor.filter(|due| *due != left_minor && !xml.has_faults()) {
+        let [due, left] = [due_minor, left_minor].map(|minor| shown(minor, invoice.currency));
+        let why = "it collects for a third party, or an amount is wrong";
+        xml.wrong(at, format!("the amount due is {due}, and the total less what was paid is {left}: {why}"));
     }
 }
 

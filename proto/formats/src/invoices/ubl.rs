@@ -9,7 +9,7 @@ use super::{
 };
 use crate::Understood;
 use crate::amount::{number, percent};
-use crate::xml::{Xml, all, find, text, text_of, words};
+use crate::xml::{Xml, all, find, is_true, text, text_of, words};
 
 /// Reads an invoice.
 pub(crate) fn ubl(xml: Xml<'_>) -> Result<Understood, Faults> {
@@ -55,7 +55,7 @@ fn invoice(xml: &Xml<'_>) -> Option<Invoice> {
         });
     }
     let adjustments = all(root, "AllowanceCharge").into_iter().map(|node| {
-        let sign = if text(node, "ChargeIndicator") == "true" { 1 } else { -1 };
+        let sign = if is_true(node, "ChargeIndicator") { 1 } else { -1 };
         Adjustment {
             reason: text(node, "AllowanceChargeReason"),
             net_minor: sign * xml.amount(node, "Amount", currency),
@@ -85,6 +85,7 @@ fn invoice(xml: &Xml<'_>) -> Option<Invoice> {
         net_minor: xml.amount(sums, "TaxExclusiveAmount", currency),
         tax_minor: tax_total.map_or(0, |total| xml.amount(total, "TaxAmount", currency)),
         total_minor: xml.amount(sums, "TaxInclusiveAmount", currency),
+        due_minor: find(sums, "PayableAmount").and_then(|node| xml.amount_of(node, currency)),
     };
     round(&mut adjustments, &mut totals, xml.amount_or_0(sums, "PayableRoundingAmount", currency));
     let due = find(root, "DueDate").or_else(|| find(root, "PaymentMeans/PaymentDueDate"));
