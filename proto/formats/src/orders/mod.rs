@@ -18,7 +18,7 @@ pub(crate) use x12::x12;
 
 /// Columns by which such a table is known. It needs others as well.
 pub(crate) const KNOWN_BY: Columns<'static> = Columns {
-    needed: &["Name", "Email", "Financial Status", "Lineitem quantity", "Lineitem name"],
+    needed: &["Name", "Financial Status", "Lineitem quantity", "Lineitem name"],
     optional: &[],
     numbers: &[],
     dates: &[],
@@ -528,5 +528,12 @@ mod tests {
         let of_two = rows[0].replace("GBP,10.00,0.00,0.00,10.00", "GBP,20.00,0.00,0.00,20.00");
         let both = read(&format!("{of_two}{}", of_two.replace("Mug", "Cup"))).unwrap();
         assert_eq!((both.len(), both[0].lines.len(), &both[0].state), (1, 2, &State::Open));
+    }
+
+    #[test]
+    fn a_table_without_its_customers_names_the_missing_column() {
+        let text = HEADING.replace("Email,", "");
+        let told = crate::understand(text.into(), &Kept::default(), None).unwrap_err().to_string();
+        assert!(told.contains("column Email is missing"), "{told}");
     }
 }

@@ -296,4 +296,10 @@ mod tests {
             assert!(told.starts_with(wrong), "{told}");
         }
     }
+
+    #[test]
+    fn the_first_segment_may_leave_out_its_last_element() {
+        let order = read(&ORDER.replace("*T*>~", "*T*~")).unwrap();
+        assert_eq!((order.state, order.total_minor), (State::Open, 2_569));
+    }
 }

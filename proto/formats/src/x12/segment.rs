@@ -95,7 +95,11 @@ fn breaks(text: &str) -> u64 {
 pub(crate) fn segments(text: &str) -> Option<Vec<Segment>> {
     let mark = text.trim_start().chars().nth(3)?;
     // Its last element is the mark within elements, and the one between segments follows.
-    let end = text.splitn(17, mark).nth(16)?.chars().nth(1)?;
+    let rest = text.splitn(17, mark).nth(16)?;
+    let (within, end) = (rest.chars().next()?, rest.chars().nth(1)?);
+    // Some senders leave the former out: then the next line ends as the first one does.
+    let is_left_out = matches!(end, '\r' | '\n') && rest.lines().nth(1).is_some_and(|next| next.ends_with(within));
+    let end = if is_left_out { within } else { end };
     let mut line = 1;
     let mut segments = Vec::new();
     for part in text.split(end) {
