@@ -1,5 +1,5 @@
 //! Adyen, settlement details: debits and credits in columns of their own, without a sign; a payout is a batch, whose row `MerchantPayout` has
-//! its total.
+//! its total. A batch that is carried over to the next one has no such row, and pays nothing.
 
 use std::collections::BTreeMap;
 
@@ -54,6 +54,7 @@ struct Settled {
     currency: Currency,
     day: i64,
     is_payout: bool,
+    is_carried_over: bool,
     net_minor: i64,
     moved: Moved,
 }
@@ -87,6 +88,7 @@ fn settled(row: &Row<'_>, kept: &Kept) -> Option<Settled> {
         currency,
         day: row.must("Creation Date", row.day("Creation Date").map(BusinessDate::days)),
         is_payout,
+        is_carried_over: kind.eq_ignore_ascii_case("Balancetransfer"),
         net_minor,
         moved: Moved {
             line: row.line(),
@@ -102,11 +104,22 @@ fn settled(row: &Row<'_>, kept: &Kept) -> Option<Settled> {
 
 pub(super) fn read(table: &Table, kept: &Kept, _: Option<Currency>) -> Result<Understood, Faults> {
     let rows: Vec<Settled> = table.rows(|row| settled(row, kept))?.into_iter().flatten().collect();
-    let paid: BTreeMap<String, (u64, i64, i64)> = rows
+    let mut paid: BTreeMap<String, (u64, i64, i64)> = rows
         .iter()
         .filter(|row| row.is_payout)
         .map(|row| (row.batch.clone(), (row.moved.line, row.day, -row.net_minor)))
         .collect();
+    let mut sums: BTreeMap<&str, i64> = BTreeMap::new();
+    for row in &rows {
+        let sum = sums.entry(&row.batch).or_default();
+        *sum = sum.saturating_add(row.net_minor);
+    }
+    // A batch may begin with a transfer as well: the last one closes it.
+    let mut transfers: Vec<&Settled> = rows.iter().filter(|row| row.is_carried_over).collect();
+    transfers.sort_by_key(|row| std::cmp::Reverse(row.day));
+    for row in transfers.into_iter().filter(|row| sums.get(row.batch.as_str()) == Some(&0)) {
+        paid.entry(row.batch.clone()).or_insert((row.moved.line, row.day, 0));
+    }
     let mut payouts = Payouts::new("Adyen");
     for row in rows.into_iter().filter(|row| !row.is_payout) {
         match paid.get(&row.batch) {

@@ -8,6 +8,8 @@ mod amazon;
 mod paypal;
 mod shopify;
 mod stripe;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 
@@ -35,14 +37,29 @@ const fn known_by(needed: &'static [&'static str]) -> Columns<'static> {
 }
 
 /// Tables that providers offer beside those, and what they lack.
-const LACKING: [(Columns<'static>, &str); 3] = [
+const LACKING: [(Columns<'static>, &str); 8] = [
     (
         known_by(&["Payout Date", "Status", "Charges", "Refunds", "Total"]),
         "it is Shopify's list of payouts, which names no orders: export the transactions of the payouts",
     ),
     (known_by(&["id", "Type", "Source", "Amount", "Fee", "Net", "Available On (UTC)"]), NO_PAYOUTS),
     (known_by(&["balance_transaction_id", "reporting_category", "gross", "fee", "net"]), NO_PAYOUTS),
+    (
+        known_by(&["settlement-id", "total-amount", "price-type", "price-amount"]),
+        "it is Amazon's older flat file: download the settlement as flat file V2",
+    ),
+    (
+        known_by(&["Merchant Account", "Psp Reference", "Booking Date", "Record Type"]),
+        "it is Adyen's payment accounting report, which names no payouts: download the report \"Settlement details\"",
+    ),
+    (
+        known_by(&["Description", "Gross", "Fee", "Net", "Transaction ID", "Reference Txn ID"]),
+        "it is PayPal's monthly statement, which does not say what is completed: download the activity",
+    ),
+    (known_by(&["Fuseau horaire", "Net", "Numéro de transaction"]), OTHER_LANGUAGE),
+    (known_by(&["Fuso orario", "Netto", "Codice transazione"]), OTHER_LANGUAGE),
 ];
+const OTHER_LANGUAGE: &str = "it is PayPal's activity in a language that is not read: download it in English or German";
 const NO_PAYOUTS: &str = "it is a list of Stripe's transactions that names no payouts: export the report \"Payout reconciliation\", itemised";
 
 /// Columns that a provider's table lacks; `None`: the table is no provider's.
@@ -191,6 +208,8 @@ struct Payouts {
     order: Vec<String>,
     /// Rows of no payout yet.
     unpaid: usize,
+    /// Payouts that the file states without any of their rows.
+    without_rows: usize,
     faults: Vec<Fault>,
 }
 
@@ -201,9 +220,19 @@ struct Of {
     date: BusinessDate,
 }
 
+/// A row of a table that has payouts among their own rows.
+enum Listed {
+    /// A row of a payout.
+    Paid(Of, Moved),
+    /// A row of no payout yet.
+    Unpaid,
+    /// The payout itself. Providers differ in the sign of its amount.
+    Payout { line: u64, id: String, net_minor: i64 },
+}
+
 impl Payouts {
     fn new(provider: &'static str) -> Self {
-        Self { provider, found: BTreeMap::new(), order: Vec::new(), unpaid: 0, faults: Vec::new() }
+        Self { provider, found: BTreeMap::new(), order: Vec::new(), unpaid: 0, without_rows: 0, faults: Vec::new() }
     }
 
     fn add(&mut self, of: Of, moved: Moved) {
@@ -231,9 +260,33 @@ impl Payouts {
         payout.lines.extend(moved.into_line());
     }
 
+    /// Adds the rows, then holds each payout against its own row.
+    fn add_all(&mut self, rows: impl Iterator<Item = Listed>) {
+        let mut stated: BTreeMap<String, (u64, i64)> = BTreeMap::new();
+        for row in rows {
+            match row {
+                Listed::Paid(of, moved) => self.add(of, moved),
+                Listed::Unpaid => self.unpaid += 1,
+                // Without ids, the payouts of a day are one.
+                Listed::Payout { line, id, net_minor } => {
+                    let (_, sum) = stated.entry(id).or_insert((line, 0));
+                    *sum = sum.saturating_add(net_minor);
+                }
+            }
+        }
+        for (id, (line, net_minor)) in stated {
+            let is_debit = self.found.get(&id_of(&id)).is_some_and(|payout| payout.total_minor < 0);
+            let size = net_minor.saturating_abs();
+            self.states(line, &id, if is_debit { -size } else { size });
+        }
+    }
+
     /// Holds a payout against the total that the file states.
     fn states(&mut self, line: u64, id: &str, stated_minor: i64) {
-        let Some(payout) = self.found.get(&id_of(id)) else { return };
+        let Some(payout) = self.found.get(&id_of(id)) else {
+            self.without_rows += 1;
+            return;
+        };
         if payout.total_minor != stated_minor {
             let [stated, found] = [stated_minor, payout.total_minor].map(|minor| shown(minor, payout.currency));
             let message = format!("payout {id} is {stated}, and its rows come to {found}: rows are missing");
@@ -248,117 +301,18 @@ impl Payouts {
         let found = self.order.iter().filter_map(|id| self.found.remove(id));
         // One that has nothing but rows of 0 moved nothing.
         let payouts: Vec<Payout> = found.filter(|payout| !payout.lines.is_empty()).collect();
+        if payouts.is_empty() && self.without_rows > 0 {
+            let why = "no row says which of its payouts it belongs to: they were made by hand, or their rows are of earlier days";
+            return Err(Fault::file(why).into());
+        }
         if payouts.is_empty() && self.unpaid == 0 {
             return Err(Fault::file("it has no row of a payout").into());
         }
         let understood = Understood::new(title, Content::Payouts(payouts));
-        let mut understood = understood.note(self.unpaid, format_args!("left out, not paid out yet"));
+        let mut understood = understood
+            .note(self.unpaid, format_args!("left out, not paid out yet"))
+            .note(self.without_rows, format_args!("left out, payouts of which the file names no rows"));
         understood.notes.extend(table.notes().iter().cloned());
         Ok(understood)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn line(kind: PayoutKind, gross_minor: i64, fee_minor: i64) -> Option<(PayoutKind, String, i64, i64)> {
-        let (order, name) = ("#1001".to_owned(), "tax txr_1".to_owned());
-        let reference = String::new();
-        let line = Moved { line: 1, kind, order, name, gross_minor, fee_minor, reference }.into_line()?;
-        Some((line.kind, line.order, line.amount_minor, line.fee_minor))
-    }
-
-    #[test]
-    fn a_row_whose_amount_is_not_that_of_its_kind_keeps_its_name() {
-        use PayoutKind::{Fee, Other, Refund, Sale};
-        let of = |kind, order: &str, amount_minor, fee_minor| Some((kind, order.to_owned(), amount_minor, fee_minor));
-        assert_eq!(line(Sale, 500, 20), of(Sale, "1001", 500, 20));
-        assert_eq!(line(Refund, -500, -20), of(Refund, "1001", -500, -20));
-        assert_eq!(line(Refund, 500, 0), of(Other, "tax-txr_1", 500, 0));
-        assert_eq!(line(Sale, 0, 15), of(Fee, "", -15, 0));
-        assert_eq!(line(Fee, -50, 0), of(Fee, "", -50, 0));
-        // A fee that was given back by itself.
-        assert_eq!(line(Fee, 50, 0), of(Other, "tax-txr_1", 50, 0));
-        assert_eq!(line(Sale, 0, 0), None);
-    }
-
-    #[test]
-    fn orders_are_found_in_descriptions() {
-        for (text, order) in [
-            ("Invoice 1001", "1001"),
-            ("Order #1001", "1001"),
-            ("Chargeback on Invoice 1001.", "1001"),
-            ("Payment for SH-17 (web)", "SH-17"),
-            ("Subscription", ""),
-        ] {
-            assert_eq!(order_in(text), order);
-        }
-        for (text, id) in [("TX1 batch 7, Shop", "TX1-batch-7-Shop"), ("#-x", "x"), ("é", "unnamed"), ("", "unnamed")]
-        {
-            assert_eq!(id_of(text), id);
-        }
-    }
-
-    type Line = (PayoutKind, String, i64, i64);
-
-    /// Ids of payouts, with what reaches the bank and their lines; or why there are none.
-    fn payouts(text: &str) -> Result<Vec<(String, i64, Vec<Line>)>, String> {
-        let currency = Currency::new("USD").ok();
-        let read = crate::understand(text.as_bytes().to_vec(), &Kept::default(), currency);
-        let Content::Payouts(all) = read.map_err(|faults| faults.to_string())?.content else { panic!("{text}") };
-        let line = |line: PayoutLine| (line.kind, line.order, line.amount_minor, line.fee_minor);
-        let of = |one: Payout| (one.id, one.total_minor, one.lines.into_iter().map(line).collect());
-        Ok(all.into_iter().map(of).collect())
-    }
-
-    #[test]
-    fn older_files_of_shopify_have_a_payout_a_day() {
-        use PayoutKind::{Chargeback, Fee, Refund, ReserveHeld, Sale};
-        let text = "Transaction Date,Type,Order,Payout Status,Payout Date,Amount,Fee,Net\n\
-                    2026-10-12 10:14:03 -0400,charge,#1001,paid,2026-10-14,64.00,2.16,61.84\n\
-                    2026-10-13 11:00:00 -0400,dispute,#975,paid,2026-10-14,-49.00,15.00,-64.00\n\
-                    2026-10-13 11:00:00 -0400,chargeback_fee,#974,paid,2026-10-14,-15.00,0.00,-15.00\n\
-                    2026-10-13 11:00:00 -0400,reserved_funds,,Deposited,2026-10-14,-10.00,0.00,-10.00\n\
-                    2026-10-13 09:41:00 -0400,refund,#998,paid,2026-10-15,-22.00,0.00,-22.00\n\
-                    2026-10-16 09:41:00 -0400,charge,#1004,pending,,20.00,0.90,19.10\n";
-        let line = |kind, order: &str, amount, fee| (kind, order.to_owned(), amount, fee);
-        let first = vec![
-            line(Sale, "1001", 6_400, 216),
-            line(Chargeback, "975", -4_900, 1_500),
-            line(Fee, "", -1_500, 0),
-            line(ReserveHeld, "", -1_000, 0),
-        ];
-        let expected = vec![
-            ("payout-2026-10-14".to_owned(), -2_716, first),
-            ("payout-2026-10-15".to_owned(), -2_200, vec![line(Refund, "998", -2_200, 0)]),
-        ];
-        assert_eq!(payouts(text), Ok(expected));
-    }
-
-    #[test]
-    fn the_balance_history_of_stripe_is_read_where_it_names_payouts() {
-        use PayoutKind::{Chargeback, Refund, Sale};
-        let text = "id,Type,Source,Amount,Fee,Net,Currency,Created (UTC),Available On (UTC),Description,Transfer,Transfer Date (UTC)\n\
-                    txn_1,charge,ch_2,849.00,24.92,824.08,usd,2026-07-14 07:45,2026-07-16 00:00,Order ID: R1-X7,po_1,2026-07-18 00:00\n\
-                    txn_2,refund,ch_1,-249.00,-7.52,-241.48,usd,2026-07-14 15:34,2026-07-16 15:34,REFUND FOR CHARGE (Order ID: R2-X8),po_1,2026-07-18 00:00\n\
-                    txn_3,adjustment,dp_1,-20.00,15.00,-35.00,usd,2026-07-14 15:34,2026-07-16 15:34,Chargeback withdrawal for ch_9,po_1,2026-07-18 00:00\n\
-                    txn_4,transfer,po_1,-547.60,0.00,-547.60,usd,2026-07-15 04:28,2026-07-16 00:00,STRIPE TRANSFER,po_1,2026-07-18 00:00\n\
-                    txn_5,charge,ch_3,9.00,0.92,8.08,usd,2026-07-20 07:45,2026-07-26 00:00,Order ID: R3-X7,,\n";
-        let lines = vec![
-            (Sale, "R1-X7".to_owned(), 84_900, 2_492),
-            (Refund, "R2-X8".to_owned(), -24_900, -752),
-            (Chargeback, "ch_9".to_owned(), -2_000, 1_500),
-        ];
-        assert_eq!(payouts(text), Ok(vec![("po_1".to_owned(), 54_760, lines)]));
-        let without = text.replace(",Transfer,Transfer Date (UTC)", ",a,b");
-        assert!(payouts(&without).unwrap_err().contains("export the report \"Payout reconciliation\""));
-    }
-
-    #[test]
-    fn a_list_of_payouts_says_what_it_lacks() {
-        let text = "Payout Date,Status,Charges,Refunds,Adjustments,Reserved Funds,Fees,Retried Amount,Total,Currency\n\
-                    2026-07-17,paid,554.11,-22.87,0.00,0.00,24.41,0.00,506.83,USD\n";
-        assert!(payouts(text).unwrap_err().contains("export the transactions of the payouts"));
     }
 }

@@ -19,10 +19,11 @@ const NET: &str = "Net|Netto";
 const ID: &str = "Transaction ID|Transaktionscode";
 const INVOICE: &str = "Invoice Number|Rechnungsnummer";
 const BALANCE: &str = "Balance|Guthaben";
+const IMPACT: &str = "Balance Impact|Auswirkung auf Guthaben";
 
 pub(super) const COLUMNS: Columns<'static> = Columns {
     needed: &[DATE, TYPE, "Status", CURRENCY, GROSS, FEE, NET, ID],
-    optional: &[INVOICE, BALANCE],
+    optional: &[INVOICE, BALANCE, IMPACT],
     numbers: &[GROSS, FEE, NET, BALANCE],
     dates: &[DATE],
 };
@@ -64,7 +65,9 @@ fn kind_of(kind: &str, gross_minor: i64, has_order: bool) -> PayoutKind {
 
 /// A row; none: it did not take effect.
 fn done(row: &Row<'_>, kept: &Kept) -> Option<Done> {
-    if !COMPLETED.contains(&row.text("Status").to_lowercase().as_str()) {
+    // Orders and authorisations are completed too, and move nothing.
+    if row.text(IMPACT).eq_ignore_ascii_case("memo") || !COMPLETED.contains(&row.text("Status").to_lowercase().as_str())
+    {
         return None;
     }
     let currency = row.currency(CURRENCY);
@@ -107,7 +110,7 @@ fn gap(rows: &[Done]) -> Option<Fault> {
         let found = before + next.moved.net_minor();
         let message = || {
             let [after, found] = [after, found].map(|minor| shown(minor, next.currency));
-            format!("the balance is {after}, and the rows before it give {found}: rows are missing")
+            format!("the balance is {after}, and the rows before it give {found}: rows are missing, or one that is not completed changed it")
         };
         (after != found).then(|| Fault::line(next.moved.line, message()))
     })

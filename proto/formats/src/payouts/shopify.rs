@@ -3,7 +3,7 @@
 use stockmesh_tables::{Columns, Faults, Row, Table};
 use stockmesh_types::{BusinessDate, Currency};
 
-use super::{Moved, Of, PayoutKind, Payouts, currency_of};
+use super::{Listed, Moved, Of, PayoutKind, Payouts, currency_of};
 use crate::Understood;
 use crate::amount::shown;
 use crate::kept::Kept;
@@ -40,14 +40,10 @@ fn kind_of(kind: &str, amount_minor: i64) -> PayoutKind {
     }
 }
 
-/// A row: its payout, and what it moved; none: it is the payout itself.
-fn moved(row: &Row<'_>, kept: &Kept, assumed: Option<Currency>, is_numbered: bool) -> Option<(Option<Of>, Moved)> {
-    let currency = currency_of(row, "Currency", assumed);
+/// A row; none: it is wrong, or a payout that is not paid yet.
+fn listed(row: &Row<'_>, kept: &Kept, assumed: Option<Currency>, is_numbered: bool) -> Option<Listed> {
+    let currency = currency_of(row, "Currency", assumed)?;
     let kind = row.text("Type").to_lowercase();
-    if kind.starts_with("payout") {
-        return None;
-    }
-    let currency = currency?;
     let amount = |column| row.must(column, row.amount(column, currency));
     let (amount_minor, net_minor, mut fee_minor) = (amount("Amount"), amount("Net"), amount("Fee"));
     // Where tax is on the fee, it stands apart.
@@ -75,17 +71,15 @@ fn moved(row: &Row<'_>, kept: &Kept, assumed: Option<Currency>, is_numbered: boo
         let date = BusinessDate::from_days(row.must("Payout Date", row.day("Payout Date").map(BusinessDate::days)));
         Of { id: id.unwrap_or_else(|| kept.order_id(&format!("payout-{date}"))), currency, date }
     });
-    Some((payout, moved))
+    if kind == "payout" {
+        return payout.map(|of| Listed::Payout { line: row.line(), id: of.id, net_minor });
+    }
+    Some(payout.map_or(Listed::Unpaid, |of| Listed::Paid(of, moved)))
 }
 
 pub(super) fn read(table: &Table, kept: &Kept, currency: Option<Currency>) -> Result<Understood, Faults> {
     let mut payouts = Payouts::new("ShopifyPayments");
     let (assumed, is_numbered) = (currency.filter(|_| !table.has("Currency")), table.has("Payout ID"));
-    for (of, moved) in table.rows(|row| moved(row, kept, assumed, is_numbered))?.into_iter().flatten() {
-        match of {
-            Some(of) => payouts.add(of, moved),
-            None => payouts.unpaid += 1,
-        }
-    }
+    payouts.add_all(table.rows(|row| listed(row, kept, assumed, is_numbered))?.into_iter().flatten());
     payouts.finish("payouts of Shopify Payments", table)
 }

@@ -4,7 +4,7 @@
 use stockmesh_tables::{Columns, Faults, Row, Table};
 use stockmesh_types::{BusinessDate, Currency};
 
-use super::{Moved, Of, PayoutKind, Payouts, currency_of, order_in};
+use super::{Listed, Moved, Of, PayoutKind, Payouts, currency_of, order_in};
 use crate::Understood;
 use crate::amount::shown;
 use crate::kept::Kept;
@@ -44,19 +44,24 @@ fn kind_of(category: &str, description: &str, gross_minor: i64) -> PayoutKind {
     }
 }
 
-/// A row: its payout, and what it moved; none: it is the payout itself.
-fn moved(row: &Row<'_>, kept: &Kept, assumed: Option<Currency>) -> Option<(Option<Of>, Moved)> {
+/// A row; none: it is wrong, or undoes a payout and is part of no other.
+fn listed(row: &Row<'_>, kept: &Kept, assumed: Option<Currency>) -> Option<Listed> {
     let category = row.text(CATEGORY).to_lowercase();
-    let currency = currency_of(row, "currency", assumed);
+    let currency = currency_of(row, "currency", assumed)?;
     let (source, payout) = (row.text(SOURCE), row.code(PAYOUT));
-    // Payouts were called transfers once.
-    let is_payout = payout.as_ref() == Some(&source);
-    if is_payout || matches!(category.as_str(), "payout" | "payout_reversal" | "payout_cancel" | "payout_failure") {
-        return None;
-    }
-    let currency = currency?;
     let amount = |column| row.must(column, row.amount(column, currency));
     let (gross_minor, fee_minor, net_minor) = (amount(GROSS), amount("fee"), amount("net"));
+    // Money that one payout took early or gave back changes the total of another.
+    let is_of_another = payout.as_ref().is_some_and(|id| !source.is_empty() && *id != source);
+    let is_undone = matches!(category.as_str(), "payout_reversal" | "payout_cancel" | "payout_failure");
+    if is_undone && payout.as_ref().is_none_or(|id| *id == source) {
+        return None;
+    }
+    // Payouts were called transfers once.
+    if payout.as_ref() == Some(&source) || (category == "payout" && !(is_of_another && net_minor < 0)) {
+        let id = payout.unwrap_or_else(|| row.text(ID));
+        return Some(Listed::Payout { line: row.line(), id, net_minor });
+    }
     if gross_minor - fee_minor != net_minor {
         let [net, found] = [net_minor, gross_minor - fee_minor].map(|minor| shown(minor, currency));
         row.wrong("net", format!("it is {net}, and gross less fee is {found}"));
@@ -77,17 +82,12 @@ fn moved(row: &Row<'_>, kept: &Kept, assumed: Option<Currency>) -> Option<(Optio
         let date = row.must(DATE, row.day(DATE).map(BusinessDate::days));
         Of { id, currency, date: BusinessDate::from_days(date) }
     });
-    Some((payout, moved))
+    Some(payout.map_or(Listed::Unpaid, |of| Listed::Paid(of, moved)))
 }
 
 pub(super) fn read(table: &Table, kept: &Kept, currency: Option<Currency>) -> Result<Understood, Faults> {
     let mut payouts = Payouts::new("Stripe");
     let assumed = currency.filter(|_| !table.has("currency"));
-    for (of, moved) in table.rows(|row| moved(row, kept, assumed))?.into_iter().flatten() {
-        match of {
-            Some(of) => payouts.add(of, moved),
-            None => payouts.unpaid += 1,
-        }
-    }
+    payouts.add_all(table.rows(|row| listed(row, kept, assumed))?.into_iter().flatten());
     payouts.finish("payouts of Stripe", table)
 }

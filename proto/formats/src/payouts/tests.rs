@@ -1,0 +1,185 @@
+//! Payouts of each provider, read from made-up tables.
+
+use super::*;
+
+fn line(kind: PayoutKind, gross_minor: i64, fee_minor: i64) -> Option<(PayoutKind, String, i64, i64)> {
+    let (order, name) = ("#1001".to_owned(), "tax txr_1".to_owned());
+    let reference = String::new();
+    let line = Moved { line: 1, kind, order, name, gross_minor, fee_minor, reference }.into_line()?;
+    Some((line.kind, line.order, line.amount_minor, line.fee_minor))
+}
+
+#[test]
+fn a_row_whose_amount_is_not_that_of_its_kind_keeps_its_name() {
+    use PayoutKind::{Fee, Other, Refund, Sale};
+    let of = |kind, order: &str, amount_minor, fee_minor| Some((kind, order.to_owned(), amount_minor, fee_minor));
+    assert_eq!(line(Sale, 500, 20), of(Sale, "1001", 500, 20));
+    assert_eq!(line(Refund, -500, -20), of(Refund, "1001", -500, -20));
+    assert_eq!(line(Refund, 500, 0), of(Other, "tax-txr_1", 500, 0));
+    assert_eq!(line(Sale, 0, 15), of(Fee, "", -15, 0));
+    assert_eq!(line(Fee, -50, 0), of(Fee, "", -50, 0));
+    // A fee that was given back by itself.
+    assert_eq!(line(Fee, 50, 0), of(Other, "tax-txr_1", 50, 0));
+    assert_eq!(line(Sale, 0, 0), None);
+}
+
+#[test]
+fn orders_are_found_in_descriptions() {
+    for (text, order) in [
+        ("Invoice 1001", "1001"),
+        ("Order #1001", "1001"),
+        ("Chargeback on Invoice 1001.", "1001"),
+        ("Payment for SH-17 (web)", "SH-17"),
+        ("Subscription", ""),
+    ] {
+        assert_eq!(order_in(text), order);
+    }
+    for (text, id) in [("TX1 batch 7, Shop", "TX1-batch-7-Shop"), ("#-x", "x"), ("é", "unnamed"), ("", "unnamed")] {
+        assert_eq!(id_of(text), id);
+    }
+}
+
+type Line = (PayoutKind, String, i64, i64);
+
+/// Ids of payouts, with what reaches the bank and their lines; or why there are none.
+fn payouts(text: &str) -> Result<Vec<(String, i64, Vec<Line>)>, String> {
+    let currency = Currency::new("USD").ok();
+    let read = crate::understand(text.as_bytes().to_vec(), &Kept::default(), currency);
+    let Content::Payouts(all) = read.map_err(|faults| faults.to_string())?.content else { panic!("{text}") };
+    let line = |line: PayoutLine| (line.kind, line.order, line.amount_minor, line.fee_minor);
+    let of = |one: Payout| (one.id, one.total_minor, one.lines.into_iter().map(line).collect());
+    Ok(all.into_iter().map(of).collect())
+}
+
+#[test]
+fn older_files_of_shopify_have_a_payout_a_day() {
+    use PayoutKind::{Chargeback, Fee, Refund, ReserveHeld, Sale};
+    let text = "Transaction Date,Type,Order,Payout Status,Payout Date,Amount,Fee,Net\n\
+                2026-10-12 10:14:03 -0400,charge,#1001,paid,2026-10-14,64.00,2.16,61.84\n\
+                2026-10-13 11:00:00 -0400,dispute,#975,paid,2026-10-14,-49.00,15.00,-64.00\n\
+                2026-10-13 11:00:00 -0400,chargeback_fee,#974,paid,2026-10-14,-15.00,0.00,-15.00\n\
+                2026-10-13 11:00:00 -0400,reserved_funds,,Deposited,2026-10-14,-10.00,0.00,-10.00\n\
+                2026-10-13 09:41:00 -0400,refund,#998,paid,2026-10-15,-22.00,0.00,-22.00\n\
+                2026-10-16 09:41:00 -0400,charge,#1004,pending,,20.00,0.90,19.10\n";
+    let line = |kind, order: &str, amount, fee| (kind, order.to_owned(), amount, fee);
+    let first = vec![
+        line(Sale, "1001", 6_400, 216),
+        line(Chargeback, "975", -4_900, 1_500),
+        line(Fee, "", -1_500, 0),
+        line(ReserveHeld, "", -1_000, 0),
+    ];
+    let expected = vec![
+        ("payout-2026-10-14".to_owned(), -2_716, first),
+        ("payout-2026-10-15".to_owned(), -2_200, vec![line(Refund, "998", -2_200, 0)]),
+    ];
+    assert_eq!(payouts(text), Ok(expected));
+}
+
+#[test]
+fn the_balance_history_of_stripe_is_read_where_it_names_payouts() {
+    use PayoutKind::{Chargeback, Refund, Sale};
+    let text = "id,Type,Source,Amount,Fee,Net,Currency,Created (UTC),Available On (UTC),Description,Transfer,Transfer Date (UTC)\n\
+                txn_1,charge,ch_2,849.00,24.92,824.08,usd,2026-07-14 07:45,2026-07-16 00:00,Order ID: R1-X7,po_1,2026-07-18 00:00\n\
+                txn_2,refund,ch_1,-249.00,-7.52,-241.48,usd,2026-07-14 15:34,2026-07-16 15:34,REFUND FOR CHARGE (Order ID: R2-X8),po_1,2026-07-18 00:00\n\
+                txn_3,adjustment,dp_1,-20.00,15.00,-35.00,usd,2026-07-14 15:34,2026-07-16 15:34,Chargeback withdrawal for ch_9,po_1,2026-07-18 00:00\n\
+                txn_4,transfer,po_1,-547.60,0.00,-547.60,usd,2026-07-15 04:28,2026-07-16 00:00,STRIPE TRANSFER,po_1,2026-07-18 00:00\n\
+                txn_5,charge,ch_3,9.00,0.92,8.08,usd,2026-07-20 07:45,2026-07-26 00:00,Order ID: R3-X7,,\n";
+    let lines = vec![
+        (Sale, "R1-X7".to_owned(), 84_900, 2_492),
+        (Refund, "R2-X8".to_owned(), -24_900, -752),
+        (Chargeback, "ch_9".to_owned(), -2_000, 1_500),
+    ];
+    assert_eq!(payouts(text), Ok(vec![("po_1".to_owned(), 54_760, lines)]));
+    let without = text.replace(",Transfer,Transfer Date (UTC)", ",a,b");
+    assert!(payouts(&without).unwrap_err().contains("export the report \"Payout reconciliation\""));
+}
+
+#[test]
+fn a_list_of_payouts_says_what_it_lacks() {
+    let text = "Payout Date,Status,Charges,Refunds,Adjustments,Reserved Funds,Fees,Retried Amount,Total,Currency\n\
+                2026-07-17,paid,554.11,-22.87,0.00,0.00,24.41,0.00,506.83,USD\n";
+    assert!(payouts(text).unwrap_err().contains("export the transactions of the payouts"));
+}
+
+const SHOPIFY: &str = "Type,Order,Payout Status,Payout Date,Payout ID,Amount,Fee,Net\n\
+                       charge,#1,paid,2026-10-14,77,10.00,1.00,9.00\n";
+const STRIPE: &str = "id,Type,Source,Amount,Fee,Net,Transfer,Transfer Date (UTC)\n\
+                      txn_1,charge,ch_1,10.00,1.00,9.00,po_7,2026-10-14\n";
+
+fn totals(text: &str) -> Result<Vec<i64>, String> {
+    Ok(payouts(text)?.into_iter().map(|(_, total_minor, _)| total_minor).collect())
+}
+
+#[test]
+fn a_payout_is_held_against_its_own_row() {
+    let shopify = |net| format!("{SHOPIFY}payout,,paid,2026-10-14,77,{net},0.00,{net}\n");
+    let stripe = |net| format!("{STRIPE}txn_2,payout,po_7,{net},0.00,{net},po_7,2026-10-14\n");
+    for text in [shopify("-9.00"), stripe("-9.00"), stripe("9.00")] {
+        assert_eq!(totals(&text), Ok(vec![900]), "{text}");
+    }
+    for (text, id) in [(shopify("-25.00"), "77"), (stripe("-25.00"), "po_7")] {
+        let wrong = format!("line 3: payout {id} is 25.00 USD, and its rows come to 9.00 USD: rows are missing");
+        assert_eq!(totals(&text), Err(wrong));
+    }
+}
+
+#[test]
+fn what_another_payout_took_or_gave_back_is_a_line() {
+    for (text, total_minor) in [
+        (format!("{SHOPIFY}payout_failure,,paid,2026-10-14,77,5.00,0.00,5.00\n"), 1_400),
+        (format!("{STRIPE}txn_2,payout_failure,po_6,5.00,0.00,5.00,po_7,2026-10-14\n"), 1_400),
+        (format!("{STRIPE}txn_2,payout,po_6,-5.00,0.00,-5.00,po_7,2026-10-14\n"), 400),
+    ] {
+        let (_, found_minor, lines) = payouts(&text).unwrap().remove(0);
+        assert_eq!((found_minor, lines.last().map(|line| line.0)), (total_minor, Some(PayoutKind::Other)), "{text}");
+    }
+}
+
+#[test]
+fn payouts_without_rows_are_told() {
+    let by_hand = "txn_2,payout,po_8,-5.00,0.00,-5.00,,\n";
+    let text = format!("{STRIPE}{by_hand}");
+    let read = crate::understand(text.clone().into(), &Kept::default(), Currency::new("USD").ok()).unwrap();
+    assert_eq!(read.notes, ["left out, payouts of which the file names no rows: 1"]);
+    let told = totals(&text.replace("po_7,2026-10-14", ",")).unwrap_err();
+    assert!(told.starts_with("no row says which of its payouts it belongs to"), "{told}");
+}
+
+#[test]
+fn a_batch_that_is_carried_over_is_a_payout_of_nothing() {
+    let open = "Merchant Account,Psp Reference,Merchant Reference,Creation Date,Type,Gross Currency,Gross Debit (GC),\
+                Gross Credit (GC),Net Currency,Net Debit (NC),Net Credit (NC),Batch Number\n\
+                Shop,1,o-1,2026-10-13,Settled,USD,,10.00,USD,,9.00,4\n";
+    assert_eq!(payouts(open), Ok(Vec::new()));
+    let closed = format!("{open}Shop,,,2026-10-14,Balancetransfer,,,,USD,9.00,,4\n");
+    let lines =
+        vec![(PayoutKind::Sale, "o-1".to_owned(), 1_000, 100), (PayoutKind::ReserveHeld, String::new(), -900, 0)];
+    assert_eq!(payouts(&closed), Ok(vec![("Shop-4".to_owned(), 0, lines)]));
+}
+
+#[test]
+fn memos_of_paypal_have_no_effect() {
+    let text = "Date,Type,Status,Currency,Gross,Fee,Net,Transaction ID,Balance,Balance Impact\n\
+                2026-10-13,Order,Completed,USD,10.00,...,...,A1,...,Memo\n\
+                2026-10-13,Payment,Completed,USD,10.00,-1.00,9.00,A2,9.00,Credit\n\
+                2026-10-14,Withdrawal,Completed,USD,-9.00,0.00,-9.00,A3,0.00,Debit\n";
+    assert_eq!(totals(text), Ok(vec![900]));
+    let later = "2026-10-15,Withdrawal,Pending,USD,-4.00,0.00,-4.00,A4,-4.00,Debit\n\
+                 2026-10-15,Payment,Completed,USD,4.00,0.00,4.00,A5,0.00,Credit\n";
+    let told = totals(&format!("{text}{later}")).unwrap_err();
+    assert!(told.ends_with("rows are missing, or one that is not completed changed it"), "{told}");
+}
+
+#[test]
+fn other_reports_of_providers_say_which_one_is_read() {
+    for (heading, way_out) in [
+        ("settlement-id\ttotal-amount\tprice-type\tprice-amount", "flat file V2"),
+        ("Merchant Account,Psp Reference,Booking Date,Record Type", "\"Settlement details\""),
+        ("Date,Description,Currency,Gross,Fee,Net,Transaction ID,Reference Txn ID", "download the activity"),
+        ("Date,Fuseau horaire,Net,Numéro de transaction", "in English or German"),
+        ("Data,Fuso orario,Netto,Codice transazione", "in English or German"),
+    ] {
+        let told = payouts(&format!("{heading}\n")).unwrap_err();
+        assert!(told.starts_with("it is ") && told.contains(way_out), "{told}");
+    }
+}
