@@ -1,7 +1,7 @@
-//! Gift cards with their balances. A payment by gift card lowers its balance. An unknown number belongs to another
-//! system: its payments are accepted without a check.
+//! Gift cards with their balances. A payment by gift card lowers its balance, and a refund raises it. An unknown
+//! number belongs to another system: its payments are accepted without a check.
 //!
-//! A number is as good as money, so cards are kept by keyed hashes of them. Payments keep the number that was given with them.
+//! A number is as good as money, so cards are kept by keyed hashes of them.
 //!
 //! Must not know: payments, the books.
 
@@ -55,6 +55,14 @@ pub fn hash(keys: &Keys, number: &str) -> Vec<u8> {
     keys.word(&format!("gift card {}", plain.collect::<String>()))
 }
 
+/// The end of a number, by which its owner tells the card: four characters, and never more than half of them.
+#[must_use]
+pub fn shown(number: &str) -> String {
+    let plain: Vec<char> = number.chars().filter(|letter| letter.is_alphanumeric()).collect();
+    let end = &plain[plain.len() - (plain.len() / 2).min(4)..];
+    if end.is_empty() { String::new() } else { ['…'].iter().chain(end).collect() }
+}
+
 /// Adds cards. One that is there already keeps its balance.
 ///
 /// # Errors
@@ -70,7 +78,7 @@ pub fn add(connection: &Connection, keys: &Keys, cards: &[GiftCard]) -> Result<(
 }
 
 /// A card without its number, by the hash of that.
-fn find(connection: &Connection, card: &[u8]) -> Result<Option<GiftCard>, StoreError> {
+pub(crate) fn find(connection: &Connection, card: &[u8]) -> Result<Option<GiftCard>, StoreError> {
     let sql = "SELECT program, currency, balance_minor FROM gift_card WHERE number = ?1";
     let read = |row: &rusqlite::Row<'_>| {
         let balance = Some(Money { currency_code: row.get(1)?, minor: row.get(2)? });
@@ -94,6 +102,15 @@ pub fn spend(connection: &Connection, card: &[u8], currency_code: &str, minor: i
     let sql = "UPDATE gift_card SET balance_minor = balance_minor - ?2 WHERE number = ?1";
     connection.prepare_cached(sql)?.execute(params![card, minor])?;
     Ok(())
+}
+
+/// Puts an amount onto a card. False: no card of this number and currency is known here.
+///
+/// # Errors
+/// A fault.
+pub fn put_back(connection: &Connection, card: &[u8], currency_code: &str, minor: i64) -> Result<bool, StoreError> {
+    let sql = "UPDATE gift_card SET balance_minor = balance_minor + ?3 WHERE number = ?1 AND currency = ?2";
+    Ok(connection.prepare_cached(sql)?.execute(params![card, currency_code, minor])? > 0)
 }
 
 /// The service.
@@ -120,6 +137,12 @@ impl GiftCardService for Handler {
 mod tests {
     use super::*;
     use crate::store::Store;
+
+    #[test]
+    fn no_more_than_the_end_of_a_number_is_shown() {
+        let shown = ["6006 4917 0000 1234", "GC-778", "7", ""].map(shown);
+        assert_eq!(shown, ["…1234", "…78", "", ""]);
+    }
 
     #[test]
     fn a_card_pays_as_much_as_is_left_on_it() {

@@ -29,8 +29,8 @@ use super::look::{MOST_WAITING, authorise, claims_of, problems};
 use super::reuse::follow;
 use super::{money_of, moves, pay_back, tables};
 use crate::capability::Desk;
-use crate::own_order;
 use crate::store::{Stop, StoreError, note, signed};
+use crate::{gift_cards, own_order};
 
 /// Kinds of the lists' tokens.
 const PAYMENTS: &str = "payments";
@@ -196,10 +196,13 @@ fn confirm(connection: &Connection, number: u64, reference: &str, by: &Principal
         let message = format!("command {number} is {}, and no refund that a person pays", command.step.word());
         return Err(Reject::new(Reason::PaymentCommandState, message).field("number").into());
     }
-    let outcome = Outcome::Refunded { reference: reference.to_owned(), minor: command.amount_minor };
-    if let Some(mut payment) = tables::find(connection, &command.payment_id)? {
+    let payment = tables::find(connection, &command.payment_id)?;
+    let is_gift_card = payment.as_ref().is_some_and(|payment| payment.kind == Kind::GiftCard);
+    let reference = if is_gift_card { gift_cards::shown(reference) } else { reference.to_owned() };
+    let outcome = Outcome::Refunded { reference: reference.clone(), minor: command.amount_minor };
+    if let Some(mut payment) = payment {
         payment.hear(&command, &outcome);
-        moves::put(connection, &payment, Refund { reference, cause: &command.cause })?;
+        moves::put(connection, &payment, Refund { reference: &reference, cause: &command.cause })?;
     }
     command.hear(&outcome, now_ms());
     tables::update_command(connection, &command)?;

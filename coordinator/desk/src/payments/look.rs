@@ -10,10 +10,10 @@ use stockmesh_desk_core::payments::{
 use stockmesh_proto::desk::v1::{OrderMoney, PaymentProblem};
 use stockmesh_types::{ExceptionCode, Terms};
 
-use super::moves;
 use super::tables::{
     self, New, add_command, add_under, authorisation_key, commands_of, credits, find, of_order, paid_orders, put,
 };
+use super::{gift_card, moves};
 use crate::orders;
 use crate::store::{StoreError, signed};
 
@@ -110,12 +110,15 @@ fn add(connection: &Connection, order_id: &str, wanted: &Wanted, cause: &str, no
         Wanted::Void { payment_id } => New { payment_id, verb: Verb::Void, ..new },
         Wanted::Refund { payment_id, minor, cause, by_hand } => {
             let step = if *by_hand { Step::ByHand } else { Step::Waiting };
-            New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, step, ..new }
+            let new = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, step, ..new };
+            if *by_hand && gift_card::refund(connection, payment_id, *minor)? {
+                return refund_at_once(connection, new);
+            }
+            new
         }
         Wanted::SetOff { payment_id, minor, cause } => {
-            let step = Step::Done;
-            let new = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, step, ..new };
-            return set_off(connection, &new);
+            let new = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, ..new };
+            return refund_at_once(connection, new);
         }
         Wanted::Allow { payment_id, minor } => New { payment_id, verb: Verb::Allow, amount_minor: *minor, ..new },
         Wanted::Renew { payment_id, minor } => return renew(connection, payment_id, *minor, now_ms),
@@ -125,9 +128,10 @@ fn add(connection: &Connection, order_id: &str, wanted: &Wanted, cause: &str, no
     add_command(connection, &new)
 }
 
-/// A refund of an amount that nobody had paid: it is done at once.
-fn set_off(connection: &Connection, new: &New<'_>) -> Result<(), StoreError> {
-    add_command(connection, new)?;
+/// A refund that needs neither provider nor person: of a waived amount, or onto a gift card that the desk keeps.
+fn refund_at_once(connection: &Connection, new: New<'_>) -> Result<(), StoreError> {
+    let new = New { step: Step::Done, ..new };
+    add_command(connection, &new)?;
     let Some(mut payment) = find(connection, new.payment_id)? else { return Ok(()) };
     payment.set_off(new.amount_minor);
     moves::put(connection, &payment, Refund { reference: "", cause: new.cause })

@@ -13,6 +13,7 @@
 
 mod coordinator;
 mod events;
+mod gift_card;
 mod grpc;
 mod look;
 mod moves;
@@ -96,13 +97,9 @@ pub async fn add(desk: &Desk, request: &AddPaymentRequest, by: &Principal) -> Re
     let provider = desk.payments.provider().map(|provider| provider.name()).unwrap_or_default();
     let (payment, by) = (grpc::read(request, provider, now_ms())?, by.clone());
     let card = (payment.kind == Kind::GiftCard).then(|| gift_cards::hash(&desk.keys, &payment.reference));
-    let work = move |connection: &Connection| {
-        let is_new = tables::find(connection, &payment.payment_id)?.is_none();
-        let payment = grpc::add(connection, payment, &by)?;
-        if let Some(card) = card.filter(|_| is_new) {
-            gift_cards::spend(connection, &card, &payment.currency_code, payment.amounts.asked_minor)?;
-        }
-        Ok(payment)
+    let work = move |connection: &Connection| match card {
+        Some(card) => gift_card::add(connection, payment, &card, &by),
+        None => grpc::add(connection, payment, &by),
     };
     desk.writer.run(work).await
 }

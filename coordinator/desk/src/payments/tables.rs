@@ -105,6 +105,13 @@ CREATE TABLE payment_move (
     body BLOB NOT NULL                 -- stockmesh.feed.v1.EntryBody
 ) STRICT;
 ",
+    "
+-- Gift cards that payments named.
+CREATE TABLE payment_gift_card (
+    payment_id TEXT PRIMARY KEY,
+    card BLOB NOT NULL                 -- keyed hash of its number
+) STRICT, WITHOUT ROWID;
+",
 ];
 
 const PAYMENT: &str = "payment_id, order_id, kind, currency_code, asked_minor, authorised_minor, captured_minor, \

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use stockmesh_desk_core::payments::{Kind, Outcome, Payment, Step, Verb, waiver_refund};
 use stockmesh_proto::common::v1::{HoldReason, LinePrice, Money, Order, OrderHold, OrderLine, PaymentTerms};
-use stockmesh_proto::desk::v1::{OrderMoney, WaivePaymentRequest};
+use stockmesh_proto::desk::v1::{AddPaymentRequest, GiftCard, OrderMoney, WaivePaymentRequest};
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
@@ -21,8 +21,10 @@ use super::provider::tests::open;
 use super::provider::{Gateway, News, PaymentProvider, Task};
 use super::send::{Receiver, begin, finish, resume};
 use super::tables::{self, commands_of};
-use super::{expect_credit, waive};
+use super::{expect_credit, gift_card, grpc, waive};
 use crate::config::config_of;
+use crate::gift_cards;
+use crate::keys::Keys;
 use crate::store::{Stop, Store, rebuild, take_entries};
 
 /// A desk's file, with a feed that tells it of orders, and a clock.
@@ -210,6 +212,50 @@ async fn cash_and_gift_cards_are_paid_back_by_people() {
     );
     assert_eq!(tables::waiting(shop.connection()).unwrap(), 2);
     assert_eq!(tables::unanswered(shop.connection()).unwrap(), 0, "other orders are paid meanwhile");
+}
+
+#[test]
+fn a_refund_goes_back_onto_the_gift_card_that_paid_and_its_number_is_kept_nowhere() {
+    const NUMBER: &str = "6006491700001234";
+    let mut shop = Shop::new();
+    let keys = Keys::open(&shop.dir.path().join("key")).unwrap();
+    let pounds = |minor| Some(Money { currency_code: "GBP".to_owned(), minor });
+    let card = GiftCard { number: NUMBER.to_owned(), program: "Main".to_owned(), balance: pounds(6_000) };
+    gift_cards::add(shop.connection(), &keys, &[card]).unwrap();
+    let left = |shop: &Shop| gift_cards::find(shop.connection(), &gift_cards::hash(&keys, NUMBER)).unwrap().unwrap();
+    let pay = |shop: &Shop, number: &str| {
+        let request = AddPaymentRequest {
+            payment_id: "p-1".to_owned(),
+            order_id: "o-1".to_owned(),
+            kind: "gift-card".to_owned(),
+            amount: pounds(5_000),
+            reference: number.to_owned(),
+            ..AddPaymentRequest::default()
+        };
+        let by = Principal { kind: PrincipalKind::System, id: "web".to_owned() };
+        let payment = grpc::read(&request, "", shop.now_ms).unwrap();
+        gift_card::add(shop.connection(), payment, &gift_cards::hash(&keys, number), &by)
+    };
+    shop.tell(placed("o-1", PaymentTerms::Prepaid));
+    for _ in 0..2 {
+        assert_eq!(pay(&shop, NUMBER).unwrap().reference, "…1234");
+        assert_eq!(left(&shop).balance, pounds(1_000));
+    }
+    let other = pay(&shop, "6006491799991234");
+    assert!(matches!(other, Err(Stop::Reject(reject)) if reject.reason == Reason::PaymentExists));
+
+    shop.tell(shipped("o-1", 2));
+    shop.tell(Fact::RefundCommitted(refund("o-1", "r-1", 2_500)));
+    for _ in 0..3 {
+        look(shop.connection(), shop.now_ms).unwrap();
+        assert_eq!((left(&shop).balance, shop.figures("o-1")), (pounds(3_500), [5_000, 0, 5_000, 2_500, 0]));
+    }
+    assert_eq!(shop.money("o-1").problems, [], "nothing is left to a person");
+    shop.store = None;
+    for file in std::fs::read_dir(shop.dir.path()).unwrap().map(Result::unwrap).filter(|one| one.path().is_file()) {
+        let bytes = std::fs::read(file.path()).unwrap();
+        assert!(!bytes.windows(NUMBER.len()).any(|part| part == NUMBER.as_bytes()), "{file:?} has the number");
+    }
 }
 
 #[tokio::test]

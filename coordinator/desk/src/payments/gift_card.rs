@@ -1,0 +1,41 @@
+//! Payments by gift card: the amount is taken off the card, and refunds go back onto it.
+//!
+//! A number is as good as money. A payment keeps its keyed hash and its last characters: pages, finance and backups never have the whole.
+
+use rusqlite::{Connection, OptionalExtension, params};
+use stockmesh_desk_core::payments::Payment;
+use stockmesh_types::{Principal, Reason, Reject};
+
+use super::{grpc, tables};
+use crate::gift_cards;
+use crate::store::{Stop, StoreError};
+
+/// The hash of the card of a payment; `None`: the payment named none.
+fn card_of(connection: &Connection, payment_id: &str) -> Result<Option<Vec<u8>>, StoreError> {
+    let mut statement = connection.prepare_cached("SELECT card FROM payment_gift_card WHERE payment_id = ?1")?;
+    Ok(statement.query_row([payment_id], |row| row.get(0)).optional()?)
+}
+
+/// Adds a payment whose reference is the number of a card, and `card` its hash. A repeat takes nothing off again.
+pub(super) fn add(connection: &Connection, payment: Payment, card: &[u8], by: &Principal) -> Result<Payment, Stop> {
+    let is_new = !tables::exists(connection, &payment.payment_id)?;
+    let reference = gift_cards::shown(&payment.reference);
+    let payment = grpc::add(connection, Payment { reference, ..payment }, by)?;
+    if is_new {
+        gift_cards::spend(connection, card, &payment.currency_code, payment.amounts.asked_minor)?;
+        let sql = "INSERT INTO payment_gift_card (payment_id, card) VALUES (?1, ?2)";
+        connection.prepare_cached(sql)?.execute(params![payment.payment_id, card])?;
+    } else if card_of(connection, &payment.payment_id)?.is_some_and(|known| known != card) {
+        let message = format!("payment {} exists, with another gift card", payment.payment_id);
+        return Err(Reject::new(Reason::PaymentExists, message).field("reference").into());
+    }
+    Ok(payment)
+}
+
+/// Puts a refund onto the card that paid. False: the payment is of no card that the desk keeps, and nothing changed.
+pub(super) fn refund(connection: &Connection, payment_id: &str, minor: i64) -> Result<bool, StoreError> {
+    let (Some(card), Some(payment)) = (card_of(connection, payment_id)?, tables::find(connection, payment_id)?) else {
+        return Ok(false);
+    };
+    gift_cards::put_back(connection, &card, &payment.currency_code, minor)
+}
