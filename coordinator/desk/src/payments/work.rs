@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};
 use rusqlite::Connection;
-use stockmesh_desk_core::payments::Outcome;
+use stockmesh_desk_core::payments::{Outcome, Verb};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 use tokio::sync::watch;
@@ -23,6 +23,8 @@ use crate::capability::Desk;
 const INTERVAL: Duration = Duration::from_millis(250);
 /// Longest attempt to carry out a command.
 const PATIENCE: Duration = Duration::from_secs(45);
+/// Longest wait of a refund for the copy of the desk. With [`PATIENCE`] it ends before the command is sent again.
+const COPYING: Duration = Duration::from_secs(10);
 /// Commands to the provider at a time.
 const TO_PROVIDER: usize = 16;
 /// Commands to the coordinator at a time.
@@ -117,11 +119,16 @@ impl Worker {
         let (payments, orders) = self.desk.writer.run(take).await?;
         for task in payments {
             let provider = self.desk.payments.provider_of(task.payment.as_ref());
+            let desk = Arc::clone(&self.desk);
             self.to_provider.push(Box::pin(async move {
                 let provider = match provider {
                     Ok(provider) => provider,
                     Err(why) => return (task.command.number, Err(why), None),
                 };
+                // A copy that took over without the command might pay the refund again, from another payment of the order.
+                if task.command.verb == Verb::Refund && !desk.changes.reached(COPYING).await {
+                    tracing::info!(command = task.command.number, "a refund is sent that the copy of the desk lacks");
+                }
                 let answer = in_time(provider.carry_out(&task)).await;
                 let fee = fee_after(&*provider, &task, &answer).await;
                 (task.command.number, answer, fee)

@@ -11,7 +11,7 @@ use crate::network::{Network, PATIENCE};
 use crate::process::{Desk, Machine};
 
 /// Waits until a copy has everything that the desk had a moment ago.
-fn wait_for_copy(copy: &Desk, after_ms: i64) {
+pub fn wait_for_copy(copy: &Desk, after_ms: i64) {
     let end = Instant::now() + PATIENCE;
     loop {
         let status = copy.json(&["status"]);
@@ -37,7 +37,7 @@ fn wait_for_trouble(copy: &Desk, words: &str) {
 }
 
 /// Waits until a copy that takes over serves as the desk. Nobody answers at its address for a moment, and before that it is still the copy.
-fn wait_until_desk(copy: &Desk) {
+pub fn wait_until_desk(copy: &Desk) {
     let end = Instant::now() + PATIENCE;
     loop {
         let (code, text) = copy.run(&["status"]);

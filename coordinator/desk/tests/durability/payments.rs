@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use axum::http::Request;
 use serde_json::Value;
 use stockmesh_desk::http::{Client, Reach};
+use stockmesh_desk::store::open_reader;
 use stockmesh_desk::web;
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -15,6 +16,7 @@ use stockmesh_proto::feed::v1::{EntryBody, RefundCommitted};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
+use crate::copies::{wait_for_copy, wait_until_desk};
 use crate::facts::{order_id, to_desk};
 use crate::network::{Network, PATIENCE};
 use crate::process::{Desk, Machine, kept_address};
@@ -118,4 +120,38 @@ async fn payments_take_effect_once_however_often_the_desk_is_killed() {
         assert_eq!(sums, (PRICE, REFUND), "p-{n}: {:#?}", small.intents);
     }
     assert_eq!(small.refunds.len() as u64, ORDERS);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_copy_has_a_refund_before_the_provider_pays_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_stop, stopping) = watch::channel(false);
+    let (small, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(web::serve(router(&small), listener, None, stopping));
+    let mut network = Network::start().await;
+    let first = Machine::new(&dir.path().join("first"), &network.address, None);
+    let second = Machine::new(&dir.path().join("second"), &network.address, Some(&first.address));
+    settle_on(&first, &url, &kept_address());
+    let mut desk = first.start();
+    let copy = second.start();
+    network.order(1);
+    desk.json(&["payment", "add", "p-0", &order_id(0), "12.50", "--method", "pm_card_visa"]);
+    wait_for_copy(&copy, stockmesh_service::clock::now_ms());
+
+    network.append(&to_desk(), &refund(0));
+    let end = Instant::now() + PATIENCE;
+    let key = loop {
+        if let Some(refund) = small.lock().unwrap().refunds.values().next() {
+            break refund["metadata"]["command"].as_str().unwrap().to_owned();
+        }
+        assert!(Instant::now() < end, "{:#}", desk.json(&["payment", "show", &order_id(0)]));
+        tokio::time::sleep(Duration::from_millis(2)).await;
+    };
+    desk.kill();
+    copy.json(&["take-over"]);
+    wait_until_desk(&copy);
+    let sql = "SELECT key FROM payment_command WHERE verb = 'refund'";
+    let kept: String = open_reader(&second.data()).unwrap().query_row(sql, [], |row| row.get(0)).unwrap();
+    assert_eq!(kept, key);
 }

@@ -128,6 +128,14 @@ impl Payments {
         }
     }
 
+    /// Money goes back once the copy has its command. That of an order with one payment does without, as when the copy is silent: the
+    /// provider knows it again.
+    fn copy_refund(&mut self, order_id: &str) {
+        if self.kept.orders.get(order_id).is_some_and(|paid| paid.payments.len() > 1) {
+            self.copy = self.kept.clone();
+        }
+    }
+
     /// The desk's machine is lost, perhaps, and another one goes on with its copy.
     pub(super) fn lose_machine(&mut self, now_ms: i64) -> bool {
         if self.is_none() || !self.chance(1) {
@@ -272,6 +280,9 @@ impl Payments {
         let Some(payment) = paid.payment(&command.payment_id).cloned() else { return false };
         let known = paid.refunds_beside(&command);
         let outcome = self.provider.carry_out(&command, &payment, &known, now_ms);
+        if command.verb == Verb::Refund {
+            self.copy_refund(order_id);
+        }
         if faults && self.chance(200) {
             return true;
         }
@@ -345,6 +356,7 @@ impl Payments {
         let Some(paid) = self.kept.orders.get_mut(order_id) else { return false };
         if let Some(at) = paid.commands.iter().position(|command| command.step == Step::ByHand) {
             let paid_back = Outcome::Refunded { reference: String::new(), minor: paid.commands[at].amount_minor };
+            self.copy_refund(order_id);
             self.answered(order_id, at, &paid_back, now_ms);
             return true;
         }

@@ -130,6 +130,8 @@ struct Place<'a> {
     is_capturing: bool,
     /// The provider has not answered whether it authorises it.
     is_asked: bool,
+    /// It will hold more in a moment: a capture is under way, or the first request for its authorisation.
+    is_filling: bool,
     /// The authorisation ends soon, or has ended.
     is_fading: bool,
     /// Asked for again by payments that continue this one.
@@ -160,6 +162,8 @@ impl<'a> Place<'a> {
             refunding_minor: refunding.map(|command| command.amount_minor).sum(),
             is_capturing: has(Verb::Capture),
             is_asked: has(Verb::Authorise),
+            // A customer may take a day to confirm a payment.
+            is_filling: has(Verb::Capture) || open().any(|one| one.verb == Verb::Authorise && one.trouble.is_empty()),
             is_fading: payment.expires_ms > 0 && fades_ms(payment) <= now_ms,
             renewed_minor: renewals.map(|renewal| renewal.amounts.asked_minor).sum(),
         }
@@ -277,7 +281,7 @@ impl Planner<'_> {
             let last = !place.payment.several_captures || to_come_minor <= 0;
             let left_minor = place.free_minor - minor;
             place.taken_minor += minor;
-            place.is_capturing = true;
+            (place.is_capturing, place.is_filling) = (true, true);
             (place.free_minor, place.rest_minor) = if last { (0, left_minor) } else { (left_minor, 0) };
             let payment_id = place.payment.payment_id.clone();
             self.plan.wanted.push(Wanted::Capture { payment_id, minor, last });
@@ -304,7 +308,7 @@ impl Planner<'_> {
                 beyond_minor -= rest_minor.max(0);
             }
             let kinds: &[Kind] = if cause.starts_with(OF_WAIVER) { &[Kind::Waived] } else { &SET_OFF_LAST };
-            for kind in kinds {
+            'places: for kind in kinds {
                 for place in self.places.iter_mut().filter(|place| place.payment.kind == *kind) {
                     let room_minor = place.payment.amounts.refundable_minor() - place.refunding_minor;
                     let minor = rest_minor.min(room_minor);
@@ -318,6 +322,10 @@ impl Planner<'_> {
                         } else {
                             Wanted::Refund { payment_id, minor, cause, by_hand }
                         });
+                    }
+                    // The rest waits for this card: a desk that was restored may have refunded it there already.
+                    if place.is_filling {
+                        break 'places;
                     }
                 }
             }

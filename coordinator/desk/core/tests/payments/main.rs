@@ -103,6 +103,34 @@ fn a_second_payment_is_told_and_goes_back() {
     assert_eq!((last.payment_id.as_str(), last.step), ("cash", Step::ByHand));
 }
 
+/// The desk hears of a refund before the provider has answered, as one does that goes on from a backup.
+#[test]
+fn a_refund_waits_for_a_card_that_is_being_captured() {
+    let mut world = World::new(1, PaymentTerms::Prepaid);
+    let total = world.claims().placed_minor;
+    world.pay("cash", Kind::Cash, 50);
+    world.pay("card", Kind::Card, total - 50);
+    world.ship(1, 9);
+    world.allow(1);
+    world.settle();
+    let refunds = world.commands.iter().filter(|command| command.verb == Verb::Refund);
+    let refunds: Vec<_> = refunds.map(|command| (command.payment_id.as_str(), command.amount_minor)).collect();
+    assert_eq!(refunds, [("card", 50)]);
+}
+
+#[test]
+fn a_refund_does_not_wait_for_a_customer_to_confirm_a_card() {
+    let mut world = World::new(1, PaymentTerms::Prepaid);
+    world.pay("cash", Kind::Cash, 50);
+    world.pay("card", Kind::Card, world.claims().placed_minor - 50);
+    world.commands[0].trouble = "the customer has to confirm the payment".to_owned();
+    world.ship(1, 9);
+    world.allow(1);
+    world.look();
+    let last = world.commands.last().unwrap();
+    assert_eq!((last.payment_id.as_str(), last.verb, last.amount_minor), ("cash", Verb::Refund, 50));
+}
+
 /// A customer pays all but 3.00, which two people waive. Later everything comes back: no more is refunded than was paid.
 #[test]
 fn a_waived_amount_lowers_the_price_and_is_never_paid_back() {
