@@ -1,7 +1,7 @@
 //! Orders of a shop: changes there are read, and each order with news on either side is looked at until both agree.
 //!
-//! A shop that does not answer stops all of its orders, and none of them counts a failure. While it is away, reservations that it made are kept: some of
-//! them are orders that the desk has not heard of.
+//! A shop that does not answer stops all of its orders, and each goes on within a minute once it does. While it is away,
+//! reservations that it made are kept: some of them are orders that the desk has not heard of.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -216,8 +216,7 @@ async fn look(desk: &Arc<Desk>, door: &Door, mut order: Kept) -> Result<bool, Fa
             (order.trouble, order.closed) = (String::new(), false);
         }
         Err(Failure::Order(why) | Failure::Shop(why)) => {
-            let delay = DELAYS_MS.get(order.tries as usize).copied().unwrap_or(DELAYS_MS[DELAYS_MS.len() - 1]);
-            order.due_ms = now + delay;
+            order.due_ms = now + delay_ms(order.tries, answers);
             order.failed_ms = if order.tries == 0 { now } else { order.failed_ms };
             order.tries = order.tries.saturating_add(1);
             order.closed &= order.trouble == why;
@@ -230,6 +229,16 @@ async fn look(desk: &Arc<Desk>, door: &Door, mut order: Kept) -> Result<bool, Fa
     }
     keep(desk, &order).await?;
     Ok(answers)
+}
+
+/// Pause after a failed look, by the failures before it. Silence says nothing of the order: a shop in a rush is slow for minutes, and the
+/// reservation of its order runs out meanwhile.
+pub(super) fn delay_ms(tries: u32, shop_answered: bool) -> i64 {
+    if shop_answered {
+        DELAYS_MS[(tries as usize).min(DELAYS_MS.len() - 1)]
+    } else {
+        (DELAYS_MS[0] * (i64::from(tries) + 1)).min(MINUTE_MS)
+    }
 }
 
 async fn keep(desk: &Desk, order: &Kept) -> Result<(), Reject> {

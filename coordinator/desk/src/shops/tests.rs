@@ -12,7 +12,7 @@ use stockmesh_proto::feed::v1::{EntryBody, OrderPlaced, RefundCommitted};
 use stockmesh_proto::prices::order_total_minor;
 use stockmesh_types::{Charge, FeedId};
 
-use super::orders::{next_of, onward};
+use super::orders::{delay_ms, next_of, onward};
 use super::port::Changed;
 use super::port::small::order;
 use super::port::tests::{read, settings};
@@ -65,6 +65,13 @@ fn an_order_costs_what_the_customer_paid_though_the_shop_does_not_round() {
     shop["items"][0]["requires_shipping"] = json!(false);
     let order = sold::request(&read(&shop), SHOP, &settings).unwrap().order.unwrap();
     assert_eq!((order.lines.len(), order_total_minor(&order)), (1, 675 + 395));
+}
+
+#[test]
+fn an_order_of_a_slow_shop_is_looked_at_again_within_a_minute() {
+    let seconds = |shop_answered| [0, 1, 2, 3, u32::MAX].map(|tries| delay_ms(tries, shop_answered) / 1_000);
+    assert_eq!(seconds(false), [5, 10, 15, 20, 60]);
+    assert_eq!(seconds(true), [5, 60, 600, 3_600, 21_600]);
 }
 
 #[test]

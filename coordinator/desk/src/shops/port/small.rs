@@ -23,6 +23,8 @@ pub struct Small {
     /// An edit that is under way: its note, and units by line.
     pub edit: Option<(String, BTreeMap<String, i64>)>,
     pub down: bool,
+    /// Metadata that orders get after they were read once.
+    pub late_metadata: Option<Value>,
     /// The next answer to a `POST` to this end of a path gets lost after it took effect.
     pub loses: &'static str,
 }
@@ -168,7 +170,13 @@ impl Small {
                 self.levels(&named.collect::<Vec<_>>())
             }
             ("POST", ["inventory-items", "location-levels", "batch"]) => self.put_levels(body),
-            ("GET", ["orders"]) => self.list(&first),
+            ("GET", ["orders"]) => {
+                let listed = self.list(&first);
+                if let Some(metadata) = self.late_metadata.take() {
+                    self.orders.iter_mut().for_each(|order| order["metadata"] = metadata.clone());
+                }
+                listed
+            }
             ("GET", ["orders", _, "changes"]) => {
                 let open = self.edit.iter().map(|(note, _)| json!({ "status": "pending", "internal_note": note }));
                 Ok(json!({ "order_changes": open.collect::<Vec<_>>() }))

@@ -89,6 +89,33 @@ async fn orders_are_read_from_a_change_on_and_wait_for_their_payment() {
 }
 
 #[tokio::test]
+async fn an_order_is_not_taken_before_its_checkout_has_named_its_reservation() {
+    let (small, shop, _stop) = open().await;
+    let named = json!({ "stockmesh_reservation": "cart_1.a" });
+    let seen = async || {
+        let (placed, _) = shop.order("order_1").await.unwrap().unwrap();
+        (placed.state, placed.reservation_id)
+    };
+    // The answer has the order of before the name, and the payment of after it.
+    with(&small, |small| small.orders.push(order(1, "authorized", &[("MUG", 2)])));
+    with(&small, |small| small.late_metadata = Some(named.clone()));
+    assert_eq!(seen().await, (State::Open, "cart_1.a".to_owned()));
+
+    let mut free = order(1, "not_paid", &[("MUG", 2)]);
+    for amount in ["/total", "/items/0/total", "/shipping_methods/0/total"] {
+        *free.pointer_mut(amount).unwrap() = json!(0);
+    }
+    let now = stockmesh_service::clock::now_ms();
+    for (placed_ms, metadata, state) in
+        [(now, Value::Null, State::Unpaid), (now, named, State::Open), (now - 3_600_000, Value::Null, State::Open)]
+    {
+        (free["created_at"], free["metadata"]) = (json!(stockmesh_service::moment::text(placed_ms)), metadata);
+        with(&small, |small| small.orders = vec![free.clone()]);
+        assert_eq!(seen().await.0, state, "{}", free["metadata"]);
+    }
+}
+
+#[tokio::test]
 async fn a_parcel_is_one_fulfillment_though_answers_get_lost() {
     let (small, shop, _stop) = open().await;
     with(&small, |small| small.orders.push(order(1, "captured", &[("LAMP", 1), ("MUG", 2)])));

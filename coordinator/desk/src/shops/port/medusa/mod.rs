@@ -10,11 +10,12 @@ use std::collections::BTreeMap;
 use axum::http::{Method, StatusCode};
 use serde_json::{Value, json};
 use stockmesh_desk_core::shops::{InShop, News, ShopParcel};
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::moment;
 use stockmesh_types::Currency;
 use tokio::sync::OnceCell;
 
-use super::{Changed, Level, Placed, Settings, Shop, Trouble};
+use super::{Changed, Level, Placed, Settings, Shop, State, Trouble};
 use crate::http::{Client, TrustError, json_request, list, text};
 use crate::web::request::encoded;
 use order::{FIELDS, PARCEL, payments, standing, units};
@@ -31,6 +32,8 @@ const MAX_TEXT: usize = 300;
 const NOTE: &str = "Stockmesh";
 /// Beginning of reservations that the module in the shop makes: they are named after carts.
 const CART: &str = "cart_";
+/// Longest checkout, from its order to the name of its reservation, milliseconds.
+const CHECKOUT_MS: i64 = 60_000;
 const LEVELS: &str =
     "id,sku,location_levels.location_id,location_levels.stocked_quantity,location_levels.reserved_quantity";
 
@@ -62,6 +65,18 @@ fn amount(minor: i64, currency: Currency) -> Value {
     let digits = currency.exponent() as usize;
     let text = if digits == 0 { minor.to_string() } else { format!("{}.{:0digits$}", minor / unit, minor % unit) };
     serde_json::from_str(&text).unwrap_or_default()
+}
+
+/// An order that is taken without its reservation takes other units, and its own stay kept for its cart.
+fn lacks_reservation(placed: &Placed) -> bool {
+    placed.state == State::Open && placed.reservation_id.is_empty()
+}
+
+/// An order that costs nothing has no payment which tells that its checkout is over.
+fn may_get_reservation(placed: &Placed, now_ms: i64) -> bool {
+    let amounts = placed.goods.iter().map(|goods| &goods.amount).chain([&placed.delivery]);
+    let is_free = amounts.map(|amount| amount.paid_minor).sum::<i64>() == 0;
+    lacks_reservation(placed) && is_free && (now_ms - placed.placed_ms).abs() < CHECKOUT_MS
 }
 
 fn items(units: &BTreeMap<String, i64>) -> Vec<Value> {
@@ -118,6 +133,11 @@ impl Medusa {
         let Some(order) = list(&found, "orders").first() else { return Ok(None) };
         let currency = Currency::entered(&text(order, "/currency_code").to_uppercase());
         Ok(Some((order.clone(), currency.map_err(|reject| Trouble::Refused(reject.message))?)))
+    }
+
+    async fn read(&self, id: &str) -> Result<Option<(Placed, InShop)>, Trouble> {
+        let Some((order, currency)) = self.find(id).await? else { return Ok(None) };
+        Ok(Some((placed(&order).map_err(Trouble::Refused)?, standing(&order, currency))))
     }
 
     async fn must_find(&self, id: &str) -> Result<(Value, Currency), Trouble> {
@@ -236,8 +256,16 @@ impl Shop for Medusa {
     }
 
     async fn order(&self, id: &str) -> Result<Option<(Placed, InShop)>, Trouble> {
-        let Some((order, currency)) = self.find(id).await? else { return Ok(None) };
-        Ok(Some((placed(&order).map_err(Trouble::Refused)?, standing(&order, currency))))
+        let first = self.read(id).await?;
+        if !first.as_ref().is_some_and(|(placed, _)| lacks_reservation(placed)) {
+            return Ok(first);
+        }
+        // Medusa reads an order before its payments. A checkout may name its reservation and be paid between the two.
+        let mut second = self.read(id).await?;
+        if let Some((placed, _)) = second.as_mut().filter(|(placed, _)| may_get_reservation(placed, now_ms())) {
+            placed.state = State::Unpaid;
+        }
+        Ok(second)
     }
 
     async fn tell(&self, id: &str, news: &News) -> Result<(), Trouble> {
