@@ -104,13 +104,29 @@ pub fn put(
     Ok(())
 }
 
-fn with_word(connection: &Connection, keys: &Keys, word: &str) -> Result<BTreeSet<String>, StoreError> {
-    let mut find = connection.prepare_cached(
-        "SELECT coalesce(customer_alias.reference, customer_word.reference) FROM customer_word \
-         LEFT JOIN customer_alias ON alias = customer_word.reference WHERE word = ?1 LIMIT 10000",
-    )?;
-    let rows = find.query_map([keys.word(word)], |row| row.get(0))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+/// The first [`MOST`] customers with all of these hashes of words. Each word leaps to the reference at which another one stands, so the
+/// rarest word sets the cost.
+fn with_words(connection: &Connection, words: &[Vec<u8>]) -> Result<Vec<String>, StoreError> {
+    let sql = "SELECT reference FROM customer_word WHERE word = ?1 AND reference >= ?2 ORDER BY reference LIMIT 1";
+    let mut next = connection.prepare_cached(sql)?;
+    let (mut found, mut from, mut agreed) = (Vec::new(), String::new(), 0);
+    for word in words.iter().cycle() {
+        let Some(reference) = next.query_row(params![word, from], |row| row.get::<_, String>(0)).optional()? else {
+            break;
+        };
+        agreed = if reference == from { agreed + 1 } else { 1 };
+        from = reference;
+        if agreed == words.len() {
+            found.push(resolve(connection, &from)?);
+            if found.len() == MOST {
+                break;
+            }
+            // The least text behind it: references have no control characters.
+            from.push('\u{1}');
+            agreed = 0;
+        }
+    }
+    Ok(found)
 }
 
 /// Customers that a query may mean.
@@ -118,12 +134,8 @@ pub fn find(connection: &Connection, keys: &Keys, query: &str) -> Result<Vec<Str
     let reference = resolve(connection, query.trim())?;
     let mut found: BTreeSet<String> = salt(connection, &reference)?.map(|_| reference).into_iter().collect();
     for list in meant(query) {
-        let mut all: Option<BTreeSet<String>> = None;
-        for word in list {
-            let with = with_word(connection, keys, &word.text())?;
-            all = Some(all.map_or(with.clone(), |all| all.intersection(&with).cloned().collect()));
-        }
-        found.extend(all.unwrap_or_default());
+        let words: Vec<_> = list.iter().map(|word| keys.word(&word.text())).collect();
+        found.extend(with_words(connection, &words)?);
     }
     Ok(found.into_iter().take(MOST).collect())
 }
@@ -348,6 +360,23 @@ mod tests {
             forget_recipient(&connection, "o-1", Some(customer)).unwrap();
             assert_eq!(get(&connection, &keys, customer).unwrap().is_some(), changed, "{customer}");
         }
+    }
+
+    #[test]
+    fn a_customer_is_found_however_many_share_a_part_of_their_name() {
+        let dir = tempfile::tempdir().unwrap();
+        let keys = Keys::open(&dir.path().join("key")).unwrap();
+        let connection = Connection::open_in_memory().unwrap();
+        Customers.tables().iter().for_each(|step| connection.execute_batch(step).unwrap());
+        for (customer, name) in [("a", "John Example"), ("b", "Ann Example"), ("z", "John Example"), ("z1", "John")] {
+            put(&connection, &keys, customer, &details(name, ""), 10).unwrap();
+        }
+        let others = "WITH RECURSIVE counted (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM counted WHERE n < 15000) \
+                      INSERT INTO customer_word SELECT word, 'c-' || n FROM counted, customer_word WHERE reference = 'z1'";
+        connection.execute(others, []).unwrap();
+        let found = |query| find(&connection, &keys, query).unwrap();
+        assert_eq!([found("john example"), found("Example, John"), found("john john example")], [["a", "z"]; 3]);
+        assert_eq!((found("example").len(), found("john").len(), found("ann john").len()), (3, MOST, 0));
     }
 
     #[test]
