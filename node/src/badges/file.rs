@@ -2,9 +2,10 @@
 //!
 //! Must not know: how badges are fetched.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
 
 use prost::Message;
 use rusqlite::{Connection, OptionalExtension, params};
@@ -43,7 +44,11 @@ CREATE TABLE language (
 type Outcome<T> = Result<T, BadgesError>;
 
 /// The file.
-pub struct File(Mutex<Connection>);
+pub struct File {
+    connection: Mutex<Connection>,
+    /// Marks of all badges, because every request of a page asks for one; `None`: the desk has not answered yet.
+    marks: RwLock<Option<BTreeSet<String>>>,
+}
 
 /// A badge that somebody tries.
 #[derive(Clone, Debug, PartialEq)]
@@ -68,17 +73,28 @@ impl fmt::Debug for File {
 impl File {
     /// Opens the file; replaces it if it can't be read.
     pub fn open(path: &Path) -> Outcome<Self> {
-        Ok(Self(Mutex::new(side_file::open::<BadgesError>(path, &KIND)?)))
+        Self::on(side_file::open::<BadgesError>(path, &KIND)?)
     }
 
     /// Without a disk.
     pub fn in_memory() -> Outcome<Self> {
-        Ok(Self(Mutex::new(side_file::in_memory(&KIND)?)))
+        Self::on(side_file::in_memory(&KIND)?)
+    }
+
+    fn on(connection: Connection) -> Outcome<Self> {
+        let marks = RwLock::new(marks(&connection)?);
+        Ok(Self { connection: Mutex::new(connection), marks })
+    }
+
+    /// Whether the desk has taken back or changed the badge with this mark.
+    pub fn is_gone(&self, mark: &str) -> bool {
+        let marks = self.marks.read().unwrap_or_else(PoisonError::into_inner);
+        marks.as_ref().is_some_and(|marks| !marks.contains(mark))
     }
 
     fn connection(&self) -> MutexGuard<'_, Connection> {
         // Every change is a transaction: a panic left none half done.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.connection.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Version of the desk's last answer; empty: there was none.
@@ -107,6 +123,7 @@ impl File {
         }
         transaction.execute("UPDATE desk SET version = ?1, key = ?2", params![version, key])?;
         transaction.commit()?;
+        *self.marks.write().unwrap_or_else(PoisonError::into_inner) = Some(badges.iter().map(mark).collect());
         Ok(side_file::scrub(&connection)?)
     }
 
@@ -143,6 +160,23 @@ impl File {
     }
 }
 
+/// Stands for a badge with its code, PIN and roles, and tells none of them.
+pub fn mark(badge: &SiteBadge) -> String {
+    let digest = ring::digest::digest(&ring::digest::SHA256, &badge.encode_to_vec());
+    digest.as_ref().iter().take(12).map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn marks(connection: &Connection) -> Outcome<Option<BTreeSet<String>>> {
+    if connection.query_row("SELECT version = '' FROM desk", [], |row| row.get(0))? {
+        return Ok(None);
+    }
+    let mut all = connection.prepare("SELECT details FROM badge")?;
+    let all = all.query_map([], |row| row.get::<_, Vec<u8>>(0))?.collect::<Result<Vec<_>, _>>()?;
+    Ok(Some(
+        all.iter().filter_map(|details| SiteBadge::decode(details.as_slice()).ok()).map(|one| mark(&one)).collect(),
+    ))
+}
+
 fn find(connection: &Connection, code: &[u8]) -> Outcome<Option<(SiteBadge, Tries)>> {
     let mut find = connection.prepare_cached("SELECT details, wrong, last_ms FROM badge WHERE code = ?1")?;
     let read =
@@ -170,6 +204,25 @@ mod tests {
 
     fn answer(version: &str, badges: Vec<SiteBadge>) -> FetchBadgesResponse {
         FetchBadgesResponse { version: version.into(), unchanged: false, key: KEY.to_vec(), badges }
+    }
+
+    #[test]
+    fn a_mark_lasts_as_long_as_its_badge_with_its_pin_and_its_roles() {
+        let dir = tempfile::tempdir().unwrap();
+        let open = || File::open(&dir.path().join("badges")).unwrap();
+        let (dana, ben) = (badge("1", "dana", b"pin"), badge("2", "ben", b"pin"));
+        assert!(!open().is_gone(&mark(&dana)), "a lost file signs nobody out while the link is cut");
+        let promoted = SiteBadge { roles: vec!["store-manager@store-1".into()], ..dana.clone() };
+        for now in [None, Some(badge("3", "dana", b"pin")), Some(badge("1", "dana", b"other")), Some(promoted)] {
+            let file = open();
+            file.take(&answer("1", vec![dana.clone(), ben.clone()])).unwrap();
+            assert!(!file.is_gone(&mark(&dana)));
+            file.take(&answer("2", now.into_iter().chain([ben.clone()]).collect())).unwrap();
+            let gone = |file: &File| [&dana, &ben].map(|badge| file.is_gone(&mark(badge)));
+            assert_eq!(gone(&file), [true, false]);
+            drop(file);
+            assert_eq!(gone(&open()), [true, false], "after a restart");
+        }
     }
 
     fn lock(file: &File, code: &str) {

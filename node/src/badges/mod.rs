@@ -137,6 +137,20 @@ impl Badges {
     /// # Errors
     /// [`Reason::UnknownBadge`], [`Reason::WrongPin`], [`Reason::BadgeLocked`]; [`Reason::ShuttingDown`] when the file can't be read.
     pub async fn sign_in(&self, badge: &str, pin: &str) -> Result<Credentials, Reject> {
+        self.begin_session(badge, pin).await.map(|(credentials, _)| credentials)
+    }
+
+    /// Whether the badge with this mark was taken back, or got another code, PIN or role.
+    #[must_use]
+    pub fn is_gone(&self, mark: &str) -> bool {
+        self.0.as_ref().is_some_and(|kept| kept.file.is_gone(mark))
+    }
+
+    /// Signs a person in, and gives the mark of their badge as well.
+    ///
+    /// # Errors
+    /// As [`Self::sign_in`].
+    pub async fn begin_session(&self, badge: &str, pin: &str) -> Result<(Credentials, String), Reject> {
         let unknown = || Reject::new(Reason::UnknownBadge, "no person of this site has this badge").field("badge");
         let Some(kept) = self.0.clone() else { return Err(unknown()) };
         let down = || Reject::new(Reason::ShuttingDown, "the node is going down: repeat it in a moment");
@@ -163,7 +177,10 @@ impl Badges {
                 tracing::warn!(name, "wrong PIN");
                 Err(Reject::new(Reason::WrongPin, "badge and PIN don't belong together").field("pin"))
             }
-            Checked::Right(badge) => Ok(credentials(badge)),
+            Checked::Right(badge) => {
+                let mark = file::mark(&badge);
+                Ok((credentials(badge), mark))
+            }
         }
     }
 }

@@ -1,7 +1,8 @@
 //! People at handhelds: they sign in by badge and PIN, and get a ticket that the node signed.
 //!
 //! A ticket says who the person is, and their roles. So sessions outlive a restart, and steps that are sent days later still prove who made
-//! them. One ticket opens pages, in a cookie that scripts can't read; another one goes with steps, and opens none.
+//! them. One ticket opens pages, in a cookie that scripts can't read; another one goes with steps, and opens none. A session ends with its badge;
+//! steps that were made in it are still taken, because their goods have moved.
 //!
 //! Must not know: badges; [`crate::badges`] does.
 
@@ -67,6 +68,8 @@ pub struct Person {
     pub since_ms: i64,
     /// Their language.
     pub texts: &'static Texts,
+    /// Mark of the badge that they signed in with.
+    pub badge: String,
 }
 
 /// Agreement of a second person to a sale below the list.
@@ -127,7 +130,8 @@ impl Tickets {
     pub fn issue(&self, purpose: Purpose, person: &Person) -> String {
         let roles: Vec<_> = person.credentials.roles.iter().map(ToString::to_string).collect();
         let (roles, since_ms) = (roles.join(","), person.since_ms.to_string());
-        self.signed(&[purpose.word(), person.name(), &roles, person.node.as_str(), &since_ms, person.texts.tag])
+        let (node, tag) = (person.node.as_str(), person.texts.tag);
+        self.signed(&[purpose.word(), person.name(), &roles, node, &since_ms, tag, &person.badge])
     }
 
     fn signed(&self, parts: &[&str]) -> String {
@@ -170,7 +174,7 @@ impl Tickets {
     #[must_use]
     pub fn read(&self, purpose: Purpose, ticket: &str) -> Option<Person> {
         let parts = self.verified(ticket)?;
-        let [word, name, roles, node, since_ms, tag] = parts.as_slice() else { return None };
+        let [word, name, roles, node, since_ms, tag, badge @ ..] = parts.as_slice() else { return None };
         if word != purpose.word() {
             return None;
         }
@@ -178,7 +182,13 @@ impl Tickets {
         let roles = roles.split(',').filter_map(RoleGrant::parse).collect();
         let credentials = Credentials { caller: Arc::new(Caller { principals: vec![principal] }), roles };
         let (node, since_ms) = (NodeId::new(node).ok()?, since_ms.parse().ok()?);
-        Some(Person { credentials: Arc::new(credentials), node, since_ms, texts: Texts::of(tag) })
+        Some(Person {
+            credentials: Arc::new(credentials),
+            node,
+            since_ms,
+            texts: Texts::of(tag),
+            badge: badge.concat(),
+        })
     }
 }
 
@@ -186,7 +196,7 @@ impl Tickets {
 pub fn signed_in(floor: &Floor, headers: &HeaderMap) -> Option<Person> {
     let person = floor.tickets.read(Purpose::Pages, &cookie(headers, SESSION)?)?;
     let lasts = (person.since_ms - CLOCKS_MS..person.since_ms + SHIFT_MS).contains(&now_ms());
-    (lasts && floor.api.nodes().contains_key(&person.node)).then_some(person)
+    (lasts && !floor.api.nodes().get(&person.node)?.badges.is_gone(&person.badge)).then_some(person)
 }
 
 /// The person who made a step, by the ticket that came with it, and when they made it. `sender` is signed in where it comes from.
@@ -266,11 +276,11 @@ pub async fn enter(State(floor): State<Arc<Floor>>, headers: HeaderMap, form: Fo
     let (t, then, badge) = (spoken(&headers), form.get("then"), form.get("badge"));
     let hosted = NodeId::new(form.get("node")).ok().and_then(|node| Some((floor.api.nodes().get(&node)?, node)));
     let Some((hosted, node)) = hosted else { return door(&floor, t, then, (badge, None), false) };
-    match hosted.badges.sign_in(badge, form.get("pin")).await {
-        Ok(credentials) => {
+    match hosted.badges.begin_session(badge, form.get("pin")).await {
+        Ok((credentials, badge)) => {
             let own = hosted.badges.language(&credentials.caller.principal().id).await;
             let texts = own.map_or(t, |tag| Texts::of(&tag));
-            let person = Person { credentials: Arc::new(credentials), node, since_ms: now_ms(), texts };
+            let person = Person { credentials: Arc::new(credentials), node, since_ms: now_ms(), texts, badge };
             tracing::info!(person = person.name(), node = %person.node, "signed in at the floor");
             let ticket = floor.tickets.issue(Purpose::Pages, &person);
             (AppendHeaders([kept(&floor, &ticket, SHIFT_MS / 1_000)]), redirect(path(then))).into_response()
@@ -342,7 +352,13 @@ mod tests {
         let roles = ["associate@store-1", "planner"].into_iter().filter_map(RoleGrant::parse).collect();
         let caller = Arc::new(Caller { principals: vec![principal] });
         let credentials = Arc::new(Credentials { caller, roles });
-        Person { credentials, node: NodeId::new("store-1").unwrap(), since_ms: 7, texts: Texts::of("de") }
+        Person {
+            credentials,
+            node: NodeId::new("store-1").unwrap(),
+            since_ms: 7,
+            texts: Texts::of("de"),
+            badge: "0a1b".into(),
+        }
     }
 
     #[test]

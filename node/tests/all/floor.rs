@@ -29,7 +29,7 @@ fn person(name: &str, since_ms: i64) -> Person {
     let principal = Principal { kind: PrincipalKind::User, id: name.into() };
     let roles = RoleGrant::parse("associate@dc-1").into_iter().collect();
     let credentials = Arc::new(Credentials { caller: Arc::new(Caller { principals: vec![principal] }), roles });
-    Person { credentials, node: NodeId::new("dc-1").unwrap(), since_ms, texts: Texts::of("en") }
+    Person { credentials, node: NodeId::new("dc-1").unwrap(), since_ms, texts: Texts::of("en"), badge: String::new() }
 }
 
 /// The pages, with what signs tickets for them.
