@@ -33,6 +33,7 @@ mod refund_people;
 mod repeats;
 mod restores;
 mod sftp;
+mod signed_in;
 mod site;
 mod store_day;
 mod till_files;
