@@ -16,6 +16,7 @@ use stockmesh_proto::raft::v1::{AuthoriseReturn, CancelOrder, RequestRefund};
 use stockmesh_sim::chaos::stage::{document, key};
 use stockmesh_sim::chaos::{Broken, Stage};
 
+/// Histories, unless `STOCKMESH_SEEDS` names another number.
 const SEEDS: u64 = 6;
 const STEPS: usize = 60;
 const NODES: [&str; 3] = ["dc-1", "dc-2", "st-1"];
@@ -195,7 +196,9 @@ impl History {
 
 #[test]
 fn the_coordinator_and_finance_have_the_same_account_of_every_order() {
-    for seed in 0..SEEDS {
+    let seeds = std::env::var("STOCKMESH_SEEDS").map_or(SEEDS, |text| text.parse().expect("a number of seeds"));
+    for seed in 0..seeds {
+        println!("seed {seed}");
         let (stage, random) = (sound(Stage::open()), StdRng::seed_from_u64(seed));
         let mut history = History { stage, random, orders: Vec::new(), documents: 0 };
         for _ in 0..STEPS {

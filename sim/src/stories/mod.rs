@@ -111,10 +111,44 @@ pub fn told(story: &Story) -> Result<Vec<String>, Broken> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn every_story_ends_as_it_was_worked_out() {
-        let wrong: Vec<String> =
-            ALL.iter().filter_map(|story| Some(format!("{}: {:?}", story.name, told(story).err()?))).collect();
-        assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    /// One test for each story, and one that none is left out.
+    macro_rules! stories {
+        ($($test:ident: $story:expr,)*) => {
+            $(#[test]
+            fn $test() {
+                assert_eq!(told(&$story).err(), None);
+            })*
+
+            #[test]
+            fn every_story_has_its_test() {
+                assert_eq!([$($story.name),*], ALL.map(|story| story.name));
+            }
+        };
+    }
+
+    stories! {
+        a_part_of_an_order_leaves: partial_shipment::STORY,
+        a_refund_goes_back_in_two_ways: split_tender::STORY,
+        goods_of_a_promotion_come_back: promotion_return::STORY,
+        a_fee_changes_later: fee_adjustment::STORY,
+        a_tax_changes_later: tax_adjustment::STORY,
+        goods_are_sold_before_their_receipt: delayed_receipt::STORY,
+        goods_come_back_damaged: damaged_return::STORY,
+        a_provider_settles: settlement::STORY,
+        goods_are_exchanged_at_another_entity: exchange_elsewhere::STORY,
+        delivery_is_taxed_and_refunded_alone: delivery::STORY,
+        an_allowance_leaves_the_rest_of_the_price_refundable: broken_glass::STORY,
+        cancelled_units_of_a_prepaid_order_are_owed_and_paid: part_cancelled::STORY,
+        goods_that_were_sent_again_are_not_refundable: sent_again::STORY,
+        goods_of_a_till_are_refunded_once_in_any_store: till_return::STORY,
+        goods_without_a_receipt_come_back_at_the_lowest_recent_price: no_receipt::STORY,
+        a_till_pays_back_for_goods_that_are_kept: kept_at_till::STORY,
+        a_price_with_tax_in_it_is_booked_as_it_was_seen: seen_price::STORY,
+        goods_are_exchanged_for_dearer_ones: exchange::DEARER,
+        goods_are_exchanged_for_cheaper_ones: exchange::CHEAPER,
+        a_voucher_lowers_a_price: lowered_price::STORY,
+        a_voucher_lowers_a_charge: lowered_price::CHARGE,
+        a_card_pays_parcel_by_parcel: paid_by_card::PARCELS,
+        a_card_pays_for_dearer_goods: paid_by_card::DEARER,
     }
 }
