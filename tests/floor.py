@@ -247,14 +247,17 @@ def counter(hand: Hand, checks: FloorChecks, *_) -> None:
     checks.page("sell-empty")
     hand.scan("TOWEL")
     hand.scan("TOWEL")
-    hand.scan("TEA-500")
+    # The label of the tea is torn.
+    until(lambda: "£14.40" in plate(hand))
+    hand.type("#code", "TEA-500")
+    hand.tap("Add")
     checks.that(hand.sees("£20.40", ".plate"), f"the total is there: {plate(hand)!r}")
     checks.page("sell")
     hand.tap("Card")
     checks.that(hand.sees("Sold", ".plate"), "the terminal takes the money, and the sale is booked")
     checks.page("receipt")
     receipt = re.search(r"till-1\.[a-z0-9]{6,}-[a-z0-9]{4}\b", hand.see())
-    hand.count("sell 3 units", 3)
+    hand.count("sell 3 units, 1 with a torn label", 3)
     hand.home()
     hand.scan(receipt[0] if receipt else "none")
     until(lambda: "Receipt" in hand.see())
@@ -433,6 +436,17 @@ def evening(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
     checks.page("refused")
 
 
+def dismissed(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
+    """The office takes the badge of the person who is signed in back."""
+    shop.run("desk", "account", "badge", "morgan", "--take")
+
+    def is_out() -> bool:
+        hand.browser.go(f"{hand.base}/more")
+        return "/sign-in" in hand.browser.here()
+
+    checks.that(bool(until(is_out, 60)), "a badge that is taken back ends its session")
+
+
 def keyboard(hand: Hand, checks: FloorChecks, *_) -> None:
     """Everything is reached with Tab, and shows where one is."""
     hand.home()
@@ -483,7 +497,7 @@ def main() -> int:
             hand = Hand(tools, f"{folder}/profile", wifi.address, Keyboard if arguments.keyboard else Browser)
             checks = FloorChecks(hand.browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
             sign_in(hand, checks, shop.badges["alex"])
-            day = [out, goods_in, pickup, counter, *till.DAY, shelf, keyboard, speed, out_of_reach, storm, alone, evening]
+            day = [out, goods_in, pickup, counter, *till.DAY, shelf, keyboard, speed, out_of_reach, storm, alone, evening, dismissed]
             for work in day:
                 try:
                     work(hand, checks, shop, wifi)

@@ -245,7 +245,7 @@ fn receipt(floor: &Floor, person: &Person, sum: &Sum) -> Markup {
         section.plate { h1 { (sum.head) " " (huge(&sum.amount)) } }
         (list(&sum.goods))
         p { @if !sum.second.is_empty() { (sum.second) br; }
-            small { (place(floor, person)) " · " span.whole { (filled(person.texts.refund_number, &[("id", &sum.numbers)])) } } }
+            small { (place(floor, person)) br; span.whole { (filled(person.texts.refund_number, &[("id", &sum.numbers)])) } } }
     }
 }
 

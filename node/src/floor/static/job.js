@@ -382,6 +382,17 @@ export async function work(job, main, foot) {
     return said.ok ? finish({ tender: 'card', sale }) : wrong(said.said);
   }
 
+  /** A torn label must not keep a customer from buying, and a handheld has no keys without a field. */
+  function byHand() {
+    const code = el('input', { id: 'code', autocomplete: 'off', autocapitalize: 'none', enterkeyhint: 'go' });
+    const add = (event) => {
+      event.preventDefault();
+      if (code.value.trim()) inTurn(scanned)(code.value);
+    };
+    const row = el('div', { class: 'field' }, code, el('button', {}, t('add_code')));
+    return el('form', { onsubmit: add }, el('label', { for: 'code' }, t('type_code')), row);
+  }
+
   function draw() {
     const focused = document.activeElement?.id;
     if (state.done || (job.walk && whole())) {
@@ -407,7 +418,7 @@ export async function work(job, main, foot) {
       return;
     }
     const reasons = job.back && job.choices?.length && state.marks.length ? el('div', { class: 'choice' }, ...till.choices('why', 'why_back')) : null;
-    main.replaceChildren(...[plate(), field(), reasons, list(), job.hint ? el('p', {}, job.hint) : null].filter(Boolean));
+    main.replaceChildren(...[plate(), field(), reasons, list(), job.priced && job.open ? byHand() : null, job.hint ? el('p', {}, job.hint) : null].filter(Boolean));
     if (!isReached()) main.append(el('p', {}, t('go_on')));
     foot.replaceChildren(...buttons());
     if (job.open) camera(foot, scanned);

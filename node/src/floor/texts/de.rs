@@ -389,6 +389,8 @@ pub static TEXTS: Texts = Texts {
     next_customer: "Nächster Kunde",
     camera: "Mit der Kamera scannen",
     no_camera: "Die Kamera ist gesperrt",
+    type_code: "Kein Scan? Code eintippen",
+    add_code: "Hinzufügen",
     // Answers.
     scanned: "✓ {name}: {count}",
     said_swap: "{n} weggelegt. Ein anderes nehmen.",

@@ -353,6 +353,8 @@ pub static TEXTS: Texts = Texts {
     next_customer: "Next customer",
     camera: "Scan with the camera",
     no_camera: "The camera is locked",
+    type_code: "No scan? Type the code",
+    add_code: "Add",
     // Answers.
     scanned: "✓ {name}: {count}",
     said_swap: "{n} set aside. Take another.",

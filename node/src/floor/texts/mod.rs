@@ -91,7 +91,8 @@ texts! {
         new_price why_price badge_second pin_second begun given_up then table_by by n_bad n_gone n_more was_price
         less_fee as_paid told_later undo go_back undo_swap undo_bad undo_gone damaged set_aside_one missing not_there
         cash card take_it_back price set_price agree sell_anyway breaks_promise finish_delivery finish_count
-        n_good rest_later n_later rest_is_0 print next_customer camera no_camera scanned said_swap said_bad said_gone
+        n_good rest_later n_later rest_is_0 print next_customer camera no_camera type_code add_code
+        scanned said_swap said_bad said_gone
         right_bin wrong_bin wrong_item not_here unknown enough pack_too_large no_price not_sold_lately say_why
         say_price needs_second agreed needs_wifi not_so_many weigh undone not_stored sent_before nothing_left kept
         kept_step kept_sale paid_cash paid_card paid_none at_terminal no_terminal go_on not_kept go_nearer
