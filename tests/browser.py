@@ -3,8 +3,8 @@
 
     tests/browser.py --program target/release/stockmesh-sim [--axe axe.min.js] [--keyboard] [--shots DIR] [ROLE ...]
 
-Customer service has the roles phone and service, a store manager today and sites, a planner stock, a controller books; all of them by default. An
-associate works on other pages: floor.py. It needs chromium and chromedriver on PATH (Debian: chromium, chromium-driver) and installs nothing. With
+Customer service has the roles phone and service, a store manager today and sites, a planner stock, a controller books; others opens all remaining
+pages. The default is all of them. An associate works on other pages: floor.py. It needs chromium and chromedriver on PATH (Debian: chromium, chromium-driver) and installs nothing. With
 --axe (npm: axe-core) every page is checked for accessibility, light and dark; with --keyboard nobody touches the mouse. The exit status is 0 only
 when every step showed what it should. --shots keeps pictures and source of each page.
 """
@@ -12,6 +12,7 @@ when every step showed what it should. --shots keeps pictures and source of each
 import argparse
 import datetime
 import json
+import quopri
 import re
 import shutil
 import signal
@@ -182,6 +183,7 @@ def run_the_day(browser: Browser, checks: Checks, shop: Shop) -> None:
     shop.run("node", "count", "finish", number)
     checks.until("a count that differs waits for approval", lambda: "A count at store-1 differs" in browser.text("main"))
     browser.press("A count at store-1 differs")
+    checks.that("TOWEL counted 28, on record 30" in browser.text("main"), "the manager reads which goods differ")
     checks.page("today-count")
     browser.press("Book the differences")
     checks.that("Sent to store-1" in browser.text("[role=status]"), "one press books it")
@@ -201,6 +203,7 @@ def plan_the_stock(browser: Browser, checks: Checks, shop: Shop) -> None:
     sign_in(browser, shop, "pete")
     checks.that(browser.here().endswith("/today"), "a planner begins with today")
     checks.until("two transfers wait to go", lambda: "2 transfers wait to go" in browser.text("main"))
+    checks.that("Nothing waits" not in browser.text("h1"), f"the heading says so: {browser.text('h1')!r}")
     checks.that("Orders wait for these" in browser.text("main"), "so do orders, for goods that nobody has")
     checks.page("today-planner")
     browser.press("2 transfers wait to go")
@@ -248,6 +251,8 @@ def close_the_month(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.keys(ENTER)
     checks.until("Enter approves it", lambda: "Approved" in browser.text("[role=status]"), 3)
     browser.go(f"{shop.door['address']}books/accounts?entity=retail&period={day[:7]}")
+    debit, credit = re.findall(r"£[\d,.]+", browser.text("tr:last-child:has(th[scope=row])"))
+    checks.that(debit == credit, f"debits and credits are alike: {debit}")
     checks.page("books-accounts")
     browser.press("Expenses:Rent")
     checks.that("Rent of the month" in browser.text("main") and "£1,200.00" in browser.text("main"), "a figure opens its entries")
@@ -268,9 +273,33 @@ def look_at_a_site(browser: Browser, checks: Checks, shop: Shop) -> None:
     checks.that("Books" not in browser.text("header") and "takes" in browser.text("h1"), "the books are not theirs")
 
 
+def look_around(browser: Browser, checks: Checks, shop: Shop) -> None:
+    """The pages that no other role opens: prices, messages, the methods for programs, and a customer's own."""
+    sign_in(browser, shop, "dana")
+    pages = {
+        "prices": ("prices", "Prices on"), "price": ("prices/item?item=MUG-BLUE", "MUG-BLUE"), "messages": ("messages", "Messages"),
+        "api": ("api", "JSON over HTTP"), "api-method": ("api/OrderService/GetOrder", "OrderService/GetOrder"),
+    }
+    for name, (path, heading) in pages.items():
+        browser.go(shop.door["address"] + path)
+        checks.that(browser.text("h1").startswith(heading), f"{name} opens: {browser.text('h1')!r}")
+        checks.page(name)
+
+    def link() -> str | None:
+        mails = (quopri.decodestring(one.read_bytes()).decode(errors="replace") for one in sorted((shop.folder / "mails").iterdir()))
+        found = (re.search(r"/(my/[\w-]+)", mail) for mail in mails if "SHOP-1001" in mail)
+        return next((one[1] for one in found if one), None)
+
+    browser.go(f"{shop.door['address']}{until(link)}")
+    checks.that("SHOP-1001" in browser.text("main"), "the link in a customer's mail opens their order")
+    checks.page("customer")
+    browser.go(browser.here() + "/return")
+    checks.page("customer-return")
+
+
 ROLES = {
     "phone": answer_the_phone, "service": help_a_customer, "today": run_the_day, "stock": plan_the_stock, "books": close_the_month,
-    "sites": look_at_a_site,
+    "sites": look_at_a_site, "others": look_around,
 }
 
 

@@ -60,8 +60,8 @@ pub fn journals(locale: &Locale, place: &Place, journals: &[ManualJournal], aski
                     @for line in &journal.lines {
                         tr {
                             td { (line.account) @if !line.node.is_empty() { " " small { (line.node) } } }
-                            td.number { @if line.amount_minor > 0 { (money(line.amount_minor)) } }
-                            td.number { @if line.amount_minor < 0 { (money(-line.amount_minor)) } }
+                            td.number data-name=(say::DEBIT) { @if line.amount_minor > 0 { (money(line.amount_minor)) } }
+                            td.number data-name=(say::CREDIT) { @if line.amount_minor < 0 { (money(-line.amount_minor)) } }
                         }
                     }
                 }

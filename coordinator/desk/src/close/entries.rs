@@ -1,5 +1,7 @@
 //! Journal entries behind a figure, and the accounts of a month with theirs.
 
+use std::collections::BTreeMap;
+
 use maud::{Markup, html};
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::finance::v1::report_service_client::ReportServiceClient;
@@ -57,8 +59,8 @@ pub fn list(locale: &Locale, entries: &[JournalEntry]) -> Markup {
                                 }
                             }
                             td { (posting.account) @if !posting.node.is_empty() { " " small { (posting.node) } } }
-                            td.number { @if posting.amount_minor > 0 { (money(posting.amount_minor)) } }
-                            td.number { @if posting.amount_minor < 0 { (money(-posting.amount_minor)) } }
+                            td.number data-name=(say::DEBIT) { @if posting.amount_minor > 0 { (money(posting.amount_minor)) } }
+                            td.number data-name=(say::CREDIT) { @if posting.amount_minor < 0 { (money(-posting.amount_minor)) } }
                         }
                     }
                 }
@@ -102,6 +104,12 @@ pub async fn balances(asking: &Asking, place: &Place) -> Result<Vec<PeriodBalanc
 
 /// The accounts of a month, each with a way to its entries.
 pub fn accounts(locale: &Locale, place: &Place, balances: &[PeriodBalance]) -> Markup {
+    let mut totals: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
+    for one in balances {
+        let (minor, (debit, credit)) =
+            (one.opening_minor + one.moved_minor, totals.entry(&one.currency_code).or_default());
+        (*debit, *credit) = (debit.saturating_add(minor.max(0)), credit.saturating_sub(minor.min(0)));
+    }
     html! {
         table {
             thead { tr { th { (say::ACCOUNTS) } th.number { (say::DEBIT) } th.number { (say::CREDIT) } } }
@@ -110,9 +118,16 @@ pub fn accounts(locale: &Locale, place: &Place, balances: &[PeriodBalance]) -> M
                 @if minor != 0 || one.moved_minor != 0 {
                     tr {
                         td { a.case href=(of_account(place, &one.account)) { (one.account) } }
-                        td.number { @if minor > 0 { (locale.money(minor, &one.currency_code)) } }
-                        td.number { @if minor <= 0 { (locale.money(-minor, &one.currency_code)) } }
+                        td.number data-name=(say::DEBIT) { @if minor > 0 { (locale.money(minor, &one.currency_code)) } }
+                        td.number data-name=(say::CREDIT) { @if minor <= 0 { (locale.money(-minor, &one.currency_code)) } }
                     }
+                }
+            }
+            @for (currency, (debit, credit)) in totals {
+                tr {
+                    th scope="row" { (say::TOTAL) }
+                    td.number data-name=(say::DEBIT) { b { (locale.money(debit, currency)) } }
+                    td.number data-name=(say::CREDIT) { b { (locale.money(credit, currency)) } }
                 }
             }
         }

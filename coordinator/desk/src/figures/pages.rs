@@ -118,11 +118,13 @@ impl Pages {
             tr id=(row.definition.id) {
                 th scope="row" { (row.definition.name) " " small { (row.definition.formula) } }
                 td {
-                    @if here.iter().flatten().count() > 0 {
-                        (chart(&here, &Row::numbers(&row.all), &say::chart(&row.definition.name, weeks, &now)))
-                    } @else { small { (row.missing) } }
+                    @match here.iter().flatten().count() {
+                        0 => { small { (row.missing) } }
+                        1 => { small { (say::NO_TREND) } }
+                        _ => { (chart(&here, &Row::numbers(&row.all), &say::chart(&row.definition.name, weeks, &now))) }
+                    }
                 }
-                td.number { b.figure { (now) } }
+                td.number { b.figure.unknown[here.iter().all(Option::is_none)] { (now) } }
                 td.number data-name=(say::ALL_SITES) { (shown(&row.all).unwrap_or_else(|| say::NOT_KNOWN.to_owned())) }
                 td {
                     @if let Some(compared) = row.compared() {
@@ -179,13 +181,17 @@ async fn show(State(pages): State<Pages>, visitor: Visitor, request: Request) ->
         h1 { (pages.headline(figures)) }
         (shown.strip(&pages.locale, say::FINANCE))
         form.filter action="/sites" {
-            label for="site" { (say::SITE) }
-            select id="site" name="site" {
-                @for site in &figures.sites { option selected[*site == figures.site] { (site) } }
+            span.field {
+                label for="site" { (say::SITE) }
+                select id="site" name="site" {
+                    @for site in &figures.sites { option selected[*site == figures.site] { (site) } }
+                }
             }
-            label for="weeks" { (say::TIME) }
-            select id="weeks" name="weeks" {
-                @for of in WEEKS { option value=(of) selected[of == weeks] { (say::weeks(of)) } }
+            span.field {
+                label for="weeks" { (say::TIME) }
+                select id="weeks" name="weeks" {
+                    @for of in WEEKS { option value=(of) selected[of == weeks] { (say::weeks(of)) } }
+                }
             }
             button { (say::SHOW) }
             a.last href=(format!("/sites?site={}&weeks={weeks}&export=csv", crate::web::request::encoded(&figures.site))) {

@@ -66,11 +66,14 @@ async fn list(State(desk): State<Arc<Desk>>, visitor: Visitor, request: Request)
                 h2 { (say::UNSENT) }
                 @if unsent.is_empty() { p { (say::ALL_SENT) } } @else { (waiting(&locale, &unsent)) }
             }
-            ul.lines {
-                @for text in &texts {
-                    li {
-                        a href=(format!("/messages/{}", text.kind.word())) { (say::kind(text.kind)) }
-                        @if text.is_on { span.fine { (say::ON) } } @else { span.care { (say::OFF) } }
+            section {
+                h2 { (say::TEXTS) }
+                ul.lines {
+                    @for text in &texts {
+                        li {
+                            a href=(format!("/messages/{}", text.kind.word())) { (say::kind(text.kind)) }
+                            @if text.is_on { span.fine { (say::ON) } } @else { span.care { (say::OFF) } }
+                        }
                     }
                 }
             }

@@ -354,12 +354,9 @@ async fn show(State(pages): State<Pages>, visitor: Visitor, request: Request) ->
         h1 { (say::on(&pages.locale.day(&date))) }
         (pages.desk.said.strip(request.uri(), &visitor))
         form.filter action="/prices" {
-            label for="q" { (say::ITEM) }
-            input id="q" type="search" name="q" value=(wanted.query);
-            label for="channel" { (say::CHANNEL) }
-            input id="channel" name="channel" value=(wanted.channel) size="12";
-            label for="date" { (say::DAY) }
-            input id="date" type="date" name="date" value=(date);
+            span.field { label for="q" { (say::ITEM) } input id="q" type="search" name="q" value=(wanted.query); }
+            span.field { label for="channel" { (say::CHANNEL) } input id="channel" name="channel" value=(wanted.channel) size="12"; }
+            span.field { label for="date" { (say::DAY) } input id="date" type="date" name="date" value=(date); }
             button { (say::SHOW) }
             a.last href=(format!("{here}&export=csv")) { (say::EXPORT_ALL) }
         }

@@ -84,6 +84,13 @@ pub struct Board {
     pub has_more: bool,
 }
 
+impl Board {
+    /// Approvals that this person may give.
+    pub fn to_approve(&self) -> usize {
+        self.approvals.iter().filter(|one| !one.is_own).count()
+    }
+}
+
 /// Reads of the desk's own file.
 struct Own {
     /// Exceptions of payments and deliveries, which stand at this desk.

@@ -250,10 +250,10 @@ impl Pages {
             nav.filter aria-label=(say::SITES) {
                 a href=(filter.address("", filter.everybodys)) aria-current=[current(filter.site.is_empty())] { (say::all(mine.count())) }
                 @for (node, number) in &sites {
-                    a href=(filter.address(node, filter.everybodys)) aria-current=[current(filter.site == *node)] { (node) " " (number) }
+                    a href=(filter.address(node, filter.everybodys)) aria-current=[current(filter.site == *node)] { (say::site(node, *number)) }
                 }
                 span.last {
-                    a href=(filter.address(&filter.site, false)) aria-current=[current(!filter.everybodys)] { (say::YOURS) } " "
+                    a href=(filter.address(&filter.site, false)) aria-current=[current(!filter.everybodys)] { (say::YOURS) } " · "
                     a href=(filter.address(&filter.site, true)) aria-current=[current(filter.everybodys)] { (say::ALL) }
                 }
                 @if !open.is_empty() { a href=(format!("{}&export=csv", filter.here())) { (say::export(open.len())) } }
@@ -279,7 +279,7 @@ impl Pages {
                 }
             }
             section {
-                h2 { (say::approvals(approvals.iter().filter(|one| !one.is_own).count())) }
+                h2 { (say::approvals(board.to_approve())) }
                 @if !approvals.is_empty() {
                     ul.lines {
                         @for one in approvals {
@@ -328,7 +328,7 @@ async fn show(State(pages): State<Pages>, visitor: Visitor, request: Request) ->
         open.iter().filter(|one| first.is_some() && one.case.until_ms == first).map(|one| one.case.orders().len());
     let until = first.map(|first| pages.locale.until_text(first, now));
     let main = html! {
-        h1 { (say::headline(open.len(), at_risk.sum(), until.as_deref())) }
+        h1 { (say::headline(open.len(), board.to_approve(), at_risk.sum(), until.as_deref())) }
         (pages.desk.said.strip(request.uri(), &visitor))
         (shown.strip(&pages.locale, say::COORDINATOR))
         @if board.has_more { p.said role="status" { span.care { (say::MORE) } } }

@@ -15,14 +15,15 @@ pub const ENTRIES: &str = "Entries";
 pub const MORE: &str = "Later entries";
 pub const NOT_DONE: &str = "Not done";
 pub const REASON: &str = "Reason, without names";
-pub const SAYS: &str = "Answer of finance";
-pub const WAIVE: &str = "Accept it as it is";
+pub const SAYS: &str = "Details of this check";
+pub const WAIVE: &str = "Accept this check as it is";
 pub const WAIVED: &str = "Accepted as it is";
 pub const EVERY_ENTRY: &str = "Every entry of the month";
 pub const YOURS: &str = "You prepared it: somebody else approves it.";
 pub const NOTHING: &str = "Nothing waits here.";
 pub const DEBIT: &str = "Debit";
 pub const CREDIT: &str = "Credit";
+pub const TOTAL: &str = "Total";
 pub const EXPORT: &str = "Export these";
 
 /// Keys of the table of bank lines, and what they do.
@@ -93,7 +94,7 @@ pub fn headline(month: &str, closed: bool, failing: usize, checks: usize) -> Str
 }
 
 pub fn hold(number: usize) -> String {
-    if number == 1 { "1 holds".to_owned() } else { format!("{number} hold") }
+    if number == 1 { "1 check passes".to_owned() } else { format!("{number} checks pass") }
 }
 
 pub const SOFTLY: &str = "Softly, now";

@@ -10,6 +10,7 @@ pub const FIGURE: &str = "Figure";
 pub const LAST: &str = "Last 7 days";
 pub const ALL_SITES: &str = "All sites";
 pub const COMPARED: &str = "Compared";
+pub const NO_TREND: &str = "a trend takes two weeks with figures";
 pub const NOT_KNOWN: &str = "–";
 /// Headings of the export.
 pub const EXPORT: [&str; 8] = ["site", "figure", "since", "value", "unit", "all sites", "formula", "sources"];
@@ -23,7 +24,7 @@ pub fn trend(number: u32) -> String {
 }
 
 pub fn export(number: usize) -> String {
-    format!("Export these {number}")
+    format!("Export {number} figures")
 }
 
 pub fn chart(name: &str, weeks: u32, now: &str) -> String {

@@ -11,15 +11,16 @@ pub const SUBJECT: &str = "Subject";
 pub const TEXT: &str = "Text";
 pub const SWITCH_ON: &str = "Send them";
 pub const SWITCH_OFF: &str = "Don't send them";
-pub const ON: &str = "Sent";
-pub const OFF: &str = "Not sent";
-pub const UNSENT: &str = "Not sent yet, or never";
+pub const ON: &str = "On";
+pub const OFF: &str = "Off";
+pub const TEXTS: &str = "Texts";
+pub const UNSENT: &str = "Unsent messages";
 pub const ALL_SENT: &str = "Every message is sent.";
 pub const REPEAT: &str = "Send it again";
 pub const HOW: &str = "A line is left out when one of its placeholders has no value.";
 pub const AS_CUSTOMERS_SEE_IT: &str = "As customers see it";
 
-pub const SEEN_BY_OTHERS: &str = "Others have the link to the customer's page";
+pub const SEEN_BY_OTHERS: &str = "Replace the customer's link";
 pub const ENDS: &str = "The link in all mails so far stops working at once. The customer gets a new one by mail.";
 pub const NEW_LINK: &str = "End it, and send a new one";
 

@@ -40,8 +40,11 @@ pub const TRANSFERS_BIND: &str = "Their stock is bound to them then, and their s
 /// Headings of the export.
 pub const EXPORT: [&str; 8] = ["until", "site", "case", "about", "order", "units", "proposal", "since"];
 
-pub fn headline(cases: usize, at_risk: usize, until: Option<&str>) -> String {
+pub fn headline(cases: usize, to_approve: usize, at_risk: usize, until: Option<&str>) -> String {
     match until {
+        _ if cases == 0 && to_approve > 0 => {
+            format!("{} for you", count(to_i64(to_approve), "approval waits", "approvals wait"))
+        }
         _ if cases == 0 => NOTHING.to_owned(),
         Some(until) if at_risk > 0 => {
             let miss = if at_risk == 1 { "misses its" } else { "miss their" };
@@ -60,11 +63,16 @@ fn orders(number: usize) -> String {
 }
 
 pub fn all(number: usize) -> String {
-    format!("All {number}")
+    site("All sites", number)
+}
+
+/// A site with the number of its cases.
+pub fn site(name: &str, cases: usize) -> String {
+    format!("{name} ({cases})")
 }
 
 pub fn export(number: usize) -> String {
-    format!("Export these {number}")
+    format!("Export {}", count(to_i64(number), "case", "cases"))
 }
 
 pub fn more(number: usize) -> String {
