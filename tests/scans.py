@@ -49,9 +49,11 @@ const text = (one) => one?.innerText ?? '';
 return {
   at: location.pathname + location.search,
   plate: text(document.querySelector('.plate')).replace(/\\s+/g, ' '),
-  said: document.querySelector('#said')?.hidden ? '' : text(document.querySelector('.said')),
+  said: [...document.querySelectorAll('.said')].filter((one) => one.checkVisibility()).map(text).join(' '),
   link: text(document.querySelector('#link')),
   lines: [...document.querySelectorAll('.lines li')].map((one) => text(one).replace(/\\s+/g, ' ')),
+  task: document.querySelector('[name=refused]')?.value ?? '',
+  quantity: document.querySelector('#quantity')?.value ?? '',
   buttons: [...document.querySelectorAll('footer button:enabled, footer a')].map(text),
 };
 """
@@ -153,7 +155,7 @@ class Person(Hand):
                 if self.dead.is_set():
                     raise
                 return {}  # the page changes
-        return self.alive(seen) or {"at": "", "plate": "", "said": "", "link": "", "lines": [], "buttons": []}
+        return self.alive(seen) or {"at": "", "plate": "", "said": "", "link": "", "lines": [], "task": "", "quantity": "", "buttons": []}
 
     def open(self, path: str) -> dict:
         """Opens a page; it is there once scripts have drawn it."""
@@ -459,11 +461,19 @@ class Day:
         if person.killer:
             person.killer.join()
             person.look()
-        person.open(f"/item?item={item}&from=B-{item}")
-        person.alive(lambda: person.browser.type("#quantity", str(n)))
-        time.sleep(0.3)  # nobody scans sooner
-        person.beep("B-SPARE")
-        person.wait(lambda now: "item=" not in now["at"], 15)
+        # On a busy machine keys come slower than a scanner's: the page takes them for typing, or asks for the scan again.
+        is_misread = lambda now: "item=" in now["at"] and (now["quantity"] not in ("", str(n)) or "again" in now["said"])
+        for _ in range(5):
+            person.open(f"/item?item={item}&from=B-{item}")
+            person.alive(lambda: person.browser.type("#quantity", str(n)))
+            time.sleep(0.3)  # nobody scans sooner
+            person.beep("B-SPARE")
+            now = person.wait(lambda now: now["at"] and ("item=" not in now["at"] or is_misread(now)), 60)
+            if not is_misread(now):
+                break
+            self.accidents["scan misread"] += 1
+        if "item=" in now["at"]:
+            raise Refused(f"{n} of {item} are not moved: {now}")
         self.calm = False
         self.book.units[item, f"B-{item}"] -= n
         self.book.units[item, "B-SPARE"] += n
@@ -518,12 +528,18 @@ class Day:
 
     def put_right(self) -> None:
         """What could not take effect waits for a person, with its reason."""
-        found = collections.Counter()
+        found, seen = collections.Counter(), set()
         for _ in range(1000):
             self.person.home()
             now = self.person.open("/refused")
             if "Nothing to put right" in now["plate"]:
                 break
+            # A slow node shows a task again until it has heard that it is done.
+            if not now["task"] or now["task"] in seen:
+                self.accidents["task shown again"] += 1
+                time.sleep(0.5)
+                continue
+            seen.add(now["task"])
             units = re.match(r"Put (\d+) back", now["plate"])
             found["put back" if units else "parcel" if "parcel" in now["plate"] else str(now)] += int(units[1]) if units else 1
             self.person.press("It is done")
