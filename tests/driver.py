@@ -175,7 +175,7 @@ class Keyboard(Browser):
 
     def choose(self, css: str, text: str) -> None:
         self.steady(lambda: self.reach(self.find(css)))
-        self.keys(*text.split(" ")[0])
+        self.keys(*text.split(" ")[0], pause=60)
 
 
 class Checks:

@@ -15,7 +15,8 @@ def second(hand: Hand, shop: Shop, button: str) -> None:
     badge, pin = shop.badges["morgan"]
     hand.scan(badge)
     until(lambda: hand.browser.run("return document.activeElement.id === 'pin'"))
-    hand.keys(pin)
+    # As a person does: fast digits before a Tab are a scan.
+    hand.browser.keys(*pin, pause=60)
     hand.tap(button)
 
 
