@@ -3,8 +3,10 @@
 
     tests/browser.py --program target/release/stockmesh-sim [--axe axe.min.js] [--keyboard] [--shots DIR] [ROLE ...]
 
-Customer service has the roles phone and service, a store manager today and sites, a planner stock, a controller books; others opens all remaining
-pages. The default is all of them. An associate works on other pages: floor.py. It needs chromium and chromedriver on PATH (Debian: chromium, chromium-driver) and installs nothing. With
+Customer service has the roles phone and service, a store manager today and sites, a planner stock, a controller books; others opens prices,
+messages, the API and a customer's pages. The default is all of them. An associate works on other pages: floor.py.
+
+It needs chromium and chromedriver on PATH (Debian: chromium, chromium-driver) and installs nothing. With
 --axe (npm: axe-core) every page is checked for accessibility, light and dark; with --keyboard nobody touches the mouse. The exit status is 0 only
 when every step showed what it should. --shots keeps pictures and source of each page.
 """
@@ -274,7 +276,7 @@ def look_at_a_site(browser: Browser, checks: Checks, shop: Shop) -> None:
 
 
 def look_around(browser: Browser, checks: Checks, shop: Shop) -> None:
-    """The pages that no other role opens: prices, messages, the methods for programs, and a customer's own."""
+    """Pages that no other role opens: prices, messages, the methods for programs, and a customer's own."""
     sign_in(browser, shop, "dana")
     pages = {
         "prices": ("prices", "Prices on"), "price": ("prices/item?item=MUG-BLUE", "MUG-BLUE"), "messages": ("messages", "Messages"),
