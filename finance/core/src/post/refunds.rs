@@ -9,14 +9,13 @@
 
 mod charges;
 mod counter;
+mod exchanges;
 mod paid;
 
 use charges::{cancelled_refunded, charge_refunded};
 use counter::{refund_terms, refund_unproven};
-use paid::{
-    Judged, Paid, name_as_sold, note_elsewhere, paid_amount, pay, pay_other_order, price_of, refunded, remember_people,
-    tender,
-};
+use exchanges::pay_other_order;
+use paid::{Judged, Paid, name_as_sold, note_elsewhere, paid_amount, pay, price_of, refunded, remember_people, tender};
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, required};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{CounterRefundPaid, RefundCommitted, RefundPaidOffline};
@@ -35,6 +34,7 @@ use crate::tables::{Customers, Documents, Ledger, Nodes, Posted, Sales, Stock};
 use crate::wakes;
 
 pub use counter::COUNTER_RULES;
+pub(super) use exchanges::take_offered;
 
 /// Money that a till gave back, as its fact names it.
 pub(in crate::post) struct Unmatched<'a> {

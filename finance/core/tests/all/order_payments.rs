@@ -358,6 +358,40 @@ fn a_refund_pays_for_an_order_of_an_earlier_release() {
     assert_eq!(balances.get("uk Liabilities:RefundsPayable GBP"), None);
 }
 
+/// A payout clears O2, a refund of O1 pays for O2 as well, and the desk tells of O2 first, between them, or last.
+#[test]
+fn a_refund_pays_for_an_order_whenever_the_desk_tells_of_it() {
+    let after = |followed_at: usize| {
+        let (mut ledger, mut desk) = (ordered_two(), Desk::default());
+        ledger.send("coordinator/1", ordered("O2", Prepaid, &[("A", 1, vat_price(800, 0, 0))]));
+        Paid::card("O1").tell(&mut ledger, Followed, 0);
+        ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 1)]));
+        ledger.send("node/dc-1", returned_order("T1", "O1", 1, "A", 1));
+        let Fact::RefundCommitted(refund) = committed("F1", "O1", 1, 1, (1_000, 200), true) else { unreachable!() };
+        let pays = RefundCommitted { node: String::new(), pays_order_id: "O2".into(), ..refund };
+        for step in 0..3 {
+            if step == followed_at {
+                Paid::card("O2").tell(&mut ledger, Followed, 0);
+            }
+            match step {
+                0 => drop(pay_out(&mut ledger, &mut desk, "P-1", line_of(PayoutLineKind::Sale, "O2", 960, 0))),
+                1 => drop(ledger.send("coordinator/1", Fact::RefundCommitted(pays.clone()))),
+                _ => {}
+            }
+        }
+        assert_eq!(ledger.reasons(), Vec::<String>::new());
+        let balances = ledger.balances();
+        let records = ledger.books.into_records();
+        let money = |order: &str| records.sales[&order_key(order)].money.clone();
+        (balances, money("O1").elsewhere_minor, money("O2").credit_minor)
+    };
+    let (balances, elsewhere_minor, credit_minor) = after(0);
+    // 9.60 of the 12.00 pay for O2.
+    assert_eq!((balances["uk Liabilities:RefundsPayable GBP"], elsewhere_minor, credit_minor), (-240, 960, 960));
+    assert_eq!(after(1), after(0));
+    assert_eq!(after(2), after(0));
+}
+
 #[test]
 fn movements_wait_for_their_order_and_wrong_ones_are_set_apart() {
     let (mut ledger, mut paid) = (Ledger::new(), Paid::card("O1"));

@@ -4,8 +4,9 @@ use stockmesh_proto::convert::required;
 use stockmesh_proto::feed::v1::RefundCommitted;
 use stockmesh_types::{Reason, Reject};
 
+use super::exchanges::pay_other_order;
 use super::note_counted;
-use super::paid::{Judged, name_as_sold, pay_other_order, price_of, remember_people};
+use super::paid::{Judged, name_as_sold, price_of, remember_people};
 use crate::journal::Stamp;
 use crate::outcome::Wait;
 use crate::post::billing::{Billed, bill_entry, money, note_refund};

@@ -5,14 +5,12 @@ use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, principal_text, speci
 use stockmesh_proto::feed::v1::RefundCommitted;
 use stockmesh_types::{Currency, LegalEntity, NodeId, Reason, Reject};
 
-use crate::accounts::{Role, chart_line};
 use crate::journal::Stamp;
 use crate::post::incoming::Incoming;
-use crate::records::{JudgedRefund, Node, Price, Sale, SaleId, Settlement, Tax, order_key};
+use crate::records::{JudgedRefund, Node, Price, SaleId, Settlement, Tax};
 use crate::rules::{Line, REFUND_OWED_TO_PAYER, REFUND_PAID, REFUND_PAID_FOR};
 use crate::settings::{Settings, practice};
-use crate::tables::{Customers, Ledger, Posted, Read, Sales};
-use crate::voucher_rules::{ORDER_EXCHANGED, REFUND_EXCHANGED};
+use crate::tables::{Customers, Ledger, Read, Sales};
 
 /// A refund as people decided about it.
 pub(super) struct Judged<'a> {
@@ -73,49 +71,6 @@ pub(super) fn pay<B: Ledger>(
     }
     books.enter(&REFUND_PAID_FOR, payer, currency, stamp, about, &[line(seller)])?;
     books.enter(&REFUND_OWED_TO_PAYER, seller, currency, stamp, about, &[line(payer)])
-}
-
-/// A refund pays another order, as far as that one is open: goods were exchanged, or sent again. The rest stays payable. Gives the amount.
-pub(super) fn pay_other_order<B: Ledger + Sales>(
-    books: &mut B,
-    fact: &RefundCommitted,
-    sale: &Sale,
-    seller: &LegalEntity,
-    stamp: &Stamp,
-) -> Posted<i64, B> {
-    let (refunded, paid) = (fact.order_id.as_str(), fact.pays_order_id.as_str());
-    if paid.is_empty() {
-        return Ok(0);
-    }
-    let Some(mut other) = books.sale(&order_key(paid))?.filter(|other| other.currency == sale.currency) else {
-        return Ok(0);
-    };
-    let amount_minor = fact.amount.as_ref().map_or(0, |amount| amount.minor);
-    let open_minor = match other.money.at_desk {
-        // A card may have paid it before: the desk gives back the amount beyond its price.
-        Some(_) if other.money.placed_minor > 0 => other.money.placed_minor - other.money.credit_minor,
-        // Earlier releases did not keep the price.
-        _ => books.open_on(&other.entity, chart_line(Role::PspClearing).name, sale.currency, paid)?,
-    };
-    let credit_minor = amount_minor.min(open_minor).max(0);
-    let price = Price { sales_minor: credit_minor, ..Price::default() };
-    let line = |channel, order_id, counterparty| {
-        let (settlement, price) = (Role::PspClearing, price.clone());
-        Line { channel, order_id, counterparty: Some(counterparty), settlement, price, ..Line::new() }
-    };
-    let owed = line(sale.channel.as_str(), refunded, &other.entity);
-    let paid_for = line(other.channel.as_str(), paid, seller);
-    let about = format!("{}, order {refunded} for order {paid}", fact.refund_id);
-    let (from, to) = if other.entity == *seller {
-        (&REFUND_EXCHANGED, &ORDER_EXCHANGED)
-    } else {
-        (&REFUND_OWED_TO_PAYER, &REFUND_PAID_FOR)
-    };
-    books.enter(from, seller, sale.currency, stamp, &about, &[owed])?;
-    books.enter(to, &other.entity, sale.currency, stamp, &about, &[paid_for])?;
-    other.money.credit_minor += credit_minor;
-    books.put_sale(order_key(paid), other);
-    Ok(credit_minor)
 }
 
 /// Notes a refund that no payment of the order gives back.
