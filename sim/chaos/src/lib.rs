@@ -33,6 +33,7 @@ mod run;
 mod site;
 pub mod stage;
 mod trace;
+mod views;
 mod watch;
 mod wire;
 mod workload;

@@ -23,6 +23,7 @@ use super::recovery::read_coordinator;
 use super::replica::{For, ReplicaProcess, own};
 use super::site::coordinators_feed;
 use super::trace::{Fault, note};
+use super::views::Views;
 use super::wire::Place;
 use super::world::{FINANCE, World};
 use super::{Broken, Checked, invariants};
@@ -91,7 +92,7 @@ pub(super) fn lose_group(world: &mut World) -> Checked {
     replica.disk.write(log, true);
     replica.paused_until = world.step + world.random.random_range(1..60);
     world.replicas.insert(id, replica);
-    world.committed = state;
+    (world.committed, world.views) = (state, Views::default());
     excuse(world, step);
     Ok(())
 }

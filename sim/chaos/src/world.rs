@@ -26,6 +26,7 @@ use super::rebirth::{self, Backup};
 use super::replica::{For, ReplicaProcess, Worked, own};
 use super::site::Site;
 use super::trace::{Counts, Fault, Trace, note};
+use super::views::Views;
 use super::wire::{Packet, Place, Wire};
 use super::workload::{self, Callers};
 use super::{Broken, Checked, Mutant, invariants, recovery};
@@ -67,6 +68,7 @@ pub(super) struct World {
     pub(super) told: BTreeSet<(u32, u64, u32)>,
     /// Committed state: every log entry, applied once, when the first replica applies it.
     pub(super) committed: State,
+    pub(super) views: Views,
     /// The state's digest after each log index.
     pub(super) decided: BTreeMap<u64, [u8; 32]>,
     pub(super) counts: Counts,
@@ -108,6 +110,7 @@ impl World {
             emitted: BTreeMap::new(),
             told: BTreeSet::new(),
             committed: State::new(),
+            views: Views::default(),
             decided: BTreeMap::new(),
             counts: Counts::default(),
             trace: Trace::new(readable),

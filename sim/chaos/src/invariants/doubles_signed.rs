@@ -27,12 +27,12 @@ pub(super) fn check(world: &World) -> Checked {
         // A restored group learns its promises from nodes, but not who accepted a double delivery.
         return Ok(());
     }
-    for status in world.committed.list_orders(0, usize::MAX, None).items {
-        let order_id = status.order.map(|order| order.order_id).unwrap_or_default();
-        for line in status.lines {
+    for status in world.views.orders(&world.committed) {
+        let order_id = status.order.as_ref().map_or("", |order| &order.order_id);
+        for line in &status.lines {
             let may_ship = |one: &Allocation| one.quantity - one.shipped - one.cancelled;
             let units = line.shipped + line.cancelled + line.allocations.iter().map(may_ship).sum::<i64>();
-            if units > line.ordered && !signed(world, &order_id) {
+            if units > line.ordered && !signed(world, order_id) {
                 let what = format!("{units} units of {order_id} may leave, and no two people accepted that: {line:?}");
                 return Err(Broken { invariant: "doubles_signed", what });
             }

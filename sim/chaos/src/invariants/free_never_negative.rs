@@ -4,7 +4,7 @@ use super::super::world::World;
 use super::super::{Broken, Checked};
 
 pub(super) fn check(world: &World) -> Checked {
-    for cell in world.committed.list_cells(0, usize::MAX, None, None).items {
+    for cell in world.views.cells(&world.committed) {
         if cell.free < 0 {
             return Err(Broken { invariant: "free_never_negative", what: format!("{cell:?}") });
         }

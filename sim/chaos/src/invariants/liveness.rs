@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use stockmesh_coordinator_core::State;
 use stockmesh_coordinator_core::decide::{self, Overlay};
 use stockmesh_proto::coordinator::v1::OrderStatus;
 use stockmesh_types::NodeId;
@@ -43,22 +42,25 @@ pub(in super::super) fn awaits_release(world: &World) -> Option<i64> {
         let mut allocations = lines.flat_map(|line| &line.allocations);
         allocations.any(|one| one.awaits_release && one.quantity > one.shipped + one.cancelled)
     };
-    world.committed.list_orders(0, usize::MAX, None).items.iter().any(is_awaited).then_some(next)
+    world.views.orders(&world.committed).iter().any(is_awaited).then_some(next)
 }
 
 /// The coordinator has something to do that nobody asks for any more. Network data, delivery terms of orders, and nodes
 /// that had no capacity for earlier ones may keep waiting orders from units that are free: then no step is left to
 /// propose.
-fn works_on(state: &State) -> bool {
-    let wishes = || state.list_orders(0, usize::MAX, None).items;
+fn own_work(world: &World) -> Option<String> {
+    let state = &world.committed;
+    if !state.backlog_nonempty() {
+        return None;
+    }
+    let wishes = || world.views.orders(state);
     let has_rules = || {
         !state.network_data().0.sites.is_empty()
             || wishes().iter().any(|status| status.order.as_ref().is_some_and(|order| order.delivery.is_some()))
     };
-    state.backlog_nonempty()
-        && (state.backlog_beyond_queues()
-            || !(has_rules() || state.has_offers())
-            || decide::next_step(state, &Overlay::new(), STEP_BUDGET).is_some())
+    let next = decide::next_step(state, &Overlay::new(), STEP_BUDGET);
+    let works_on = next.is_some() || state.backlog_beyond_queues() || !(state.has_offers() || has_rules());
+    works_on.then(|| format!("the coordinator has work that goes on by itself: {next:?}"))
 }
 
 /// State or call that still moves; `None`: there is none.
@@ -78,10 +80,6 @@ pub(in super::super) fn moving(world: &World) -> Option<String> {
     }
     if !world.callers.are_done() {
         return Some(format!("calls wait for an answer: {:?}", world.callers.waiting()));
-    }
-    if works_on(&world.committed) {
-        let next = decide::next_step(&world.committed, &Overlay::new(), STEP_BUDGET);
-        return Some(format!("the coordinator has work that goes on by itself: {next:?}"));
     }
     for site in &world.sites {
         let name = &site.name;
@@ -109,5 +107,6 @@ pub(in super::super) fn moving(world: &World) -> Option<String> {
     if world.ledger.cursor(&coordinators_feed(FINANCE, world.incarnation)).seq != told || !world.ledger.is_quiet() {
         return Some("facts of the coordinator wait for finance".to_owned());
     }
-    None
+    // Last, as it costs most.
+    world.views.own_work.get_or_init(|| own_work(world)).clone()
 }

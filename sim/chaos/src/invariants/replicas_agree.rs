@@ -4,6 +4,7 @@ use bytes::Bytes;
 use prost::Message as _;
 use stockmesh_proto::raft::v1::LogEntry;
 
+use super::super::views::Views;
 use super::super::world::World;
 use super::super::{Broken, Checked};
 
@@ -17,6 +18,7 @@ fn broken(what: String) -> Broken {
 pub(in super::super) fn applied(world: &mut World, id: u64, index: u64, data: Bytes, digest: [u8; 32]) -> Checked {
     if index > world.committed.applied_index() {
         let entry = LogEntry::decode(data).map_err(|error| broken(format!("entry {index}: {error}")))?;
+        world.views = Views::default();
         world.committed.apply(index, &entry).map_err(|fault| broken(format!("entry {index}: {fault}")))?;
         world.counts.log_entries += 1;
         let ours = world.committed.digest();

@@ -12,10 +12,10 @@ use super::super::{Broken, Checked, recovery};
 use super::liveness::lines_awaiting_others;
 
 /// Every cell of the coordinator, with the node's, where both speak of the same epoch and nobody's word is waited for.
-pub(super) fn cells(world: &World) -> Vec<(usize, api::Cell, Cell)> {
+pub(super) fn cells(world: &World) -> Vec<(usize, &api::Cell, Cell)> {
     let mut pairs = Vec::new();
     let level: Vec<bool> = (0..world.sites.len()).map(|n| recovery::level(world, n)).collect();
-    for cell in world.committed.list_cells(0, usize::MAX, None, None).items {
+    for cell in world.views.cells(&world.committed) {
         let Some(id) = &cell.id else { continue };
         let Some(n) = world.sites.iter().position(|site| site.name == id.node) else { continue };
         if !level[n] {
@@ -37,7 +37,7 @@ fn broken(world: &World, n: usize, ours: &api::Cell, theirs: &Cell) -> Broken {
 pub(super) fn check(world: &World) -> Checked {
     for (n, ours, theirs) in cells(world) {
         if ours.granted > theirs.granted || ours.returned < theirs.returned || ours.shipped > theirs.consumed {
-            return Err(broken(world, n, &ours, &theirs));
+            return Err(broken(world, n, ours, &theirs));
         }
     }
     Ok(())
@@ -65,7 +65,7 @@ pub(super) fn at_rest(world: &World) -> Checked {
         let id = ours.id.clone().unwrap_or_default();
         let awaiting = unheard.get(&(id.node, format!("{:?}", id.stock_key))).copied().unwrap_or(0);
         if !same || ours.open != theirs.open + awaiting {
-            return Err(broken(world, n, &ours, &theirs));
+            return Err(broken(world, n, ours, &theirs));
         }
     }
     Ok(())

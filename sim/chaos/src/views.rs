@@ -1,0 +1,25 @@
+//! Readings of the committed state. Checks ask for them in each step, and most steps commit nothing.
+
+use std::cell::OnceCell;
+
+use stockmesh_coordinator_core::State;
+use stockmesh_proto::coordinator::v1::{Cell, OrderStatus};
+
+/// Each is worked out when it is first asked for. A change of the state begins new ones.
+#[derive(Default)]
+pub(super) struct Views {
+    orders: OnceCell<Vec<OrderStatus>>,
+    cells: OnceCell<Vec<Cell>>,
+    /// The coordinator's own work, in words; `None`: it has none.
+    pub(super) own_work: OnceCell<Option<String>>,
+}
+
+impl Views {
+    pub(super) fn orders(&self, state: &State) -> &[OrderStatus] {
+        self.orders.get_or_init(|| state.list_orders(0, usize::MAX, None).items)
+    }
+
+    pub(super) fn cells(&self, state: &State) -> &[Cell] {
+        self.cells.get_or_init(|| state.list_cells(0, usize::MAX, None, None).items)
+    }
+}
