@@ -360,12 +360,12 @@ impl Payments {
             self.answered(order_id, at, &paid_back, now_ms);
             return true;
         }
-        let provider = &self.provider;
-        let is_possible = |command: &&mut Command| {
+        let is_possible = |command: &Command| {
             (command.verb, command.step) == (Verb::Refund, Step::Refused)
-                && command.amount_minor <= provider.left_minor(&command.payment_id)
+                && self.provider.takes_again(command, &paid.refunds_beside(command))
         };
-        if let Some(command) = paid.commands.iter_mut().find(is_possible) {
+        if let Some(at) = paid.commands.iter().position(is_possible) {
+            let command = &mut paid.commands[at];
             // The provider would answer as before to the same key.
             self.drawn += 1;
             command.key = format!("key-{}", self.drawn);

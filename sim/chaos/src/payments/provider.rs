@@ -69,20 +69,22 @@ impl Intent {
         Outcome::Captured { total_minor: self.captured_minor, released: self.is_over }
     }
 
+    /// An earlier attempt, whose answer was lost, or whose command was lost with the desk's disk. It may have been a part of the amount.
+    fn lost(&self, cause: &str, known: &[&str]) -> Option<&Returned> {
+        self.refunds.iter().find(|refund| {
+            let is_known = known.iter().any(|known| [refund.reference.as_str(), refund.key.as_str()].contains(known));
+            refund.cause == cause && !refund.has_failed && !is_known
+        })
+    }
+
     fn refund(&mut self, command: &Command, known: &[&str], number: u64) -> Outcome {
         let Command { key, cause, reference, amount_minor, .. } = command;
         if let Some(refund) = self.refunds.iter().find(|refund| !reference.is_empty() && refund.reference == *reference)
         {
             return refund.outcome();
         }
-        // An earlier attempt, whose answer was lost, or whose command was lost with the desk's disk. It may have been a part of the amount.
-        let is_lost = |refund: &&Returned| {
-            let is_known = known.iter().any(|known| [refund.reference.as_str(), refund.key.as_str()].contains(known));
-            refund.cause == *cause && !refund.has_failed && !is_known
-        };
         let same = self.refunds.iter().find(|refund| refund.key == *key);
-        let mut lost = self.refunds.iter().filter(is_lost);
-        if let Some(refund) = same.or_else(|| lost.next()) {
+        if let Some(refund) = same.or_else(|| self.lost(cause, known)) {
             return refund.outcome();
         }
         if *amount_minor > self.left_minor() {
@@ -164,9 +166,12 @@ impl Provider {
         self.intents.get(payment_id).map_or(0, |intent| intent.disputed_minor)
     }
 
-    /// Amount of a payment that may still go back, minor units.
-    pub(super) fn left_minor(&self, payment_id: &str) -> i64 {
-        self.intents.get(payment_id).map_or(0, Intent::left_minor)
+    /// Whether a repeat of a refund that failed would go through: its amount is left, or a repeat that the desk lost has paid it.
+    pub(super) fn takes_again(&self, command: &Command, known: &[&str]) -> bool {
+        let takes = |intent: &Intent| {
+            command.amount_minor <= intent.left_minor() || intent.lost(&command.cause, known).is_some()
+        };
+        self.intents.get(&command.payment_id).is_some_and(takes)
     }
 
     /// Paid back for a cause, of some payments, minor units.
