@@ -11,6 +11,7 @@ mod local;
 
 use std::path::{Path, PathBuf};
 
+use rusqlite::config::DbConfig;
 use rusqlite::{Connection, OpenFlags, params};
 use stockmesh_service::{DataFolder, DataFolderError};
 use stockmesh_types::Reject;
@@ -128,7 +129,7 @@ impl Store {
         connection.pragma_update(None, "secure_delete", "ON")?;
         connection.pragma_update(None, "journal_size_limit", 0)?; // in the file -wal as well
         connection.pragma_update(None, "cache_size", -65_536)?; // 64 MiB
-        connection.set_prepared_statement_cache_capacity(128);
+        keep_statements(&connection, 128)?;
         let tables: i64 = connection.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0))?;
         if let Some(desk_id) = desk_id.filter(|_| tables == 0) {
             begin(&connection, desk_id)?;
@@ -206,9 +207,16 @@ pub fn open_reader(path: &Path) -> Result<Connection, StoreError> {
     let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let connection = Connection::open_with_flags(&path, flags)?;
     connection.busy_timeout(std::time::Duration::from_secs(5))?;
-    connection.set_prepared_statement_cache_capacity(64);
+    keep_statements(&connection, 64)?;
     check(&connection, &path)?;
     Ok(connection)
+}
+
+/// Keeps so many statements compiled. Without stable plans SQLite compiles a statement anew whenever a value of its `LIMIT` or its ranges is bound.
+fn keep_statements(connection: &Connection, count: usize) -> Result<(), StoreError> {
+    connection.set_prepared_statement_cache_capacity(count);
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
+    Ok(())
 }
 
 /// SQLite's integers are signed. Numbers here are counts, which never reach the top bit.
@@ -227,4 +235,21 @@ pub fn unsigned(number: i64) -> u64 {
 #[must_use]
 pub fn damaged(what: &str) -> StoreError {
     StoreError::Damaged(what.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_statement_is_compiled_once_whatever_its_values() {
+        let dir = tempfile::tempdir().unwrap();
+        let _store = Store::open(dir.path(), "main").unwrap();
+        let reader = open_reader(dir.path()).unwrap();
+        let mut statement = reader.prepare_cached("SELECT id FROM fact WHERE id > ?1 ORDER BY id LIMIT ?2").unwrap();
+        for n in 1..4 {
+            assert!(!statement.exists([n, n]).unwrap());
+        }
+        assert_eq!(statement.get_status(rusqlite::StatementStatus::RePrepare), 0);
+    }
 }
