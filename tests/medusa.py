@@ -223,7 +223,7 @@ class Medusa:
     """The shop."""
 
     def __init__(self, folder: Path, database: str, desk: str, key: str) -> None:
-        self.folder, self.port = folder, free_port()
+        self.folder, self.port, self.slowest = folder, free_port(), 0.0
         self.address = f"http://127.0.0.1:{self.port}"
         # Medusa reports to its makers unless this file says no.
         settings = folder / "config" / "medusa"
@@ -273,7 +273,11 @@ class Medusa:
         return answer.stdout
 
     def store(self, verb: str, path: str, body=None):
-        return ask(self.address, verb, f"/store/{path}", body, {"x-publishable-api-key": self.made["publishable"]})
+        """Customers wait for their answer: one Medusa process takes minutes for 64 of them on a slow machine."""
+        begun = time.monotonic()
+        answer = ask(self.address, verb, f"/store/{path}", body, {"x-publishable-api-key": self.made["publishable"]}, 900)
+        self.slowest = max(self.slowest, time.monotonic() - begun)
+        return answer
 
     def admin(self, verb: str, path: str, body=None):
         key = base64.b64encode(f"{self.made['secret']}:".encode()).decode()
@@ -340,7 +344,7 @@ def rush(network: Network, shop: Medusa, item: str, customers: int, orders: int,
     kinds = collections.Counter(kind for kind, _ in answers)
     sold = [order for kind, order in answers if kind == "sold"]
     took = time.monotonic() - begun
-    print(f"      {customers} customers ordered {orders} times in {took:.0f} s: {dict(kinds)}", flush=True)
+    print(f"      {customers} customers ordered {orders} times in {took:.0f} s: {dict(kinds)}; the slowest answer so far took {shop.slowest:.0f} s", flush=True)
     check(len(sold) == free, f"{len(sold)} of {free} units of {item} are sold: {max(len(sold) - free, 0)} oversold")
     others = collections.Counter(why for kind, why in answers if kind == "refused")
     check(not others, f"each refusal says that the goods are sold out: {dict(others) or 'yes'}")

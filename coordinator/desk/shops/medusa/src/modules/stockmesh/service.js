@@ -5,10 +5,14 @@
 
 const { MedusaError } = require("@medusajs/framework/utils");
 
+const Turns = require("./turns");
+
 /** Answers after which the same request is sent again. */
 const PUTS_OFF = [408, 409, 429, 500, 502, 503, 504];
 /** Reasons of the desk that customers can do something about. */
 const SOLD_OUT = ["INSUFFICIENT_RIGHTS"];
+/** @type {Omit<Required<Options>, "url" | "key" | "channel">} */
+const USUAL = { unreachable: "refuse", holdSeconds: 3_600, patienceMs: 8_000, queueMs: 90_000 };
 
 /**
  * @typedef {object} Options
@@ -19,6 +23,7 @@ const SOLD_OUT = ["INSUFFICIENT_RIGHTS"];
  *   stock that the shop knew last.
  * @property {number} [holdSeconds] How long units are kept.
  * @property {number} [patienceMs] How long a customer waits for the desk.
+ * @property {number} [queueMs] How long a customer waits for earlier checkouts of the same item.
  */
 
 /** @typedef {{ status: number, body: Record<string, any> }} Answer */
@@ -45,10 +50,11 @@ class Reservations {
       throw new MedusaError(MedusaError.Types.INVALID_ARGUMENT, "stockmesh-medusa needs the options url, key and channel");
     }
     /** @type {Required<Options>} */
-    this.options = { unreachable: "refuse", holdSeconds: 3_600, patienceMs: 8_000, ...options, url: url.replace(/\/+$/, ""), key, channel };
+    this.options = { ...USUAL, ...options, url: url.replace(/\/+$/, ""), key, channel };
     this.logger = logger ?? console;
-    /** @type {Map<string, string>} Reservations of carts that are being paid for. */
+    /** @type {Map<string, { name: string, endTurn: () => void }>} Reservations of carts that are being paid for. */
     this.open = new Map();
+    this.turns = new Turns(this.options.queueMs);
   }
 
   /**
@@ -110,7 +116,8 @@ class Reservations {
     };
     const answer = await this.post("reservations", { reservation, hold_seconds: holdSeconds }, name);
     if (answer?.status === 200) {
-      this.open.set(cart.id, name);
+      const endTurn = await this.turns.take(goods.map((/** @type {any} */ item) => item.variant_sku));
+      this.open.set(cart.id, { name, endTurn });
       return name;
     }
     if (answer && SOLD_OUT.includes(answer.body.reason)) {
@@ -130,14 +137,15 @@ class Reservations {
   }
 
   /**
-   * The reservation of a cart that is being paid for.
+   * The reservation of a cart that is being paid for. The next checkout of its items goes on.
    *
    * @param {string} cart
    */
   take(cart) {
-    const name = this.open.get(cart);
+    const open = this.open.get(cart);
     this.open.delete(cart);
-    return name;
+    open?.endTurn();
+    return open?.name;
   }
 
   /**
