@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use stockmesh_proto::common::v1::ScanCode;
 use stockmesh_tables::typed::Measure;
 use stockmesh_tables::{Columns, Fault, Row, Table};
 
@@ -64,10 +65,15 @@ fn given(row: &Row<'_>, products: &mut BTreeMap<String, Product>) -> Option<Give
 
 /// Variants of a file, and everything that is wrong with its rows.
 pub(super) fn read(table: &Table) -> (Vec<Given>, Vec<Fault>) {
-    let (mut products, mut lines) = (BTreeMap::new(), BTreeMap::new());
+    let (mut products, mut lines, mut codes) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
     let (rows, faults) = table.sorted(|row| {
         let given = given(row, &mut products)?;
         once(row, SKU, &given, &mut lines);
+        if let Some(ScanCode { code, .. }) = &given.unit_code
+            && let Some(before) = codes.insert(code.clone(), given.line)
+        {
+            row.wrong(BARCODE, format!("{code} stands in line {before} as well"));
+        }
         Some(given)
     });
     (rows.into_iter().filter_map(|(_, given)| given).collect(), faults)
@@ -75,7 +81,7 @@ pub(super) fn read(table: &Table) -> (Vec<Given>, Vec<Fault>) {
 
 #[cfg(test)]
 mod tests {
-    use stockmesh_proto::common::v1::{ItemAttributes, ScanCode};
+    use stockmesh_proto::common::v1::ItemAttributes;
     use stockmesh_proto::coordinator::v1::Item;
     use stockmesh_tables::Opened;
 
@@ -126,6 +132,13 @@ mod tests {
     }
 
     #[test]
+    fn a_description_with_as_many_commas_as_a_row_is_no_row() {
+        let body = format!("<p>Glazed</p>\n<span data-sheets='[0{}]'></span>", ",0".repeat(13));
+        let text = format!("{OLD}mug,Mug,\"{body}\",,,,,MUG-1,350,9.90,,,,\n");
+        assert_eq!(items(&text), Ok(expected(&[("MUG-1", "Mug", 350, "")])));
+    }
+
+    #[test]
     fn the_barcode_of_a_variant_leaves_the_codes_of_packs() {
         let code = |code: &str, pack: &str| ScanCode { code: code.to_owned(), pack: pack.to_owned() };
         let scan_codes = vec![code("96385074", ""), code("10614141543219", "case")];
@@ -150,5 +163,8 @@ mod tests {
         let told = items(&text).unwrap_err();
         assert!(told.contains("line 3, Variant SKU: Mug - Red has none: give it one in the shop"), "{told}");
         assert!(told.contains("line 4, Variant SKU: MUG-1 stands in line 2 as well"), "{told}");
+        let text = format!("{OLD}mug,Mug,,,,,,MUG-1,350,9.90,96385074,,,\njug,Jug,,,,,,JUG-1,900,19.90,96385074,,,\n");
+        let told = items(&text).unwrap_err();
+        assert!(told.contains("line 3, Variant Barcode: 96385074 stands in line 2 as well"), "{told}");
     }
 }

@@ -408,7 +408,8 @@ impl Table {
 /// A quoted text that holds whole rows was not closed where it should be.
 fn swallowed(grid: &Grid, row: usize, width: usize) -> Option<String> {
     let separator = char::from(grid.separator?);
-    let is_row = |line: &str| line.matches(separator).count() + 1 == width;
+    // Shops keep descriptions as HTML, whose lines may have any number of commas.
+    let is_row = |line: &str| !line.trim_start().starts_with('<') && line.matches(separator).count() + 1 == width;
     let holds = |cell: &str| width > 2 && cell.lines().skip(1).any(is_row);
     grid.row(row)
         .any(holds)
