@@ -330,6 +330,9 @@ def out_of_reach(hand: Hand, checks: FloorChecks, shop: Shop, wifi: Wifi) -> Non
     hand.scan("TEA-500")
     hand.tap("Cash")
     checks.that(hand.sees("Sold", ".plate"), "a sale for cash is kept")
+    hand.scan("TOWEL")
+    checks.that(hand.sees("£7.20", ".plate"), f"a scan begins the next customer's sale: {hand.see()!r}")
+    hand.tap("Undo")
     before = shop.run("node", "stock", "--item", "TEA-500")
     wifi.there = True
     checks.that(hand.sees("all sent", "#link", 40), f"with the Wi-Fi everything is sent: {hand.see('#link')!r}")

@@ -205,16 +205,17 @@ class Day:
     # The day before.
 
     def plan(self, scans: int) -> list[tuple]:
-        """Work for about so many scans."""
+        """Work for so many scans, or a few more."""
         chance, work = self.chance, []
         some = lambda goods, most, units: {item: chance.randint(1, units) for item in chance.sample(goods, chance.randint(1, most))}
-        def fits(kind: str, scans_of, make) -> None:
-            left = scans * MIX[kind]
+        def fits(kind: str, scans_of, make, left: float | None = None) -> None:
+            left = scans * MIX[kind] if left is None else left
             while left > 0:
                 one = make(len(work) + 1)
                 work.append((kind, *one))
                 left -= scans_of(one)
-        fits("order", lambda one: 2 * sum(one[1].values()), lambda n: (f"D{n:03}", some(GOODS, 3, 4)))
+        orders = (lambda one: 2 * sum(one[1].values()), lambda n: (f"D{n:03}", some(GOODS, 3, 4)))
+        fits("order", *orders)
         fits("delivery", lambda one: sum(one[1].values()), lambda n: (f"P{n:03}", some(DELIVERED, 3, 12)))
         fits("sale", lambda one: sum(one[1].values()), lambda n: (f"sale {n}", some(COUNTER, 2, 3)))
         fits("move", lambda one: 1, lambda n: (chance.choice(MOVED), chance.randint(1, 3)))
@@ -223,6 +224,8 @@ class Day:
             if left > 0:
                 work.append(("count", item, chance.randint(4, 20)))
                 left -= work[-1][2]
+        # There are few goods to count: orders make up the rest.
+        fits("order", *orders, left)
         chance.shuffle(work)
         return work
 

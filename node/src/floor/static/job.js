@@ -153,8 +153,17 @@ export async function work(job, main, foot) {
     answer('wrong');
   }
 
+  /** A scan after the job's end opens its next task. At the counter, goods begin the next customer's sale, whether this one is sent or not. */
+  async function goOn(text) {
+    const code = plain(text);
+    const sells = job.priced && job.open && !job.back && (job.lines.some((one) => one.codes[code]) || (await codes())[code]?.item);
+    if (!sells) return go(`/scan?code=${encodeURIComponent(text)}`);
+    await store.forget(key);
+    return go(`${job.url}${job.url.includes('?') ? '&' : '?'}scanned=${encodeURIComponent(text)}`);
+  }
+
   async function scanned(text) {
-    if (state.done) return go(`/scan?code=${encodeURIComponent(text)}`);
+    if (state.done) return goOn(text);
     till?.close();
     const code = plain(text);
     const fits = job.lines.filter((one) => one.codes[code]);
