@@ -3,7 +3,7 @@
 
     tests/browser.py --program target/release/stockmesh-sim [--axe axe.min.js] [--keyboard] [--shots DIR] [ROLE ...]
 
-Customer service has the roles phone and service, a store manager today and sites, a planner stock, a controller books; others opens prices,
+Customer service has the roles phone, service and changes, a store manager today and sites, a planner stock, a controller books; others opens prices,
 messages, the API and a customer's pages. The default is all of them. An associate works on other pages: floor.py.
 
 It needs chromium and chromedriver on PATH (Debian: chromium, chromium-driver) and installs nothing. With
@@ -153,6 +153,55 @@ def help_a_customer(browser: Browser, checks: Checks, shop: Shop) -> None:
     checks.that("No longer on hold" in browser.text("[role=status]"), "and goes on")
 
 
+def change_an_order(browser: Browser, checks: Checks, shop: Shop) -> None:
+    """Customer service adds goods and sends goods again; a controller approves a refund that is beyond its limit."""
+    sign_in(browser, shop, "dana")
+    browser.go(shop.door["address"] + "orders/SHOP-1003")
+    browser.press("Change the address")
+    checks.that("has the work already" in browser.text("details[open]"), "an address that can't change any more says why")
+    browser.press("Add goods")
+    browser.type("details[open] [name=item]", "MUG-BLUE")
+    browser.type("details[open] [name=price]", "9.00")
+    browser.press("See what it does")
+    checks.that("1 × MUG-BLUE" in browser.text("main") and "£9.00 more is due" in browser.text("main"), "further goods are named with their price")
+    checks.page("order-add")
+    browser.press("Change it")
+    checks.that("Changed" in browser.text("[role=status]"), f"they are added: {browser.text('[role=status]')!r}")
+    checks.until("the order has them", lambda: "Mug" in browser.text("main"))
+
+    browser.go(shop.door["address"] + "orders/SHOP-1001")
+    browser.press("Exchange something")
+    browser.click("[name=keeps]")
+    checks.page("order-exchange")
+    browser.press("See what it does")
+    checks.that("Send it again?" in browser.text("h1"), f"goods are sent again after a look at the effects: {browser.text('main')!r}")
+    checks.page("order-again")
+    browser.press("Send it again")
+    checks.that("Exchanges" in browser.text("main"), f"the order names the new one: {browser.text('[role=status]')!r}")
+
+    line = {"item": "PLATE-26", "quantity": 1, "sales_minor": 100_000, "taxes": [{"jurisdiction": "GB", "regime": "vat", "rate_ppm": 200_000}]}
+    dear = {"order_id": "DEAR-1", "currency_code": "GBP", "ship_to": {"country_code": "GB", "postal_code": "LS1"}, "lines": [line]}
+    (shop.folder / "dear.jsonl").write_text(json.dumps(dear))
+    shop.run("coordinator", "order", "place-many", str(shop.folder / "dear.jsonl"))
+    node = until(lambda: next((node for node in ("dc-1", "store-1") if "DEAR-1" in shop.run("node", "tasks", "--open", node=node)), None))
+    shop.run("node", "ship", "--order", "DEAR-1", "--carrier", "own", node=node)
+    browser.go(shop.door["address"] + "orders/DEAR-1")
+    checks.until("money can go back once the goods have left", lambda: "Give money back" in browser.text("main"))
+    browser.press("Give money back")
+    browser.type("[name=amount]", "1100.00")
+    browser.press("See what it does")
+    browser.press("Refund £1,100.00")
+    checks.that("second person" in browser.text("[role=status]"), "a refund beyond the limit waits")
+    sign_in(browser, shop, "cora")
+    browser.go(shop.door["address"] + "today")
+    checks.until("a controller finds it", lambda: "Refund of order DEAR-1" in browser.text("main"))
+    browser.press("Refund of order DEAR-1")
+    checks.that("keeps the goods" in browser.text("main") and "dana" in browser.text("main"), "with its goods, and its first person")
+    checks.page("today-refund")
+    browser.press("Approve £1,100.00")
+    checks.that("£1,100.00 refunded" in browser.text("[role=status]"), "one press approves it")
+
+
 def run_the_day(browser: Browser, checks: Checks, shop: Shop) -> None:
     """A manager works off what waits; every case in one step."""
     # Two units of tea are promised, and all others were lost: nobody can replace them.
@@ -166,6 +215,7 @@ def run_the_day(browser: Browser, checks: Checks, shop: Shop) -> None:
     checks.until("a missed pick is a case", lambda: "not at their place" in browser.text("main"))
     page = browser.text("main")
     checks.that("SHOP-1004 waits for a second look" in page, "so is the order on hold")
+    checks.that(not re.search(r"\bk\d+-\d+-\d+", page), "cases name orders, and no ids of allocations")
     checks.page("today")
     export = browser.load("a[href*=export]")
     checks.that("SHOP-1004" in export and export.count("\r\n") > 2, "the export has the same cases")
@@ -287,6 +337,15 @@ def look_around(browser: Browser, checks: Checks, shop: Shop) -> None:
         checks.that(browser.text("h1").startswith(heading), f"{name} opens: {browser.text('h1')!r}")
         checks.page(name)
 
+    browser.go(shop.door["address"] + "messages")
+    browser.click("main .lines a")
+    browser.type("[name=subject]", "Thank you <b>")
+    browser.press("Show it")
+    checks.that("Thank you <b>" in browser.text(".letter"), "a new text is shown as customers see it")
+    checks.page("message")
+    browser.press("Save")
+    checks.that("Saved" in browser.text("[role=status]"), "and kept")
+
     def link() -> str | None:
         mails = (quopri.decodestring(one.read_bytes()).decode(errors="replace") for one in sorted((shop.folder / "mails").iterdir()))
         found = (re.search(r"/(my/[\w-]+)", mail) for mail in mails if "SHOP-1001" in mail)
@@ -297,11 +356,15 @@ def look_around(browser: Browser, checks: Checks, shop: Shop) -> None:
     checks.page("customer")
     browser.go(browser.here() + "/return")
     checks.page("customer-return")
+    browser.type("[name='units.2']", "1")
+    browser.press("Start the return")
+    checks.that("Tea towel" in browser.text("main") and "/return/" in browser.here(), "a customer gets the slip of a return")
+    checks.page("customer-slip")
 
 
 ROLES = {
     "phone": answer_the_phone, "service": help_a_customer, "today": run_the_day, "stock": plan_the_stock, "books": close_the_month,
-    "sites": look_at_a_site, "others": look_around,
+    "sites": look_at_a_site, "others": look_around, "changes": change_an_order,
 }
 
 

@@ -169,8 +169,13 @@ impl Change {
             Self::Deliver(_) | Self::Send(_) => say::COSTS_NOTHING.to_owned(),
         };
         let mut effects = vec![say::leaves(&nodes, &day, is_short, is_new), money];
-        if matches!(self, Self::Send(_)) {
-            effects.push(say::AT_SITES.to_owned());
+        match self {
+            Self::Add(line) => effects.insert(0, say::adds(line)),
+            Self::Send(address) => {
+                effects.insert(0, say::goes_to(address));
+                effects.push(say::AT_SITES.to_owned());
+            }
+            Self::Deliver(_) => {}
         }
         effects
     }
@@ -216,14 +221,19 @@ pub fn forms(order_id: &str, standing: &Standing, sent_to: Option<&PostalAddress
             label { (say::DELIVER_BY) " " input type="date" name="deliver_by" value=(terms.deliver_by); }
             (field(say::PICKUP, "pickup_node", &terms.pickup_node))
         }))
-        (form(say::ADDRESS, "address", html! {
-            (field(say::STREET, "street", lines.first().map_or("", String::as_str)))
-            (field(say::MORE, "more", &lines.get(1..).unwrap_or_default().join(", ")))
-            (field(say::CITY, "city", &city))
-            (field(say::POSTAL_CODE, "postal_code", &postal_code))
-            (field(say::REGION, "region", &region))
-            (field(say::COUNTRY, "country", &country_code))
-        }))
+        // Nobody types an address that is refused then.
+        @if let Some(site) = standing.site_at_work(true) {
+            details name="act" { summary { (say::ADDRESS) } p { (say::at_work(site)) "." } }
+        } @else {
+            (form(say::ADDRESS, "address", html! {
+                (field(say::STREET, "street", lines.first().map_or("", String::as_str)))
+                (field(say::MORE, "more", &lines.get(1..).unwrap_or_default().join(", ")))
+                (field(say::CITY, "city", &city))
+                (field(say::POSTAL_CODE, "postal_code", &postal_code))
+                (field(say::REGION, "region", &region))
+                (field(say::COUNTRY, "country", &country_code))
+            }))
+        }
     })
 }
 

@@ -140,7 +140,7 @@ async fn pay(State(doors): State<Doors>, Path(token): Path<String>, From(from): 
             html! {
                 h1 { (say::TO_PROVIDER) }
                 p { a.button.main href=(url) rel="noreferrer" { (say::GO_TO_PROVIDER) } }
-                p.last { a href=(address(&token)) { (say::BACK) } }
+                nav { a href=(address(&token)) { (say::BACK) } }
             },
         )),
         // It was paid meanwhile: the page says so.
@@ -250,7 +250,7 @@ async fn slip(
     };
     let main = html! {
         h1 { (say::title(&own.story.order_id)) }
-        section.plate { h2 { (say::NUMBER) } span.huge.long { (of.authorisation_id) } }
+        section.plate { h2 { (say::NUMBER) } span.huge.longer { (of.authorisation_id) } }
         ul.lines {
             @for line in &of.lines {
                 li {
@@ -266,7 +266,7 @@ async fn slip(
             @if !of.valid_until.is_empty() { p { (say::until(&doors.stories.locale.day(&of.valid_until))) } }
             p { (say::MONEY_BACK) }
         }
-        p.last { a href=(address(&token)) { (say::BACK) } }
+        nav { a href=(address(&token)) { (say::BACK) } }
     };
     Ok(for_customer(&mail.shop(), say::RETURNS, main))
 }

@@ -336,6 +336,7 @@ async fn show(State(pages): State<Pages>, visitor: Visitor, request: Request) ->
             div.two {
                 div.stack {
                     (pages.cases(&open, &filter, &pages.filters(board, &open, &filter), now))
+                    @if open.is_empty() { p { (say::NO_CASES) } }
                 }
                 div.stack { (pages.beside(board, now)) }
             }
@@ -426,6 +427,7 @@ async fn refund(State(pages): State<Pages>, visitor: Visitor, request: Request) 
     let amount = pages.locale.money(money.minor, &money.currency_code);
     let by = refund.people.as_ref().and_then(|people| people.asked_by.as_ref());
     let is_own = by.and_then(principal).is_some_and(|by| !asking.is_second_to(&by));
+    let of = say::refund_of(&refund.order_id);
     let main = html! {
         h1 { (order_words::waits(&amount)) }
         div.acts.narrow {
@@ -433,7 +435,14 @@ async fn refund(State(pages): State<Pages>, visitor: Visitor, request: Request) 
                 input type="hidden" name="request" value=(new_request_id());
                 input type="hidden" name="refund" value=(refund.refund_id);
                 ul {
-                    li { (say::refund_of(&refund.order_id)) }
+                    li {
+                        @if asking.may(crate::orders::FIND) { a href=(format!("/orders/{}", encoded(&refund.order_id))) { (of) } }
+                        @else { (of) }
+                    }
+                    li { (say::refund_for(&refund)) }
+                    @if refund.refunded_before_minor > 0 {
+                        li { (say::refunded_before(&pages.locale.money(refund.refunded_before_minor, &money.currency_code))) }
+                    }
                     li { (order_words::asked_by(&principal_text(by))) " " (pages.locale.time(refund.created_time_ms)) }
                     @if is_own { li { (say::YOU_ASKED) } }
                 }

@@ -76,7 +76,9 @@ impl Missing {
     pub(super) fn report(self, draft: &mut Draft<'_>, description: Option<String>) -> String {
         let Self { allocation, stock_key, units } = self;
         let quantity = UnitGroup::total(&units);
-        let usual = || format!("{quantity} units of {stock_key} to pick for {allocation} were not there");
+        let work =
+            draft.allocation(allocation).map_or_else(|_| allocation.to_string(), |work| work.order_id.to_string());
+        let usual = || format!("{quantity} units of {stock_key} to pick for {work} were not there");
         let raise = Raise {
             code: ExceptionCode::ShortPick,
             stock_key: Some(&stock_key),

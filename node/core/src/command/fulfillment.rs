@@ -128,8 +128,9 @@ impl ReportShortPick {
             pick(draft, id, found)?;
         }
         let short = to_pick - found;
+        let order_id = draft.allocation(id)?.order_id.clone();
         let missing = decline(draft, id, short, declined)?;
-        let words = format!("{short} of {to_pick} units of {stock_key} to pick for {id} were {words}");
+        let words = format!("{short} of {to_pick} units of {stock_key} to pick for {order_id} were {words}");
         let exception_id = match missing {
             Some(missing) => missing.report(draft, Some(words)),
             None => {

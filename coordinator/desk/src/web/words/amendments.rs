@@ -1,5 +1,7 @@
 //! Texts of changes of an order: further goods, delivery, address.
 
+use stockmesh_proto::common::v1::OrderLine;
+use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_types::Terms;
 
 use super::names;
@@ -24,6 +26,16 @@ pub const CHANGE: &str = "Change it";
 pub const DONE: &str = "Changed";
 pub const NO_ANSWER: &str = "No answer yet. Press the button again: the order is changed once.";
 pub const COSTS_NOTHING: &str = "The price stays as it is.";
+
+pub fn adds(line: &OrderLine) -> String {
+    format!("The order gets {} × {}.", line.quantity, line.stock_key.as_ref().map_or("", |key| &key.item))
+}
+
+pub fn goes_to(address: &PostalAddress) -> String {
+    let PostalAddress { lines, city, postal_code, region, country_code } = address;
+    let parts = lines.iter().chain([city, region, postal_code, country_code]).filter(|part| !part.is_empty());
+    format!("The order goes to {}.", parts.map(String::as_str).collect::<Vec<_>>().join(", "))
+}
 
 /// Sites and day after the change. `is_short`: some units are not free there now; of goods that the order has, that says nothing.
 pub fn leaves(nodes: &[&str], day: &str, is_short: bool, is_new: bool) -> String {

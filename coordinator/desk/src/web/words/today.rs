@@ -2,7 +2,7 @@
 
 use stockmesh_desk_core::cases::{Case, Cause, OtherWay};
 use stockmesh_proto::common::v1::HoldReason;
-use stockmesh_proto::coordinator::v1::NodeStanding;
+use stockmesh_proto::coordinator::v1::{NodeStanding, PendingRefund};
 use stockmesh_proto::desk::v1::MatterKind;
 use stockmesh_types::{ExceptionCode, Role};
 
@@ -16,6 +16,8 @@ pub const NO_CUT_OFF: &str = "No cut-off";
 pub const YOURS: &str = "Yours";
 pub const ALL: &str = "Everybody's";
 pub const SITES: &str = "Sites";
+pub const NO_CASES: &str =
+    "No case waits. Held orders, lost goods and late sites are listed here, the most urgent first.";
 pub const APPROVE_NOTHING: &str = "Nothing to approve";
 pub const YOU_ASKED: &str = "You asked: somebody else decides.";
 pub const NEXT: &str = "Next to leave";
@@ -288,6 +290,25 @@ pub fn approvals(number: usize) -> String {
 
 pub fn refund_of(order: &str) -> String {
     format!("Refund of order {order}")
+}
+
+/// The goods of a refund, and the way of its money.
+pub fn refund_for(refund: &PendingRefund) -> String {
+    let units = super::orders::units(refund.quantity);
+    let about = match refund {
+        PendingRefund { cancelled: true, .. } => "It is for cancelled goods.".to_owned(),
+        PendingRefund { charge: 1.., .. } => "It is for a charge, such as delivery.".to_owned(),
+        PendingRefund { with_return: true, line, .. } => format!("{units} of line {line} came back."),
+        PendingRefund { line, .. } => format!("The customer keeps the goods: {units} of line {line}."),
+    };
+    match refund.pays_order_id.as_str() {
+        "" => about,
+        paid => format!("{about} It pays for order {paid}."),
+    }
+}
+
+pub fn refunded_before(amount: &str) -> String {
+    format!("{amount} of this order were refunded before.")
 }
 
 /// Matters that wait for a second person at a site.
