@@ -24,7 +24,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from driver import ENTER, WIDE, Browser, Checks, Keyboard, Refused, ended, listening
+from driver import WIDE, Browser, Checks, Keyboard, Refused, ended, listening
 from handheld import Shop, until
 
 PASSWORD = "one of the long passwords"
@@ -49,10 +49,6 @@ def sign_in(browser: Browser, shop: Shop, name: str) -> None:
     browser.type("#name", name)
     browser.type("#password", PASSWORD)
     browser.click("button.main")
-    # The desk takes its time for passwords, and another address would break the form off.
-    end = time.monotonic() + 20
-    while "/sign-in" in browser.here() and time.monotonic() < end:
-        time.sleep(0.1)
 
 
 def answer_the_phone(browser: Browser, checks: Checks, shop: Shop) -> None:
@@ -128,12 +124,12 @@ def help_a_customer(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.press("Refund £34.80")
     checks.that("£34.80 refunded" in browser.text("[role=status]"), "one press refunds it")
     # The same form once more, as a browser sends it that lost the answer.
-    browser.run(
-        "const form = document.createElement('form'); form.method = 'post'; form.action = location.pathname + '/do';"
-        f"for (const [name, value] of {json.dumps(sent)}) {{ const it = document.createElement('input'); it.name = name; it.value = value; form.append(it); }}"
-        "document.body.append(form); form.submit()"
-    )
-    time.sleep(1)
+    with browser.answered():
+        browser.run(
+            "const form = document.createElement('form'); form.method = 'post'; form.action = location.pathname + '/do';"
+            f"for (const [name, value] of {json.dumps(sent)}) {{ const it = document.createElement('input'); it.name = name; it.value = value; form.append(it); }}"
+            "document.body.append(form); form.requestSubmit()"
+        )
     checks.that(browser.text("main").count("−£34.80") == 2, "a form that is sent twice refunds once: cancelled, and refunded")
 
     browser.go(shop.door["address"] + "orders/SHOP-1001")
@@ -291,16 +287,16 @@ def close_the_month(browser: Browser, checks: Checks, shop: Shop) -> None:
     checks.page("books-bank")
     checks.that("ST-77" in browser.focus(), f"the best match of the first line has the focus: {browser.focus()!r}")
     begun = time.monotonic()
-    browser.keys(ENTER)
+    browser.enter()
     checks.until("Enter accepts it", lambda: "1 bank line accepted" in browser.text("[role=status]"), 3)
     checks.that("Something else" in browser.focus(), "the next line has the focus")
-    browser.keys(ENTER)
+    browser.enter()
     checks.until("a fee goes to its account", lambda: "No bank line waits" in browser.text("main"), 3)
     print(f"      two bank lines by keyboard: {time.monotonic() - begun:.1f} s")
     browser.go(month + "&check=JOURNALS")
     checks.page("books-journals")
     checks.that("Approve £1,200.00" in browser.focus(), "the journal's approval has the focus")
-    browser.keys(ENTER)
+    browser.enter()
     checks.until("Enter approves it", lambda: "Approved" in browser.text("[role=status]"), 3)
     browser.go(f"{shop.door['address']}books/accounts?entity=retail&period={day[:7]}")
     debit, credit = re.findall(r"£[\d,.]+", browser.text("tr:last-child:has(th[scope=row])"))

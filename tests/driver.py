@@ -3,6 +3,7 @@ speaks WebDriver; chromium and chromedriver are on PATH.
 """
 
 import base64
+import contextlib
 import json
 import os
 import re
@@ -11,6 +12,7 @@ import sys
 import time
 import urllib.error
 import urllib.request
+from collections.abc import Iterator
 from pathlib import Path
 
 # Name of an element in answers of WebDriver.
@@ -83,13 +85,28 @@ class Browser:
                 time.sleep(0.1)
         return act()
 
+    @contextlib.contextmanager
+    def answered(self) -> Iterator[None]:
+        """Waits for the answer to a form that is sent meanwhile. WebDriver may come back before the browser has begun to send it."""
+        self.run("addEventListener('submit', (event) => { globalThis.sent = event; }, { capture: true, once: true })")
+        yield
+        end = time.monotonic() + 60
+        while time.monotonic() < end:
+            with contextlib.suppress(Refused):  # the page changes
+                if self.run("return document.readyState === 'complete' && (globalThis.sent?.defaultPrevented ?? true)"):
+                    return
+            time.sleep(0.05)
+        raise Refused(f"a form of {self.here()} gets no answer")
+
     def type(self, css: str, text: str) -> None:
         element = self.find(css)
         self.ask("POST", f"/element/{element}/clear")
-        self.ask("POST", f"/element/{element}/value", {"text": text})
+        with self.answered():
+            self.ask("POST", f"/element/{element}/value", {"text": text})
 
     def hit(self, element: str) -> None:
-        self.ask("POST", f"/element/{element}/click")
+        with self.answered():
+            self.ask("POST", f"/element/{element}/click")
 
     def click(self, css: str) -> None:
         self.steady(lambda: self.hit(self.find(css)))
@@ -125,6 +142,11 @@ class Browser:
             actions += [{"type": kind, "value": key} for kind in ("keyDown", "keyUp")]
             actions += [{"type": "pause", "duration": pause}] if pause else []
         self.ask("POST", "/actions", {"actions": [{"type": "key", "id": "keyboard", "actions": actions}]})
+
+    def enter(self) -> None:
+        """Presses Enter, wherever the focus is."""
+        with self.answered():
+            self.keys(ENTER)
 
     def focus(self) -> str:
         """Text beside the focus: that of its label, or its own."""
@@ -166,12 +188,14 @@ class Keyboard(Browser):
     def hit(self, element: str) -> None:
         self.reach(element)
         is_box = self.ask("GET", f"/element/{element}/property/type") in ("checkbox", "radio")
-        self.keys(" " if is_box else ENTER)
+        with self.answered():
+            self.keys(" " if is_box else ENTER)
 
     def type(self, css: str, text: str) -> None:
         """As a person does: slower than a scanner."""
         self.steady(lambda: self.reach(self.find(css)))
-        self.keys(CONTROL, "a", CONTROL, DELETE, *text, pause=60)
+        with self.answered():
+            self.keys(CONTROL, "a", CONTROL, DELETE, *text, pause=60)
 
     def choose(self, css: str, text: str) -> None:
         self.steady(lambda: self.reach(self.find(css)))
