@@ -178,6 +178,14 @@ class Person(Hand):
         self.scans += units
         self.alive(lambda: self.keys((code + ENTER) * units))
 
+    def beep_in_field(self, code: str) -> None:
+        """In a field the page tells a scan from typing by its speed. A scanner's keys bear their own time, however late a busy browser gets them."""
+        self.scans += 1
+        begun = time.time()
+        for at, letter in enumerate(code + "\r"):
+            key = {"key": "Enter", "windowsVirtualKeyCode": 13} if letter == "\r" else {"key": letter}
+            self.command("Input.dispatchKeyEvent", type="keyDown", text=letter, timestamp=begun + at * 0.005, **key)
+
     def press(self, name: str) -> None:
         """Taps a button or link of the footer."""
         self.taps += 1
@@ -464,17 +472,12 @@ class Day:
         if person.killer:
             person.killer.join()
             person.look()
-        # On a busy machine keys come slower than a scanner's: the page takes them for typing, or asks for the scan again.
-        is_misread = lambda now: "item=" in now["at"] and (now["quantity"] not in ("", str(n)) or "again" in now["said"])
-        for _ in range(5):
-            person.open(f"/item?item={item}&from=B-{item}")
-            person.alive(lambda: person.browser.type("#quantity", str(n)))
-            time.sleep(0.3)  # nobody scans sooner
-            person.beep("B-SPARE")
-            now = person.wait(lambda now: now["at"] and ("item=" not in now["at"] or is_misread(now)), 60)
-            if not is_misread(now):
-                break
-            self.accidents["scan misread"] += 1
+        person.open(f"/item?item={item}&from=B-{item}")
+        until(person.is_heard)
+        person.browser.type("#quantity", str(n))
+        time.sleep(0.3)  # nobody scans sooner
+        person.beep_in_field("B-SPARE")
+        now = person.wait(lambda now: now["at"] and "item=" not in now["at"], 60)
         if "item=" in now["at"]:
             raise Refused(f"{n} of {item} are not moved: {now}")
         self.calm = False
