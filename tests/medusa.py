@@ -219,11 +219,16 @@ class Network(Shop):
         self.end()
 
 
+def is_put_off(status: int, answer: dict) -> bool:
+    """The turn of a checkout did not come in time."""
+    return status == 400 and answer.get("message", "").startswith("Many customers")
+
+
 class Medusa:
     """The shop."""
 
     def __init__(self, folder: Path, database: str, desk: str, key: str) -> None:
-        self.folder, self.port, self.slowest = folder, free_port(), 0.0
+        self.folder, self.port, self.slowest, self.put_off = folder, free_port(), 0.0, []
         self.address = f"http://127.0.0.1:{self.port}"
         # Medusa reports to its makers unless this file says no.
         settings = folder / "config" / "medusa"
@@ -309,12 +314,23 @@ class Medusa:
                 collection = made["payment_collection"]["id"]
                 status, made = self.store("POST", f"payment-collections/{collection}/{step}", {"provider_id": "pp_system_default"})
             else:
-                status, made = self.store("POST", f"carts/{cart_id}/{step}", {})
+                status, made = self.pay(cart_id)
         if status == 200 and made.get("type") == "order":
             return "sold", made["order"]["id"]
         if status == 400 and made.get("code") == "insufficient_inventory":
             return "sold out", made["message"]
+        if is_put_off(status, made):
+            return "put off", made["message"]
         return "refused", f"{status} {made.get('message')}"
+
+    def pay(self, cart: str):
+        """The last click. A customer who is asked to try again does so, four times at most."""
+        for _ in range(5):
+            status, made = self.store("POST", f"carts/{cart}/complete", {})
+            if not is_put_off(status, made):
+                break
+            self.put_off.append(cart)
+        return status, made
 
     def stop(self) -> None:
         ended(self.process, signal.SIGTERM)
@@ -344,10 +360,11 @@ def rush(network: Network, shop: Medusa, item: str, customers: int, orders: int,
     kinds = collections.Counter(kind for kind, _ in answers)
     sold = [order for kind, order in answers if kind == "sold"]
     took = time.monotonic() - begun
-    print(f"      {customers} customers ordered {orders} times in {took:.0f} s: {dict(kinds)}; the slowest answer so far took {shop.slowest:.0f} s", flush=True)
+    print(f"      {customers} customers ordered {orders} times in {took:.0f} s: {dict(kinds)}", flush=True)
+    print(f"      so far {len(shop.put_off)} were asked to try again, and the slowest answer took {shop.slowest:.0f} s", flush=True)
     check(len(sold) == free, f"{len(sold)} of {free} units of {item} are sold: {max(len(sold) - free, 0)} oversold")
     others = collections.Counter(why for kind, why in answers if kind == "refused")
-    check(not others, f"each refusal says that the goods are sold out: {dict(others) or 'yes'}")
+    check(not others, f"each refusal says that the goods are sold out, or asks to try again: {dict(others) or 'yes'}")
     return sold
 
 
@@ -382,7 +399,7 @@ def news(network: Network, shop: Medusa, sold: list[str]) -> None:
 
     state = lambda order: shop.admin("GET", f"orders/{order}?fields=status,payment_status")[1]["order"]
     network.post(f"/v1/orders/{number(cancelled)}/cancel", {})
-    check(bool(eventually(lambda: state(cancelled)["status"] == "canceled")), f"an order that customer service cancels is cancelled in the shop: {state(cancelled)}")
+    check(bool(eventually(lambda: state(cancelled)["status"] == "canceled")), f"an order that customer service cancels is cancelled in the shop: {state(cancelled)['status']}")
     shop.admin("POST", f"orders/{given_up}/cancel", {})
     story = lambda: network.get(f"/v1/orders/{number(given_up)}")[1]["state"]
     check(bool(eventually(lambda: story() == "cancelled")), f"an order that the shop cancels is cancelled in the network: {story()}")

@@ -117,6 +117,10 @@ class Reservations {
     const answer = await this.post("reservations", { reservation, hold_seconds: holdSeconds }, name);
     if (answer?.status === 200) {
       const endTurn = await this.turns.take(goods.map((/** @type {any} */ item) => item.variant_sku));
+      if (!endTurn) {
+        await this.release(name);
+        throw new MedusaError(MedusaError.Types.NOT_ALLOWED, "Many customers are buying these goods at this moment. Nothing was paid: please try again");
+      }
       this.open.set(cart.id, { name, endTurn });
       return name;
     }

@@ -7,7 +7,7 @@
 const TURN_MS = 30_000;
 
 class Turns {
-  /** @param {number} patienceMs A checkout goes on without its turn after so long. */
+  /** @param {number} patienceMs A checkout gives up after so long. */
   constructor(patienceMs) {
     this.patienceMs = patienceMs;
     /** @type {Map<string, Promise<unknown>>} End of the last turn that was asked for, by item. */
@@ -18,7 +18,7 @@ class Turns {
    * Waits for all earlier checkouts of these items. A checkout joins all of its queues at once, so that no two wait for each other.
    *
    * @param {string[]} items
-   * @returns {Promise<() => void>} Ends the turn.
+   * @returns {Promise<(() => void) | undefined>} Ends the turn; `undefined`: it did not come in time.
    */
   async take(items) {
     /** @type {() => void} */
@@ -29,7 +29,12 @@ class Turns {
       this.last.set(item, ended);
     }
     void ended.then(() => items.filter((item) => this.last.get(item) === ended).forEach((item) => this.last.delete(item)));
-    await Promise.race([before, new Promise((resolve) => setTimeout(resolve, this.patienceMs).unref())]);
+    const hasCome = await Promise.race([before, new Promise((resolve) => setTimeout(resolve, this.patienceMs).unref())]);
+    if (!hasCome) {
+      // Later checkouts still wait for the earlier ones.
+      void before.then(end);
+      return undefined;
+    }
     setTimeout(end, TURN_MS).unref();
     return end;
   }
