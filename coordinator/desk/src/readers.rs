@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use rusqlite::Connection;
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
 
 use crate::store::{Stop, StoreError, open_reader};
 
@@ -51,9 +52,19 @@ impl Readers {
         found.downcast().map(|found| *found).map_err(|_| failed(&"a read found something of another type"))
     }
 
+    /// A read waits for its turn in a task of its own. A caller that does not poll it for a while would keep the turn from all others, and
+    /// from its own next read.
     async fn run(&self, read: Read) -> Result<Found, Reject> {
-        let permit = self.reads.clone().acquire_owned().await.map_err(|error| failed(&error))?;
-        let (path, idle) = (self.path.clone(), Arc::clone(&self.idle));
+        // A read that still waits ends with its caller.
+        let mut task = JoinSet::new();
+        task.spawn(self.clone().in_turn(read));
+        let ended = task.join_next().await.ok_or_else(|| failed(&"a read is gone"))?;
+        ended.map_err(|error| failed(&error))?
+    }
+
+    async fn in_turn(self, read: Read) -> Result<Found, Reject> {
+        let Self { path, idle, reads } = self;
+        let permit = reads.acquire_owned().await.map_err(|error| failed(&error))?;
         let work = tokio::task::spawn_blocking(move || {
             let kept = idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
             let connection = kept.map_or_else(|| open_reader(&path), Ok)?;
@@ -70,5 +81,33 @@ impl Readers {
             Err(Stop::Reject(reject)) => Err(reject),
             Err(Stop::Fault(fault)) => Err(failed(&fault)),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::RwLock;
+    use std::time::Duration;
+
+    use futures::stream::FuturesUnordered;
+    use futures::{FutureExt, StreamExt};
+
+    use super::*;
+    use crate::store::Store;
+
+    #[tokio::test]
+    async fn reads_that_nobody_polls_keep_no_other_read_waiting() {
+        let dir = tempfile::tempdir().unwrap();
+        let _store = Store::open(dir.path(), "main").unwrap();
+        let (readers, gate) = (Readers::new(dir.path().to_owned()), Arc::new(RwLock::new(())));
+        let behind_gate = |gate: Arc<RwLock<()>>| readers.read(move |_: &Connection| Ok(gate.read().is_ok()));
+        let mut parked: FuturesUnordered<_> = (0..2 * READERS).map(|_| behind_gate(Arc::clone(&gate))).collect();
+        {
+            let _closed = gate.write().unwrap();
+            assert!(parked.next().now_or_never().is_none());
+        }
+        let next = tokio::time::timeout(Duration::from_secs(60), readers.read(|_| Ok(7))).await;
+        assert_eq!(next.expect("the read never gets its turn").unwrap(), 7);
+        assert_eq!(parked.count().await, 2 * READERS);
     }
 }

@@ -8,9 +8,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use axum::http::{HeaderMap, StatusCode, header};
-use futures::StreamExt;
-use futures::future::BoxFuture;
-use futures::stream::FuturesUnordered;
 use rusqlite::Connection;
 use stockmesh_desk_core::webhooks::Line;
 use stockmesh_proto::desk::v1::event::Data;
@@ -196,16 +193,15 @@ struct Serving {
     kept: Option<Instant>,
 }
 
-type UnderWay = FuturesUnordered<BoxFuture<'static, (String, Outcome)>>;
-
 impl Serving {
     async fn run(&mut self, heard: &mut watch::Receiver<u64>) -> Result<(), Reject> {
-        let mut under_way: UnderWay = FuturesUnordered::new();
+        // Tasks, so that deliveries go on while this loop reads and writes.
+        let mut under_way = JoinSet::new();
         loop {
             let last = *heard.borrow_and_update();
             self.fill(last).await?;
             while let Some((subject, event)) = self.line.next(now_ms()) {
-                under_way.push(self.send(subject, event));
+                under_way.spawn(self.send(subject, event));
             }
             if self.kept.is_some_and(|since| since.elapsed() >= KEPT) && !self.keep(ACTIVE).await? {
                 return Ok(());
@@ -214,7 +210,11 @@ impl Serving {
             // A lane that is due waits for one that is under way.
             let pause = wakes.filter(|wait_ms| *wait_ms > 0).map_or(KEPT, Duration::from_millis).min(KEPT);
             let outcome = tokio::select! {
-                Some(outcome) = under_way.next(), if !under_way.is_empty() => Some(outcome),
+                Some(ended) = under_way.join_next() => {
+                    // After a panic the endpoint begins anew, from its kept progress.
+                    let Ok(outcome) = ended else { return Ok(()) };
+                    Some(outcome)
+                }
                 changed = heard.changed() => {
                     if changed.is_err() {
                         return Ok(());
@@ -257,9 +257,9 @@ impl Serving {
         Ok(())
     }
 
-    fn send(&self, subject: String, number: u64) -> BoxFuture<'static, (String, Outcome)> {
+    fn send(&self, subject: String, number: u64) -> impl Future<Output = (String, Outcome)> + use<> {
         let (sender, to) = (self.sender.clone(), Arc::clone(&self.endpoint));
-        Box::pin(async move {
+        async move {
             let read = move |connection: &Connection| {
                 // Its secret may be a new one.
                 let (entry, to) = (log::find(connection, number)?, endpoints::get(connection, &to.id)?);
@@ -273,7 +273,7 @@ impl Serving {
                 Err(reject) => Outcome::Failed { status: 0, trouble: reject.message, wait_ms: 0 },
             };
             (subject, outcome)
-        })
+        }
     }
 
     /// Takes an outcome; gives whether the endpoint goes on.
