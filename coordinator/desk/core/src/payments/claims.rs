@@ -62,9 +62,11 @@ impl Claims {
     /// Amount that is to be captured by now, minor units.
     #[must_use]
     pub fn due_minor(&self) -> i64 {
+        let price_minor = self.account.charged_minor - self.account.cancelled_minor;
         let due_minor = match self.terms {
-            Terms::Prepaid => self.account.charged_minor - self.account.cancelled_minor,
-            Terms::OnShipment => self.account.received_minor,
+            Terms::Prepaid => price_minor,
+            // Cancelled units may leave all the same, at a site that was given up. They stay credited.
+            Terms::OnShipment => self.account.received_minor.min(price_minor),
             Terms::OnAccount => 0,
         };
         (due_minor - self.credit_minor).max(0)
@@ -89,7 +91,7 @@ impl Claims {
             Terms::Prepaid | Terms::OnShipment => self.account.charged_minor - self.account.cancelled_minor,
             Terms::OnAccount => 0,
         };
-        (most_minor - self.credit_minor).max(self.due_minor())
+        (most_minor - self.credit_minor).max(0)
     }
 }
 

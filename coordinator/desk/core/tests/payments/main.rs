@@ -10,7 +10,7 @@ use stockmesh_desk_core::payments::{
 };
 use stockmesh_proto::common::v1::{ChargeKind, HoldReason, Order, OrderCharge, OrderLine, PaymentTerms};
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_proto::feed::v1::{OrderHoldLifted, OrderPlaced};
+use stockmesh_proto::feed::v1::{OrderHoldLifted, OrderLineCancelled, OrderPlaced};
 use stockmesh_types::{ExceptionCode, SoldLine};
 
 use world::{DAY_MS, VALID_MS, World, price};
@@ -101,6 +101,27 @@ fn a_second_payment_is_told_and_goes_back() {
     world.settle();
     let last = world.commands.last().unwrap();
     assert_eq!((last.payment_id.as_str(), last.step), ("cash", Step::ByHand));
+}
+
+/// A site that was given up had shipped all of a line, of which another site cancels a unit.
+#[test]
+fn money_that_went_back_for_a_cancelled_unit_is_not_taken_again() {
+    let mut world = World::new(1, PaymentTerms::OnShipment);
+    // The bank lets the rest go, and the desk could ask for it anew.
+    world.pay("card", Kind::Card, world.claims().placed_minor + 10_000);
+    (1..=3).for_each(|line| world.ship(line, 9));
+    world.settle();
+    let unit = OrderLineCancelled { order_id: "o".to_owned(), line: 1, cancelled_total: 1, ..Default::default() };
+    world.say(Fact::OrderLineCancelled(unit));
+    world.settle();
+    assert_eq!(world.problems, [ExceptionCode::Overpaid]);
+    for wanted in pay_back(&world.claims(), &world.payments, &world.commands) {
+        let Wanted::Refund { payment_id, minor, cause, .. } = wanted else { panic!("{wanted:?}") };
+        world.command(&payment_id, Verb::Refund, minor, false, &cause, Step::Waiting);
+    }
+    world.settle();
+    let owed_minor = money("o", Some(&world.claims()), &world.payments, &world.commands).owed_minor;
+    assert_eq!((world.payments.len(), world.problems.len(), owed_minor), (1, 0, 0));
 }
 
 /// The desk hears of a refund before the provider has answered, as one does that goes on from a backup.
