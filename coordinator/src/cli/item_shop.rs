@@ -34,6 +34,16 @@ struct Product {
     is_gift_card: bool,
 }
 
+/// Weight of a variant. Shopify writes one that was entered in pounds with fractions of a gram.
+fn grams(row: &Row<'_>) -> Option<i64> {
+    // Three digits behind a mark may be thousands.
+    let is_fraction = |digits: &str| digits.len() != 3 && digits.bytes().all(|byte| byte.is_ascii_digit());
+    if row.text(GRAMS).rsplit_once(['.', ',']).is_some_and(|(_, digits)| is_fraction(digits)) {
+        return row.exact(GRAMS).map(|grams| i64::try_from(grams.round()).unwrap_or(i64::MAX));
+    }
+    row.measure(GRAMS, Measure::Mass, 1)
+}
+
 /// The variant of a row; `None`: it has a picture alone, or a gift card, which is no goods.
 fn given(row: &Row<'_>, products: &mut BTreeMap<String, Product>) -> Option<Given> {
     let Product { title, is_gift_card } = products.entry(row.text(HANDLE)).or_default();
@@ -57,7 +67,7 @@ fn given(row: &Row<'_>, products: &mut BTreeMap<String, Product>) -> Option<Give
         item: row.code(SKU).unwrap_or_default(),
         description: Some(description).filter(|text| !text.is_empty()),
         // Shops write 0 where nobody weighed it.
-        weight_grams: row.measure(GRAMS, Measure::Mass, 1).filter(|grams| *grams > 0),
+        weight_grams: grams(row).filter(|grams| *grams > 0),
         unit_code: row.code(BARCODE).map(scan_code),
         ..Given::default()
     })
@@ -129,6 +139,15 @@ mod tests {
         );
         let vases = [("V-S", "Blue Vase - Small", 500, ""), ("V-L", "Blue Vase - Large", 1_500, "")];
         assert_eq!(items(&new), Ok(expected(&vases)));
+    }
+
+    #[test]
+    fn weights_that_were_pounds_are_rounded_to_grams() {
+        let weight = |grams: &str| items(&format!("{OLD}mug,Mug,,,,,,MUG-1,{grams},9.90,,,,\n")).map(|all| all[0].2);
+        for (text, grams) in [("453.59237", 454), ("84821.999986185", 84_822), ("350.0", 350), ("0.35 kg", 350)] {
+            assert_eq!(weight(text), Ok(grams), "{text}");
+        }
+        assert!(weight("1.500").unwrap_err().contains("can mean 1500 or 1.5"));
     }
 
     #[test]

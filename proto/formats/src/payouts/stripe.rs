@@ -4,12 +4,13 @@
 use stockmesh_tables::{Columns, Faults, Row, Table};
 use stockmesh_types::{BusinessDate, Currency};
 
-use super::{Listed, Moved, Of, PayoutKind, Payouts, currency_of, order_in};
+use super::{Listed, Moved, Of, PayoutKind, Payouts, currency_of, id_of, order_in};
 use crate::Understood;
 use crate::amount::shown;
 use crate::kept::Kept;
 
-const ORDER: &str = "payment_metadata[order_id]|payment_metadata[order_number]|payment_metadata[order]";
+const ORDER: &str = "payment_metadata[order_id]|payment_metadata[order_number]|payment_metadata[order]|\
+                     order_id (metadata)|order_number (metadata)|order (metadata)";
 const DATE: &str = "automatic_payout_effective_at|automatic_payout_effective_at_utc|Transfer Date (UTC)";
 const PAYOUT: &str = "automatic_payout_id|Transfer";
 const CATEGORY: &str = "reporting_category|Type";
@@ -44,6 +45,11 @@ fn kind_of(category: &str, description: &str, gross_minor: i64) -> PayoutKind {
     }
 }
 
+/// Whether a row gives the money of a payout back to the balance.
+fn undoes(row: &Row<'_>) -> bool {
+    matches!(row.text(CATEGORY).to_lowercase().as_str(), "payout_reversal" | "payout_cancel" | "payout_failure")
+}
+
 /// A row; none: it is wrong, or undoes a payout and is part of no other.
 fn listed(row: &Row<'_>, kept: &Kept, assumed: Option<Currency>) -> Option<Listed> {
     let category = row.text(CATEGORY).to_lowercase();
@@ -53,8 +59,7 @@ fn listed(row: &Row<'_>, kept: &Kept, assumed: Option<Currency>) -> Option<Liste
     let (gross_minor, fee_minor, net_minor) = (amount(GROSS), amount("fee"), amount("net"));
     // Money that one payout took early or gave back changes the total of another.
     let is_of_another = payout.as_ref().is_some_and(|id| !source.is_empty() && *id != source);
-    let is_undone = matches!(category.as_str(), "payout_reversal" | "payout_cancel" | "payout_failure");
-    if is_undone && payout.as_ref().is_none_or(|id| *id == source) {
+    if undoes(row) && payout.as_ref().is_none_or(|id| *id == source) {
         return None;
     }
     // Payouts were called transfers once.
@@ -89,5 +94,13 @@ pub(super) fn read(table: &Table, kept: &Kept, currency: Option<Currency>) -> Re
     let mut payouts = Payouts::new("Stripe");
     let assumed = currency.filter(|_| !table.has("currency"));
     payouts.add_all(table.rows(|row| listed(row, kept, assumed))?.into_iter().flatten());
-    payouts.finish("payouts of Stripe", table)
+    // Such a payout is booked all the same: no other one names its orders.
+    let undone = table.rows(|row| undoes(row).then(|| (row.line(), id_of(&row.text(SOURCE)))))?;
+    let failed = undone.into_iter().flatten().filter(|(_, id)| payouts.found.contains_key(id));
+    let notes: Vec<String> = failed
+        .map(|(line, id)| format!("line {line}: payout {id} failed, and its money went back to Stripe"))
+        .collect();
+    let mut understood = payouts.finish("payouts of Stripe", table)?;
+    understood.notes.extend(notes);
+    Ok(understood)
 }

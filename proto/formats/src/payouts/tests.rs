@@ -136,6 +136,20 @@ fn what_another_payout_took_or_gave_back_is_a_line() {
 }
 
 #[test]
+fn a_payout_that_failed_is_told() {
+    let text = format!("{STRIPE}txn_2,payout_failure,po_7,9.00,0.00,9.00,,\n");
+    let read = crate::understand(text.clone().into(), &Kept::default(), Currency::new("USD").ok()).unwrap();
+    assert_eq!(read.notes, ["line 3: payout po_7 failed, and its money went back to Stripe"]);
+    assert_eq!(totals(&text), Ok(vec![900]));
+}
+
+#[test]
+fn a_balance_history_names_orders_in_its_metadata() {
+    let text = STRIPE.replace("(UTC)", "(UTC),order_id (metadata)").replace("-14", "-14,1001");
+    assert_eq!(payouts(&text).unwrap()[0].2, [(PayoutKind::Sale, "1001".to_owned(), 1_000, 100)]);
+}
+
+#[test]
 fn payouts_without_rows_are_told() {
     let by_hand = "txn_2,payout,po_8,-5.00,0.00,-5.00,,\n";
     let text = format!("{STRIPE}{by_hand}");
