@@ -371,6 +371,8 @@ def rush(network: Network, shop: Medusa, item: str, customers: int, orders: int,
 def settled(network: Network, shop: Medusa, item: str, sold: list[str], patience: float = 60.0) -> None:
     """Every order is in the network with its units, and the shop shows none."""
     begun = time.monotonic()
+    is_none = lambda: network.free(item) == 0 and shop.stock(item) == 0
+    check(bool(eventually(is_none)), f"the shop shows 0 {time.monotonic() - begun:.1f} s after the last order")
     taken = lambda: all(network.orders().get(order, {}).get("state") == "taken" for order in sold)
     check(bool(eventually(taken, patience)), f"{len(sold)} orders are in the network {time.monotonic() - begun:.1f} s after the last")
     known = network.orders()
@@ -378,8 +380,7 @@ def settled(network: Network, shop: Medusa, item: str, sold: list[str], patience
     stories = [eventually(lambda: (lambda answer: answer[1] if answer[0] == 200 else None)(network.get(f"/v1/orders/{number}"))) for number in numbers]
     waiting = [story["order_id"] for story in stories if not story or any(line["waiting"] for line in story["lines"])]
     check(len(numbers) == len(sold) and not waiting, f"each has its units: {waiting[:3] or 'yes'}")
-    right = eventually(lambda: network.free(item) == 0 and shop.stock(item) == 0)
-    check(bool(right), f"the shop shows 0 {time.monotonic() - begun:.1f} s after the last order (network {network.free(item)}, shop {shop.stock(item)})")
+    check(bool(eventually(is_none)), f"and no unit is free again: network {network.free(item)}, shop {shop.stock(item)}")
 
 
 def news(network: Network, shop: Medusa, sold: list[str]) -> None:
