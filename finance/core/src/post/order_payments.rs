@@ -15,7 +15,6 @@ use stockmesh_types::{Currency, LegalEntity, NodeId, OrderId, Reason, Reject, Re
 
 use super::incoming::{Incoming, fingerprint, is_new_document, registered};
 use super::office::payouts::cleared;
-use super::refunds::take_offered;
 use crate::accounts::{DISPUTES, PAYMENT_FEES, Role, chart_line, part};
 use crate::journal::{Posting, Stamp};
 use crate::outcome::Wait;
@@ -102,7 +101,6 @@ fn follow<B: Banking + Ledger + Sales>(
         transit_minor,
     });
     sale.money.at_desk = Some(DeskMoney::default());
-    take_offered(books, id.as_str(), &mut sale, stamp)?;
     books.put_sale(key, sale);
     Ok(())
 }

@@ -34,7 +34,6 @@ use crate::tables::{Customers, Documents, Ledger, Nodes, Posted, Sales, Stock};
 use crate::wakes;
 
 pub use counter::COUNTER_RULES;
-pub(super) use exchanges::take_offered;
 
 /// Money that a till gave back, as its fact names it.
 pub(in crate::post) struct Unmatched<'a> {

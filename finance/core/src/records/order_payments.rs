@@ -24,24 +24,6 @@ pub struct SaleMoney {
     /// Payouts that came before a desk told of the order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub payouts: Vec<PaidOut>,
-    /// Refunds that found it paid before a desk told of the order.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub offered: Vec<OfferedCredit>,
-}
-
-/// Part of a refund that is to pay for another order.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OfferedCredit {
-    /// Refund.
-    pub refund_id: String,
-    /// Refunded order.
-    pub order_id: String,
-    /// Its sales channel.
-    pub channel: String,
-    /// Entity that owes the refund.
-    pub seller: LegalEntity,
-    /// Amount, minor units.
-    pub amount_minor: i64,
 }
 
 impl SaleMoney {

@@ -153,7 +153,7 @@ impl Sale {
     #[must_use]
     pub fn account(&self, lines: &[SaleLine]) -> OrderAccount {
         let by_terms = self.account_by_terms(lines);
-        let SaleMoney { placed_minor: _, credit_minor, elsewhere_minor, at_desk, payouts: _, offered: _ } = &self.money;
+        let SaleMoney { placed_minor: _, credit_minor, elsewhere_minor, at_desk, payouts: _ } = &self.money;
         let Some(DeskMoney { captured_minor, refunded_minor }) = at_desk else { return by_terms };
         OrderAccount {
             received_minor: captured_minor + credit_minor,

@@ -358,7 +358,7 @@ fn a_refund_pays_for_an_order_of_an_earlier_release() {
     assert_eq!(balances.get("uk Liabilities:RefundsPayable GBP"), None);
 }
 
-/// A payout clears O2, a refund of O1 pays for O2 as well, and the desk tells of O2 first, between them, or last.
+/// A payout clears O2, a refund of O1 pays for O2 as well, and the desk tells of O2 first, between them, last, or never.
 #[test]
 fn a_refund_pays_for_an_order_whenever_the_desk_tells_of_it() {
     let after = |followed_at: usize| {
@@ -390,6 +390,8 @@ fn a_refund_pays_for_an_order_whenever_the_desk_tells_of_it() {
     assert_eq!((balances["uk Liabilities:RefundsPayable GBP"], elsewhere_minor, credit_minor), (-240, 960, 960));
     assert_eq!(after(1), after(0));
     assert_eq!(after(2), after(0));
+    let (balances, elsewhere_minor, credit_minor) = after(3);
+    assert_eq!((balances["uk Liabilities:RefundsPayable GBP"], elsewhere_minor, credit_minor), (-240, 960, 960));
 }
 
 #[test]
