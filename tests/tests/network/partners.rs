@@ -123,7 +123,7 @@ impl Folders {
 /// A file that a partner brought, once it is dealt with.
 async fn outcome(desk: &Desk, name: &str) -> Value {
     eventually(&format!("{name} is dealt with"), || async {
-        let listed = desk.try_office(&["partner", "files"]).await;
+        let listed = desk.try_office(&["partner", "files", "--limit", "100"]).await;
         let found = rows(&listed.answer, "files").iter().find(|file| file["name"] == json!(name)).cloned();
         let is_done = |file: &Value| !["new", "taken"].contains(&file["state"].as_str().unwrap_or_default());
         found.filter(is_done).ok_or_else(|| format!("{listed:?}"))
@@ -350,7 +350,8 @@ async fn files_count_once_whenever_the_desk_dies() {
                 let text = shipped(control, &format!("K-{control}"), MUG, &format!("XP{control}"));
                 folders.bring(&name, &text);
                 if control % 10 == 0 {
-                    folders.bring(&format!("{control}-again.edi"), &text);
+                    // Of files that lie there together, the first by its name is booked.
+                    folders.bring(&format!("{control}again.edi"), &text);
                 }
             }
         }
