@@ -465,7 +465,7 @@ def main() -> int:
     # Started processes end with this script.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     if arguments.short:
-        arguments.customers, arguments.orders, arguments.units = 8, 24, 12
+        arguments.customers, arguments.orders, arguments.units = 8, 16, 8
     with tempfile.TemporaryDirectory(prefix="stockmesh-medusa-") as name:
         folder, running = Path(name), []
         try:
