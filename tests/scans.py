@@ -14,6 +14,7 @@ show the time that the run takes.
 
 import argparse
 import collections
+import contextlib
 import csv
 import datetime
 import glob
@@ -499,7 +500,8 @@ class Day:
                 except Died:
                     continue
             self.clock.forward(step)
-            self.person.alive(self.person.tell_time)
+            with contextlib.suppress(Died):  # the new browser has the time
+                self.person.alive(self.person.tell_time)
 
     # The evening.
 
@@ -522,6 +524,10 @@ class Day:
 
     def send(self) -> None:
         """Monday: everybody signs in anew, and everything that was kept is sent."""
+        if self.person.killer:
+            self.person.killer.join()
+            with contextlib.suppress(Died):
+                self.person.look()
         self.speak()
         self.clock.forward(WEEKEND_S)
         time.sleep(2)
