@@ -187,13 +187,7 @@ impl History {
             if *at_desk {
                 // Every card is good: what is due by the terms was paid at once.
                 let money = sound(self.stage.money(id));
-                // A refund of another order may pay for one that was paid. The coordinator counts by the terms, so the surplus has to go back; it
-                // stays owed where no payment holds money any more.
-                let is_empty = money.payments.iter().all(|payment| payment.refunded_minor == payment.captured_minor);
-                let is_surplus = is_empty && money.captured_minor > account.received_minor;
-                let agrees =
-                    money.owed_minor == account.open_minor || is_surplus && money.owed_minor < account.open_minor;
-                assert!(agrees, "{id}: {money:#?}, and its account is {account:?}");
+                assert_eq!(money.owed_minor, account.open_minor, "{id}: {money:#?}, and its account is {account:?}");
                 assert!(money.refunded_minor <= money.captured_minor, "{id}: {money:#?}");
             }
         }
