@@ -38,6 +38,8 @@ HERE = Path(__file__).resolve().parent
 PLUGIN = HERE.parent / "coordinator/desk/shops/medusa"
 # One item for each rush, so that none sees the units of another.
 ITEMS = ["LAMP", "KETTLE-STEEL", "TEAPOT"]
+# An order of the network's first day, which waits for a lamp.
+WAITING = "SHOP-1003"
 WRONG: list[str] = []
 
 
@@ -338,12 +340,19 @@ class Medusa:
 
 def receive(network: Network, shop: Medusa, item: str, units: int) -> None:
     """Books goods in at both sites until so many units can be promised, and waits until the shop shows them."""
-    # Some are kept for the counter of the store, and an order may wait for one.
-    for node, part in (("store-1", units // 3), ("dc-1", 0)):
-        before = network.free(item)
-        if (part := part or units - before) > 0:
+    def book(node: str, part: int) -> None:
+        if part > 0:
+            before = network.free(item)
             network.at(node, "receive", "--line", f"{item}={part}@{part}.00", "--currency", "GBP", "--reference", f"rush {item}")
             eventually(lambda: network.free(item) > before)
+
+    # Some are kept for the counter of the store.
+    book("store-1", units // 3)
+    book("dc-1", units - network.free(item))
+    # A unit counts as free until the waiting order has taken it.
+    is_served = lambda: not any(line["waiting"] for line in network.get(f"/v1/orders/{WAITING}")[1]["lines"])
+    check(bool(eventually(is_served)), f"order {WAITING} waits for no goods")
+    book("dc-1", units - network.free(item))
     free, begun = network.free(item), time.monotonic()
     shown = eventually(lambda: shop.stock(item) == free)
     check(bool(shown), f"{free} units of {item} at two sites stand in the shop after {time.monotonic() - begun:.1f} s")

@@ -18,6 +18,8 @@ use stockmesh_sim::chaos::{Broken, Stage};
 
 /// Histories, unless `STOCKMESH_SEEDS` names another number.
 const SEEDS: u64 = 6;
+/// A refund pays for an order whose own payments went back already.
+const SURPLUS: u64 = 55;
 const STEPS: usize = 60;
 const NODES: [&str; 3] = ["dc-1", "dc-2", "st-1"];
 
@@ -197,7 +199,7 @@ impl History {
 #[test]
 fn the_coordinator_and_finance_have_the_same_account_of_every_order() {
     let seeds = std::env::var("STOCKMESH_SEEDS").map_or(SEEDS, |text| text.parse().expect("a number of seeds"));
-    for seed in 0..seeds {
+    for seed in (0..seeds).chain((seeds <= SURPLUS).then_some(SURPLUS)) {
         println!("seed {seed}");
         let (stage, random) = (sound(Stage::open()), StdRng::seed_from_u64(seed));
         let mut history = History { stage, random, orders: Vec::new(), documents: 0 };

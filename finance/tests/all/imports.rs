@@ -39,6 +39,11 @@ fn files_of_other_systems_are_taken_once() {
     assert_eq!(states(&import(&[&stripe, "--entity", "us", "--book"]))[1], ("po_1B78", "taken"));
     assert_eq!(states(&import(&[&stripe, "--entity", "us", "--book"]))[1], ("po_1B78", "there already"));
 
+    let mistyped = file("later.csv", &std::fs::read_to_string(&stripe).unwrap().replace("po_1", "po_2"));
+    let looked = import(&[&mistyped, "--entity", "su"]);
+    let warned = notes(&looked).into_iter().filter(|text| text.starts_with("legal entity su has no books yet"));
+    assert_eq!(warned.count(), 1, "{looked:#}");
+
     // The bank names one payout, and of the other one its provider.
     let march = ":20:X\n:25:US1\n:60F:C260228USD0,\n:61:260306C405,11NTRFNONREF\n:86:STRIPE PAYOUT po_1A77\n\
                  :61:260313C206,17NTRFNONREF\n:86:STRIPE\n:62F:C260313USD611,28\n";

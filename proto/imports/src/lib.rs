@@ -15,15 +15,19 @@ pub mod parts;
 mod payouts;
 mod statements;
 
+use std::collections::BTreeSet;
+
 use stockmesh_formats::Content;
 use stockmesh_formats::kept::{Kept, Paid};
 use stockmesh_proto::feed::v1::{BankStatementReceived, PayoutReceived, SupplierInvoiceReceived};
+use stockmesh_proto::finance::v1::ListOpenBankLinesRequest;
+use stockmesh_proto::finance::v1::settlement_service_client::SettlementServiceClient;
 use stockmesh_service::Cluster;
 use stockmesh_service::access::{ask_for, carry_token};
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::program::Failure;
 use stockmesh_service::status::{known_reason, retry_delay, to_status};
-use stockmesh_types::{Currency, Money, Reject};
+use stockmesh_types::{Currency, Money, Reason, Reject};
 use tonic::{Request, Status};
 
 /// Finance, and the caller of its methods.
@@ -210,11 +214,36 @@ where
 /// # Errors
 /// Finance does not answer, or a choice can't be.
 pub async fn look(books: &Books, choices: &Choices, kept: &Kept, content: Content) -> Result<Vec<Found>, Failure> {
-    match content {
-        Content::Statements(all) => statements::found(books, choices, kept, all).await,
-        Content::Payouts(all) => payouts::found(books, choices, kept, all).await,
-        Content::Invoice(invoice) => Ok(vec![invoices::found(books, choices, kept, *invoice).await?]),
-        Content::Orders(_) => Ok(Vec::new()),
+    let mut all = match content {
+        Content::Statements(all) => statements::found(books, choices, kept, all).await?,
+        Content::Payouts(all) => payouts::found(books, choices, kept, all).await?,
+        Content::Invoice(invoice) => vec![invoices::found(books, choices, kept, *invoice).await?],
+        Content::Orders(_) => Vec::new(),
+    };
+    note_unknown_entities(books, &mut all).await;
+    Ok(all)
+}
+
+/// Notes each legal entity that the books do not know, at its first new document. Only finance knows whether its settings name it.
+async fn note_unknown_entities(books: &Books, all: &mut [Found]) {
+    let mut seen = BTreeSet::new();
+    for found in all.iter_mut().filter(|found| found.fate == Fate::New) {
+        let entity = match &found.document {
+            Some(Document::Statement(fact)) => fact.entity.clone(),
+            Some(Document::Payout(fact)) => fact.entity.clone(),
+            Some(Document::Invoice(fact)) => fact.entity.clone(),
+            None => continue,
+        };
+        if !seen.insert(entity.clone()) {
+            continue;
+        }
+        let request = ListOpenBankLinesRequest { entity: entity.clone(), page_size: 1, ..Default::default() };
+        let answer = ask!(books, SettlementServiceClient, list_open_bank_lines, request);
+        if answer.is_err_and(|status| known_reason(&status) == Some(Reason::UnknownEntity)) {
+            found.notes.push(format!(
+                "legal entity {entity} has no books yet: unless it is the first one, finance's settings have to name it"
+            ));
+        }
     }
 }
 
@@ -238,8 +267,6 @@ pub async fn take(books: &Books, found: &mut Found) -> Result<(), Failure> {
 
 #[cfg(test)]
 mod tests {
-    use stockmesh_types::Reason;
-
     use super::*;
 
     #[test]

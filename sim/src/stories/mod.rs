@@ -41,7 +41,7 @@ pub struct Story {
 }
 
 /// All of them.
-pub const ALL: [Story; 23] = [
+pub const ALL: [Story; 24] = [
     partial_shipment::STORY,
     split_tender::STORY,
     promotion_return::STORY,
@@ -65,6 +65,7 @@ pub const ALL: [Story; 23] = [
     lowered_price::CHARGE,
     paid_by_card::PARCELS,
     paid_by_card::DEARER,
+    paid_by_card::UNDONE,
 ];
 
 /// Stories to tell.
@@ -150,5 +151,6 @@ mod tests {
         a_voucher_lowers_a_charge: lowered_price::CHARGE,
         a_card_pays_parcel_by_parcel: paid_by_card::PARCELS,
         a_card_pays_for_dearer_goods: paid_by_card::DEARER,
+        exchanged_goods_are_refunded_to_the_first_card: paid_by_card::UNDONE,
     }
 }

@@ -27,6 +27,14 @@ pub(super) const DEARER: Story = Story {
     ends: Ending { vat: &[("uk", 250)], units: &[("dc-1", -1)] },
 };
 
+/// The same exchange, whose new goods come back as well.
+pub(super) const UNDONE: Story = Story {
+    name: "exchange-returned",
+    about: "a unit for 12.00 is exchanged for one at 15.00, which comes back too: both cards get their money",
+    tell: undone,
+    ends: Ending { vat: &[], units: &[] },
+};
+
 fn parcels(stage: &mut Stage) -> Result<(), Broken> {
     // 24.00 are 20.00 and 4.00 of VAT, 3.99 are 3.33 and 0.66.
     let mut order = stage.prepaid("o-1", &[(ITEM, 2, seen(2_400)?)]);
@@ -129,6 +137,32 @@ fn dearer(stage: &mut Stage) -> Result<(), Broken> {
     stage.books(
         "the provider pays the difference out",
         &[("uk", "Assets:Bank:Main", 300), ("uk", "Assets:PaymentsInTransit", -300)],
+    )?;
+    open(stage, "o-1", 0)?;
+    open(stage, "o-2", 0)
+}
+
+fn undone(stage: &mut Stage) -> Result<(), Broken> {
+    dearer(stage)?;
+    take_back(stage, "dc-1", "r-2", "o-2", 1)?;
+    inspect(stage, "dc-1", "r-2", 1, Disposition::Resale)?;
+    stage.ask(Kind::RequestRefund(refund("f-2", "o-2", 1, true, 0)))?;
+    stage.books(
+        "the new one comes back too: 3.00 go to the second card, 12.00 to the first",
+        &[
+            ("uk", "Income:SalesReturns:Web", 1_250),
+            ("uk", "Liabilities:TaxPayable:GB", 250),
+            ("uk", "Assets:PaymentsInTransit", -1_500),
+            ("uk", "Expenses:CostOfGoodsSold", -7),
+            ("uk", "Assets:Inventory:Dc-1", 7),
+        ],
+    )?;
+    payout(stage, "p-2", PayoutLineKind::Sale, "o-1", (1_200, 0))?;
+    payout(stage, "p-3", PayoutLineKind::Refund, "o-1", (-1_200, 0))?;
+    payout(stage, "p-4", PayoutLineKind::Refund, "o-2", (-300, 0))?;
+    stage.books(
+        "the provider settles each with the order of its card",
+        &[("uk", "Assets:Bank:Main", -300), ("uk", "Assets:PaymentsInTransit", 300)],
     )?;
     open(stage, "o-1", 0)?;
     open(stage, "o-2", 0)

@@ -93,7 +93,10 @@ impl MemoryDesk {
     #[must_use]
     pub fn claims_with_credits(&self, order_id: &str) -> Option<Claims> {
         let mut claims = self.claims(order_id)?;
-        claims.credit_minor = self.credits(order_id, claims.placed_minor).iter().map(|part| part.amount_minor).sum();
+        claims.take_credits(&self.credits(order_id, claims.placed_minor));
+        for source in &mut claims.sources {
+            source.awaits_goods = self.claims(&source.order_id).is_some_and(|old| old.awaits_goods);
+        }
         let pays_for = |refunds: &[Credit]| refunds.iter().any(|refund| refund.order_id == order_id);
         for (paid, _) in self.credits.iter().filter(|(_, refunds)| pays_for(refunds)) {
             let price_minor = self.claims(paid).map_or(0, |paid| paid.placed_minor);

@@ -25,7 +25,7 @@ use stockmesh_service::status::to_status;
 use stockmesh_types::{Currency, NodeId, OrderId, Principal, PrincipalKind, Reason, Reject, Terms};
 use tonic::{Request, Response, Status};
 
-use super::look::{MOST_WAITING, authorise, claims_of, problems};
+use super::look::{MOST_WAITING, authorise, claims_of, currency_of, forward, problems};
 use super::reuse::follow;
 use super::{money_of, moves, pay_back, tables};
 use crate::capability::Desk;
@@ -167,6 +167,9 @@ pub(super) fn add(connection: &Connection, payment: Payment, by: &Principal) -> 
 
 /// A command with the currency of its payment.
 fn shown(connection: &Connection, command: &Command) -> Result<PaymentCommand, StoreError> {
+    if command.verb == Verb::Forward {
+        return Ok(command_view(command, &currency_of(connection, &command.order_id)?));
+    }
     let payment = tables::find(connection, &command.payment_id)?;
     Ok(command_view(command, &payment.map(|payment| payment.currency_code).unwrap_or_default()))
 }
@@ -190,13 +193,19 @@ fn repeat(connection: &Connection, number: u64, by: &Principal) -> Result<Paymen
     Ok(shown(connection, &command)?)
 }
 
-fn confirm(connection: &Connection, number: u64, reference: &str, by: &Principal) -> Result<PaymentCommand, Stop> {
+pub(super) fn confirm(
+    connection: &Connection,
+    number: u64,
+    reference: &str,
+    by: &Principal,
+) -> Result<PaymentCommand, Stop> {
     let mut command = tables::command_numbered(connection, number)?.ok_or_else(|| unknown_command(number))?;
-    if command.verb != Verb::Refund || !matches!(command.step, Step::ByHand | Step::Refused) {
+    if !command.verb.pays_back() || !matches!(command.step, Step::ByHand | Step::Refused) {
         let message = format!("command {number} is {}, and no refund that a person pays", command.step.word());
         return Err(Reject::new(Reason::PaymentCommandState, message).field("number").into());
     }
-    let payment = tables::find(connection, &command.payment_id)?;
+    let is_forward = command.verb == Verb::Forward;
+    let payment = tables::find(connection, &command.payment_id)?.filter(|_| !is_forward);
     let is_gift_card = payment.as_ref().is_some_and(|payment| payment.kind == Kind::GiftCard);
     let reference = if is_gift_card { gift_cards::shown(reference) } else { reference.to_owned() };
     let outcome = Outcome::Refunded { reference: reference.clone(), minor: command.amount_minor };
@@ -206,6 +215,9 @@ fn confirm(connection: &Connection, number: u64, reference: &str, by: &Principal
     }
     command.hear(&outcome, now_ms());
     tables::update_command(connection, &command)?;
+    if is_forward {
+        forward(connection, &command)?;
+    }
     tables::note_news(connection, &command.order_id)?;
     note(connection, by, "payment.refunded_by_hand", &number.to_string())?;
     Ok(shown(connection, &command)?)

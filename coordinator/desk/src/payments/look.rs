@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use rusqlite::{Connection, params};
 use stockmesh_desk_core::payments::{
-    Amounts, Claims, Kind, Payment, Plan, Problem, Refund, Step, Verb, Wanted, claims as claims_from, money, pay_back,
-    plan,
+    Amounts, Claims, Command, Kind, Payment, Plan, Problem, Refund, Step, Verb, Wanted, claims as claims_from,
+    forwarded, money, pay_back, plan,
 };
 use stockmesh_proto::desk::v1::{OrderMoney, PaymentProblem};
 use stockmesh_types::{ExceptionCode, Terms};
@@ -27,11 +27,16 @@ pub fn claims_of(connection: &Connection, order_id: &str) -> Result<Option<Claim
     let Some(mut claims) = claims_from(&orders::facts(connection, order_id)?) else { return Ok(None) };
     let followed = tables::followed(connection, order_id)?.filter(|_| claims.terms == Terms::Prepaid);
     (claims.is_followed, claims.expected_credit_minor) = (followed.is_some(), followed.unwrap_or_default());
-    claims.credit_minor =
-        credits(connection, order_id, claims.placed_minor)?.iter().map(|part| part.amount_minor).sum();
+    claims.take_credits(&credits(connection, order_id, claims.placed_minor)?);
+    for source in &mut claims.sources {
+        source.is_paid_elsewhere = tables::followed(connection, &source.order_id)?.is_none();
+        let old = claims_from(&orders::facts(connection, &source.order_id)?);
+        source.awaits_goods = old.is_some_and(|old| old.awaits_goods);
+    }
     for paid in paid_orders(connection, order_id)? {
         let price_minor = claims_from(&orders::facts(connection, &paid)?).map_or(0, |paid| paid.placed_minor);
         claims.credit_refunds(order_id, &credits(connection, &paid, price_minor)?);
+        claims.take_forwards(order_id, &commands_of(connection, &paid)?);
     }
     Ok(Some(claims))
 }
@@ -84,7 +89,9 @@ fn look_at(connection: &Connection, order_id: &str, now_ms: i64) -> Result<(), S
     }
     keep_problems(connection, order_id, &problems, now_ms)?;
     // Work of people is an exception, which the next look finds. An amount that was set off changes the account at once.
-    let is_news = |one: &Wanted| matches!(one, Wanted::Refund { by_hand: true, .. } | Wanted::SetOff { .. });
+    let is_news = |one: &Wanted| {
+        matches!(one, Wanted::Refund { by_hand: true, .. } | Wanted::Forward { .. } | Wanted::SetOff { .. })
+    };
     let next_ms = if wanted.iter().any(is_news) { 0 } else { look_ms };
     let sql = "UPDATE payment_order SET look_ms = ?2 WHERE order_id = ?1";
     connection.prepare_cached(sql)?.execute(params![order_id, next_ms])?;
@@ -116,6 +123,13 @@ fn add(connection: &Connection, order_id: &str, wanted: &Wanted, cause: &str, no
             }
             new
         }
+        Wanted::Forward { order_id: old, minor, cause, by_hand } => {
+            let step = if *by_hand { Step::ByHand } else { Step::Done };
+            let new = New { payment_id: old, verb: Verb::Forward, amount_minor: *minor, cause, step, ..new };
+            add_command(connection, &new)?;
+            let done = commands_of(connection, order_id)?.pop().filter(|command| command.step == Step::Done);
+            return done.map_or(Ok(()), |command| forward(connection, &command));
+        }
         Wanted::SetOff { payment_id, minor, cause } => {
             let new = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, ..new };
             return refund_at_once(connection, new);
@@ -126,6 +140,19 @@ fn add(connection: &Connection, order_id: &str, wanted: &Wanted, cause: &str, no
         Wanted::Lift => new,
     };
     add_command(connection, &new)
+}
+
+/// Tells finance, and the order that pays it, of a forward that is done.
+pub fn forward(connection: &Connection, command: &Command) -> Result<(), StoreError> {
+    let currency_code = currency_of(connection, &command.order_id)?;
+    moves::begin(connection, &command.order_id)?;
+    moves::keep(connection, forwarded(command, &commands_of(connection, &command.order_id)?, &currency_code))?;
+    tables::note_news(connection, &command.payment_id)
+}
+
+/// ISO 4217 code of an order; empty: it is not known.
+pub fn currency_of(connection: &Connection, order_id: &str) -> Result<String, StoreError> {
+    Ok(claims_from(&orders::facts(connection, order_id)?).map(|claims| claims.currency_code).unwrap_or_default())
 }
 
 /// A refund that needs neither provider nor person: of a waived amount, or onto a gift card that the desk keeps.
@@ -144,7 +171,10 @@ pub fn pay_back_overpaid(connection: &Connection, order_id: &str, now_ms: i64) -
     let wanted = pay_back(&claims, &payments, &commands_of(connection, order_id)?);
     wanted.iter().try_for_each(|one| add(connection, order_id, one, "", now_ms))?;
     tables::note_news(connection, order_id)?;
-    let minor_of = |one: &Wanted| if let Wanted::Refund { minor, .. } = one { *minor } else { 0 };
+    let minor_of = |one: &Wanted| match one {
+        Wanted::Refund { minor, .. } | Wanted::Forward { minor, .. } => *minor,
+        _ => 0,
+    };
     Ok(wanted.iter().map(minor_of).sum())
 }
 

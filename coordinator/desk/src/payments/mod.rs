@@ -33,7 +33,7 @@ use std::sync::Arc;
 use axum::Router;
 use rusqlite::{Connection, params};
 use stockmesh_desk_core::about::about;
-use stockmesh_desk_core::payments::{Kind, Payment, Step, Verb, refund_cause};
+use stockmesh_desk_core::payments::{Kind, Payment, Step, Verb, forwarded_cause, refund_cause};
 use stockmesh_proto::desk::v1::payment_service_server::PaymentServiceServer;
 use stockmesh_proto::desk::v1::{AddPaymentRequest, OrderMoney, WaivePaymentRequest};
 use stockmesh_proto::feed::v1::RefundCommitted;
@@ -151,11 +151,26 @@ pub fn waiting(connection: &Connection) -> Result<u64, StoreError> {
 /// See [`StoreError`].
 pub fn is_paid_back(connection: &Connection, order_id: &str, cause: &str) -> Result<bool, StoreError> {
     let commands = tables::commands_of(connection, order_id)?;
-    let mut steps = commands.iter().filter(|command| command.verb == Verb::Refund && command.cause == cause).peekable();
-    if steps.peek().is_none() {
+    let steps: Vec<_> = commands.iter().filter(|command| command.verb.pays_back() && command.cause == cause).collect();
+    // The order's own payments go first: a part may still be forwarded.
+    let credited = claims_of(connection, order_id)?.filter(|claims| claims.is_followed && claims.credit_minor > 0);
+    let grants = credited.iter().flat_map(|claims| &claims.grants);
+    let owed = grants.filter(|grant| grant.cause == cause).map(|grant| grant.amount_minor - grant.credited_minor);
+    if steps.iter().map(|command| command.amount_minor).sum::<i64>() < owed.sum::<i64>() {
+        return Ok(false);
+    }
+    if steps.is_empty() {
         return Ok(tables::of_order(connection, order_id)?.is_empty());
     }
-    Ok(steps.all(|command| command.step == Step::Done))
+    for command in steps {
+        let is_on_its_way = command.step == Step::Done
+            && (command.verb == Verb::Refund
+                || is_paid_back(connection, &command.payment_id, &forwarded_cause(command))?);
+        if !is_on_its_way {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// The order whose payments a fact concerns.

@@ -20,7 +20,8 @@ use crate::store::{StoreError, damaged, signed};
 /// Movements that are handed over in one transaction.
 const AT_ONCE: usize = 500;
 
-fn keep(connection: &Connection, moved: PaymentMoved) -> Result<(), StoreError> {
+/// Keeps a movement for finance.
+pub fn keep(connection: &Connection, moved: PaymentMoved) -> Result<(), StoreError> {
     let time_ms = now_ms();
     let fact = Fact::PaymentMoved(PaymentMoved { move_id: new_request_id(), ..moved });
     let business_date = LogTime(time_ms).date().to_string();

@@ -27,6 +27,8 @@ use crate::gift_cards;
 use crate::keys::Keys;
 use crate::store::{Stop, Store, rebuild, take_entries};
 
+mod forwards;
+
 /// A desk's file, with a feed that tells it of orders, and a clock.
 struct Shop {
     dir: TempDir,
@@ -278,9 +280,8 @@ async fn a_refund_that_pays_another_order_is_paid_out_as_far_as_it_is_more() {
     assert_eq!(shop.verbs("o-1").last(), Some(&(Verb::Capture, 5_000)), "no money went back");
 }
 
-/// Goods for 50.00 are exchanged, and the new ones are cancelled: no payment holds the money any more.
 #[tokio::test]
-async fn people_pay_back_what_a_refund_had_paid_for_cancelled_goods() {
+async fn an_order_that_a_refund_pays_is_let_go() {
     let (mut shop, gateway) = (Shop::new(), simulated());
     let provider = gateway.provider().unwrap();
     shop.pay("p-1", "o-1", Kind::Card, "fine", "simulated", 5_000);
@@ -293,19 +294,21 @@ async fn people_pay_back_what_a_refund_had_paid_for_cancelled_goods() {
     let paying = RefundCommitted { pays_order_id: "o-2".to_owned(), ..refund("o-1", "r-1", 5_000) };
     shop.tell(Fact::RefundCommitted(paying));
     shop.work(&*provider).await;
-    assert_eq!(shop.verbs("o-2"), [(Verb::Lift, 0)], "it is paid");
-    let lift = commands_of(shop.connection(), "o-2").unwrap().remove(0);
-    finish(shop.connection(), lift.number, &Ok(Outcome::Done { note: String::new() }), shop.now_ms).unwrap();
-    shop.tell(Fact::OrderLineCancelled(OrderLineCancelled {
-        order_id: "o-2".to_owned(),
-        line: 1,
-        cancelled_total: 2,
-        ..OrderLineCancelled::default()
-    }));
-    shop.tell(Fact::RefundCommitted(RefundCommitted { cancelled: true, ..refund("o-2", "r-2", 5_000) }));
+    assert_eq!(shop.verbs("o-2"), [(Verb::Lift, 0)]);
+}
+
+/// Nothing was captured, and a refund is committed all the same.
+#[tokio::test]
+async fn people_pay_a_refund_that_no_payment_holds() {
+    let (mut shop, gateway) = (Shop::new(), simulated());
+    let provider = gateway.provider().unwrap();
+    shop.tell(placed("o-2", PaymentTerms::Prepaid));
+    expect_credit(shop.connection(), "o-2", 5_000).unwrap();
+    shop.tell(shipped("o-2", 2));
+    shop.tell(Fact::RefundCommitted(refund("o-2", "r-2", 2_500)));
     shop.work(&*provider).await;
     let told: Vec<_> = shop.money("o-2").problems.into_iter().map(|problem| problem.description).collect();
-    assert_eq!(told, ["50.00 GBP of refund r-2 are more than the payments hold: pay it in another way"]);
+    assert_eq!(told, ["25.00 GBP of refund r-2 are more than the payments hold: pay it in another way"]);
 }
 
 /// Goods for 50.00 replace others for 47.00. The customer has no card here, and two people let them off the 3.00.

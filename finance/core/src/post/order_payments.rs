@@ -107,9 +107,12 @@ fn follow<B: Banking + Ledger + Sales>(
 
 /// The payment of a movement, which may be new.
 fn payment_of<'a>(payments: &'a mut OrderPayments, fact: &PaymentMoved) -> &'a mut OrderPayment {
-    let known = payments.payments.iter().position(|payment| payment.payment_id == fact.payment_id);
+    // A payment may have the id of an order.
+    let of_order = if fact.tender() == PaymentTender::Exchange { "order " } else { "" };
+    let payment_id = format!("{of_order}{}", fact.payment_id);
+    let known = payments.payments.iter().position(|payment| payment.payment_id == payment_id);
     let at = known.unwrap_or_else(|| {
-        payments.payments.push(OrderPayment { payment_id: fact.payment_id.clone(), ..OrderPayment::default() });
+        payments.payments.push(OrderPayment { payment_id, ..OrderPayment::default() });
         payments.payments.len() - 1
     });
     let payment = &mut payments.payments[at];
@@ -168,17 +171,16 @@ fn take<B: Banking + Ledger + Nodes + Sales + Stock>(
     let holder = match tender {
         PaymentTender::Unspecified | PaymentTender::Card => {
             payments.transit_minor += in_minor;
-            Some(MoneyHolder { entity: sale.entity.clone(), role: Role::PaymentsInTransit, node: None })
+            Some(MoneyHolder::of(&sale, Role::PaymentsInTransit))
         }
         PaymentTender::Cash => Some(at_site(books, &fact.site, Role::CashClearing)?),
         PaymentTender::Terminal => Some(at_site(books, &fact.site, Role::CardClearing)?),
         // The voucher of the card books it.
         PaymentTender::GiftCard => None,
         // A refund for the same order is set off against the amount that nobody pays.
-        PaymentTender::Waived if what == PaymentMove::Refunded => {
-            Some(MoneyHolder { entity: sale.entity.clone(), role: owed_on(&sale), node: None })
-        }
+        PaymentTender::Waived if what == PaymentMove::Refunded => Some(MoneyHolder::of(&sale, owed_on(&sale))),
         PaymentTender::Waived => None,
+        PaymentTender::Exchange => Some(owe_again(books, (what, fact), moved_minor)?),
     };
     if let Some(holder) = holder.filter(|_| in_minor != 0) {
         let of = Of { order_id: &payments.order_id, currency: sale.currency, stamp, rule };
@@ -200,6 +202,31 @@ fn take<B: Banking + Ledger + Nodes + Sales + Stock>(
     Ok(())
 }
 
+/// Money goes back to an order whose refund had paid for this one: the customer is owed it there again.
+fn owe_again<B: Sales>(
+    books: &mut B,
+    (what, fact): (PaymentMove, &PaymentMoved),
+    minor: i64,
+) -> Posted<MoneyHolder, B> {
+    let (id, key) = (&fact.payment_id, order_key(&fact.payment_id));
+    if !matches!(what, PaymentMove::Refunded | PaymentMove::Returned) || *id == fact.order_id {
+        let message = "money of an exchange only goes back, and to another order";
+        return Err(Reject::new(Reason::InvalidValue, message).field("tender").into());
+    }
+    let Some(mut old) = books.sale(&key)? else {
+        return Err(Wait::partner(Stage::Whole, "ORDER_NOT_KNOWN", key, format!("waits for order {id}")).into());
+    };
+    if old.currency != currency(&fact.currency_code, "currency_code")? {
+        let message =
+            format!("order {id} is in {}, the money that goes back to it in {}", old.currency, fact.currency_code);
+        return Err(Reject::new(Reason::CurrencyMismatch, message).field("currency_code").into());
+    }
+    let holder = MoneyHolder { order_id: Some(id.clone()), ..MoneyHolder::of(&old, Role::RefundsPayable) };
+    old.money.elsewhere_minor -= minor;
+    books.put_sale(key, old);
+    Ok(holder)
+}
+
 /// The account that has the customer's debt for an order.
 fn owed_on(sale: &Sale) -> Role {
     match sale.settlement {
@@ -213,13 +240,22 @@ struct MoneyHolder {
     entity: LegalEntity,
     role: Role,
     node: Option<NodeId>,
+    /// Order that the account has it for; none: the order of the movement.
+    order_id: Option<String>,
+}
+
+impl MoneyHolder {
+    /// An account of the entity that took an order.
+    fn of(sale: &Sale, role: Role) -> Self {
+        Self { entity: sale.entity.clone(), role, node: None, order_id: None }
+    }
 }
 
 /// Money in the till of a site.
 fn at_site<B: Nodes>(books: &mut B, site: &str, role: Role) -> Posted<MoneyHolder, B> {
     let node = NodeId::new(site).map_err(|reject| reject.field("site"))?;
     let entity = registered(books, &node, Stage::Whole)?.entity;
-    Ok(MoneyHolder { entity, role, node: Some(node) })
+    Ok(MoneyHolder { entity, role, node: Some(node), order_id: None })
 }
 
 /// Entries of a movement.
@@ -288,7 +324,10 @@ fn enter<B: Ledger>(
         let (node, order_id) = (node.map(ToString::to_string).unwrap_or_default(), of.order_id.to_owned());
         Posting { account, amount_minor, node, order_id, ..Posting::default() }
     };
-    let money = posting(name(holder.role, holder.node.as_ref(), None), holder.node.as_ref(), in_minor);
+    let mut money = posting(name(holder.role, holder.node.as_ref(), None), holder.node.as_ref(), in_minor);
+    if let Some(order_id) = &holder.order_id {
+        money.order_id.clone_from(order_id);
+    }
     let debt = posting(account, None, -in_minor);
     let about = || format!("{} order {}", of.rule.title, of.order_id);
     let Of { currency, stamp, rule, .. } = *of;

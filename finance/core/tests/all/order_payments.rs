@@ -394,6 +394,47 @@ fn a_refund_pays_for_an_order_whenever_the_desk_tells_of_it() {
     assert_eq!((balances["uk Liabilities:RefundsPayable GBP"], elsewhere_minor, credit_minor), (-240, 960, 960));
 }
 
+/// A unit of O1 paid 12.00 of O2. Then 5.00 go back for O2, from the card of O1.
+#[test]
+fn a_refund_is_owed_on_the_order_whose_goods_paid() {
+    let (mut ledger, mut card) = (ordered_two(), Paid::card("O1"));
+    card.tell(&mut ledger, Followed, 0);
+    card.tell(&mut ledger, Captured, 2_400);
+    ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 2)]));
+    ledger.send("node/dc-1", returned_order("T1", "O1", 1, "A", 1));
+    ledger.send("coordinator/1", ordered("O2", Prepaid, &[("A", 1, vat_price(1_000, 0, 0))]));
+    let Fact::RefundCommitted(refund) = committed("F1", "O1", 1, 1, (1_000, 200), true) else { unreachable!() };
+    let pays = RefundCommitted { node: String::new(), pays_order_id: "O2".into(), ..refund };
+    ledger.send("coordinator/1", Fact::RefundCommitted(pays));
+    let mut goods = Paid { tender: PaymentTender::Exchange, ..Paid::card("O2") };
+    goods.tell(&mut ledger, Followed, 0);
+    ledger.send("node/dc-1", shipped("S2", "O2", &[(1, "A", 1)]));
+    ledger.send("coordinator/1", committed("F2", "O2", 1, 1, (417, 83), false));
+    let mut forward = |ledger: &mut Ledger, what, old: &str| {
+        let fact = PaymentMoved { payment_id: old.into(), ..goods.moved(what, 500) };
+        ledger.send("desk/main", Fact::PaymentMoved(fact))
+    };
+    expect(
+        forward(&mut ledger, Refunded, "O1"),
+        "payment.refunded/1 uk 2026-01-07/2026-01-07
+         Liabilities:RefundsPayable -500
+         Liabilities:RefundsPayable 500",
+    );
+    assert_eq!(account(&mut ledger).open_minor(), -500);
+    // The desk's next life tells the same total.
+    expect(forward(&mut ledger, Refunded, "O1"), "");
+    card.tell(&mut ledger, Refunded, 500);
+    assert_eq!(account(&mut ledger).open_minor(), 0);
+    assert_eq!(ledger.balances().get("uk Liabilities:RefundsPayable GBP"), None);
+
+    for (what, old) in [(Captured, "O1"), (Refunded, "O2"), (Refunded, "O3")] {
+        expect(forward(&mut ledger, what, old), "");
+    }
+    let mut reasons = ledger.reasons();
+    reasons.sort();
+    assert_eq!(reasons, ["INVALID_VALUE whole", "INVALID_VALUE whole", "ORDER_NOT_KNOWN whole"]);
+}
+
 #[test]
 fn movements_wait_for_their_order_and_wrong_ones_are_set_apart() {
     let (mut ledger, mut paid) = (Ledger::new(), Paid::card("O1"));

@@ -15,8 +15,8 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use stockmesh_desk_core::memory::MemoryDesk;
 use stockmesh_desk_core::payments::{
-    Amounts, Claims, Command, Kind, Outcome, Payment, Plan, Refund, Step, Verb, Wanted, followed, money, moves,
-    pay_back, plan,
+    Amounts, Claims, Command, Grant, Kind, Outcome, Payment, Plan, Refund, Step, Verb, Wanted, followed, forwarded,
+    money, moves, pay_back, plan,
 };
 use stockmesh_proto::common::v1::{Order, PaymentTerms};
 use stockmesh_proto::desk::v1::OrderMoney;
@@ -217,11 +217,11 @@ impl Payments {
     /// Works out what is to be done for an order with news. False: nothing.
     fn look(&mut self, order_id: &str, facts: &MemoryDesk, now_ms: i64) -> bool {
         let told = facts.told(order_id);
-        let Some(paid) = self.kept.orders.get_mut(order_id) else { return false };
-        if paid.facts == told && paid.look_ms > now_ms {
+        if self.kept.orders.get(order_id).is_none_or(|paid| paid.facts == told && paid.look_ms > now_ms) {
             return false;
         }
-        let claims = claims_of(facts, order_id);
+        let claims = claims_of(facts, &self.kept, order_id);
+        let Some(paid) = self.kept.orders.get_mut(order_id) else { return false };
         let mut moved = Vec::new();
         if claims.is_some() && !paid.is_told {
             paid.is_told = true;
@@ -248,6 +248,21 @@ impl Payments {
                 let step = if *by_hand { Step::ByHand } else { Step::Waiting };
                 New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, step, ..new }
             }
+            Wanted::Forward { order_id: old, minor, cause, by_hand } => {
+                let new = New {
+                    payment_id: old,
+                    verb: Verb::Forward,
+                    amount_minor: *minor,
+                    cause,
+                    step: Step::ByHand,
+                    ..new
+                };
+                self.command(order_id, &new, now_ms);
+                if !*by_hand {
+                    self.forward(order_id, self.kept.orders[order_id].commands.len() - 1, now_ms);
+                }
+                return;
+            }
             Wanted::Renew { payment_id, minor } => return self.renew(order_id, payment_id, *minor, now_ms),
             // The coordinator's: they are in `workload::holds`.
             Wanted::Hold { minor, .. } => New { verb: Verb::Hold, amount_minor: *minor, step: Step::Done, ..new },
@@ -256,6 +271,17 @@ impl Payments {
             Wanted::SetOff { .. } | Wanted::Allow { .. } => return,
         };
         self.command(order_id, &new, now_ms);
+    }
+
+    /// Hands a refund to the order that pays it.
+    fn forward(&mut self, order_id: &str, at: usize, now_ms: i64) {
+        let Some(paid) = self.kept.orders.get_mut(order_id) else { return };
+        (paid.commands[at].step, paid.look_ms) = (Step::Done, 0);
+        let moved = forwarded(&paid.commands[at], &paid.commands, "GBP");
+        if let Some(old) = self.kept.orders.get_mut(&moved.payment_id) {
+            old.look_ms = 0;
+        }
+        self.tell_later(moved, now_ms);
     }
 
     /// Authorises a released amount anew. A desk that forgot it gives it the same id again, by which the provider knows it.
@@ -355,6 +381,10 @@ impl Payments {
     fn people_work(&mut self, order_id: &str, facts: &MemoryDesk, now_ms: i64) -> bool {
         let Some(paid) = self.kept.orders.get_mut(order_id) else { return false };
         if let Some(at) = paid.commands.iter().position(|command| command.step == Step::ByHand) {
+            if paid.commands[at].verb == Verb::Forward {
+                self.forward(order_id, at, now_ms);
+                return true;
+            }
             let paid_back = Outcome::Refunded { reference: String::new(), minor: paid.commands[at].amount_minor };
             self.copy_refund(order_id);
             self.answered(order_id, at, &paid_back, now_ms);
@@ -373,7 +403,8 @@ impl Payments {
             command.step = Step::Waiting;
             return true;
         }
-        let Some(claims) = claims_of(facts, order_id) else { return false };
+        let Some(claims) = claims_of(facts, &self.kept, order_id) else { return false };
+        let paid = &self.kept.orders[order_id];
         let wanted = pay_back(&claims, &paid.payments, &paid.commands);
         let is_any = !wanted.is_empty();
         wanted.iter().for_each(|one| self.want(order_id, one, now_ms));
@@ -401,22 +432,28 @@ impl Payments {
         while let Some(event) = self.provider.events.pop() {
             self.hear(&event, now_ms);
         }
-        for order_id in self.kept.orders.keys().cloned().collect::<Vec<_>>() {
-            let mut steps = 0;
-            while self.look(&order_id, facts, now_ms)
-                || self.send(&order_id, now_ms, false)
-                || self.people_work(&order_id, facts, now_ms)
-            {
-                steps += 1;
-                if steps > PATIENCE {
-                    let commands = self.kept.orders.get(&order_id).map(|paid| &paid.commands);
-                    let what = format!("payments of {order_id} come to no end: {commands:?}");
-                    return Err(Broken { invariant: "liveness", what });
-                }
-            }
+        let mut due: Vec<String> = self.kept.orders.keys().cloned().collect();
+        while !due.is_empty() {
+            due.iter().try_for_each(|order_id| self.finish_order(order_id, facts, now_ms))?;
+            // A refund may be forwarded to an order that had its turn.
+            let with_news = self.kept.orders.iter().filter(|(_, paid)| paid.look_ms == 0);
+            due = with_news.map(|(order_id, _)| order_id.clone()).collect();
         }
         self.tell(ledger, now_ms, false)?;
         ledger.write()
+    }
+
+    fn finish_order(&mut self, order_id: &str, facts: &MemoryDesk, now_ms: i64) -> Checked {
+        for _ in 0..=PATIENCE {
+            let has_worked = self.look(order_id, facts, now_ms)
+                || self.send(order_id, now_ms, false)
+                || self.people_work(order_id, facts, now_ms);
+            if !has_worked {
+                return Ok(());
+            }
+        }
+        let commands = self.kept.orders.get(order_id).map(|paid| &paid.commands);
+        Err(Broken { invariant: "liveness", what: format!("payments of {order_id} come to no end: {commands:?}") })
     }
 
     /// Payments and commands of an order, for people who look for a fault.
@@ -431,7 +468,7 @@ impl Payments {
 
     /// Money of an order, as the desk shows it; `None`: it keeps no payments of it, or does not know it.
     pub(super) fn money(&self, order_id: &str, facts: &MemoryDesk) -> Option<OrderMoney> {
-        let (paid, claims) = (self.kept.orders.get(order_id)?, claims_of(facts, order_id)?);
+        let (paid, claims) = (self.kept.orders.get(order_id)?, claims_of(facts, &self.kept, order_id)?);
         Some(money(order_id, Some(&claims), &paid.payments, &paid.commands))
     }
 
@@ -445,7 +482,10 @@ impl Payments {
                 return Some(format!("{} is {ours:?} at the desk, and {theirs:?} at the provider", payment.payment_id));
             }
         }
-        let claims = claims_of(facts, order_id)?;
+        let claims = claims_of(facts, &self.kept, order_id)?;
+        if let Some(grant) = left_unpaid(&claims, &paid.commands) {
+            return Some(format!("{grant:?} is not paid, though {:?} hold money for it", claims.sources));
+        }
         let too_much = claims.grants.iter().find_map(|grant| {
             let went_back_minor = self.provider.paid_back_minor(paid.payments.iter(), &grant.cause);
             (went_back_minor > grant.amount_minor - grant.credited_minor).then_some((grant, went_back_minor))
@@ -454,8 +494,28 @@ impl Payments {
     }
 }
 
+/// A refund of the order's own goods that waits, though goods of other orders paid more than went back to them.
+fn left_unpaid<'a>(claims: &'a Claims, commands: &[Command]) -> Option<&'a Grant> {
+    let sum = |is_picked: &dyn Fn(&Command) -> bool| -> i64 {
+        commands.iter().filter(|command| is_picked(command)).map(|command| command.amount_minor).sum()
+    };
+    let has_room = sum(&|command| command.verb == Verb::Forward) < claims.credit_minor;
+    // A forwarded refund may go round orders that paid for each other.
+    let mut own = claims.grants.iter().filter(|grant| !grant.cancelled && !grant.cause.contains(" of order "));
+    own.find(|grant| {
+        let paid_minor = sum(&|command| command.verb.pays_back() && command.cause == grant.cause);
+        has_room && paid_minor < grant.amount_minor - grant.credited_minor
+    })
+}
+
 /// Claims of an order whose payments the desk keeps.
-fn claims_of(facts: &MemoryDesk, order_id: &str) -> Option<Claims> {
-    let claims = facts.claims_with_credits(order_id)?;
+fn claims_of(facts: &MemoryDesk, kept: &Kept, order_id: &str) -> Option<Claims> {
+    let mut claims = facts.claims_with_credits(order_id)?;
+    for source in &mut claims.sources {
+        source.is_paid_elsewhere = !kept.orders.contains_key(&source.order_id);
+    }
+    if claims.grants.iter().any(|grant| grant.credited_minor > 0) {
+        kept.orders.values().for_each(|other| claims.take_forwards(order_id, &other.commands));
+    }
     Some(Claims { is_followed: claims.terms == Terms::Prepaid, ..claims })
 }

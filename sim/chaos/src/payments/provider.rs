@@ -152,7 +152,9 @@ impl Provider {
                 self.refunds += 1;
                 intent.refund(command, known, self.refunds)
             }
-            Verb::Hold | Verb::Lift | Verb::Allow => Outcome::Refused { why: "it is for the coordinator".to_owned() },
+            Verb::Hold | Verb::Lift | Verb::Allow | Verb::Forward => {
+                Outcome::Refused { why: "it is for no provider".to_owned() }
+            }
         }
     }
 

@@ -10,6 +10,7 @@ use stockmesh_proto::feed::v1::{OrderPlaced, RefundCommitted, RefundPaidOffline}
 use stockmesh_proto::prices;
 use stockmesh_types::{Charge, ChargedTax, OrderAccount, SoldLine, Terms};
 
+use super::forwards::Source;
 use crate::story::Told;
 
 /// A refund that was committed: the customer has a right to the money.
@@ -40,6 +41,12 @@ pub struct Claims {
     pub paid_at_sites_minor: i64,
     /// Part of the price that refunds of other orders pay.
     pub credit_minor: i64,
+    /// Orders of these refunds.
+    pub sources: Vec<Source>,
+    /// Part of this order's refunds that paid for other orders, and was forwarded back by them.
+    pub taken_back_minor: i64,
+    /// Units were refunded that have not come back: they were exchanged at once.
+    pub awaits_goods: bool,
     /// Refunds, in the order in which they were committed.
     pub grants: Vec<Grant>,
     /// Hold for payment, with the principal that placed it; empty: the order began with it.
@@ -141,6 +148,9 @@ pub fn claims(facts: &[Told]) -> Option<Claims> {
         placed_minor: 0,
         paid_at_sites_minor: 0,
         credit_minor: 0,
+        sources: Vec::new(),
+        taken_back_minor: 0,
+        awaits_goods: false,
         grants: Vec::new(),
         payment_hold: None,
         payment_let_go_ms: 0,
@@ -274,6 +284,7 @@ impl Claims {
         let goods = || sold.iter().filter(|((line, _), _)| *line > 0).map(|(_, line)| line);
         let any_left = goods().any(|line| line.shipped > 0);
         let all_cancelled = goods().all(|line| line.cancelled >= line.ordered);
+        self.awaits_goods = goods().any(|line| line.refunded > line.returned);
         self.is_open = goods().any(|line| line.shipped + line.cancelled < line.ordered);
         for (_, charge) in sold.iter_mut().filter(|((line, _), _)| *line == 0) {
             (charge.shipped, charge.cancelled) = (i64::from(any_left), i64::from(all_cancelled));

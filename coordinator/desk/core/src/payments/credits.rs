@@ -1,6 +1,7 @@
 //! Refunds of an order that pay for another one: its goods were exchanged, or sent again.
 
 use super::claims::Claims;
+use super::forwards::Source;
 
 /// A refund that pays for another order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +27,20 @@ pub fn credits(price_minor: i64, refunds: impl IntoIterator<Item = Credit>) -> V
 }
 
 impl Claims {
+    /// Notes the parts of this order's price that refunds pay.
+    pub fn take_credits(&mut self, parts: &[Credit]) {
+        for Credit { order_id, amount_minor, .. } in parts.iter().filter(|part| part.amount_minor > 0) {
+            self.credit_minor += amount_minor;
+            match self.sources.iter_mut().find(|source| source.order_id == *order_id) {
+                Some(source) => source.amount_minor += amount_minor,
+                None => {
+                    let (order_id, amount_minor) = (order_id.clone(), *amount_minor);
+                    self.sources.push(Source { order_id, amount_minor, ..Source::default() });
+                }
+            }
+        }
+    }
+
     /// Notes at the refunds of this order what they pay of another one's price.
     pub fn credit_refunds(&mut self, order_id: &str, parts: &[Credit]) {
         for grant in &mut self.grants {

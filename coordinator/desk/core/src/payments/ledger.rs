@@ -43,6 +43,16 @@ pub enum Verb {
     Lift,
     /// Lowers the price of goods that left by a waived amount, at the coordinator.
     Allow,
+    /// Hands a refund to an order whose goods paid for this one. The command names that order in place of a payment.
+    Forward,
+}
+
+impl Verb {
+    /// Money goes back to the customer by it.
+    #[must_use]
+    pub fn pays_back(self) -> bool {
+        matches!(self, Self::Refund | Self::Forward)
+    }
 }
 
 /// Progress of a command.
@@ -95,6 +105,7 @@ words!(Verb {
     Hold "hold",
     Lift "lift",
     Allow "allow",
+    Forward "forward",
 });
 words!(Step { Waiting "waiting", ByHand "by-hand", Done "done", Refused "refused", });
 
@@ -232,7 +243,7 @@ impl Payment {
                     amounts.release();
                     self.trouble.clone_from(why);
                 }
-                Verb::Refund | Verb::Hold | Verb::Lift | Verb::Allow => {}
+                Verb::Refund | Verb::Hold | Verb::Lift | Verb::Allow | Verb::Forward => {}
             },
             Outcome::Pending { .. } | Outcome::Done { .. } => {}
         }

@@ -11,6 +11,7 @@
 
 mod claims;
 mod credits;
+mod forwards;
 mod ledger;
 mod money;
 mod moves;
@@ -19,8 +20,9 @@ mod plan;
 
 pub use claims::{Claims, Grant, claims, refund_cause};
 pub use credits::{Credit, credits};
+pub use forwards::{Source, forwarded_cause};
 pub use ledger::{Amounts, Authorised, Command, Kind, Outcome, Payment, Step, Verb, retry_delay_ms};
 pub use money::{command_view, money, payment_view, unpaid_minor};
-pub use moves::{Refund, followed, moves};
+pub use moves::{Refund, followed, forwarded, moves};
 pub use overpaid::{OVERPAID, overpaid_minor, pay_back};
 pub use plan::{Plan, Problem, RENEW_AHEAD_MS, Wanted, plan, waiver_refund};

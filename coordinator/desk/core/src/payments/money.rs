@@ -3,7 +3,8 @@
 use stockmesh_proto::desk::v1 as api;
 
 use super::claims::Claims;
-use super::ledger::{Command, Kind, Payment, Step, Verb};
+use super::forwards::forwarded_minor;
+use super::ledger::{Command, Kind, Payment, Step};
 
 /// A word for people and programs on how a payment stands.
 fn state(payment: &Payment) -> &'static str {
@@ -87,16 +88,18 @@ pub fn money(order_id: &str, claims: Option<&Claims>, payments: &[Payment], comm
         (account.received_minor, account.refunded_minor)
     } else {
         let elsewhere = claims.map_or(0, |claims| {
-            claims.paid_at_sites_minor + claims.grants.iter().map(|grant| grant.credited_minor).sum::<i64>()
+            let credited_minor: i64 = claims.grants.iter().map(|grant| grant.credited_minor).sum();
+            claims.paid_at_sites_minor + credited_minor - claims.taken_back_minor
         });
+        let forwarded_minor = forwarded_minor(commands, |command| command.step == Step::Done);
         let credit_minor = claims.map_or(0, |claims| claims.credit_minor);
         (
             sum(|payment| payment.amounts.captured_minor) + credit_minor,
-            sum(|payment| payment.amounts.refunded_minor) + elsewhere,
+            sum(|payment| payment.amounts.refunded_minor) + elsewhere + forwarded_minor,
         )
     };
     let open = commands.iter().filter(|command| matches!(command.step, Step::Waiting | Step::ByHand));
-    let refunding = open.filter(|command| command.verb == Verb::Refund).map(|command| command.amount_minor);
+    let refunding = open.filter(|command| command.verb.pays_back()).map(|command| command.amount_minor);
     let credited_minor = account.cancelled_minor + account.allowed_minor + account.returned_minor;
     let currency_code = claims.map(|claims| claims.currency_code.as_str());
     let currency_code = currency_code.or_else(|| payments.first().map(|payment| payment.currency_code.as_str()));

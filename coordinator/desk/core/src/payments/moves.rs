@@ -2,7 +2,8 @@
 
 use stockmesh_proto::feed::v1::{PaymentMove, PaymentMoved, PaymentTender};
 
-use super::ledger::{Amounts, Kind, Payment};
+use super::forwards::arrived_minor;
+use super::ledger::{Amounts, Command, Kind, Payment};
 use super::overpaid::OVERPAID;
 
 /// Refund that changed a payment.
@@ -20,6 +21,25 @@ pub fn followed(order_id: &str) -> PaymentMoved {
     PaymentMoved { order_id: order_id.to_owned(), r#move: PaymentMove::Followed.into(), ..PaymentMoved::default() }
 }
 
+fn going_back(cause: &str) -> PaymentMove {
+    if cause == OVERPAID { PaymentMove::Returned } else { PaymentMove::Refunded }
+}
+
+/// Movement of a forward that is done. `commands`: all of its order, this one included.
+#[must_use]
+pub fn forwarded(command: &Command, commands: &[Command], currency_code: &str) -> PaymentMoved {
+    PaymentMoved {
+        order_id: command.order_id.clone(),
+        payment_id: command.payment_id.clone(),
+        tender: PaymentTender::Exchange.into(),
+        r#move: going_back(&command.cause).into(),
+        currency_code: currency_code.to_owned(),
+        amount_minor: command.amount_minor,
+        total_minor: arrived_minor(commands, &command.payment_id),
+        ..PaymentMoved::default()
+    }
+}
+
 /// Movements that lead from earlier amounts of a payment to the present ones. The caller gives each an id.
 #[must_use]
 pub fn moves(before: &Amounts, payment: &Payment, refund: Refund<'_>) -> Vec<PaymentMoved> {
@@ -33,7 +53,7 @@ pub fn moves(before: &Amounts, payment: &Payment, refund: Refund<'_>) -> Vec<Pay
         Kind::Terminal => PaymentTender::Terminal,
         Kind::Waived => PaymentTender::Waived,
     };
-    let back = if refund.cause == OVERPAID { PaymentMove::Returned } else { PaymentMove::Refunded };
+    let back = going_back(refund.cause);
     let all = [
         (PaymentMove::Captured, before.captured_minor, after.captured_minor),
         (PaymentMove::Fee, before.fee_minor, after.fee_minor),

@@ -5,6 +5,7 @@
 use stockmesh_types::Terms;
 
 use super::claims::Claims;
+use super::forwards::{Rooms, forwarded_minor};
 use super::ledger::{Command, Kind, Payment, Step, Verb};
 use super::plan::{REFUNDED_FIRST, Wanted};
 
@@ -26,7 +27,8 @@ pub fn overpaid_minor(claims: &Claims, payments: &[Payment], commands: &[Command
         Terms::OnShipment | Terms::OnAccount => claims.account.charged_minor - claims.account.cancelled_minor,
     };
     let captured_minor: i64 = payments.iter().map(|payment| payment.amounts.captured_minor).sum();
-    let due_minor = (price_minor - claims.credit_minor).max(0);
+    let credit_minor = claims.credit_minor - forwarded_minor(commands, |command| command.cause == OVERPAID);
+    let due_minor = (price_minor - credit_minor).max(0);
     (captured_minor - returned_minor(commands) - due_minor).max(0)
 }
 
@@ -39,7 +41,8 @@ fn room_minor(payment: &Payment, commands: &[Command]) -> i64 {
     payment.amounts.refundable_minor() - under_way.map(|command| command.amount_minor).sum::<i64>()
 }
 
-/// Refunds that pay it back: to one payment if one holds all of it, to cards first, and to the latest payment first.
+/// Refunds that pay it back: to one payment if one holds all of it, to cards first, and to the latest payment first. The rest goes to orders whose
+/// goods paid for this one.
 #[must_use]
 pub fn pay_back(claims: &Claims, payments: &[Payment], commands: &[Command]) -> Vec<Wanted> {
     let mut left_minor = overpaid_minor(claims, payments, commands);
@@ -58,5 +61,6 @@ pub fn pay_back(claims: &Claims, payments: &[Payment], commands: &[Command]) -> 
             wanted.push(Wanted::Refund { payment_id, minor, cause, by_hand: payment.kind != Kind::Card });
         }
     }
+    wanted.extend(Rooms::of(claims, commands).forward(OVERPAID, &mut left_minor));
     wanted
 }

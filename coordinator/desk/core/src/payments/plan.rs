@@ -6,8 +6,9 @@ use stockmesh_proto::convert::money_text;
 use stockmesh_types::{ExceptionCode, Terms};
 
 use super::claims::{Claims, Grant};
+use super::forwards::{self, Rooms, forwarded_minor};
 use super::ledger::{Command, Kind, Payment, Step, Verb};
-use super::overpaid::{overpaid_minor, returned_minor};
+use super::overpaid::{OVERPAID, overpaid_minor, returned_minor};
 
 /// An authorisation that goods still need is renewed this long before its end, milliseconds.
 pub const RENEW_AHEAD_MS: i64 = 24 * 3_600_000;
@@ -52,6 +53,17 @@ pub enum Wanted {
         /// Refund that is paid by it.
         cause: String,
         /// A person pays it.
+        by_hand: bool,
+    },
+    /// Hands a refund to an order whose goods paid for this one.
+    Forward {
+        /// Order that pays it.
+        order_id: String,
+        /// Amount, minor units.
+        minor: i64,
+        /// Refund that is paid by it.
+        cause: String,
+        /// A person confirms it first.
         by_hand: bool,
     },
     /// Sets a refund off against an amount that was waived: no money moves.
@@ -216,19 +228,28 @@ pub fn plan(claims: Option<&Claims>, payments: &[Payment], commands: &[Command],
     if let Some(claims) = claims {
         let cancelled = claims.grants.iter().filter(|grant| grant.cancelled);
         let given_minor: i64 = cancelled.map(|grant| planner.assigned_minor(&grant.cause)).sum();
-        planner.due_minor = claims.due_minor() + given_minor;
-        planner.most_minor = claims.most_minor() + given_minor;
+        let kept = less_forwards(claims, commands);
+        planner.due_minor = kept.due_minor() + given_minor;
+        planner.most_minor = kept.most_minor() + given_minor;
         planner.capture();
-        planner.pay_back(claims);
+        planner.pay_back(&kept);
         planner.lower_price(claims);
         let missing_minor = (planner.renew() - claims.awaited_minor()).max(0);
         planner.release_unneeded(claims);
         planner.judge(claims, missing_minor);
         planner.note_overpaid(claims, payments);
+        planner.note_forwards(claims);
     }
     planner.note_problems();
     planner.note_next_look();
     planner.plan
+}
+
+/// Credit that went back for cancelled goods, or as a surplus, pays for nothing any more.
+fn less_forwards(claims: &Claims, commands: &[Command]) -> Claims {
+    let is_cancelled = |cause: &str| claims.grants.iter().any(|grant| grant.cancelled && grant.cause == cause);
+    let gone_minor = forwarded_minor(commands, |command| command.cause == OVERPAID || is_cancelled(&command.cause));
+    Claims { credit_minor: claims.credit_minor - gone_minor, ..claims.clone() }
 }
 
 impl Planner<'_> {
@@ -293,16 +314,18 @@ impl Planner<'_> {
         refunds.map(|command| command.amount_minor).sum()
     }
 
-    /// Pays refunds that were committed, as far as payments hold money for them.
+    /// Pays refunds that were committed, as far as payments hold money for them. The rest goes to orders whose goods paid for this one.
     fn pay_back(&mut self, claims: &Claims) {
         // Cancelled goods whose price was never paid need no refund.
         let mut beyond_minor = (self.captured_minor() + claims.unused_credit_minor() - self.due_minor).max(0);
         let is_settled = self.commands.iter().all(|command| command.step != Step::Waiting)
             && self.plan.wanted.is_empty()
             && self.places.iter().all(|place| place.payment.kind != Kind::Account);
+        let (mut rooms, mut forwards) = (Rooms::of(claims, self.commands), Vec::new());
         for grant in &claims.grants {
             let Grant { cause, amount_minor, cancelled, credited_minor } = grant;
-            let mut rest_minor = amount_minor - credited_minor - self.assigned_minor(cause);
+            let forwarded_minor = forwarded_minor(self.commands, |command| command.cause == *cause);
+            let mut rest_minor = amount_minor - credited_minor - self.assigned_minor(cause) - forwarded_minor;
             if *cancelled {
                 rest_minor = rest_minor.min(beyond_minor);
                 beyond_minor -= rest_minor.max(0);
@@ -329,12 +352,29 @@ impl Planner<'_> {
                     }
                 }
             }
+            if !cause.starts_with(OF_WAIVER) {
+                forwards.extend(rooms.forward(cause, &mut rest_minor));
+            }
             if rest_minor > 0 && is_settled {
                 let amount = money_text(rest_minor, &claims.currency_code);
                 let description = format!("{amount} of {cause} are more than the payments hold: pay it in another way");
                 let (code, about) = (ExceptionCode::RefundNotPaid, cause.clone());
                 self.plan.problems.push(Problem { code, about, description });
             }
+        }
+        // The rest is known once the provider has answered: after a restore it may name another amount.
+        if is_settled && self.plan.wanted.is_empty() {
+            self.plan.wanted = forwards;
+        }
+    }
+
+    /// Forwards that wait for a person.
+    fn note_forwards(&mut self, claims: &Claims) {
+        let waiting = self.commands.iter().filter(|one| (one.verb, one.step) == (Verb::Forward, Step::ByHand));
+        for command in waiting {
+            let amount = money_text(command.amount_minor, &claims.currency_code);
+            let (code, about) = (ExceptionCode::RefundNotPaid, format!("command {}", command.number));
+            self.plan.problems.push(Problem { code, about, description: forwards::by_hand(claims, command, &amount) });
         }
     }
 

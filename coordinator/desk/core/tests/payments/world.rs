@@ -179,6 +179,7 @@ impl World {
                 Wanted::Allow { payment_id, minor } => {
                     self.command(payment_id, Verb::Allow, *minor, false, "", Step::Waiting);
                 }
+                Wanted::Forward { .. } => panic!("{one:?}, though no other order pays for this one"),
                 Wanted::Renew { payment_id, minor } => {
                     let old = self.payments.iter().find(|payment| payment.payment_id == *payment_id).unwrap();
                     let renewal = Payment {
@@ -235,7 +236,7 @@ impl World {
                 assert!(reserved.refunded <= reserved.captured, "{reserved:?} {command:?}");
                 Outcome::Refunded { reference: command.key.clone(), minor: command.amount_minor }
             }
-            Verb::Hold | Verb::Lift | Verb::Allow => panic!("{command:?} is for the coordinator"),
+            Verb::Hold | Verb::Lift | Verb::Allow | Verb::Forward => panic!("{command:?} is for no provider"),
         };
         self.answered.insert(command.key.clone(), outcome.clone());
         outcome

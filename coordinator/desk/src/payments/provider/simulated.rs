@@ -57,7 +57,7 @@ impl PaymentProvider for Simulated {
                 reference: format!("simulated-refund-{}", command.number),
                 minor: command.amount_minor,
             },
-            Verb::Hold | Verb::Lift | Verb::Allow => return Err("a command for the coordinator".to_owned()),
+            Verb::Hold | Verb::Lift | Verb::Allow | Verb::Forward => return Err("no command for a provider".to_owned()),
         })
     }
 

@@ -382,7 +382,7 @@ impl PaymentProvider for Stripe {
             Verb::Capture => self.capture(payment, &task.command).await,
             Verb::Void => self.void(payment, &task.command).await,
             Verb::Refund => self.refund(payment, task).await,
-            Verb::Hold | Verb::Lift | Verb::Allow => Err("a command for the coordinator".to_owned()),
+            Verb::Hold | Verb::Lift | Verb::Allow | Verb::Forward => Err("no command for a provider".to_owned()),
         }
     }
 

@@ -1,0 +1,111 @@
+//! Refunds of goods that other goods paid for: the replacement of an exchange comes back, or is cancelled.
+//!
+//! No payment of the new order holds that money: the payments of the old order do. A command forwards the refund to the old order, where it is a
+//! refund like any other. So each payment is only ever refunded by its own order, and a row of exchanges is followed back one order at a time.
+
+use super::claims::{Claims, Grant};
+use super::ledger::{Command, Step, Verb};
+use super::plan::Wanted;
+
+/// Joins the cause of a forwarded refund and the order that forwarded it.
+const OF_ORDER: &str = " of order ";
+/// Orders that one refund passes at most. Orders can pay for each other.
+const MOST_FORWARDS: usize = 16;
+
+/// An order whose refunds paid for this one.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Source {
+    /// Order.
+    pub order_id: String,
+    /// Part of the price that its refunds paid, minor units.
+    pub amount_minor: i64,
+    /// The desk keeps none of its payments: a person pays the money back.
+    pub is_paid_elsewhere: bool,
+    /// The customer still has goods that were exchanged: a person decides whether money goes back.
+    pub awaits_goods: bool,
+}
+
+impl Source {
+    fn needs_person(&self) -> bool {
+        self.is_paid_elsewhere || self.awaits_goods
+    }
+}
+
+/// Cause of a forwarded refund at the order that pays it.
+#[must_use]
+pub fn forwarded_cause(command: &Command) -> String {
+    format!("{}{OF_ORDER}{}", command.cause, command.order_id)
+}
+
+/// Sum of the forwards that a condition picks, minor units.
+pub(super) fn forwarded_minor(commands: &[Command], is_picked: impl Fn(&Command) -> bool) -> i64 {
+    let forwards = commands.iter().filter(|command| command.verb == Verb::Forward && is_picked(command));
+    forwards.map(|command| command.amount_minor).sum()
+}
+
+/// Sum of the finished forwards to one order, minor units.
+pub(super) fn arrived_minor(commands: &[Command], source: &str) -> i64 {
+    forwarded_minor(commands, |command| command.payment_id == source && command.step == Step::Done)
+}
+
+impl Claims {
+    /// Takes the refunds that another order forwarded to this one. `commands`: all of the other order.
+    pub fn take_forwards(&mut self, order_id: &str, commands: &[Command]) {
+        let is_ours = |command: &&Command| {
+            (command.verb, command.step) == (Verb::Forward, Step::Done) && command.payment_id == order_id
+        };
+        for command in commands.iter().filter(is_ours) {
+            self.taken_back_minor += command.amount_minor;
+            let cause = forwarded_cause(command);
+            match self.grants.iter_mut().find(|grant| grant.cause == cause) {
+                Some(grant) => grant.amount_minor += command.amount_minor,
+                None => self.grants.push(Grant { cause, amount_minor: command.amount_minor, ..Grant::default() }),
+            }
+        }
+    }
+}
+
+/// Amounts that may still go back to each source of an order.
+pub(super) struct Rooms<'a>(Vec<(&'a Source, i64)>);
+
+impl<'a> Rooms<'a> {
+    pub(super) fn of(claims: &'a Claims, commands: &[Command]) -> Self {
+        let room = |source: &'a Source| {
+            (source, source.amount_minor - forwarded_minor(commands, |command| command.payment_id == source.order_id))
+        };
+        let mut rooms: Vec<_> = claims.sources.iter().map(room).collect();
+        rooms.sort_by_key(|(source, _)| source.needs_person());
+        Self(rooms)
+    }
+
+    /// Forwards an amount as far as there is room, and lowers it by that.
+    pub(super) fn forward(&mut self, cause: &str, left_minor: &mut i64) -> Vec<Wanted> {
+        let mut wanted = Vec::new();
+        if cause.matches(OF_ORDER).count() >= MOST_FORWARDS {
+            return wanted;
+        }
+        for (source, room_minor) in &mut self.0 {
+            let minor = (*left_minor).min(*room_minor);
+            if minor > 0 {
+                (*left_minor, *room_minor) = (*left_minor - minor, *room_minor - minor);
+                let (order_id, cause) = (source.order_id.clone(), cause.to_owned());
+                wanted.push(Wanted::Forward { order_id, minor, cause, by_hand: source.needs_person() });
+            }
+        }
+        wanted
+    }
+}
+
+/// Work that a forward leaves to a person. `amount`: as people read it.
+pub(super) fn by_hand(claims: &Claims, command: &Command, amount: &str) -> String {
+    let Command { number, cause, payment_id: old, .. } = command;
+    let source = claims.sources.iter().find(|source| source.order_id == *old);
+    let goods =
+        if source.is_some_and(|source| source.awaits_goods) { " Its goods have not come back yet." } else { "" };
+    let deed = if source.is_some_and(|source| source.is_paid_elsewhere) {
+        format!("Pay them back there, and confirm command {number} afterwards")
+    } else {
+        format!("Confirm command {number} to have them paid")
+    };
+    format!("{amount} of {cause} go back the way that order {old} was paid.{goods} {deed}")
+}
