@@ -3,7 +3,7 @@
 
     tests/browser.py --program target/release/stockmesh-sim [--axe axe.min.js] [--keyboard] [--shots DIR] [ROLE ...]
 
-Customer service has the roles phone, service and changes, a store manager today and sites, a planner stock, a controller books; others opens prices,
+Customer service has the roles phone, service, changes and refunds, a store manager today and sites, a planner stock, a controller books; others opens prices,
 messages, the API and a customer's pages. The default is all of them. An associate works on other pages: floor.py.
 
 It needs chromium and chromedriver on PATH (Debian: chromium, chromium-driver) and installs nothing. With
@@ -198,6 +198,34 @@ def change_an_order(browser: Browser, checks: Checks, shop: Shop) -> None:
     checks.that("£1,100.00 refunded" in browser.text("[role=status]"), "one press approves it")
 
 
+def undo_an_exchange(browser: Browser, checks: Checks, shop: Shop) -> None:
+    """Goods that were paid in cash are exchanged, and the customer wants the money after all."""
+    price = ["--tax-included", "--vat-percent", "20", "--currency", "GBP", "--country", "GB"]
+    shop.run("coordinator", "order", "place", "--id", "SWAP-1", "--line", "TOWEL=1@7.20", *price)
+    shop.run("desk", "payment", "add", "cash-1", "SWAP-1", "7.20", "--kind", "cash", "--site", "store-1")
+    node = until(lambda: next((node for node in ("dc-1", "store-1") if "SWAP-1" in shop.run("node", "tasks", "--open", node=node)), None))
+    shop.run("node", "ship", "--order", "SWAP-1", "--carrier", "own", node=node)
+    sign_in(browser, shop, "dana")
+    browser.go(shop.door["address"] + "orders/SWAP-1")
+    checks.until("goods that left can be exchanged", lambda: "Exchange something" in browser.text("main"))
+    shop.run("desk", "order", "exchange", "SWAP-1", "1", "1", "TOWEL")
+    shop.run("coordinator", "order", "cancel", "SWAP-1-x1")
+    browser.go(shop.door["address"] + "orders/SWAP-1-x1")
+    checks.until("the cancelled goods can be refunded", lambda: "Refund what was cancelled" in browser.text("main"))
+    said = browser.text("main")
+    checks.that("Goods of order SWAP-1" in said and "have not come back" in said, "the page says what paid, and that the old goods are out")
+    browser.press("Refund £7.20")
+    checks.that("Refund of £7.20 granted" in browser.text("[role=status]"), "the refund is granted, and not called paid")
+    checks.until("the money waits for the old goods", lambda: "Pay £7.20 back all the same" in browser.text("main"))
+    checks.page("order-back")
+    browser.press("Pay £7.20 back all the same")
+    checks.until("it goes back in cash", lambda: "Cash (store-1), order SWAP-1" in browser.text("main"))
+    checks.that("£7.20 is owed to the customer" in browser.text("main"), "and is owed until somebody has paid it")
+    checks.page("order-cash")
+    browser.press("£7.20 was paid back")
+    checks.until("the order is settled", lambda: "all settled" in browser.text("main") and "Not paid yet" not in browser.text("main"))
+
+
 def run_the_day(browser: Browser, checks: Checks, shop: Shop) -> None:
     """A manager works off what waits; every case in one step."""
     # Two units of tea are promised, and all others were lost: nobody can replace them.
@@ -360,7 +388,7 @@ def look_around(browser: Browser, checks: Checks, shop: Shop) -> None:
 
 ROLES = {
     "phone": answer_the_phone, "service": help_a_customer, "today": run_the_day, "stock": plan_the_stock, "books": close_the_month,
-    "sites": look_at_a_site, "others": look_around, "changes": change_an_order,
+    "sites": look_at_a_site, "others": look_around, "changes": change_an_order, "refunds": undo_an_exchange,
 }
 
 

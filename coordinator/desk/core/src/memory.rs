@@ -95,7 +95,7 @@ impl MemoryDesk {
         let mut claims = self.claims(order_id)?;
         claims.take_credits(&self.credits(order_id, claims.placed_minor));
         for source in &mut claims.sources {
-            source.awaits_goods = self.claims(&source.order_id).is_some_and(|old| old.awaits_goods);
+            source.awaits_goods = self.claims(&source.order_id).is_none_or(|old| old.awaits_goods);
         }
         let pays_for = |refunds: &[Credit]| refunds.iter().any(|refund| refund.order_id == order_id);
         for (paid, _) in self.credits.iter().filter(|(_, refunds)| pays_for(refunds)) {

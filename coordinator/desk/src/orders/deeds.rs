@@ -17,7 +17,7 @@ use stockmesh_proto::desk::v1::{AddPaymentRequest, Payment, WaivePaymentRequest}
 use stockmesh_service::access::judge;
 use stockmesh_types::{Reason, Reject};
 
-use crate::payments::{self, pay_back};
+use crate::payments::{self, Leg, To, Trail, pay_back};
 use crate::web::asking::{Asking, ask};
 use crate::web::locale::Locale;
 use crate::web::request::Form;
@@ -30,6 +30,7 @@ const APPROVE: &str = "stockmesh.coordinator.v1.RefundService/ApproveRefund";
 const REJECT: &str = "stockmesh.coordinator.v1.RefundService/RejectRefund";
 const HOLD: &str = "stockmesh.coordinator.v1.OrderHoldService/HoldOrder";
 const PAY_BACK: &str = "stockmesh.desk.v1.PaymentService/PayBackOverpayment";
+const CONFIRM: &str = "stockmesh.desk.v1.PaymentService/ConfirmPaymentCommand";
 const ADD: &str = "stockmesh.desk.v1.PaymentService/AddPayment";
 const WAIVE: &str = "stockmesh.desk.v1.PaymentService/WaivePayment";
 const APPROVE_WAIVER: &str = "stockmesh.desk.v1.PaymentService/ApproveWaiver";
@@ -51,6 +52,8 @@ pub enum Deed {
     RefundCharge { charge: u32, minor: i64 },
     /// Pays back what was paid beyond the price.
     PayBack,
+    /// Confirms a refund that waits for a person, by the number of its command.
+    Confirm(u64),
     /// Books what the till of a site took for it.
     TakeAtTill { site: String, by_card: bool, minor: i64 },
     /// Asks to waive an amount that is owed.
@@ -87,14 +90,32 @@ pub struct Subject<'a> {
     pub customer: &'a str,
     /// The customer paid more than the order costs.
     pub is_overpaid: bool,
+    /// The desk keeps its payments: a refund is granted first, and paid after that.
+    pub is_paid_here: bool,
     /// Amounts that somebody asked to waive.
     pub waivers: &'a [Payment],
+    /// Goods that paid for it, and the way of its refunds.
+    pub trail: &'a Trail,
     pub locale: &'a Locale,
 }
 
 impl Subject<'_> {
     pub fn money(&self, minor: i64) -> String {
         self.locale.money(minor, &self.standing.refunds.currency_code)
+    }
+
+    /// A part of a refund of this order, by the number of its command.
+    fn leg(&self, number: u64) -> Option<&Leg> {
+        self.trail.legs.iter().find(|leg| leg.command.number == number)
+    }
+
+    /// Answer for a refund that was committed.
+    fn refunded(&self, minor: i64) -> Answer {
+        let amount = self.money(minor);
+        if self.is_paid_here {
+            return Answer::done(say::done::granted(&amount)).with(say::done::GOES_BACK);
+        }
+        Answer::done(say::done::refunded(&amount))
     }
 
     /// Some units of a line, in words.
@@ -146,6 +167,7 @@ impl Deed {
                 _ => return Err(missing("of", "say what money is given back for")),
             },
             "pay-back" => Self::PayBack,
+            "confirm" => Self::Confirm(form.number("command").unwrap_or(0)),
             "till" => {
                 let (site, by_card) = (form.get("site").trim().to_owned(), form.get("way") == "terminal");
                 Self::TakeAtTill { site, by_card, minor: amount()? }
@@ -180,6 +202,7 @@ impl Deed {
                 ("allow", vec![field("of", &format!("charge-{charge}")), amount(*minor)])
             }
             Self::PayBack => ("pay-back", Vec::new()),
+            Self::Confirm(number) => ("confirm", vec![field("command", number)]),
             Self::TakeAtTill { site, by_card, minor } => {
                 let way = if *by_card { "terminal" } else { "cash" };
                 ("till", vec![field("site", site), field("way", &way), amount(*minor)])
@@ -203,6 +226,7 @@ impl Deed {
                 asking.may(REFUND)
             }
             Self::PayBack => asking.may(PAY_BACK),
+            Self::Confirm(_) => asking.may(CONFIRM),
             Self::TakeAtTill { .. } => asking.may(ADD),
             Self::Waive { .. } => asking.may(WAIVE),
             Self::ApproveWaiver(_) => asking.may(APPROVE_WAIVER),
@@ -225,10 +249,10 @@ impl Deed {
                 return Preview::default();
             }
             let amount = subject.money(minor);
-            Preview {
-                effects: vec![say::gets(customer, &amount), stock, say::LIMIT.to_owned()],
-                button: say::refund(&amount),
-            }
+            let mut effects = vec![say::gets(customer, &amount), stock, say::LIMIT.to_owned()];
+            let awaited = subject.trail.sources.iter().filter(|source| source.awaits_goods);
+            effects.extend(awaited.map(|source| say::back::will_wait(&source.order_id)));
+            Preview { effects, button: say::refund(&amount) }
         };
         match self {
             Self::Cancel(lines) => {
@@ -253,6 +277,10 @@ impl Deed {
                 button: say::PAY_BACK.to_owned(),
             },
             Self::PayBack => Preview::default(),
+            Self::Confirm(number) => {
+                let leg = subject.leg(*number).filter(|leg| leg.is_by_hand());
+                leg.map(|leg| confirmation(leg, &subject.money(leg.command.amount_minor))).unwrap_or_default()
+            }
             Self::TakeAtTill { site, minor, .. } => Preview {
                 effects: vec![say::took(&subject.money(*minor), site), say::GOES_ON.to_owned()],
                 button: say::BOOK_IT.to_owned(),
@@ -325,7 +353,15 @@ impl Deed {
             Self::PayBack => {
                 judge(PAY_BACK, asking.credentials())?;
                 let minor = pay_back(&asking.desk, &order_id, asking.credentials().caller.principal()).await?;
-                return Ok(Answer::done(say::done::refunded(&subject.money(minor))));
+                return Ok(subject.refunded(minor));
+            }
+            Self::Confirm(number) => {
+                judge(CONFIRM, asking.credentials())?;
+                // A form that is sent again finds it done.
+                if subject.leg(*number).is_some_and(Leg::is_by_hand) {
+                    payments::confirm(&asking.desk, *number, asking.credentials().caller.principal()).await?;
+                }
+                return Ok(Answer::done(say::done::CONFIRMED));
             }
             Self::TakeAtTill { site, by_card, minor } => {
                 judge(ADD, asking.credentials())?;
@@ -396,10 +432,30 @@ impl Deed {
         };
         let amount = refund.and_then(|refund| refund.amount);
         Ok(match amount {
-            Some(amount) => Answer::done(say::done::refunded(&subject.money(amount.minor))),
+            Some(amount) => subject.refunded(amount.minor),
             None => Answer { tone: Tone::Care, ..Answer::done(say::done::WAITS) },
         })
     }
+}
+
+/// Effect of confirming a part of a refund.
+fn confirmation(leg: &Leg, amount: &str) -> Preview {
+    let (effects, button) = match &leg.to {
+        To::Order(old) if !old.is_paid_elsewhere => {
+            (vec![say::back::not_back(&old.order_id), say::gets("", amount)], say::back::pay_now(amount))
+        }
+        To::Order(old) => {
+            let not_back = old.awaits_goods.then(|| say::back::not_back(&old.order_id));
+            let effects = not_back.into_iter().chain([say::back::in_shop(amount, &old.order_id)]);
+            (effects.collect(), say::back::was_paid(amount))
+        }
+        To::Payment(_) => {
+            let refused = (!leg.command.trouble.is_empty()).then(|| say::back::refused(&leg.command.trouble));
+            let effects = refused.into_iter().chain([say::back::by_hand(amount, &super::money::place(leg))]);
+            (effects.collect(), say::back::was_paid(amount))
+        }
+    };
+    Preview { effects, button }
 }
 
 /// Asks for a refund; `None`: it waits for a second person.
@@ -429,7 +485,9 @@ mod tests {
             goods: &BTreeMap::new(),
             customer: "",
             is_overpaid: false,
+            is_paid_here: false,
             waivers: &[],
+            trail: &Trail::default(),
             locale: &Locale::new(&config),
         };
         let note = "50 % & more".to_owned();
@@ -441,6 +499,7 @@ mod tests {
             Deed::Allow { line: 1, units: 1, minor: 123_450 },
             Deed::RefundCharge { charge: 1, minor: 395 },
             Deed::PayBack,
+            Deed::Confirm(39),
             Deed::TakeAtTill { site: "store-1".into(), by_card: true, minor: 300 },
             Deed::Waive { minor: 300, why: "it was our mistake".into() },
             Deed::ApproveWaiver("waived-1".into()),

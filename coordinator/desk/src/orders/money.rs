@@ -1,13 +1,14 @@
 //! The account of an order on its page: what was charged, given back and paid, and what is open.
 
 use maud::{Markup, html};
-use stockmesh_desk_core::payments::unpaid_minor;
+use stockmesh_desk_core::payments::{Step, named_refund, unpaid_minor};
 use stockmesh_proto::common::v1::{ChargeKind, OrderAccount};
 use stockmesh_proto::convert::principal_text;
 use stockmesh_proto::coordinator::v1::Refund;
 use stockmesh_proto::desk::v1::{OrderMoney, OrderStory};
 
 use super::deeds::{Deed, Subject};
+use crate::payments::{Leg, To};
 use crate::web::asking::Asking;
 use crate::web::request::encoded;
 use crate::web::words::orders as say;
@@ -25,16 +26,57 @@ fn what_for(subject: &Subject<'_>, refund: &Refund) -> String {
 }
 
 /// How a refund was given, and by whom.
-fn how(refund: &Refund) -> String {
+fn how(subject: &Subject<'_>, refund: &Refund) -> String {
+    let given = if subject.is_paid_here { say::GRANTED } else { say::REFUNDED };
+    let used_minor = subject.trail.credited.get(&named_refund(&refund.refund_id, &refund.node));
     let way = match (refund.pays_order_id.as_str(), refund.with_return || refund.cancelled || refund.charge > 0) {
-        ("", true) => say::REFUNDED.to_owned(),
-        ("", false) => say::KEEPS.to_owned(),
-        (order, _) => format!("{} {order}", say::PAYS_OTHER),
+        ("", true) => given.to_owned(),
+        ("", false) => format!("{given}, {}", say::KEEPS),
+        (order, _) => say::pays_other(used_minor.map(|minor| subject.money(*minor)).as_deref(), order),
     };
     let approved = refund.people.as_ref().and_then(|people| people.approved_by.as_ref());
     match approved {
         Some(person) => format!("{way}, {}", say::approved_by(&principal_text(Some(person)))),
         None => way,
+    }
+}
+
+/// Place that a part of a refund goes back to, in words.
+pub(super) fn place(leg: &Leg) -> String {
+    match &leg.to {
+        To::Payment(payment) => say::back::payment(payment.kind.word(), &payment.site, &payment.order_id),
+        To::Order(old) => say::back::order(&old.order_id),
+    }
+}
+
+/// Parts of refunds, each with the payment that gets it.
+fn going_back(subject: &Subject<'_>, order_id: &str) -> Markup {
+    let state = |leg: &Leg| match (leg.command.step, &leg.to) {
+        (Step::Done, To::Order(old)) if !old.is_paid_elsewhere => say::back::ON_ITS_WAY,
+        (Step::Done, _) => say::back::PAID,
+        (Step::Waiting, _) => say::back::ON_ITS_WAY,
+        (Step::ByHand, _) => say::back::WAITS,
+        (Step::Refused, _) => say::back::REFUSED,
+    };
+    let [when, to, stands, worth] = say::back::COLUMNS;
+    html! {
+        section {
+            h2 { (say::back::TITLE) }
+            table.even {
+                thead { tr { th { (when) } th { (to) } th { (stands) } th.number { (worth) } } }
+                @for leg in &subject.trail.legs {
+                    tr {
+                        td { (subject.locale.time(leg.command.created_ms)) }
+                        td { (place(leg)) }
+                        td {
+                            (state(leg))
+                            @if leg.granted_for() != order_id { " " small { (say::back::granted_for(leg.granted_for())) } }
+                        }
+                        td.number { (subject.money(leg.command.amount_minor)) }
+                    }
+                }
+            }
+        }
     }
 }
 
@@ -55,6 +97,8 @@ pub fn money(subject: &Subject<'_>, story: &OrderStory, known: Option<&OrderMone
     let Some(account) = refunds.account else { return html! {} };
     let amount = |minor| subject.money(minor);
     let (due, paid, open) = sums(&account, known);
+    let (trail, order_id) = (subject.trail, story.order_id.as_str());
+    let open = open - trail.owed_elsewhere_minor(order_id);
     let headline = say::money(open, &amount(due), &amount(paid), &amount(-open));
     let payments = known.map(|known| known.payments.as_slice()).unwrap_or_default();
     let [when, what, way, worth] = say::MONEY;
@@ -66,8 +110,16 @@ pub fn money(subject: &Subject<'_>, story: &OrderStory, known: Option<&OrderMone
                 tr {
                     td { (locale.time(story.placed_time_ms)) }
                     td { (say::ORDERED) }
-                    td { @if payments.is_empty() { (say::terms(subject.standing.terms())) } }
+                    td { @if payments.is_empty() && trail.sources.is_empty() { (say::terms(subject.standing.terms())) } }
                     td.number { b { (amount(account.charged_minor)) } }
+                }
+                @for source in &trail.sources {
+                    tr {
+                        td {}
+                        td { a href=(format!("/orders/{}", encoded(&source.order_id))) { (say::goods_of(&source.order_id)) } }
+                        td { (say::payment_state("captured")) }
+                        td.number { (amount(source.amount_minor)) }
+                    }
                 }
                 @for payment in payments {
                     tr {
@@ -91,12 +143,13 @@ pub fn money(subject: &Subject<'_>, story: &OrderStory, known: Option<&OrderMone
                     tr {
                         td { (locale.time(refund.committed_time_ms)) }
                         td { (what_for(subject, refund)) }
-                        td { (how(refund)) }
+                        td { (how(subject, refund)) }
                         td.number { (amount(-refund.amount.as_ref().map_or(0, |amount| amount.minor))) }
                     }
                 }
             }
         }
+        @if !trail.legs.is_empty() { (going_back(subject, order_id)) }
     }
 }
 

@@ -23,7 +23,7 @@ use super::money::money;
 use super::standing::{Known, known};
 use crate::customers;
 use crate::own_order::returns_of;
-use crate::payments::money_of;
+use crate::payments::{Trail, money_of, trail};
 use crate::web::asking::{Asking, is_down};
 use crate::web::kept::Shown;
 use crate::web::locale::Locale;
@@ -44,6 +44,8 @@ struct Looked {
     goods: BTreeMap<u32, String>,
     /// Its payments, which stand at this desk.
     money: Option<OrderMoney>,
+    /// Goods that paid for it, and the way of its refunds.
+    trail: Trail,
     /// Amounts that somebody asked to waive, and nobody decided about.
     waivers: Vec<Payment>,
     /// Exchanges of its goods.
@@ -67,9 +69,10 @@ impl Looked {
                 customers::name(connection, &desk.keys, &customer)?,
                 customers::recipient(connection, &desk.keys, &order, &customer)?,
                 crate::exchanges::of_order(connection, &order)?,
+                trail(connection, &order)?,
             ))
         };
-        let (name, recipient, exchanges) = stories.desk.readers.read(read).await?;
+        let (name, recipient, exchanges, trail) = stories.desk.readers.read(read).await?;
         let described = |line: &stockmesh_proto::desk::v1::StoryLine| {
             let name = if line.description.is_empty() { &line.item } else { &line.description };
             (line.line, name.clone())
@@ -78,7 +81,7 @@ impl Looked {
         let money = money_of(&stories.desk, &story.order_id).await.ok();
         let payments = money.iter().flat_map(|money| &money.payments);
         let waivers = payments.filter(|one| one.kind == "waived" && one.state == "waiting").cloned().collect();
-        Ok(Self { story, name, recipient, known, goods, money, waivers, exchanges, announced })
+        Ok(Self { story, name, recipient, known, goods, money, trail, waivers, exchanges, announced })
     }
 
     /// Subject of deeds; `None` while the coordinator says nothing.
@@ -86,8 +89,10 @@ impl Looked {
         let Known { standing, pending } = &*self.known.as_ref().ok()?.content;
         let mut problems = self.money.iter().flat_map(|money| &money.problems);
         let is_overpaid = problems.any(|problem| problem.code == ExceptionCode::Overpaid.code());
-        let waivers = self.waivers.as_slice();
-        Some(Subject { standing, pending, goods: &self.goods, customer: &self.name, is_overpaid, waivers, locale })
+        let (waivers, trail) = (self.waivers.as_slice(), &self.trail);
+        let is_paid_here = self.money.as_ref().is_some_and(|money| !money.by_terms);
+        let (goods, customer) = (&self.goods, self.name.as_str());
+        Some(Subject { standing, pending, goods, customer, is_overpaid, is_paid_here, waivers, trail, locale })
     }
 
     /// Things may be changed now.
@@ -236,6 +241,10 @@ fn ready_deeds(subject: &Subject<'_>, asking: &Asking) -> Vec<(String, Deed)> {
             let title = say::wants_waived(&subject.money(waits.amount_minor), &by.id);
             deeds.push((title, Deed::ApproveWaiver(waits.payment_id.clone())));
         }
+    }
+    for leg in subject.trail.legs.iter().filter(|leg| leg.is_by_hand()) {
+        let title = say::back::waits(&subject.money(leg.command.amount_minor));
+        deeds.push((title, Deed::Confirm(leg.command.number)));
     }
     if subject.is_overpaid {
         deeds.push((say::PAID_TOO_MUCH.to_owned(), Deed::PayBack));

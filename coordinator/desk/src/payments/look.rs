@@ -31,7 +31,7 @@ pub fn claims_of(connection: &Connection, order_id: &str) -> Result<Option<Claim
     for source in &mut claims.sources {
         source.is_paid_elsewhere = tables::followed(connection, &source.order_id)?.is_none();
         let old = claims_from(&orders::facts(connection, &source.order_id)?);
-        source.awaits_goods = old.is_some_and(|old| old.awaits_goods);
+        source.awaits_goods = old.is_none_or(|old| old.awaits_goods);
     }
     for paid in paid_orders(connection, order_id)? {
         let price_minor = claims_from(&orders::facts(connection, &paid)?).map_or(0, |paid| paid.placed_minor);
@@ -129,6 +129,12 @@ fn add(connection: &Connection, order_id: &str, wanted: &Wanted, cause: &str, no
             add_command(connection, &new)?;
             let done = commands_of(connection, order_id)?.pop().filter(|command| command.step == Step::Done);
             return done.map_or(Ok(()), |command| forward(connection, &command));
+        }
+        Wanted::LetGo { number } => {
+            let Some(waiting) = tables::command_numbered(connection, *number)? else { return Ok(()) };
+            let command = Command { step: Step::Done, ..waiting };
+            tables::update_command(connection, &command)?;
+            return forward(connection, &command);
         }
         Wanted::SetOff { payment_id, minor, cause } => {
             let new = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, ..new };

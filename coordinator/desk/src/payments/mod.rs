@@ -25,6 +25,7 @@ mod send;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod trail;
 mod waive;
 mod work;
 
@@ -52,6 +53,7 @@ use crate::store::{Arrived, StoreError, note};
 pub use look::{claims_of, problems};
 pub use online::pay_online;
 pub use reuse::{expect_credit, has_card, take_over};
+pub use trail::{Leg, To, Trail, trail};
 
 /// Method that exceptions of payments stand for: they are shown to its callers.
 pub const LIST: &str = "stockmesh.desk.v1.PaymentService/ListPaymentProblems";
@@ -87,6 +89,15 @@ pub async fn pay_back(desk: &Desk, order: &str, by: &Principal) -> Result<i64, R
         Ok(minor)
     };
     desk.writer.run(work).await
+}
+
+/// Confirms a refund that waits for a person, as `ConfirmPaymentCommand` does.
+///
+/// # Errors
+/// Refusals of that method.
+pub async fn confirm(desk: &Desk, number: u64, by: &Principal) -> Result<(), Reject> {
+    let by = by.clone();
+    desk.writer.run(move |connection| grpc::confirm(connection, number, "", &by).map(drop)).await
 }
 
 /// Adds a payment, as `AddPayment` does.
@@ -179,6 +190,7 @@ fn order_of(fact: &Fact) -> Option<&str> {
         Fact::OrderPlaced(fact) => fact.order.as_ref().map(|order| order.order_id.as_str()),
         Fact::OrderLineCancelled(fact) => Some(&fact.order_id),
         Fact::ShipmentDispatched(fact) => Some(&fact.order_id),
+        Fact::ReturnReceived(fact) => Some(&fact.order_id),
         Fact::RefundCommitted(fact) => Some(&fact.order_id),
         Fact::OrderHeld(fact) => Some(&fact.order_id),
         Fact::OrderHoldLifted(fact) => Some(&fact.order_id),
@@ -218,6 +230,11 @@ impl Capability for Payments {
             && !refund.pays_order_id.is_empty()
         {
             note_credit(connection, arrived.id, refund)?;
+        }
+        if let Fact::ReturnReceived(back) = arrived.fact {
+            // Refunds of the orders that these goods paid for may wait for them.
+            let paid = tables::paid_orders(connection, &back.order_id)?;
+            paid.iter().try_for_each(|order_id| tables::note_news(connection, order_id))?;
         }
         order_of(arrived.fact).map_or(Ok(()), |order_id| tables::note_news(connection, order_id))
     }

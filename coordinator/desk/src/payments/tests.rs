@@ -208,8 +208,8 @@ async fn cash_and_gift_cards_are_paid_back_by_people() {
     assert_eq!(
         told,
         [
-            "20.00 GBP of refund r-1 are paid by hand: confirm command 1 afterwards",
-            "5.00 GBP of refund r-1 are paid by hand: confirm command 2 afterwards",
+            "20.00 GBP of refund r-1 are paid onto the gift card: confirm it on the order's page, or with `payment confirm 1`",
+            "5.00 GBP of refund r-1 are paid in cash: confirm it on the order's page, or with `payment confirm 2`",
         ]
     );
     assert_eq!(tables::waiting(shop.connection()).unwrap(), 2);

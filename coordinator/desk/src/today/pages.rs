@@ -16,7 +16,7 @@ use stockmesh_proto::coordinator::v1::{ApproveRefundRequest, PendingRefund, Reje
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::output::Table;
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{ExceptionCode, Reason, Reject};
 
 use super::acts::{ADDRESS, MOST, act, written};
 use super::board::{Board, Open, look};
@@ -134,6 +134,7 @@ impl Pages {
             Way::PayBack => say::pay_back(orders),
             Way::Settle => say::settle(case.subjects.len(), &say::for_role(&case.owner)),
             Way::AtSite => say::at_site(&case.node, say::closed_by(case)),
+            Way::Look if case.cause == Cause::Raised(ExceptionCode::RefundNotPaid.number()) => say::refund_not_paid(),
             Way::Look => say::look(&case.node),
         }
     }

@@ -9,6 +9,8 @@
 //! The desk tells totals of each payment. So a movement that comes again, in another life of the desk, posts nothing. Payouts of such orders clear
 //! the money on its way, whichever comes first (`office/payouts`).
 
+use std::collections::BTreeMap;
+
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, specified};
 use stockmesh_proto::feed::v1::{PaymentMove, PaymentMoved, PaymentTender};
 use stockmesh_types::{Currency, LegalEntity, NodeId, OrderId, Reason, Reject, RequestId};
@@ -31,6 +33,8 @@ static CAPTURED: Rule = Rule { name: "payment.captured/1", title: "Captured for"
 static REFUNDED: Rule = Rule { name: "payment.refunded/1", title: "Paid back for", lines: &[] };
 /// A customer got money back that they had paid beyond the price.
 static RETURNED: Rule = Rule { name: "payment.returned/1", title: "Paid back, beyond the price of", lines: &[] };
+/// A refund goes back by the order whose goods had paid.
+static FORWARDED: Rule = Rule { name: "payment.forwarded/1", title: "Owed on the exchanged order, for", lines: &[] };
 /// A customer disputes a payment, or lost the dispute.
 static DISPUTED: Rule = Rule { name: "payment.disputed/1", title: "Disputed for", lines: &[] };
 /// The provider's fee.
@@ -97,6 +101,7 @@ fn follow<B: Banking + Ledger + Sales>(
         currency: sale.currency,
         since: stamp.posting,
         payments: Vec::new(),
+        forwards: BTreeMap::new(),
         payouts,
         transit_minor,
     });
@@ -107,12 +112,9 @@ fn follow<B: Banking + Ledger + Sales>(
 
 /// The payment of a movement, which may be new.
 fn payment_of<'a>(payments: &'a mut OrderPayments, fact: &PaymentMoved) -> &'a mut OrderPayment {
-    // A payment may have the id of an order.
-    let of_order = if fact.tender() == PaymentTender::Exchange { "order " } else { "" };
-    let payment_id = format!("{of_order}{}", fact.payment_id);
-    let known = payments.payments.iter().position(|payment| payment.payment_id == payment_id);
+    let known = payments.payments.iter().position(|payment| payment.payment_id == fact.payment_id);
     let at = known.unwrap_or_else(|| {
-        payments.payments.push(OrderPayment { payment_id, ..OrderPayment::default() });
+        payments.payments.push(OrderPayment { payment_id: fact.payment_id.clone(), ..OrderPayment::default() });
         payments.payments.len() - 1
     });
     let payment = &mut payments.payments[at];
@@ -138,6 +140,9 @@ fn take<B: Banking + Ledger + Nodes + Sales + Stock>(
     if !(0..=MAX_AMOUNT_MINOR).contains(&fact.total_minor) {
         let message = format!("the total is {}: it is 0 to {MAX_AMOUNT_MINOR} minor units", fact.total_minor);
         return Err(Reject::new(Reason::InvalidValue, message).field("total_minor").into());
+    }
+    if tender == PaymentTender::Exchange {
+        return forward(books, (what, fact), (key, sale), payments, stamp);
     }
     let untaken_minor = payments.untaken_fee_minor().max(0);
     let payment = payment_of(&mut payments, fact);
@@ -179,8 +184,7 @@ fn take<B: Banking + Ledger + Nodes + Sales + Stock>(
         PaymentTender::GiftCard => None,
         // A refund for the same order is set off against the amount that nobody pays.
         PaymentTender::Waived if what == PaymentMove::Refunded => Some(MoneyHolder::of(&sale, owed_on(&sale))),
-        PaymentTender::Waived => None,
-        PaymentTender::Exchange => Some(owe_again(books, (what, fact), moved_minor)?),
+        PaymentTender::Waived | PaymentTender::Exchange => None,
     };
     if let Some(holder) = holder.filter(|_| in_minor != 0) {
         let of = Of { order_id: &payments.order_id, currency: sale.currency, stamp, rule };
@@ -203,28 +207,39 @@ fn take<B: Banking + Ledger + Nodes + Sales + Stock>(
 }
 
 /// Money goes back to an order whose refund had paid for this one: the customer is owed it there again.
-fn owe_again<B: Sales>(
+fn forward<B: Banking + Ledger + Sales + Stock>(
     books: &mut B,
     (what, fact): (PaymentMove, &PaymentMoved),
-    minor: i64,
-) -> Posted<MoneyHolder, B> {
-    let (id, key) = (&fact.payment_id, order_key(&fact.payment_id));
-    if !matches!(what, PaymentMove::Refunded | PaymentMove::Returned) || *id == fact.order_id {
+    (key, mut sale): (SaleId, Sale),
+    mut payments: OrderPayments,
+    stamp: &Stamp,
+) -> Posted<(), B> {
+    let (old_id, old_key) = (&fact.payment_id, order_key(&fact.payment_id));
+    if !matches!(what, PaymentMove::Refunded | PaymentMove::Returned) || old_key == key {
         let message = "money of an exchange only goes back, and to another order";
         return Err(Reject::new(Reason::InvalidValue, message).field("tender").into());
     }
-    let Some(mut old) = books.sale(&key)? else {
-        return Err(Wait::partner(Stage::Whole, "ORDER_NOT_KNOWN", key, format!("waits for order {id}")).into());
+    let Some(mut old) = books.sale(&old_key)? else {
+        return Err(Wait::partner(Stage::Whole, "ORDER_NOT_KNOWN", old_key, format!("waits for order {old_id}")).into());
     };
-    if old.currency != currency(&fact.currency_code, "currency_code")? {
+    if old.currency != sale.currency {
         let message =
-            format!("order {id} is in {}, the money that goes back to it in {}", old.currency, fact.currency_code);
+            format!("order {old_id} is in {}, the money that goes back to it in {}", old.currency, sale.currency);
         return Err(Reject::new(Reason::CurrencyMismatch, message).field("currency_code").into());
     }
-    let holder = MoneyHolder { order_id: Some(id.clone()), ..MoneyHolder::of(&old, Role::RefundsPayable) };
+    let minor = fact.total_minor - payments.forwards.insert(old_id.clone(), fact.total_minor).unwrap_or(0);
+    sale.money.at_desk.get_or_insert_default().refunded_minor += minor;
     old.money.elsewhere_minor -= minor;
-    books.put_sale(key, old);
-    Ok(holder)
+    if minor != 0 {
+        let holder = MoneyHolder { order_id: Some(old_id.clone()), ..MoneyHolder::of(&old, Role::RefundsPayable) };
+        let of = Of { order_id: &fact.order_id, currency: sale.currency, stamp, rule: &FORWARDED };
+        let owed = if what == PaymentMove::Returned { owed_on(&sale) } else { Role::RefundsPayable };
+        settle_debt(books, &of, &holder, (&key, &sale), (owed, -minor))?;
+    }
+    books.put_order_payments(payments);
+    books.put_sale(old_key, old);
+    books.put_sale(key, sale);
+    Ok(())
 }
 
 /// The account that has the customer's debt for an order.

@@ -1,5 +1,7 @@
 //! Payments of orders, as a desk reports them, and the payouts that contain them.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 
@@ -92,7 +94,10 @@ pub struct OrderPayments {
     pub since: BusinessDate,
     /// Payments, the earliest first.
     pub payments: Vec<OrderPayment>,
-    /// Payouts, likewise.
+    /// Refunds that went back by orders whose goods had paid, by those orders, minor units.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub forwards: BTreeMap<String, i64>,
+    /// Payouts, the earliest first.
     pub payouts: Vec<PaidOut>,
     /// Captured and not paid out yet, minor units; below 0: a payout came first.
     pub transit_minor: i64,

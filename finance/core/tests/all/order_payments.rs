@@ -416,7 +416,7 @@ fn a_refund_is_owed_on_the_order_whose_goods_paid() {
     };
     expect(
         forward(&mut ledger, Refunded, "O1"),
-        "payment.refunded/1 uk 2026-01-07/2026-01-07
+        "payment.forwarded/1 uk 2026-01-07/2026-01-07
          Liabilities:RefundsPayable -500
          Liabilities:RefundsPayable 500",
     );

@@ -37,10 +37,14 @@ const fn known_by(needed: &'static [&'static str]) -> Columns<'static> {
 }
 
 /// Tables that providers offer beside those, and what they lack.
-const LACKING: [(Columns<'static>, &str); 8] = [
+const LACKING: [(Columns<'static>, &str); 9] = [
     (
         known_by(&["Payout Date", "Status", "Charges", "Refunds", "Total"]),
         "it is Shopify's list of payouts, which names no orders: export the transactions of the payouts",
+    ),
+    (
+        known_by(&["Transaction Date", "Type", "Order", "Amount", "Fee", "Net"]),
+        "it is a list of Shopify's transactions that lacks \"Payout Status\" or \"Payout Date\": export them again, with all columns",
     ),
     (known_by(&["id", "Type", "Source", "Amount", "Fee", "Net", "Available On (UTC)"]), NO_PAYOUTS),
     (known_by(&["balance_transaction_id", "reporting_category", "gross", "fee", "net"]), NO_PAYOUTS),
@@ -302,7 +306,7 @@ impl Payouts {
         // One that has nothing but rows of 0 moved nothing.
         let payouts: Vec<Payout> = found.filter(|payout| !payout.lines.is_empty()).collect();
         if payouts.is_empty() && self.without_rows > 0 {
-            let why = "no row says which of its payouts it belongs to: they were made by hand, or their rows are of earlier days";
+            let why = "it lists payouts, but no row that belongs to one: they were made by hand, or their rows are of earlier days";
             return Err(Fault::file(why).into());
         }
         if payouts.is_empty() && self.unpaid == 0 {

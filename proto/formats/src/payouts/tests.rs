@@ -156,7 +156,14 @@ fn payouts_without_rows_are_told() {
     let read = crate::understand(text.clone().into(), &Kept::default(), Currency::new("USD").ok()).unwrap();
     assert_eq!(read.notes, ["left out, payouts of which the file names no rows: 1"]);
     let told = totals(&text.replace("po_7,2026-10-14", ",")).unwrap_err();
-    assert!(told.starts_with("no row says which of its payouts it belongs to"), "{told}");
+    assert!(told.starts_with("it lists payouts, but no row that belongs to one"), "{told}");
+}
+
+#[test]
+fn a_shortened_export_of_shopify_is_told_its_missing_columns() {
+    let text = "Transaction Date,Type,Order,Amount,Fee,Net,Currency\n2026-03-02,charge,#7,10.00,0.50,9.50,GBP\n";
+    let told = totals(text).unwrap_err();
+    assert!(told.contains("lacks \"Payout Status\" or \"Payout Date\""), "{told}");
 }
 
 #[test]

@@ -263,6 +263,7 @@ impl Payments {
                 }
                 return;
             }
+            Wanted::LetGo { number } => return self.forward(order_id, *number as usize - 1, now_ms),
             Wanted::Renew { payment_id, minor } => return self.renew(order_id, payment_id, *minor, now_ms),
             // The coordinator's: they are in `workload::holds`.
             Wanted::Hold { minor, .. } => New { verb: Verb::Hold, amount_minor: *minor, step: Step::Done, ..new },

@@ -105,7 +105,12 @@ impl Claims {
 /// Name of a refund as the cause of a command: refunds are numbered by the node that asked for them, or by the coordinator.
 #[must_use]
 pub fn refund_cause(refund: &RefundCommitted) -> String {
-    let RefundCommitted { refund_id, node, .. } = refund;
+    named_refund(&refund.refund_id, &refund.node)
+}
+
+/// The same from the id of a refund. `node`: empty unless a node asked for it.
+#[must_use]
+pub fn named_refund(refund_id: &str, node: &str) -> String {
     if node.is_empty() { format!("refund {refund_id}") } else { format!("refund {refund_id} of {node}") }
 }
 

@@ -21,7 +21,7 @@ pub struct Source {
     pub amount_minor: i64,
     /// The desk keeps none of its payments: a person pays the money back.
     pub is_paid_elsewhere: bool,
-    /// The customer still has goods that were exchanged: a person decides whether money goes back.
+    /// The customer still has goods that were exchanged: the money waits for them, or for a person.
     pub awaits_goods: bool,
 }
 
@@ -35,6 +35,12 @@ impl Source {
 #[must_use]
 pub fn forwarded_cause(command: &Command) -> String {
     format!("{}{OF_ORDER}{}", command.cause, command.order_id)
+}
+
+/// Order that a forwarded refund was granted for; `None`: the cause is of no forwarded refund.
+#[must_use]
+pub fn forwarded_from(cause: &str) -> Option<&str> {
+    cause.split(OF_ORDER).nth(1)
 }
 
 /// Sum of the forwards that a condition picks, minor units.
@@ -96,16 +102,26 @@ impl<'a> Rooms<'a> {
     }
 }
 
-/// Work that a forward leaves to a person. `amount`: as people read it.
-pub(super) fn by_hand(claims: &Claims, command: &Command, amount: &str) -> String {
+/// Reason for which a forward waits for a person; `None`: it is gone. `amount`: as people read it.
+pub(super) fn waits_for(claims: &Claims, command: &Command, amount: &str) -> Option<String> {
     let Command { number, cause, payment_id: old, .. } = command;
     let source = claims.sources.iter().find(|source| source.order_id == *old);
-    let goods =
-        if source.is_some_and(|source| source.awaits_goods) { " Its goods have not come back yet." } else { "" };
-    let deed = if source.is_some_and(|source| source.is_paid_elsewhere) {
-        format!("Pay them back there, and confirm command {number} afterwards")
+    if source.is_some_and(|source| !source.needs_person()) {
+        return None;
+    }
+    let mut text = format!("{amount} of {cause} go back the way that order {old} was paid.");
+    if source.is_some_and(|source| source.awaits_goods) {
+        text += &format!(" The goods of {old} have not come back.");
+    }
+    text += &if source.is_some_and(|source| source.is_paid_elsewhere) {
+        format!(" Pay the money back in the shop that took order {old}, then {}", confirm(*number))
     } else {
-        format!("Confirm command {number} to have them paid")
+        format!(" The money waits for them, unless you {}", confirm(*number))
     };
-    format!("{amount} of {cause} go back the way that order {old} was paid.{goods} {deed}")
+    Some(text)
+}
+
+/// Ways to confirm a command, for people.
+pub(super) fn confirm(number: u64) -> String {
+    format!("confirm it on the order's page, or with `payment confirm {number}`")
 }

@@ -18,9 +18,9 @@ mod moves;
 mod overpaid;
 mod plan;
 
-pub use claims::{Claims, Grant, claims, refund_cause};
+pub use claims::{Claims, Grant, claims, named_refund, refund_cause};
 pub use credits::{Credit, credits};
-pub use forwards::{Source, forwarded_cause};
+pub use forwards::{Source, forwarded_cause, forwarded_from};
 pub use ledger::{Amounts, Authorised, Command, Kind, Outcome, Payment, Step, Verb, retry_delay_ms};
 pub use money::{command_view, money, payment_view, unpaid_minor};
 pub use moves::{Refund, followed, forwarded, moves};

@@ -66,6 +66,11 @@ pub enum Wanted {
         /// A person confirms it first.
         by_hand: bool,
     },
+    /// Lets a forward go that waited for goods.
+    LetGo {
+        /// Command.
+        number: u64,
+    },
     /// Sets a refund off against an amount that was waived: no money moves.
     SetOff {
         /// Payment.
@@ -245,6 +250,17 @@ pub fn plan(claims: Option<&Claims>, payments: &[Payment], commands: &[Command],
     planner.plan
 }
 
+/// Way in which a person pays a payment back.
+fn way_by_hand(payment: &Payment) -> String {
+    let at = if payment.site.is_empty() { String::new() } else { format!(" at {}", payment.site) };
+    match payment.kind {
+        Kind::Cash => format!("in cash{at}"),
+        Kind::Terminal => format!("by the card terminal{at}"),
+        Kind::GiftCard => "onto the gift card".to_owned(),
+        Kind::Card | Kind::Account | Kind::Waived => "by hand".to_owned(),
+    }
+}
+
 /// Credit that went back for cancelled goods, or as a surplus, pays for nothing any more.
 fn less_forwards(claims: &Claims, commands: &[Command]) -> Claims {
     let is_cancelled = |cause: &str| claims.grants.iter().any(|grant| grant.cancelled && grant.cause == cause);
@@ -368,13 +384,16 @@ impl Planner<'_> {
         }
     }
 
-    /// Forwards that wait for a person.
+    /// Forwards that wait for a person, or waited for goods.
     fn note_forwards(&mut self, claims: &Claims) {
         let waiting = self.commands.iter().filter(|one| (one.verb, one.step) == (Verb::Forward, Step::ByHand));
         for command in waiting {
             let amount = money_text(command.amount_minor, &claims.currency_code);
             let (code, about) = (ExceptionCode::RefundNotPaid, format!("command {}", command.number));
-            self.plan.problems.push(Problem { code, about, description: forwards::by_hand(claims, command, &amount) });
+            match forwards::waits_for(claims, command, &amount) {
+                Some(description) => self.plan.problems.push(Problem { code, about, description }),
+                None => self.plan.wanted.push(Wanted::LetGo { number: command.number }),
+            }
         }
     }
 
@@ -508,16 +527,15 @@ impl Planner<'_> {
 
     /// Refunds that wait for a person, and disputes.
     fn note_problems(&mut self) {
-        let currency_of = |payment_id: &str| {
-            let place = self.places.iter().find(|place| place.payment.payment_id == payment_id);
-            place.map(|place| place.payment.currency_code.as_str()).unwrap_or_default()
-        };
         for command in self.commands.iter().filter(|command| command.verb == Verb::Refund) {
             let Command { number, cause, amount_minor, trouble, .. } = command;
-            let amount = money_text(*amount_minor, currency_of(&command.payment_id));
+            let payment =
+                self.places.iter().map(|place| place.payment).find(|one| one.payment_id == command.payment_id);
+            let amount = money_text(*amount_minor, payment.map_or("", |payment| &payment.currency_code));
+            let (way, confirm) = (payment.map(way_by_hand).unwrap_or_default(), forwards::confirm(*number));
             let description = match command.step {
                 Step::Waiting | Step::Done => continue,
-                Step::ByHand => format!("{amount} of {cause} are paid by hand: confirm command {number} afterwards"),
+                Step::ByHand => format!("{amount} of {cause} are paid {way}: {confirm}"),
                 Step::Refused => format!(
                     "{amount} of {cause} were refused ({trouble}): repeat command {number}, or pay by hand and confirm it"
                 ),

@@ -179,7 +179,9 @@ impl World {
                 Wanted::Allow { payment_id, minor } => {
                     self.command(payment_id, Verb::Allow, *minor, false, "", Step::Waiting);
                 }
-                Wanted::Forward { .. } => panic!("{one:?}, though no other order pays for this one"),
+                Wanted::Forward { .. } | Wanted::LetGo { .. } => {
+                    panic!("{one:?}, though no other order pays for this one")
+                }
                 Wanted::Renew { payment_id, minor } => {
                     let old = self.payments.iter().find(|payment| payment.payment_id == *payment_id).unwrap();
                     let renewal = Payment {

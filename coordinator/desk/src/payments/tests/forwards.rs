@@ -2,8 +2,8 @@
 
 use stockmesh_proto::feed::v1::ReturnReceived;
 
-use super::super::is_paid_back;
 use super::super::look::pay_back_overpaid;
+use super::super::{is_paid_back, trail};
 use super::*;
 
 fn back(order_id: &str, quantity: i64) -> Fact {
@@ -120,8 +120,8 @@ async fn a_person_decides_while_the_old_goods_are_not_back() {
     for _ in 0..2 {
         shop.work(&*provider).await;
     }
-    let told = "50.00 GBP of refund r-2 go back the way that order o-1 was paid. Its goods have not come back yet. \
-                Confirm command 3 to have them paid";
+    let told = "50.00 GBP of refund r-2 go back the way that order o-1 was paid. The goods of o-1 have not come back. The \
+                money waits for them, unless you confirm it on the order's page, or with `payment confirm 3`";
     assert_eq!((shop.problems("o-2"), shop.money("o-2").owed_minor), (vec![told.to_owned()], -5_000));
     assert_eq!(shop.verbs("o-1").last(), Some(&(Verb::Capture, 5_000)));
     shop.confirm_last("o-2");
@@ -143,8 +143,8 @@ async fn a_person_pays_where_a_shop_took_the_old_payment() {
     for _ in 0..2 {
         shop.work(&*provider).await;
     }
-    let told = "7.00 GBP of refund r-2 go back the way that order o-1 was paid. Pay them back there, and confirm \
-                command 1 afterwards";
+    let told = "7.00 GBP of refund r-2 go back the way that order o-1 was paid. Pay the money back in the shop that took \
+                order o-1, then confirm it on the order's page, or with `payment confirm 1`";
     assert_eq!((shop.problems("o-2"), shop.is_paid_back("o-2", "refund r-2")), (vec![told.to_owned()], false));
     shop.confirm_last("o-2");
     shop.work(&*provider).await;
@@ -175,4 +175,35 @@ async fn a_surplus_that_no_payment_holds_goes_back_to_the_old_order() {
     assert_eq!(shop.verbs("o-1").last(), Some(&(Verb::Refund, 1_500)));
     assert_eq!([shop.figures("o-1"), shop.figures("o-2")], [[5_000, 0, 5_000, 2_500, 0], [5_000, 0, 7_500, 6_500, 0]]);
     assert!(shop.problems("o-2").is_empty());
+}
+
+/// The old goods were paid in cash, and come back after the new ones.
+#[tokio::test]
+async fn money_that_waits_for_the_old_goods_goes_on_when_they_come() {
+    let (mut shop, gateway) = (Shop::new(), simulated());
+    let provider = gateway.provider().unwrap();
+    shop.pay("p-1", "o-1", Kind::Cash, "", "", 5_000);
+    shop.tell(placed("o-1", PaymentTerms::Prepaid));
+    shop.tell(shipped("o-1", 2));
+    shop.exchange(("o-1", "o-2"), 2, 5_000);
+    shop.tell(shipped("o-2", 2));
+    shop.tell(back("o-2", 2));
+    shop.tell(Fact::RefundCommitted(for_goods("o-2", "r-2", 2, 5_000)));
+    let legs = |shop: &Shop| {
+        let trail = trail(shop.connection(), "o-2").unwrap();
+        let commands = trail.legs.iter().map(|leg| (leg.command.payment_id.clone(), leg.command.step));
+        (commands.collect::<Vec<_>>(), trail.owed_elsewhere_minor("o-2"))
+    };
+    for _ in 0..3 {
+        shop.work(&*provider).await;
+    }
+    assert_eq!(legs(&shop), (vec![("o-1".to_owned(), Step::ByHand)], 0));
+    shop.tell(back("o-1", 2));
+    for _ in 0..3 {
+        shop.work(&*provider).await;
+    }
+    assert_eq!((legs(&shop), shop.problems("o-2")), ((vec![("p-1".to_owned(), Step::ByHand)], 5_000), vec![]));
+    assert!(shop.problems("o-1")[0].starts_with("50.00 GBP of refund r-2 of order o-2 are paid in cash"));
+    shop.confirm_last("o-1");
+    assert_eq!(legs(&shop), (vec![("p-1".to_owned(), Step::Done)], 0));
 }

@@ -195,8 +195,72 @@ pub const ORDERED: &str = "Goods and charges, as ordered";
 pub const WILL_NOT_COME: &str = "Cancelled: not supplied";
 pub const OF_CANCELLED: &str = "For what was cancelled";
 pub const REFUNDED: &str = "Refunded";
-pub const KEEPS: &str = "Refunded, goods kept";
-pub const PAYS_OTHER: &str = "Used for order";
+pub const GRANTED: &str = "Refund granted";
+pub const KEEPS: &str = "goods kept";
+
+/// `amount`: the part of the refund that was used, where it is known.
+pub fn pays_other(amount: Option<&str>, order: &str) -> String {
+    amount.map_or_else(|| format!("Used for order {order}"), |amount| format!("{amount} used for order {order}"))
+}
+
+pub fn goods_of(order: &str) -> String {
+    format!("Goods of order {order}")
+}
+
+/// Money on its way back to the customer.
+pub mod back {
+    pub const TITLE: &str = "Money back";
+    pub const COLUMNS: [&str; 4] = ["When", "To", "State", "Amount"];
+    pub const PAID: &str = "Paid back";
+    pub const ON_ITS_WAY: &str = "On its way";
+    pub const WAITS: &str = "Not paid yet";
+    pub const REFUSED: &str = "Refused";
+
+    pub fn payment(kind: &str, site: &str, order: &str) -> String {
+        let at = if site.is_empty() { String::new() } else { format!(" ({site})") };
+        format!("{}{at}, order {order}", super::payment(kind))
+    }
+
+    pub fn order(order: &str) -> String {
+        format!("The payment of order {order}")
+    }
+
+    pub fn granted_for(order: &str) -> String {
+        format!("for order {order}")
+    }
+
+    pub fn waits(amount: &str) -> String {
+        format!("{amount} has not reached the customer")
+    }
+
+    pub fn will_wait(order: &str) -> String {
+        format!("The goods of order {order} have not come back. The part that they paid waits for them.")
+    }
+
+    pub fn not_back(order: &str) -> String {
+        format!("The goods of order {order} have not come back.")
+    }
+
+    pub fn pay_now(amount: &str) -> String {
+        format!("Pay {amount} back all the same")
+    }
+
+    pub fn in_shop(amount: &str, order: &str) -> String {
+        format!("Pay {amount} back first, in the shop that took order {order}.")
+    }
+
+    pub fn refused(why: &str) -> String {
+        format!("The provider refused it: {why}.")
+    }
+
+    pub fn by_hand(amount: &str, place: &str) -> String {
+        format!("Give the customer {amount} first. They paid by: {place}.")
+    }
+
+    pub fn was_paid(amount: &str) -> String {
+        format!("{amount} was paid back")
+    }
+}
 
 pub fn approved_by(who: &str) -> String {
     format!("approved by {who}")
@@ -363,6 +427,12 @@ pub mod done {
         format!("{amount} refunded")
     }
 
+    pub fn granted(amount: &str) -> String {
+        format!("Refund of {amount} granted")
+    }
+
+    pub const GOES_BACK: &str = "“Money back” shows when it is paid.";
+    pub const CONFIRMED: &str = "Confirmed";
     pub const WAITS: &str = "It waits for a second person";
     pub const WAIVED: &str = "Waived";
 

@@ -244,6 +244,10 @@ pub fn at_site(node: &str, closed_by: &str) -> Proposal {
     proposal(format!("{node} settles it"), format!("Closed by {closed_by}."), "")
 }
 
+pub fn refund_not_paid() -> Proposal {
+    proposal("Open the order", "Its page says how the money goes back, and takes your confirmation.", "")
+}
+
 pub fn look(node: &str) -> Proposal {
     let what = if node.is_empty() { "Have a look".to_owned() } else { format!("Call {node}") };
     proposal(what, "No other way is known now.", "")
