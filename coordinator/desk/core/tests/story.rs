@@ -319,7 +319,7 @@ fn a_refund_that_pays_another_order_is_not_money_back() {
     let story = tell(told(facts));
     let of = |event: &&stockmesh_proto::desk::v1::StoryEvent| event.r#type == "refund.committed";
     let texts: Vec<_> = story.events.iter().filter(of).map(|event| event.text.as_str()).collect();
-    assert_eq!(texts, ["refund of 9.00 GBP granted, to pay for order o-2 first", "refund of 9.00 GBP granted"]);
+    assert_eq!(texts, ["Refund of 9.00 GBP granted, to pay for order o-2 first", "Refund of 9.00 GBP granted"]);
 }
 
 #[test]

@@ -1,12 +1,13 @@
 //! The page of an order: its story, its money, and what may be done with it, each with a preview of its effect.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::extract::{Path, Request, State};
 use axum::response::Response;
 use maud::{Markup, html};
 use stockmesh_desk_core::effects::Standing;
+use stockmesh_desk_core::payments::Step;
 use stockmesh_proto::address;
 use stockmesh_proto::common::v1::{ChargeKind, HoldReason};
 use stockmesh_proto::convert::{principal, principal_text};
@@ -370,6 +371,23 @@ fn goods(units: &[StoryUnits]) -> Markup {
     }
 }
 
+/// Exceptions and holds of the order. A refund that waits for a person is told in short: its form says the rest.
+fn warnings(looked: &Looked, subject: Option<&Subject<'_>>) -> Vec<String> {
+    let story = &looked.story;
+    let holds = story.holds.iter().filter(|_| story.state != "cancelled");
+    let mut texts: Vec<String> = story.exceptions.iter().chain(holds).cloned().collect();
+    let mut short = BTreeSet::new();
+    if let Some(subject) = subject {
+        for leg in looked.trail.legs.iter().filter(|leg| leg.command.step == Step::ByHand) {
+            texts.push(say::back::waits(&subject.money(leg.command.amount_minor)));
+            short.insert(format!("command {}", leg.command.number));
+        }
+    }
+    let problems = looked.money.iter().flat_map(|money| &money.problems);
+    texts.extend(problems.filter(|problem| !short.contains(&problem.about)).map(|problem| problem.description.clone()));
+    texts
+}
+
 fn whole(locale: &Locale, looked: &Looked, asking: &Asking, said: &Markup) -> Markup {
     let Looked { story, name, recipient, known, .. } = looked;
     let subject = looked.subject(locale);
@@ -398,10 +416,9 @@ fn whole(locale: &Locale, looked: &Looked, asking: &Asking, said: &Markup) -> Ma
         }
         div.two {
             div.stack {
-                @let problems = looked.money.iter().flat_map(|money| &money.problems).map(|problem| &problem.description);
-                @for text in story.exceptions.iter().chain(&story.holds).chain(problems) { p { span.care { (text) } } }
+                @for text in warnings(looked, subject.as_ref()) { p { span.care { (text) } } }
                 section { h2 { (say::SAY) } p.plate { (story.summary) } }
-                (parcels(locale, story))
+                @if !story.parcels.is_empty() || story.lines.iter().any(|line| line.waiting > 0) { (parcels(locale, story)) }
                 @if let Some(subject) = &subject { (money(subject, story, looked.money.as_ref())) }
                 @if !story.returns.is_empty() { (returns(locale, story)) }
                 @if !looked.announced.is_empty() { (announced(looked, locale)) }

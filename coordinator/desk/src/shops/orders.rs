@@ -38,7 +38,7 @@ use crate::store::StoreError;
 /// Interval at which a shop is asked for changes.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Changes are read again for this long: one may show later than one that was made after it.
-const OVERLAP_MS: i64 = 60_000;
+pub(super) const OVERLAP_MS: i64 = 60_000;
 /// Orders that are looked at at a time, and of one turn.
 const AT_ONCE: usize = 8;
 const PAGE: usize = 64;

@@ -3,7 +3,8 @@
 //! A shop subtracts the units of its open orders from the level that it is given. So the level is the sum of units that
 //! can be promised, units reserved for customers who are paying, and units of the shop's open orders. They are read in
 //! this order: an order that is placed meanwhile counts twice rather than never, and the shop's module refuses units
-//! that are gone. The coordinator only says which items changed: nothing is queued but their numbers.
+//! that are gone. A reservation that an order of the shop names counts as that order, also while the desk has not taken
+//! it. The coordinator only says which items changed: nothing is queued but their numbers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,14 +13,16 @@ use std::time::{Duration, Instant};
 use stockmesh_proto::common::v1::{Grade, StockKey};
 use stockmesh_proto::coordinator::v1::availability_stream_service_client::AvailabilityStreamServiceClient;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
-use stockmesh_proto::coordinator::v1::{BatchGetAvailabilityRequest, GetItemRequest, WatchAvailabilityRequest};
+use stockmesh_proto::coordinator::v1::{
+    BatchGetAvailabilityRequest, GetItemRequest, Reservation, WatchAvailabilityRequest,
+};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::status::{explain, known_reason};
 use stockmesh_types::{ItemId, Reason};
 use tonic::Status;
 
-use super::orders::{ask, reservations};
-use super::port::{Level, Trouble};
+use super::orders::{OVERLAP_MS, ask, onward, reservations};
+use super::port::{Level, Shop, Trouble};
 use super::{Door, tables};
 use crate::capability::Desk;
 
@@ -58,6 +61,39 @@ impl Wanted {
 
     fn is_none(&self) -> bool {
         self.items.is_empty() && self.from.is_none()
+    }
+}
+
+/// Open reservations that have become orders of the shop.
+#[derive(Debug, Default)]
+pub(super) struct Ordered {
+    names: BTreeSet<String>,
+    /// Latest change of an order that was read, by the shop's clock, milliseconds since 1970-01-01T00:00:00Z.
+    cursor_ms: i64,
+}
+
+impl Ordered {
+    /// Gives the reservations whose customers are still paying. Asks the shop only where there may be some.
+    pub(super) async fn paying(
+        &mut self,
+        shop: &dyn Shop,
+        mut open: Vec<Reservation>,
+    ) -> Result<Vec<Reservation>, Trouble> {
+        let still: BTreeSet<&str> = open.iter().map(|one| one.reservation_id.as_str()).collect();
+        self.names.retain(|name| still.contains(name.as_str()));
+        let unknown = open.iter().filter(|one| !self.names.contains(&one.reservation_id));
+        if let Some(made_ms) = unknown.map(|one| one.created_time_ms).min() {
+            let (mut from, mut has_more) = ((made_ms.max(self.cursor_ms) - OVERLAP_MS, 0), true);
+            while has_more {
+                let changed;
+                (changed, has_more) = shop.changed(from.0, from.1).await?;
+                from = onward(from, &changed);
+                self.cursor_ms = changed.iter().map(|one| one.changed_ms).fold(self.cursor_ms, i64::max);
+                self.names.extend(changed.into_iter().map(|one| one.reservation_id));
+            }
+        }
+        open.retain(|one| !self.names.contains(&one.reservation_id));
+        Ok(open)
     }
 }
 
@@ -118,7 +154,7 @@ async fn watch(desk: &Arc<Desk>, door: &Door) -> Result<(), Failure> {
     let mut wanted = Wanted::all();
     while totals.message().await?.is_some_and(|message| message.cursor.is_none() && !message.totals.is_empty()) {}
     let (mut looked, mut rested, mut again) = (Instant::now(), Instant::now(), BTreeSet::new());
-    let mut is_right = false;
+    let (mut is_right, mut ordered) = (false, Ordered::default());
     loop {
         let pause = if wanted.is_none() { Duration::from_millis(GATHERED_MS.into()) } else { Duration::ZERO };
         tokio::select! {
@@ -142,7 +178,7 @@ async fn watch(desk: &Arc<Desk>, door: &Door) -> Result<(), Failure> {
         }
         let items: Vec<String> = wanted.items.iter().take(AT_ONCE).cloned().collect();
         if !items.is_empty() {
-            again.extend(set(desk, door, &items).await?);
+            again.extend(set(desk, door, &items, &mut ordered).await?);
             items.iter().for_each(|item| _ = wanted.items.remove(item));
         } else if let Some(from) = wanted.from {
             let (levels, has_more) = door.shop.all_levels(from).await?;
@@ -161,7 +197,7 @@ fn is_plain(key: &StockKey) -> bool {
 }
 
 /// Sets the stock of items; gives those that customers are paying for.
-async fn set(desk: &Desk, door: &Door, items: &[String]) -> Result<BTreeSet<String>, Failure> {
+async fn set(desk: &Desk, door: &Door, items: &[String], ordered: &mut Ordered) -> Result<BTreeSet<String>, Failure> {
     let items: Vec<String> = items.iter().filter(|item| ItemId::check(item).is_ok()).cloned().collect();
     let key = |item: &String| StockKey { item: item.clone(), ..StockKey::default() };
     let request = BatchGetAvailabilityRequest {
@@ -176,7 +212,8 @@ async fn set(desk: &Desk, door: &Door, items: &[String]) -> Result<BTreeSet<Stri
         units.extend(items.iter().cloned().zip(known.available_to_fulfill));
     }
     let mut paying = BTreeSet::new();
-    for line in reservations(desk, door).await?.into_iter().flat_map(|one| one.lines) {
+    let open = reservations(desk, door).await?;
+    for line in ordered.paying(&*door.shop, open).await?.into_iter().flat_map(|one| one.lines) {
         let item = line.stock_key.unwrap_or_default().item;
         if let Some(units) = units.get_mut(&item) {
             *units += line.held.iter().map(|held| held.units).sum::<i64>();

@@ -174,7 +174,7 @@ fn pages_of_changes_go_on_by_time() {
 }
 
 fn changed(id: &str, mark: &str) -> Vec<Changed> {
-    vec![Changed { id: id.to_owned(), mark: mark.to_owned(), changed_ms: 5_000 }]
+    vec![Changed { id: id.to_owned(), mark: mark.to_owned(), changed_ms: 5_000, reservation_id: String::new() }]
 }
 
 #[test]

@@ -170,8 +170,8 @@ impl<'a> Teller<'a> {
                 self.story.refunds.push(StoryRefund { refund_id, line, amount_minor, time_ms });
                 let amount = convert::money_text(amount_minor, &self.story.currency_code);
                 let text = match refund.pays_order_id.as_str() {
-                    "" => format!("refund of {amount} granted"),
-                    other => format!("refund of {amount} granted, to pay for order {other} first"),
+                    "" => format!("Refund of {amount} granted"),
+                    other => format!("Refund of {amount} granted, to pay for order {other} first"),
                 };
                 self.event(told, "refund.committed", "", text);
             }

@@ -33,6 +33,8 @@ pub struct Changed {
     pub mark: String,
     /// When it changed, milliseconds since 1970-01-01T00:00:00Z, by the shop's clock.
     pub changed_ms: i64,
+    /// Reservation of its checkout; empty: none is named yet.
+    pub reservation_id: String,
 }
 
 /// An amount that a customer pays for goods or for delivery, minor units, with its taxes in it.

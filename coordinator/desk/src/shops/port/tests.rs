@@ -6,9 +6,11 @@ use std::sync::PoisonError;
 use serde_json::{Value, json};
 use stockmesh_desk_core::shops::{InShop, News, ShopParcel};
 use stockmesh_formats::orders::Paid;
+use stockmesh_proto::coordinator::v1::Reservation;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
+use super::super::stock::Ordered;
 use super::medusa::{Medusa, placed};
 use super::small::{Shared, Small, order, router};
 use super::{Placed, Settings, Shop, State, Trouble};
@@ -86,6 +88,26 @@ async fn orders_are_read_from_a_change_on_and_wait_for_their_payment() {
         small.orders[0]["fulfillments"] = json!([{ "id": "ful_1", "metadata": null, "canceled_at": null }])
     });
     assert_eq!(shop.order("order_1").await.unwrap().unwrap().0.state, State::Over);
+}
+
+/// The shop subtracts the units of its orders itself.
+#[tokio::test]
+async fn a_reservation_that_an_order_names_is_not_counted_twice() {
+    let (small, shop, _stop) = open().await;
+    let created_time_ms = stockmesh_service::moment::parse_ms("2026-12-24T17:16:00.000Z").unwrap();
+    let made = |name: &str| Reservation { reservation_id: name.to_owned(), created_time_ms, ..Reservation::default() };
+    let mut ordered = Ordered::default();
+    let mut paying = async |names: &[&str]| -> Vec<String> {
+        let left = ordered.paying(&shop, names.iter().copied().map(made).collect()).await.unwrap();
+        left.into_iter().map(|one| one.reservation_id).collect()
+    };
+    with(&small, |small| small.orders.push(order(1, "not_paid", &[("MUG", 1)])));
+    assert_eq!(paying(&["cart_1.a", "cart_2.a"]).await, ["cart_1.a", "cart_2.a"]);
+    with(&small, |small| small.orders[0]["metadata"] = json!({ "stockmesh_reservation": "cart_1.a" }));
+    assert_eq!(paying(&["cart_1.a", "cart_2.a"]).await, ["cart_2.a"]);
+    // An order may wait a day for its payment: it is remembered, and not read again.
+    with(&small, |small| small.orders.clear());
+    assert_eq!(paying(&["cart_1.a", "cart_2.a"]).await, ["cart_2.a"]);
 }
 
 #[tokio::test]

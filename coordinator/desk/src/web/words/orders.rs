@@ -428,7 +428,7 @@ pub mod done {
     }
 
     pub fn granted(amount: &str) -> String {
-        format!("Refund of {amount} granted")
+        format!("Refund of {amount} granted.")
     }
 
     pub const GOES_BACK: &str = "“Money back” shows when it is paid.";

@@ -18,7 +18,7 @@ use tokio::sync::OnceCell;
 use super::{Changed, Level, Placed, Settings, Shop, State, Trouble};
 use crate::http::{Client, TrustError, json_request, list, text};
 use crate::web::request::encoded;
-use order::{FIELDS, PARCEL, payments, standing, units};
+use order::{FIELDS, PARCEL, payments, reservation, standing, units};
 
 pub use order::placed;
 
@@ -241,14 +241,15 @@ impl Shop for Medusa {
     async fn changed(&self, since_ms: i64, skip: usize) -> Result<(Vec<Changed>, bool), Trouble> {
         let since = moment::text(since_ms);
         let path = format!(
-            "orders?fields=id,updated_at&order=updated_at&limit={PAGE}&offset={skip}&updated_at[$gte]={}",
+            "orders?fields=id,updated_at,metadata&order=updated_at&limit={PAGE}&offset={skip}&updated_at[$gte]={}",
             encoded(&since)
         );
         let found = self.get(&path).await?;
         let changed = |order: &Value| -> Result<Changed, Trouble> {
             let mark = text(order, "/updated_at");
             let changed_ms = moment::parse_ms(mark).map_err(Trouble::silent)?;
-            Ok(Changed { id: text(order, "/id").to_owned(), mark: mark.to_owned(), changed_ms })
+            let (id, reservation_id) = (text(order, "/id").to_owned(), reservation(order).to_owned());
+            Ok(Changed { id, mark: mark.to_owned(), changed_ms, reservation_id })
         };
         let changed = list(&found, "orders").iter().map(changed).collect::<Result<Vec<_>, _>>()?;
         let has_more = changed.len() >= PAGE;

@@ -29,6 +29,11 @@ const RESERVATION: &str = "stockmesh_reservation";
 /// Parts of a minor unit in which unrounded amounts are counted.
 const PARTS: i64 = 10_000;
 
+/// Reservation that the checkout of an order named; empty: none.
+pub(super) fn reservation(order: &Value) -> &str {
+    order["metadata"][RESERVATION].as_str().unwrap_or_default()
+}
+
 /// A number of units.
 pub fn units(value: &Value, name: &str) -> i64 {
     value.get(name).and_then(Value::as_f64).unwrap_or_default().round() as i64
@@ -180,7 +185,7 @@ pub fn placed(order: &Value) -> Result<Placed, String> {
         goods: lines,
         delivery,
         service: methods.first().map(|method| text(method, "/name").to_owned()).unwrap_or_default(),
-        reservation_id: text(order, &format!("/metadata/{RESERVATION}")).to_owned(),
+        reservation_id: reservation(order).to_owned(),
     })
 }
 
