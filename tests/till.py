@@ -217,6 +217,11 @@ def languages(hand: Hand, checks: FloorChecks, *_) -> None:
     hand.tap("Mehr")
     hand.tap("English")
     checks.that(hand.sees("Sign out"), "and English again")
+    # Chromium writes cookies every 30 s, or when it is closed. Later work kills it.
+    hand.end()
+    hand.begin()
+    hand.home()
+    checks.that(hand.sees("Scan anything"), "also once the browser was closed")
     hand.rest()
 
 
