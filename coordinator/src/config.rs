@@ -79,7 +79,7 @@ pub struct Config {
     #[serde(default = "default_keep_entries")]
     pub log_keep_entries: u64,
     /// Minutes of log time without a change after which records of an order leave memory for the disk, until they are needed.
-    /// 0: at once. It changes nothing but this replica's memory.
+    /// 0: at once. Beyond some 130,000 orders they leave sooner. It changes nothing but this replica's memory.
     #[serde(default = "default_order_memory_minutes")]
     pub order_memory_minutes: u32,
     /// Up to how much each role refunds of one order without a second person, where the defaults don't fit.

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! A snapshot gives every chunk its piece ([`ColdVec::save`]). After that, putting the chunk away costs nothing, and neither does the next
-//! snapshot unless the chunk changed.
+//! snapshot unless the chunk changed. Beyond [`MOST_WARM`] records, such chunks leave whatever their age: a peak of orders does not fill memory.
 //!
 //! Cold records concern this replica's memory only: commands, answers, snapshots and digests are the same. The core sees memory that is
 //! slower (a read of some 20 KB), and no disk. A clone shares every chunk and every piece, as with [`crate::cow`].
@@ -22,6 +22,9 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use crate::codec::Saved;
 use crate::piece::{ColdStore, LIST, List, Piece, Saver, encode};
+
+/// Records of one kind that stay in memory because they are young, about.
+pub(crate) const MOST_WARM: usize = 1 << 17;
 
 /// A record that can be put away.
 pub(crate) trait Cold: Saved + Clone {
@@ -228,8 +231,8 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         self.minute = self.minute.max(minute);
     }
 
-    /// Puts chunks away that were not changed after the minute `before`; looks at `looks` of those in memory. The last
-    /// chunk grows, and stays.
+    /// Puts chunks away that were not changed after the minute `before`, and saved ones beyond [`MOST_WARM`]. Looks at `looks` chunks in
+    /// memory. The last chunk grows, and stays.
     pub fn cool(&mut self, store: &Arc<dyn ColdStore>, before: u32, looks: usize) {
         self.warm.append(&mut VecDeque::from(std::mem::take(
             &mut *self.warmed.lock().unwrap_or_else(PoisonError::into_inner),
@@ -240,7 +243,8 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
             // One that a clone went on with alone is not here.
             let Some(chunk) = (at < self.keys.len()).then(|| self.chunk(at)) else { continue };
             let Some(values) = chunk.values.get() else { continue };
-            if chunk.changed > before || at + 1 == self.keys.len() {
+            let is_excess = self.warm.len() * N >= MOST_WARM && chunk.piece.get().is_some();
+            if (chunk.changed > before && !is_excess) || at + 1 == self.keys.len() {
                 self.warm.push_back(number);
                 continue;
             }

@@ -88,7 +88,8 @@ impl State {
     }
 
     /// Puts records away that were not changed for `idle_minutes` of log time, closed orders and open ones alike; they come
-    /// back when they are next needed. Looks at a bounded number of them: call it after each entry.
+    /// back when they are next needed. In a peak, younger records go too once a snapshot has them. Looks at a bounded number of records:
+    /// call it after each entry.
     ///
     /// Nothing but memory changes: commands, answers, snapshots and digests are as if they had stayed.
     pub fn cool(&mut self, idle_minutes: u32) {

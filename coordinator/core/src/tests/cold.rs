@@ -14,7 +14,8 @@ use super::audit::audit;
 use super::network::{Network, step};
 use super::world::{World, order};
 use crate::codec::{Reader, Saved, Writer};
-use crate::cold::{Cold, ColdVec};
+use crate::cold::{Cold, ColdVec, MOST_WARM};
+use crate::piece::Saver;
 use crate::snapshot::Needed;
 use crate::{ColdStore, PieceName, SavedSnapshot, SnapshotChunk, SnapshotError, State, Stored};
 
@@ -214,6 +215,25 @@ fn a_clone_that_goes_on_alone_does_not_mislead_the_one_it_came_from() {
     vector.push(Value { number: 7, text: String::new() });
     vector.cool(&store, u32::MAX, usize::MAX);
     assert_eq!((vector.len(), vector[0].number), (1, 7));
+}
+
+#[test]
+fn young_records_beyond_the_limit_leave_memory_once_they_are_saved() {
+    let shelf = Arc::new(Shelf::default());
+    let store: Arc<dyn ColdStore> = shelf.clone();
+    let mut vector = ColdVec::<Value, 1_024>::default();
+    vector.at_minute(10);
+    for number in 0..2 * MOST_WARM as u32 {
+        vector.push(Value { number, text: String::new() });
+    }
+    vector.cool(&store, 9, usize::MAX);
+    assert_eq!((vector.cold_chunks(), shelf.work()), (0, (0, 0)), "writing them is left to a snapshot");
+    vector.save(&mut Saver { store: &store, pause: &mut || () }).unwrap();
+    shelf.work();
+    vector.cool(&store, 9, usize::MAX);
+    assert_eq!((vector.cold_chunks(), shelf.work()), (MOST_WARM / 1_024, (0, 0)));
+    assert_eq!((vector[MOST_WARM as u32].number, shelf.work()), (MOST_WARM as u32, (0, 0)), "the younger half stays");
+    assert_eq!((vector[0].number, shelf.work()), (0, (0, 1)));
 }
 
 fn bytes(state: &State) -> Vec<SnapshotChunk> {
