@@ -1,4 +1,4 @@
-//! Accounts of orders: what was charged, what goes back to the customer, what is open.
+//! Accounts of orders: amounts charged, refundable and open.
 //!
 //! [`stockmesh_types::account`] has the arithmetic, which finance uses too. This module gives it the coordinator's
 //! records of a line. Refunds of charges and of cancelled units are kept with the refunds of the order's first line.

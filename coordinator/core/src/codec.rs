@@ -1,6 +1,6 @@
 //! Records as bytes: fixed-width big-endian integers, texts and byte strings with their length.
 //!
-//! Snapshots, records out of memory and the digest share them. No tags and no optional parts: a changed layout is a new version.
+//! Snapshots, records evicted to disk and the digest share this encoding. No tags and no optional parts: a changed layout is a new version.
 
 use std::sync::Arc;
 

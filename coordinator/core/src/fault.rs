@@ -1,4 +1,4 @@
-//! Faults: the replica must stop. Refusals are answers, and no faults.
+//! Faults, on which the replica must stop. A refusal is an answer, not a fault.
 
 /// The replica must stop: going on would part it from the others, or from what the log says.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

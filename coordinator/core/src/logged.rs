@@ -1,10 +1,10 @@
 //! Orders read from the log's own bytes.
 //!
 //! Every replica applies every order and needs few of its fields. The state, nodes and finance get the logged bytes. Messages are decoded
-//! on request only: decoding and encoding every order again was the largest part of applying it.
+//! only on request, because decoding and re-encoding every order was the largest cost of applying it.
 //!
 //! Field numbers are those of `log.proto`, `order.proto` and `identity.proto`; a test compares this reader with the generated decoder.
-//! Other fields are passed over, and stay in the bytes.
+//! Other fields are skipped, and stay in the bytes.
 //! Must not know: the state, the effect of an order.
 
 use std::borrow::Cow;

@@ -1,4 +1,4 @@
-//! Pages of lists. They go by dense position, so that the cost of a page depends on its length only.
+//! Pages of lists. Paging is by dense position, so the cost of a page depends on its length only.
 //!
 //! Must not know: page tokens, the records.
 

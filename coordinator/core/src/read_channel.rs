@@ -1,7 +1,7 @@
-//! Availability, for all or for one sales channel.
+//! Availability, overall or for one sales channel.
 //!
 //! A channel has the stock of its nodes above its safety stock, without units that are protected for other channels (`network_data`). An
-//! order may get less, by its destination, service and date: a quote tells that.
+//! order may get less, by its destination, service and date. A quote gives that figure.
 //!
 //! Must not know: consistency, pages.
 

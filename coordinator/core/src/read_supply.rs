@@ -1,6 +1,6 @@
 //! Reads of the catalog's details, supply, transfers, refunds and exceptions: from the state to API messages.
 //!
-//! Must not know: gRPC, how fresh the caller wants it.
+//! Must not know: gRPC, the consistency level that the caller wants.
 
 use stockmesh_proto::common::v1::ExceptionCode as WireCode;
 use stockmesh_proto::coordinator::v1 as api;

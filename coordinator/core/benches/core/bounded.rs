@@ -1,5 +1,5 @@
-//! Large work in small logged steps: how long the longest step holds up the thread that applies, and what orders cost
-//! that are decided and applied between steps. By the wall clock: a thread's processor time is counted too coarsely.
+//! Large work in small logged steps: how long the longest step blocks the apply thread, and the cost of orders decided and applied between
+//! steps. Measured by the wall clock, because a thread's processor time is too coarse.
 
 use std::time::{Duration, Instant};
 

@@ -4,7 +4,7 @@
 //! `cargo bench -p stockmesh-coordinator-core [-- [--quick] [--json FILE] [orders|bounded|memory]]`; `-- one NODES ITEMS ORDERS` runs a
 //! single setting, for profilers.
 //!
-//! Processor time of one thread, so that other processes count little; they still take caches away.
+//! Measures the processor time of one thread, so other processes matter little. They still compete for caches.
 
 mod bounded;
 mod memory;

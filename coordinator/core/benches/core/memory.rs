@@ -1,5 +1,4 @@
-//! Memory of an order while it is worked on, and after it was put away on disk; time to put it away and to bring it
-//! back.
+//! Memory of an order while it is active and after it is evicted to disk, and the time to evict and reload it.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;

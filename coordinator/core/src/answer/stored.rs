@@ -1,4 +1,4 @@
-//! Parts of an [`Answer`](super::Answer) as bytes, and the records that it shows.
+//! Byte encoding of the parts of an [`Answer`](super::Answer), and the records that an answer shows.
 //!
 //! Snapshots and the digest hold answers in this form. Must not know: which answers there are.
 

@@ -1,4 +1,4 @@
-//! `AcknowledgeFeed`: a consumer of one of our feeds has everything up to a position, durably.
+//! `AcknowledgeFeed`: a consumer has durably stored one of our feeds up to a position.
 
 use stockmesh_proto::convert::required;
 use stockmesh_proto::entry::Head;

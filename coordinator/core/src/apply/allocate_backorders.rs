@@ -1,4 +1,4 @@
-//! `AllocateBackorders`: waiting units are promised. Each promise that still holds commits, the others stay in the queue.
+//! `AllocateBackorders`: promises waiting units. Each promise that is still valid commits; the other units stay in the queue.
 
 use stockmesh_proto::raft::v1::{AllocateBackorders, BackorderPromise, Promise};
 use stockmesh_types::{Reason, Reject};

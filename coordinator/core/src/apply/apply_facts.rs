@@ -1,7 +1,7 @@
 //! `ApplyFacts`: a node's facts take effect, each once, together with the cursor (I7).
 //!
-//! Entries come as received and are verified against the chain; repeats are passed over. An entry that contradicts a promise is refused
-//! with everything after it; cursor and effects of earlier entries stand. `facts` has the rules of each fact.
+//! Entries are logged as received and verified against the hash chain. Repeats are skipped. An entry that contradicts a promise is refused,
+//! as are all later entries. The cursor and effects of earlier entries stand. `facts` has the rules of each fact.
 
 use stockmesh_proto::convert::required;
 use stockmesh_proto::entry::{ChainError, Head};

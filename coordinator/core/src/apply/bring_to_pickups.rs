@@ -1,4 +1,4 @@
-//! `BringToPickups`: transfers for customers who fetch at a node that lacks what they ordered, made and released in one entry.
+//! `BringToPickups`: creates and releases, in one entry, the transfers to pickup nodes that lack the ordered goods.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,5 @@
-//! `CancelOrder`: the customer cancels. Units that wait, or whose work no node has yet, are cancelled at once. Nodes
-//! are asked to cancel the others, the latest allocation first, and only their answer frees the units (transition 6).
-//! An order may have more lines than one command touches: the others follow in logged steps.
+//! `CancelOrder`: the customer cancels. Backordered and unreleased units are cancelled at once. Nodes are asked to cancel the rest, latest
+//! allocation first, and only their answer frees the units (transition 6). Lines beyond the limit of one command follow in logged steps.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_proto::coordinator::v1::CancelLine;

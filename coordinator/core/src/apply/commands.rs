@@ -1,8 +1,8 @@
-//! Every command that can be logged, and every answer: a new one begins here.
+//! All loggable commands and all answers. Add a new command here first.
 //!
-//! A handler is a method of [`Tx`] that takes the command's message. It checks everything, changes the state, and gives
-//! `Ok(Answer::…)`, or refuses and has changed nothing. Request ids, feature levels, the digest, stored answers and records that
-//! an answer shows are not its concern.
+//! A handler is a method of [`Tx`] that takes the command's message. It checks everything first. Then it either changes the state and
+//! returns `Ok(Answer::…)`, or refuses without a change. Request ids, feature levels, the digest, stored answers and records that an answer
+//! shows are not its concern.
 
 use stockmesh_proto::common::v1::{HoldReason, Order, OrderLine};
 use stockmesh_proto::coordinator::v1 as api;

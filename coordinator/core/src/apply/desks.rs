@@ -1,6 +1,6 @@
-//! Facts for desks, beside those for finance: how orders ship, told whenever that changes, and the coordinator's own exceptions.
+//! Facts for desks, in addition to the facts for finance: every change in how an order ships, and the coordinator's own exceptions.
 //!
-//! A group without a desk notes and tells nothing of it.
+//! A group without a desk neither records nor emits these facts.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! Bytes that a command adds to the state's digest: replicas that applied the same log add the same.
 //!
-//! Tables note what is written to them, and every command's answer is noted with it. Handlers note nothing: those of level 3 and
-//! below did, and groups of those levels go on with the same bytes, because older replicas in them compare digests.
+//! Tables record their own writes for the digest, and each command's answer is added. Handlers add nothing. Up to feature level 3 they did,
+//! so groups at those levels still add the same bytes: their older replicas compare digests.
 
 use sha2::{Digest, Sha256};
 use stockmesh_types::Reject;

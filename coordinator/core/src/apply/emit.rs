@@ -1,7 +1,7 @@
-//! Emitting: entries of the coordinator's feeds, with one hash chain for each destination.
+//! Emits the entries of the coordinator's feeds, with one hash chain for each destination.
 //!
-//! With a chain of its own, each consumer sees no gaps, and a node's feed costs only the entries that concern the node. Heads are part of
-//! the state, so that every replica makes the same entries with the same hashes.
+//! With a chain of its own, each consumer sees no gaps, and a node's feed costs only the entries that concern the node. Chain heads are
+//! part of the state, so that every replica makes the same entries with the same hashes.
 
 use prost::Message;
 use prost::bytes::Bytes;

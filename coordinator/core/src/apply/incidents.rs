@@ -1,5 +1,5 @@
-//! Exceptions that nodes raise and resolve, exceptions that only the coordinator sees, and people's decisions about
-//! them. The labour that nodes report is kept here as well; no decision uses it yet.
+//! Exceptions raised and resolved by nodes, exceptions that only the coordinator sees, and people's decisions about both. The labour that
+//! nodes report is stored here too; no decision uses it yet.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! `InitializeGroup`: the first command of a group's life.
 //!
-//! Group and incarnation are part of every id from here on; a second, different one is refused.
+//! Group and incarnation are part of every id from here on. A second command with different values is refused.
 
 use stockmesh_proto::raft::v1::InitializeGroup;
 use stockmesh_types::{Group, Incarnation, NodeId, Reason, Reject};

@@ -2,7 +2,7 @@
 //!
 //! One command, one file. Each command checks everything first, then changes a bounded number of cells, or is rejected
 //! and changes nothing. Integers only; no clock: the entry's stamp is the time.
-//! Must not know: the leader, waiting callers, the place of the log.
+//! Must not know: the leader, waiting callers, where the log is stored.
 
 mod acknowledge_feed;
 mod allocate_backorders;

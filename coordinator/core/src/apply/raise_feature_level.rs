@@ -1,6 +1,6 @@
 //! `RaiseFeatureLevel`: allows the functions of later releases from here on.
 //!
-//! The leader checks that every member speaks the level before it logs this.
+//! The leader checks that every member supports the level before it logs the command.
 
 use stockmesh_proto::FEATURE_LEVEL;
 use stockmesh_proto::raft::v1::RaiseFeatureLevel;

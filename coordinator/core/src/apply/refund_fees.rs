@@ -1,6 +1,6 @@
-//! Restocking fees: a refund of all that is due for returned goods is less by the fee of its reason.
+//! Restocking fees: a full refund for returned goods is reduced by the fee for the return reason.
 //!
-//! Must not know: the list of reasons. Its fee comes with the command, or with the fact of a node.
+//! Must not know: the list of reasons. The fee comes with the command, or with the fact of a node.
 
 use stockmesh_types::Reject;
 

@@ -1,4 +1,4 @@
-//! Amount of a refund, and its grounds: shipped or returned units, the price, and limits of the callers.
+//! The amount of a refund and its inputs: shipped or returned units, the price, and limits of the callers.
 //!
 //! The account of the line or charge ([`crate::account`]) says how much may go back to the customer.
 //!

@@ -1,7 +1,7 @@
-//! Refunds in groups below feature level 4. Each refund counts as units of its line, even when the customer keeps the
-//! goods, and gets the share of these units in the line's price.
+//! Refunds in groups below feature level 4. Each refund counts as units of its line, even when the customer keeps the goods, and pays those
+//! units' share of the line's price.
 //!
-//! Replicas of earlier releases apply the same log, so that nothing here may change.
+//! Replicas of earlier releases apply the same log, so nothing here may change.
 
 use stockmesh_proto::common::v1::{LinePrice, TaxLine};
 use stockmesh_types::{Quantity, Reason, Reject, share};

@@ -1,4 +1,4 @@
-//! Refunds are committed here, per order line, wherever they were asked for. `RequestRefund` is customer service's; nodes ask over their
+//! Refunds are committed here, per order line, wherever they were asked for. Customer service sends `RequestRefund`. Nodes ask over their
 //! feed, or report refunds that they paid while their link was cut.
 //!
 //! Refunds for returned goods never exceed the returned units, and all refunds together never exceed the price of the shipped units

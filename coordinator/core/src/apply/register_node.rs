@@ -1,4 +1,4 @@
-//! `RegisterNode`: a node joins the network; finance learns whose books its stock is in.
+//! `RegisterNode`: a node joins the network; finance learns which legal entity's books carry its stock.
 
 use std::sync::Arc;
 

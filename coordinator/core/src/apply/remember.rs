@@ -1,9 +1,10 @@
 //! Remembered requests: a repeat gets the first answer, another body under the same id is refused, and a request that may have been
 //! forgotten is never executed.
 //!
-//! At most [`MAX_REMEMBERED`] are kept, for 24 hours. The oldest by its own time goes first, and from then on every unknown request of that
-//! age is refused: an eviction can never let a request run twice. Nothing else is refused for its age: log time never falls, and after one
-//! clock was ahead, callers with right clocks would be refused for as long.
+//! At most [`MAX_REMEMBERED`] are kept, for 24 hours. The request with the oldest timestamp is evicted first. From then on every unknown
+//! request of that age is refused, so an eviction never lets a request run twice. No other request is refused for its age. The reason: log
+//! time never goes back. After one clock ran ahead, such a rule would refuse callers with correct clocks for as long as that clock was
+//! ahead.
 
 use std::sync::Arc;
 

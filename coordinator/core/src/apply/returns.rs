@@ -1,5 +1,5 @@
-//! `ReturnReceived`: a customer's goods came back. They are counted on their order line, and compared with the shipped units where the
-//! receiving node could not do so: by item, and by serial number from feature level 4 on.
+//! `ReturnReceived`: a customer's goods came back. They are counted on their order line. If the receiving node could not compare them with
+//! the shipped units, that happens here: by item, and from feature level 4 on by serial number.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Receipts that a node took back: units of a purchase order that never came, or that the supplier replaces, are expected again.
+//! Receipts that a node reversed. Units of a purchase order are expected again if they never came or if the supplier replaces them.
 //!
 //! Must not know: receipts. The node checks the units against its bookings.
 

@@ -1,7 +1,6 @@
-//! Refunds of counter sales at another node than the one that sold: questions and answers pass through the log, and the
-//! state keeps none of them.
+//! Refunds of counter sales at a node other than the selling node. Requests and answers pass through the log, and the state keeps neither.
 //!
-//! The node of the sale decides, because it also refunds its sales while its link is cut. So the state needs no sales.
+//! The selling node decides, because it also refunds its sales while its link is cut. So the state needs no sales.
 //!
 //! Must not know: prices, limits.
 

@@ -1,4 +1,4 @@
-//! `WorkOffShortfalls`: goes on asking promises back where one entry could not ask for all.
+//! `WorkOffShortfalls`: continues to ask promises back when one entry could not ask for all of them.
 
 use stockmesh_proto::raft::v1::WorkOffShortfalls;
 

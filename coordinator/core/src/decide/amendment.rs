@@ -1,4 +1,4 @@
-//! Where new lines of an order that was placed ship from.
+//! Sourcing of lines that an amendment adds to a placed order.
 
 use std::collections::BTreeMap;
 

@@ -1,11 +1,11 @@
-//! Nodes in the order of their cost from each region, so that an order looks at a few nodes, however many there are.
+//! Index of nodes by their cost from each region, so that sourcing an order visits few nodes in a network of any size.
 //!
 //! The earth is cut into regions of a degree or two. For each region that orders come from, all nodes are halved where their rates and
-//! distances differ most, and the halves are halved again, down to small blocks. Each half has a floor under the rates of its nodes. A search
-//! goes into the cheaper half first, and skips a half whose floor is above its best answer: the nodes there are proven not to be cheaper. Of
-//! 10,000 nodes it looks at some thirty.
+//! distances differ most, and the halves are halved again, down to small blocks. Each half has a lower bound on the rates of its nodes. A
+//! search goes into the cheaper half first, and skips a half whose bound is above its best answer: the nodes there are proven not to be
+//! cheaper. It visits about thirty of 10,000 nodes.
 //!
-//! At most [`MAX_BYTES`] of regions are kept; the one used longest ago goes first. Only the leader's decisions look here.
+//! At most [`MAX_BYTES`] of regions are kept; the least recently used is evicted first. Only the leader's decisions use this index.
 //! Must not know: stock, orders in flight.
 
 use std::collections::BTreeMap;

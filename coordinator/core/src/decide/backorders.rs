@@ -1,4 +1,4 @@
-//! Next promises for waiting units: by stock key with free rights, in queue order, never by a search over orders.
+//! Chooses the next promises for waiting units. Visits the stock keys with free rights, each in queue order, and never searches orders.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! From the state to a sourcing problem, and from its answer to promises.
+//! Builds a sourcing problem from the state, and turns its solution into promises.
 
 use stockmesh_proto::common::v1::Place;
 use stockmesh_proto::coordinator::v1::{HandlingCosts, NodeCosts, SourcingCost, SourcingSummary};

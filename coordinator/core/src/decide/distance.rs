@@ -1,4 +1,4 @@
-//! Distances between places, the one use of floats: they decide, and nothing that is logged depends on their last bit.
+//! Distances between places. They are floats and only guide decisions: nothing logged depends on their last bit.
 
 use stockmesh_proto::common::v1::Place;
 

@@ -1,4 +1,4 @@
-//! Reasons of an order's sourcing: the answer, the next best ones, and for every other node the rule that excludes it.
+//! Explains an order's sourcing: the chosen answer, the runners-up, and the rule that excludes each other node.
 //!
 //! Worked out on request, from the state at hand; nothing of it is kept or logged.
 

@@ -1,4 +1,4 @@
-//! Looking at a few nodes against looking at all of them.
+//! Compares the search over a few nodes with the search over all nodes.
 
 use proptest::prelude::*;
 use stockmesh_proto::common::v1::Place;

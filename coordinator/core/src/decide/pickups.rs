@@ -1,4 +1,4 @@
-//! Goods for customers who fetch at a node that lacks them: the nodes that send them there.
+//! Chooses the source nodes for goods that a pickup node lacks.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! The next work for nodes. Before work goes out, its order is sourced once more. It ships from another node when that has become cheaper
-//! and no unit arrives later than promised.
+//! Chooses the next work to release to nodes. Before work goes out, its order is sourced once more. It ships from another node when that
+//! has become cheaper and no unit arrives later than promised.
 
 use std::collections::{BTreeMap, BTreeSet};
 

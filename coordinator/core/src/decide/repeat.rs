@@ -1,7 +1,7 @@
-//! Whether an order that comes under a known id is the one that was placed under it.
+//! Decides whether an order with a known id repeats the order placed under that id.
 //!
-//! A repeat that is taken for another order is refused with the advice to draw a new id, and then ships twice. So the
-//! comparison leaves out fields that the client did not set, and fields that a restore of the group could not recover.
+//! A repeat mistaken for a different order would be refused with the advice to use a new id, and would then ship twice. So the comparison
+//! leaves out fields that the client did not set, and fields that a restore of the group could not recover.
 
 use prost::Message;
 use sha2::{Digest, Sha256};

@@ -1,4 +1,4 @@
-//! Where the units of a cart are kept, and which promises an order takes over from one.
+//! Chooses the nodes that reserve a cart's units, and the promises that an order takes over from a reservation.
 
 use stockmesh_proto::common::v1::{Order, OrderLine};
 use stockmesh_proto::convert::required;

@@ -1,5 +1,4 @@
-//! Sourcing by network data: every node with stock gets a route, fences rule nodes out, and the search compares the
-//! others.
+//! Sourcing by network data: every node with stock gets a route, fences rule nodes out, and the search compares the remaining nodes.
 
 use stockmesh_proto::coordinator::v1::SplitFallback;
 use stockmesh_types::Quantity;

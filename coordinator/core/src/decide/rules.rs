@@ -1,4 +1,4 @@
-//! Network data for one order: the nodes that may ship it, the times at which it leaves each of them and arrives, and the prices.
+//! Network data for one order: the nodes that may ship it, its departure and arrival times for each node, and the prices.
 //!
 //! A group without network data has no rules: [`Rules::of`] gives none, and orders are sourced by the rates of their nodes.
 //! Must not know: stock, the search.

@@ -1,4 +1,4 @@
-//! Where units of broken promises are reserved while the node that may still ship them has not answered.
+//! Chooses where to reserve substitutes for a broken promise until its node, which may still ship, has answered.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! A trial of other rules on past orders, beside today's rules. Changes nothing.
+//! Sources past orders under trial rules and under the current rules, for comparison. Changes nothing.
 
 use std::sync::Arc;
 

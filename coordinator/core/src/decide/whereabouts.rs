@@ -1,5 +1,5 @@
-//! Coordinates for places that come without them: those of a node in the same postal area, else those of the country.
-//! Distances by country alone rank nodes, and never rule one out.
+//! Default coordinates for a place without any: those of a node in the same postal area, or else those of the country. Distances by country
+//! alone rank nodes, and never rule one out.
 //!
 //! Must not know: stock, rules, costs.
 

@@ -1,4 +1,4 @@
-//! Days on which something happens, in local time. Offsets are data: no replica asks its machine for a time zone.
+//! Calendars in local time. Offsets are data: no replica asks its machine for a time zone.
 
 use stockmesh_proto::coordinator::v1 as api;
 use stockmesh_types::BusinessDate;

@@ -1,4 +1,4 @@
-//! Faults of network data: all of them at once.
+//! Validates network data and reports all errors at once.
 
 use std::collections::{BTreeMap, BTreeSet};
 

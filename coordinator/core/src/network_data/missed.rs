@@ -1,5 +1,5 @@
-//! `FindMissedCutOffs`: a shipment that did not leave with its collection gets the next one, and people hear of it. So no order shows a day
-//! that is over. Shipments on hold are passed over in silence.
+//! `FindMissedCutOffs`: a shipment that missed its carrier collection moves to the next collection, and people are notified. So no order
+//! shows a date in the past. Shipments on hold are skipped silently.
 
 use stockmesh_proto::raft::v1::FindMissedCutOffs;
 use stockmesh_types::ExceptionCode;

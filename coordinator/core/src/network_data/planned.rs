@@ -1,7 +1,7 @@
-//! Shipments of open orders with their dates, and how full nodes' days are because of them.
+//! Shipments of open orders with their dates, and the daily node capacity that they use.
 //!
-//! A shipment is a node's part of one order. It takes room of its day when it is decided, gives it back when nothing of it left
-//! and nothing will, and is forgotten when its last allocation is closed: an order keeps the dates of its first decision.
+//! A shipment is a node's part of one order. It takes capacity on its day when it is decided. It returns the capacity if none of its units
+//! have shipped and none will. It is deleted when its last allocation closes. An order keeps the dates of its first decision.
 
 use stockmesh_proto::coordinator::v1::{PlannedShipment, SourcingCost};
 use stockmesh_proto::feed::v1::ShipmentPlan;

@@ -1,4 +1,4 @@
-//! Network data in a snapshot: one section of tagged records, none where nothing was ever set.
+//! Network data in a snapshot: one section of tagged records, omitted if no data was ever set.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Network data in force, shipments that were planned by it, and how full nodes' days are because of them.
+//! The network data in force, the shipments planned with it, and the daily node capacity that they use.
 
 use std::sync::Arc;
 

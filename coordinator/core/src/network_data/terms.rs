@@ -1,4 +1,4 @@
-//! Network data as it is asked for: which services leave a node for a place, when, and when they arrive.
+//! Queries on network data: the services from a node to a place, with their departure and arrival times.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! `AcceptDoubleDelivery`: an order moves, and its node does not answer. Two people accept that the customer may get the goods twice; then
-//! the units that are reserved elsewhere become work there. The law of promise rights allows no other way.
+//! `AcceptDoubleDelivery`: an order moves, and its node does not answer. Two people accept that the customer may get the goods twice. The
+//! units reserved elsewhere then become work there. The law of promise rights allows no other way.
 //!
 //! The silent node keeps its units as work, so that they are promised to no other order. They are free once it answers that they are
 //! cancelled. If they had left, the customer gets them twice, as two people accepted.

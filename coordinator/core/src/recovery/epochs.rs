@@ -1,8 +1,8 @@
 //! `OpenNodeEpoch` and `NoteLateFacts`: a node's history is sealed, and goes on in a new epoch.
 //!
-//! A new epoch costs O(1): the node's life number rises, so that all of its cells belong to an earlier life, and the
-//! node is fenced until it speaks in the new epoch. The next command that touches a cell gives it the new number. Its
-//! free units stay, so that the moment does not matter.
+//! A new epoch costs O(1): the node's life number rises, so all of its cells belong to an earlier life. The node is fenced until it speaks
+//! in the new epoch. The next command that touches a cell gives the cell the new number. The cell keeps its free units, so it does not
+//! matter when that happens.
 
 use stockmesh_proto::convert::required;
 use stockmesh_proto::entry::Head;

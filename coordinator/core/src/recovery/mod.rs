@@ -1,4 +1,4 @@
-//! The rights of nodes in trouble: restored or replaced stores, lost nodes, substitutes that wait for a node's word.
+//! The rights of nodes in trouble: restored or replaced stores, lost nodes, substitutes that wait for a node's answer.
 //!
 //! ```text
 //!   OpenNodeEpoch --> life + 1, fenced: O(1)          cells are restamped when they are next touched (`records`)
@@ -10,8 +10,8 @@
 //!   the node has recounted: open again                    the node's answer, or two signatures: they become work there
 //! ```
 //!
-//! The law holds throughout: units that a node may still ship are promised again only after its word, or two signatures.
-//! Must not know: gRPC, the place of old feeds, the decisions of people.
+//! The law holds throughout: units that a node may still ship are promised again only after its answer, or two signatures.
+//! Must not know: gRPC, where old feeds are stored, the decisions of people.
 
 mod broken;
 mod doubles;

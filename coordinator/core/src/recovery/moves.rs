@@ -1,5 +1,5 @@
-//! Orders that move after nodes got their work: each node is asked to cancel, and the units are reserved elsewhere
-//! until it has answered, like those of a broken promise.
+//! Orders that move after nodes got their work: each node is asked to cancel. Until it answers, the units are reserved elsewhere, as for a
+//! broken promise.
 //!
 //! Must not know: why an order moves.
 

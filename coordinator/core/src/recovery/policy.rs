@@ -1,8 +1,8 @@
-//! Grant policy: how many units nodes keep back, by kind of node or node, and by segment of items or stock key.
+//! Grant policy: how many units nodes keep back. It is set for a node or a node kind, and for a stock key or a segment of items.
 //!
-//! Raising one is a recall: the coordinator itself gives free rights back, before the nodes hear of the policy, so that a
-//! node that keeps less than it may grants the difference again. For a cell, a stock key goes before a segment and a
-//! segment before the empty one; within each, a node goes before its kind.
+//! Raising a policy is a recall. The coordinator gives free rights back before the nodes hear of the policy. If a node keeps less than its
+//! allowance, it grants the difference again. For a cell, a stock key takes precedence over a segment, and a segment over the empty
+//! segment. Within each, a node takes precedence over its kind.
 
 use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_proto::convert;

@@ -1,4 +1,4 @@
-//! Epochs and standing of nodes' rights: by node; one without a record is in its first epoch, and open.
+//! The epoch and standing of each node's rights. A node without a record is open and in its first epoch.
 
 use std::sync::Arc;
 

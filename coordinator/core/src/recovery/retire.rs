@@ -1,7 +1,7 @@
 //! `RetireNode`: two people give a node up as lost, and its orders are sourced elsewhere.
 //!
-//! The approval fences the node in O(1). Its units are reserved elsewhere at once. They leave from there only when the node has cancelled
-//! them, or when two people signed that they may ship twice.
+//! The approval fences the node in O(1). Its units are reserved elsewhere at once. They ship from there only when the lost node has
+//! cancelled them, or when two people signed that they may ship twice.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_proto::coordinator::v1 as api;

@@ -1,5 +1,4 @@
-//! Records of `recovery` in a snapshot: sections of their own after all others, so that older snapshots, which lack
-//! them, still open.
+//! Snapshot sections for the records of `recovery`. They follow all other sections, so older snapshots without them still open.
 
 use stockmesh_types::Quantity;
 

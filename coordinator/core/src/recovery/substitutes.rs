@@ -1,5 +1,5 @@
-//! Substitutes: units of a broken promise are reserved elsewhere at once. They become work there only after the word of the node that may
-//! still ship the promised ones (transition 9).
+//! Substitutes: units of a broken promise are reserved elsewhere at once. They become work there only after an answer from the node that
+//! may still ship the promised units (transition 9).
 //!
 //! A substitute is part of `held` of its cell. It never exceeds the units of the broken promise that may still be cancelled. Units that
 //! ship after all, or are cancelled for the customer, free it again.

@@ -1,6 +1,6 @@
 //! The welcome: rights, work and settings with which a node starts a new epoch, in pages.
 //!
-//! Pages are read from the present state, and the node pulls our feed from its position when the epoch was opened. Both have cumulative
+//! Pages are read from the present state. The node pulls our feed from the position at which the epoch was opened. Both have cumulative
 //! counters, so that hearing a change twice does no harm. Until the node speaks in the new epoch, only requests to cancel can change its
 //! allocations.
 

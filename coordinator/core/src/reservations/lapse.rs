@@ -1,4 +1,4 @@
-//! Reservations whose node has less than was kept: they lapse before any promise is broken (transition 9), the latest first.
+//! Reservations lapse when their node has fewer units than were reserved: latest first, and before any promise is broken (transition 9).
 
 use stockmesh_proto::coordinator::v1::ReservedUnits;
 use stockmesh_types::Quantity;

@@ -1,5 +1,5 @@
-//! Reservations: units kept for a cart, part of `held` of their cells, until an order takes them in one entry (transition 3), the caller
-//! gives them up, or a logged time is over (transition 10).
+//! Reservations: units kept for a cart, counted in `held` of their cells. A reservation ends when an order takes it over in one entry
+//! (transition 3), when the caller releases it, or when it expires in log time (transition 10).
 //!
 //! ```text
 //!   CreateReservation   the leader chooses the nodes, `apply` checks `free` and holds   (`commands`)
@@ -9,8 +9,8 @@
 //!   promise is broken                                                                   (`lapse`)
 //! ```
 //!
-//! A node's new epoch keeps them: its cells are restamped with the held units. While a node is fenced its units stay held; an order made
-//! meanwhile is sourced elsewhere, and frees them.
+//! Reservations survive a node's new epoch: its cells are restamped with the held units. While a node is fenced its units stay held; an
+//! order made meanwhile is sourced elsewhere, and frees them.
 //! Must not know: decisions, gRPC, carts.
 
 mod commands;

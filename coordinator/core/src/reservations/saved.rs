@@ -1,4 +1,4 @@
-//! Reservations in a snapshot: one section of tagged records, none where there was never one.
+//! Reservations in a snapshot: one section of tagged records, omitted if there never was a reservation.
 
 use prost::Message;
 use stockmesh_proto::coordinator::v1::Reservation;

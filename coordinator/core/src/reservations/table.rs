@@ -1,4 +1,4 @@
-//! All reservations: every open one, and the latest of those that ended.
+//! The table of reservations: all open ones and the most recently ended.
 
 use stockmesh_proto::coordinator::v1::{Reservation, ReservationState as Standing};
 use stockmesh_types::{Quantity, Reason, Reject};

@@ -1,4 +1,4 @@
-//! Allocations: opened by a promise, shipped, and cancelled by the node's word only (transitions 3 to 7).
+//! Allocations: opened by a promise, shipped, and cancelled only on the node's confirmation (transitions 3 to 7).
 
 use stockmesh_proto::common::v1::{CancelReason, Order};
 use stockmesh_proto::feed::v1::AllocationOpened;

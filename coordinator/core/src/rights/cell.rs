@@ -1,4 +1,4 @@
-//! The one way to change a cell: its node hears of units that went back, and queues of those that became free.
+//! The only way to change a cell. Notifies the node of returned units, and the queues of freed units.
 //!
 //! The table keeps the rule that no unit is free while a shortfall is owed (I8).
 

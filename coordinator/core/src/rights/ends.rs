@@ -1,8 +1,8 @@
-//! End of orders: an order ends with its last unit that waits or may ship.
+//! End of orders: an order ends when none of its units is waiting or may still ship.
 //!
 //! An order's record counts its ordered units that are neither shipped nor cancelled. Units beyond the order can be live as well: after two
-//! people accepted a double delivery, or after a restore of the group. From feature level 4 on they count too, line by line. Before, an
-//! order could end while such units were still at work, or never end.
+//! people accepted a double delivery, or after a restore of the group. From feature level 4 on they count too, line by line. At lower
+//! levels, an order could end while such units were still live, or never end.
 //! Must not know: why units beyond the order are live.
 
 use stockmesh_types::Quantity;

@@ -1,11 +1,11 @@
 //! Order holds: an order with a hold keeps its units, and its work waits at the coordinator (`HoldOrder`, `LiftHold`, and orders that begin
 //! with holds).
 //!
-//! The units are promised like all others. Work that no node has yet is changed and cancelled without asking. With the last hold the work
-//! goes out, at once or at its release time.
+//! The units are promised like all others. Work that no node has yet is changed and cancelled without asking. When the last hold is lifted,
+//! the work goes out, at once or at its release time.
 //!
-//! Credit is such a hold: finance judges the orders that wait, one after the other, so that two orders which exceed the limit together are
-//! never both let go. A question to finance before each release would stop all orders while finance is down.
+//! The credit check is such a hold. Finance judges the waiting orders one at a time, so two orders that together exceed the limit are never
+//! both released. Asking finance before each release would stop all orders while finance is down.
 //! Must not know: the people and services that lift a hold.
 
 use std::collections::BTreeSet;

@@ -1,6 +1,6 @@
 //! `OfferAgain`: a node that declined work for want of capacity or time may get it again on its next day.
 //!
-//! Until then its units stay with the line that waits: see [`State::declined_for_now`].
+//! Until then the node's units are kept for the waiting line: see [`State::declined_for_now`].
 
 use stockmesh_proto::raft::v1::OfferAgain;
 use stockmesh_types::ExceptionCode;

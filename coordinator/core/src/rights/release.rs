@@ -1,6 +1,6 @@
-//! `ReleaseWork`: a node gets its work some time before the carrier comes (`release_minutes` of the network data). Until then the coordinator
-//! takes the work back without asking, and may source the order again. It does so at the release, when most is known, and not in rounds over
-//! all open orders.
+//! `ReleaseWork`: a node gets its work some time before the carrier comes (`release_minutes` of the network data). Until then the
+//! coordinator takes the work back without asking, and may source the order again. Sourcing is repeated at the release, when the most is
+//! known, rather than in rounds over all open orders.
 //!
 //! The units are promised like all others: part of `open` of their cell, with an allocation each. As reservations they would be a second
 //! kind of promise. Without `release_minutes` work goes out at once: that suits sites whose link is often cut.

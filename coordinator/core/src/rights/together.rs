@@ -1,8 +1,8 @@
 //! Lines that leave together: nodes get their work once all of their units are promised.
 //!
-//! The units are promised like all others, and stay with the order while the rest is awaited. Work that nodes have goes on: a group that
-//! lacks something again waits only while no node works on it.
-//! Must not know: the source of the rest.
+//! The units are promised like all others, and stay with the order while the rest is awaited. Released work continues: a group of lines
+//! that becomes short again waits only if no node is working on it.
+//! Must not know: where the missing units come from.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Counts and queues that follow from the records of all orders. A snapshot of pieces writes them down, because its orders are not read.
+//! Counts and queues that follow from the records of all orders. A snapshot of pieces stores them, because opening it reads no orders.
 
 use stockmesh_types::{AllocationId, Incarnation};
 

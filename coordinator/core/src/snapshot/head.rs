@@ -1,4 +1,4 @@
-//! The first chunk: the group, the log position, and the number of following records.
+//! The first chunk: the group, the log position, and the counts of the records that follow.
 
 use stockmesh_types::{Group, Incarnation};
 

@@ -16,9 +16,9 @@
 //!
 //! Taking a snapshot shares every chunk of the state and stops nothing. The same state gives the same bytes on every replica.
 //!
-//! This is a snapshot as one stream, for backups and for replicas of the first release. A replica's own snapshots are made of pieces that
-//! it keeps from one to the next: see [`pieces`].
-//! Must not know: the place of chunks, their transport.
+//! This module writes a snapshot as one stream, for backups and for replicas of the first release. A replica's own snapshots are made of
+//! pieces that successive snapshots share: see [`pieces`].
+//! Must not know: where chunks are stored, how they are sent.
 
 mod derived;
 mod head;

@@ -12,8 +12,8 @@
 //!   all others                                                  cut where a record's first bytes say so: a change moves no other cut
 //! ```
 //!
-//! Opening such a snapshot reads no order: records come when they are needed.
-//! Must not know: the place of pieces, their transport.
+//! Opening such a snapshot reads no order: records are loaded on demand.
+//! Must not know: where pieces are stored, how they are sent.
 
 use std::sync::Arc;
 

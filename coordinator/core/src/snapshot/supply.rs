@@ -1,5 +1,5 @@
-//! Supply, documents, refunds, attributes, exceptions: one section of tagged records after those of the first format. A
-//! snapshot of a group that has none of them has no such section, and is byte for byte one of the first format.
+//! Supply, documents, refunds, attributes, exceptions: one section of tagged records after those of the first format. A group with none of
+//! these records omits the section, so its snapshot is byte for byte in the first format.
 
 use std::sync::Arc;
 

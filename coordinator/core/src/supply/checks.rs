@@ -1,4 +1,4 @@
-//! Checks of a document before anything of it is kept. They change nothing, so that a dry run gives the answer of the log.
+//! Checks of a document before it is stored. They change nothing, so a dry run gives the same answer as the logged command.
 
 use stockmesh_proto::common::v1::StockKey as WireKey;
 use stockmesh_proto::convert;

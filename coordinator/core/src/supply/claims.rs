@@ -1,8 +1,8 @@
 //! Claims of waiting lines on dated supply (transition 12).
 //!
-//! The queue of a stock key claims its supplies like water that fills a row of basins: first units that arrived and await their rights
-//! (`due`), then each supply by its day. The node of a supply hears how many of its units are claimed, so that its receipt grants them
-//! ahead of floors and walk-ins (I9). Customers who fetch at a node claim the supply of that node before all others.
+//! The queue of a stock key claims its supplies in sequence: first the units that arrived and await their rights (`due`), then each supply
+//! by date. The node of a supply hears how many of its units are claimed, so that its receipt grants them ahead of floors and walk-ins
+//! (I9). Pickup orders have first claim on the supply of their node.
 
 use std::collections::BTreeMap;
 

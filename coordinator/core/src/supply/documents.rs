@@ -1,7 +1,7 @@
-//! Documents that a person names: purchase orders, transfers, return authorisations, refunds that wait. Open ones are all kept, of ended ones
-//! the latest.
+//! Documents that a person names: purchase orders, transfers, return authorisations, pending refunds. All open documents are kept, and the
+//! most recently ended ones.
 //!
-//! They are kept as their API messages, shared; a change copies the one that it touches.
+//! Documents are stored as shared API messages, and copied on write.
 //! Must not know: what they mean.
 
 use std::sync::Arc;

@@ -1,7 +1,7 @@
-//! Customers who fetch their order at a node can only use units that are there, or arrive there. Units that arrive go to them first; other
-//! orders claim the rest.
+//! Pickup orders can only use units that are at their node or arrive there. Arriving units go to pickup orders first; other orders claim
+//! the rest.
 //!
-//! Units on their way belong to no customer: where a transfer is lost or short, another one is made.
+//! Units in transit belong to no customer. If a transfer is lost or short, a new transfer is created.
 
 use stockmesh_proto::coordinator::v1::{Transfer, TransferLine, TransferState};
 use stockmesh_types::Quantity;

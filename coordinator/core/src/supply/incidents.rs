@@ -1,6 +1,7 @@
 //! Exceptions of nodes and of the coordinator. They wait for a person, or for the event that closes them.
 //!
-//! Open exceptions are kept up to a bound, and the latest resolved ones. Further open ones are counted, and stay in the feed of their node.
+//! Open exceptions are kept up to a bound. The most recently resolved exceptions are kept too. Open exceptions beyond the bound are only
+//! counted, and stay in the feed of their node.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Attributes of items beside name, description and weight, and the nodes that still have to hear of a change.
+//! Item attributes other than name, description and weight, and the nodes not yet told of a change.
 
 use std::sync::Arc;
 

@@ -10,7 +10,7 @@
 //!   table       all of it
 //! ```
 //!
-//! A claim is no record: the queue of a stock key claims its supplies in commit order, earliest supply first. A change of either side
+//! Claims are not stored: the queue of a stock key claims its supplies in commit order, earliest supply first. A change of either side
 //! changes all claims at once, so that they never disagree with the queue. A stock key has at most `MAX_SUPPLIES` open supplies, which
 //! bounds the work.
 //! Must not know: the command.

@@ -1,4 +1,4 @@
-//! Waiting lines that customers fetch at nodes: their sums, and notes for the leader about where goods may have to be brought.
+//! Waiting pickup lines: their totals, and hints for the leader about nodes that may need a transfer.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Expected goods with their documents, and what customers were refunded.
+//! Expected goods with their documents, and the refunds to customers.
 
 use std::ops::Deref;
 use std::sync::Arc;

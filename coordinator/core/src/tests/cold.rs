@@ -1,4 +1,4 @@
-//! Records out of memory: answers stay the same, and the store keeps no piece that nothing needs.
+//! Records evicted to disk: answers stay the same, and the store keeps no piece that nothing needs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};

@@ -1,4 +1,4 @@
-//! A node as the specification's words say, and nothing more: the naive partner of the core under test.
+//! A naive node that does only what the specification says: the partner of the core under test.
 
 use std::collections::BTreeMap;
 

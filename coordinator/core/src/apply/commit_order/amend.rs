@@ -1,7 +1,7 @@
 //! `AmendOrder`: changes a placed order: the whole request, or nothing.
 //!
-//! Removed units are cancelled as by `CancelOrder`: only the node's word frees them. New lines are checked and promised
-//! like those of a new order. [`crate::tables::Orders::lines_of`] gives the first lines of an order and the added ones.
+//! Removed units are cancelled as by `CancelOrder`: only the node's confirmation frees them. New lines are checked and promised like those
+//! of a new order. [`crate::tables::Orders::lines_of`] gives the first lines of an order and the added ones.
 
 use prost::Message;
 use stockmesh_proto::common::v1::{CancelReason, DeliveryTerms, Order, ShortagePolicy};

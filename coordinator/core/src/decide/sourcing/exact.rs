@@ -1,7 +1,7 @@
 //! The exact search: branch and bound over sets of nodes, then over units within a set.
 //!
-//! With started kilograms taken by the gram, lines decouple once the set of nodes is fixed: that bound prunes almost all sets. The others
-//! are settled unit by unit, with splitting a line over nodes and the steps of weight.
+//! If started kilograms are priced by the gram, lines decouple once the set of nodes is fixed. That bound prunes almost all sets. The
+//! remaining sets are solved unit by unit, including split lines and weight steps.
 
 use stockmesh_types::Quantity;
 

@@ -1,6 +1,6 @@
-//! Polishing an answer where parcels go by weight steps: the best node for each unit alone may open a step that a small move saves.
+//! Polishes an answer for parcels priced by weight steps. The best node for each single unit may start a step that a small move avoids.
 //!
-//! Units of one need move between two nodes, or everything of a node to another, while that pays.
+//! A move shifts units of one need, or all units of a node, to another node. Moves repeat while they lower the cost.
 
 use stockmesh_types::Quantity;
 

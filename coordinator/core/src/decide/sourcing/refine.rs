@@ -1,5 +1,5 @@
-//! A second look at an answer that is not proven to be the best. Where parcels go by weight steps, the cost of a set of nodes shows only
-//! after its units are polished, and the best set may have no node in common with the first answer.
+//! Refines an answer that is not proven optimal. With parcels priced by weight steps, the cost of a set of nodes shows only after its units
+//! are polished, and the best set may have no node in common with the first answer.
 //!
 //! First small sets that have everything are compared, then nodes are dropped, added and swapped.
 

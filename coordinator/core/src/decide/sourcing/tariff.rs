@@ -1,7 +1,7 @@
-//! The price of a parcel by weight steps, as carriers have them, and the straight line below it for searches.
+//! Carriers' parcel prices by weight steps, and a linear lower bound on them for the searches.
 //!
-//! Of several services the cheapest counts at each weight. The line never lies above the price, so that every bound for rates by the gram
-//! holds here. The difference is added when an answer is priced.
+//! At each weight the cheapest service counts. The line never lies above the price, so that every bound for rates by the gram holds here.
+//! The difference is added when an answer is priced.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Allocations, orders and items that the backup lacks and others report: they take their place again.
+//! Recreates the allocations, orders and items that other participants report and the backup lacks.
 
 use prost::Message;
 use sha2::{Digest, Sha256};

@@ -1,5 +1,5 @@
-//! `ReportLedger`: the tail of our own feed that finance has and the backup lacks. Orders whose commit is lost come back, and so do
-//! cancellations and refunds. Facts that nodes repeat by themselves are passed over.
+//! `ReportLedger`: the tail of our own feed that finance has and the backup lacks. Lost orders, cancellations and refunds are restored from
+//! it. Facts that nodes resend anyway are skipped.
 
 use std::sync::Arc;
 

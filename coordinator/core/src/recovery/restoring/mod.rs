@@ -1,4 +1,4 @@
-//! A group that goes on from a backup: incarnation K + 1.
+//! A group restored from a backup: incarnation K + 1.
 //!
 //! ```text
 //!   State::reborn      offline: every cell is pinned, so that nothing is free; our feeds begin anew
@@ -17,12 +17,12 @@
 //! node's feed goes on from the backup's cursor: facts that the report covers come again, and change nothing, because counters are
 //! cumulative.
 //!
-//! Our new feeds begin with the entries that the backup holds as not acknowledged, under their old numbers (`carried_seq`): a consumer
-//! passes over those that it has.
+//! Our new feeds begin with the backup's unacknowledged entries, under their old numbers (`carried_seq`). A consumer skips entries that it
+//! already has.
 //!
-//! The law holds throughout: units that a node may still ship are promised again only after its word. Waiting lines get no promise before
+//! The law holds throughout: units that a node may still ship are promised again only after its answer. Waiting lines get no promise before
 //! every node has reported, because another node may have the work already.
-//! Must not know: gRPC, files, the way to the nodes.
+//! Must not know: gRPC, files, how nodes are reached.
 
 mod found;
 mod ledger;

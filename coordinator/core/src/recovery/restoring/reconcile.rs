@@ -1,4 +1,4 @@
-//! Work after the last report, in steps: cells that no page named, units beyond an order, units without an explanation.
+//! Reconciliation after the last report, in steps: unreported cells, units in excess of an order, and unexplained units.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_proto::coordinator::v1::ReportedCell;

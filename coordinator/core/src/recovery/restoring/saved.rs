@@ -1,4 +1,4 @@
-//! Missing reports of a restore, as a snapshot holds them: tagged records, none where there never was a restore.
+//! Missing reports of a restore, as a snapshot holds them: tagged records, omitted if the group was never restored.
 
 use stockmesh_types::{NodeId, Quantity};
 

@@ -1,5 +1,5 @@
-//! Work that was not released in the backup. Its node may have got it since, so that it counts as released until the node has reported.
-//! Work that the node does not have awaits its release again.
+//! Work that the backup shows as unreleased. Its node may have received it since, so it counts as released until the node reports. If the
+//! node does not have the work, it awaits release again.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! A log in which whatever depends on the feature level happens under each of them, one after the other.
+//! A log that runs every level-dependent behaviour at each feature level in turn.
 
 use stockmesh_proto::common::v1::ShortagePolicy::Backorder;
 use stockmesh_proto::common::v1::{

@@ -1,4 +1,4 @@
-//! Carts that race orders: units are kept, kept longer, ordered, given up, and left alone until their time is over.
+//! Reservations that race orders: they are created, extended, ordered, released, or left to expire.
 
 use stockmesh_proto::coordinator::v1::{Reservation, ReservationLine, ReservationState};
 

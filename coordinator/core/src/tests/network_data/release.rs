@@ -1,4 +1,4 @@
-//! Work that reaches its node some time before the carrier comes: until then it is the coordinator's to change.
+//! Work that reaches its node some time before the carrier comes: until then the coordinator may change it.
 
 use stockmesh_proto::feed::v1::{AllocationOpened, ShortfallReported};
 use stockmesh_proto::raft::v1::{AddedPromise, CancelOrder, MoveOrder, ReleaseWork, RetireNode, RetirementStep};
