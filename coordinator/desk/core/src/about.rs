@@ -1,7 +1,7 @@
 //! The order that a fact belongs to, and whether its story needs it.
 //!
-//! Many facts name their order. Others name a document that belongs to one (an allocation, a return, a pickup, an exception): the fact
-//! that began the document stands before them in the same feed, and is remembered by that name.
+//! Many facts name their order. Others name a document that belongs to one (an allocation, a return, a pickup, an exception). The fact that
+//! created the document comes earlier in the same feed, and is remembered under the document's name.
 //!
 //! Must not know: what the story says.
 

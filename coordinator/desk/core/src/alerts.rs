@@ -1,4 +1,4 @@
-//! Exceptions for the people who work them off: recipients, and the text of a list.
+//! Exception alerts for the people who resolve them: the recipients, and the text of a list.
 //!
 //! Must not know: mail, where exceptions are kept.
 

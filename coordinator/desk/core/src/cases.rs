@@ -1,6 +1,6 @@
-//! Cases: what waits for a person, put together where one cause is behind it, and sorted by the cut-off that is in danger.
+//! Cases: matters that wait for a person, grouped by common cause and sorted by the cut-off at risk.
 //!
-//! Must not know: who looks, how a case is worded.
+//! Must not know: the viewer, how a case is worded.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

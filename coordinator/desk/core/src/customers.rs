@@ -1,6 +1,7 @@
 //! Customers' data: checks on entry, and the words by which customers are found.
 //!
-//! Words are compared as keyed hashes, so that each needs one spelling: `+44 1632 960145` and `01632 960145` are one phone number.
+//! Words are compared as keyed hashes, so each word is normalised to one spelling: `+44 1632 960145` and `01632 960145` are one phone
+//! number.
 //!
 //! Must not know: keys, hashes, tables.
 

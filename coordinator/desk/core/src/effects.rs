@@ -1,6 +1,7 @@
 //! Effects of an action on an order, worked out before it is done: units by site, and money to the minor unit.
 //!
-//! Prices are split over units by the rule that the coordinator commits refunds by. Units may leave meanwhile: sites have the last word.
+//! Prices are split over units by the rule that the coordinator commits refunds by. Units may ship meanwhile, so the sites decide the
+//! actual effect.
 //!
 //! Must not know: permissions, texts.
 

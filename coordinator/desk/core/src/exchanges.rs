@@ -1,9 +1,9 @@
-//! Exchanges: the new order of replaced goods, and how the old ones pay for it.
+//! Exchanges: the order for the replacement goods, and its payment from the old goods.
 //!
 //! The refund of the old goods pays for the new order. Goods that are replaced at once are refunded ahead of their return. Goods that never come back
 //! are refunded as goods that the customer keeps.
 //!
-//! Must not know: who asks, stock.
+//! Must not know: the caller, stock.
 
 use stockmesh_proto::common::v1::{
     DeliveryTerms, LinePrice, Order, OrderLine, PaymentTerms, ShortagePolicy, StockKey, TaxLine,

@@ -5,11 +5,10 @@
 //!   people ── customers, accounts ──▶ checked data, and search words
 //! ```
 //!
-//! Reading order: [`about`], [`story`], [`customers`], [`accounts`]; [`memory`] is for simulations. [`payments`] plans captures and refunds.
-//! [`messages`] go to customers, [`own_order`] is their page, and [`alerts`] go to people of the company.
-//! [`shipping`] chooses carriers' services, and reads their scans.
-//! Other systems: [`api`], [`webhooks`], [`partners`], [`shops`]. Pages of the office: [`effects`], [`cases`].
-//! [`moving`] brings in what an old system had.
+//! Reading order: [`about`], [`story`], [`customers`], [`accounts`]; [`memory`] is for simulations. [`payments`] plans captures and
+//! refunds. [`messages`] go to customers, [`own_order`] is their page, and [`alerts`] go to people of the company. [`shipping`] chooses
+//! carriers' services, and reads their scans. Other systems: [`api`], [`webhooks`], [`partners`], [`shops`]. Pages of the office:
+//! [`effects`], [`cases`]. [`moving`] imports the data of an old system.
 
 pub mod about;
 pub mod accounts;

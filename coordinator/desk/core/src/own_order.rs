@@ -1,4 +1,4 @@
-//! The page of an order for its customer: what they may send back.
+//! Rules of the customer's own order page: which goods may be returned.
 //!
 //! Must not know: pages.
 

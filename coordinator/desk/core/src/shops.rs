@@ -1,7 +1,7 @@
-//! Orders of connected shops: news that a shop has to hear of an order, and changes there that the network has to hear of.
+//! Orders of connected shops: updates to send to the shop, and changes in the shop to apply to the network.
 //!
-//! The story of an order is compared with the order as the shop has it. Each look gives one step at most. The shop keeps the names of the parcels
-//! and refunds that it was told, so that nothing is told twice, whatever crashed or was restored in between.
+//! The story of an order is compared with the order as the shop has it. Each comparison yields at most one step. The shop stores the names
+//! of the parcels and refunds reported to it, so nothing is reported twice, even after a crash or restore.
 //!
 //! Must not know: how shops are reached.
 

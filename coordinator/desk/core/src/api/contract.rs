@@ -1,4 +1,4 @@
-//! The contract's methods, messages and comments, from its descriptor set.
+//! The contract's methods, messages and comments, read from its descriptor set.
 
 use std::collections::BTreeMap;
 

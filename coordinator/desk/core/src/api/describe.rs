@@ -1,4 +1,4 @@
-//! Messages in words, for the page of a method.
+//! Prose descriptions of messages, for a method's reference page.
 
 use prost_reflect::{FieldDescriptor, Kind, MessageDescriptor};
 

@@ -1,5 +1,5 @@
-//! `ETag`: the version of a thing, and a hash of the whole answer. `If-Match` goes by the version alone, so that nobody's change is lost and a
-//! unit that arrived meanwhile refuses none.
+//! `ETag`: the version of a resource plus a hash of the whole answer. `If-Match` compares only the version. So no update is lost, and a
+//! unit that arrived meanwhile causes no refusal.
 
 use prost_reflect::{DynamicMessage, Value};
 use stockmesh_types::{Reason, Reject};

@@ -1,4 +1,4 @@
-//! Messages that are due for an order: each once, and none about what happened long ago.
+//! Decides which messages are due for an order. Each is sent once, and none is sent about old events.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Messages to customers: which are due for an order, and how their texts are put together.
+//! Messages to customers: decides which messages an order needs, and composes their texts.
 //!
 //! ```text
 //!   facts of an order, messages that were written ── due ──▶ further messages

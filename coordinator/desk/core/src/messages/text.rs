@@ -1,7 +1,8 @@
-//! Texts that people write, with placeholders in braces, and the letters made of them.
+//! Message templates that people write, with placeholders in braces, and the letters rendered from them.
 //!
-//! Values are put in after the text was read: braces in the name of a customer stay braces. A line is left out when one of its placeholders has
-//! no value. A line that is nothing but a list becomes one, and a line that ends with a link becomes a button with the words before it.
+//! Values are inserted after the template is parsed, so braces in a customer's name stay literal. A line is left out when one of its
+//! placeholders has no value. A line that holds only a list is rendered as a list. A line that ends with a link becomes a button, labelled
+//! with the preceding words.
 
 use std::collections::BTreeMap;
 

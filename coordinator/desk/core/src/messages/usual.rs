@@ -1,4 +1,4 @@
-//! Texts that the desk comes with. People write their own in place of them.
+//! Default message texts. People may replace them with their own.
 
 use super::Kind;
 

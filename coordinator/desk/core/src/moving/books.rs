@@ -1,7 +1,7 @@
-//! Accounts of the old books: those that go into a journal, and those that other files explain.
+//! Splits the accounts of the old books: some go into a journal, and the rest are explained by other files.
 //!
 //! Stock, receivables, payables, gift cards and deposits come in as documents, each against the opening balances. The journal brings all
-//! other accounts, so that nothing is left there when the files agree.
+//! other accounts, so nothing remains in the opening balances when the files agree.
 //!
 //! Must not know: rows of files, documents.
 

@@ -1,4 +1,4 @@
-//! Tables held against each other and against the network: rows that stand twice, that refer to nothing, or that can't be right.
+//! Checks the tables against each other and against the network. Finds duplicate rows, dangling references and impossible values.
 //!
 //! Must not know: how files are written.
 

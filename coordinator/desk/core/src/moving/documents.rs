@@ -1,6 +1,6 @@
 //! Documents in the order in which they are booked: items before their stock, stock before the orders that want it.
 //!
-//! Must not know: rows of files, the carrying out.
+//! Must not know: rows of files, how documents are executed.
 
 use std::collections::{BTreeMap, BTreeSet};
 

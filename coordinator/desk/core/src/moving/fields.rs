@@ -1,4 +1,4 @@
-//! Columns of the nine tables: our names for them, and those that other systems use.
+//! Columns of the nine tables: our names, and the names in other systems.
 //!
 //! Must not know: the meaning of values.
 

@@ -1,5 +1,4 @@
-//! Moving in from another system: its tables as people saved them, held against each other and added up, and the documents that bring them
-//! into the network.
+//! Migration from another system: cross-checks and totals its exported tables, and builds the documents that bring them into the network.
 //!
 //! ```text
 //!   files, settings ── read ──▶ Tables ──┬─ check ───▶ findings ─┐
@@ -9,7 +8,7 @@
 //!
 //! Reading order: [`settings`], [`fields`], [`rows`], [`read`], [`check`], [`totals`], [`pieces`], [`documents`], [`report`].
 //!
-//! Must not know: services, the place of files.
+//! Must not know: services, where files are stored.
 
 mod books;
 mod check;

@@ -1,4 +1,4 @@
-//! Rows as parts of documents: each with the key by which it is booked once, and with its content, by which a later change shows.
+//! Rows as parts of documents. Each part has a key, so that it is booked once, and its content, so that a later change is detected.
 //!
 //! Must not know: rows that are booked already, the size of documents.
 

@@ -1,6 +1,6 @@
-//! Files as tables of the old system, and how each was understood.
+//! Parses files into tables of the old system, and records how each file was interpreted.
 //!
-//! Must not know: the place of files, services.
+//! Must not know: where files are stored, services.
 
 use stockmesh_proto::coordinator::v1::Item;
 use stockmesh_proto::desk::v1::{Customer, GiftCard, Price};

@@ -1,4 +1,4 @@
-//! The report of a rehearsal: how files were understood, what is wrong with them, and their totals. As rows, for terminals, spreadsheets and
+//! The report of a rehearsal: the interpretation, errors and totals of the files. It consists of rows, for terminals, spreadsheets and
 //! pages alike.
 //!
 //! Must not know: how rows are shown.

@@ -1,4 +1,4 @@
-//! Files in a folder: which of them are complete, their names once they are taken, and numbers of files to a partner.
+//! Files in a partner's folder: detects complete files, names the files that were taken, and numbers outgoing files.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Partners who exchange files: which files are complete, and what documents of a warehouse mean for the node that stands for it.
+//! Partners who exchange files: detects complete files, and translates a warehouse's documents for the node that represents the warehouse.
 //!
 //! ```text
 //!   two looks at a folder ── files ──▶ files to take

@@ -1,7 +1,7 @@
 //! Receipts of a warehouse (944): the expected units, missing ones, excess ones, damaged ones.
 //!
-//! The node holds excess and damaged units until a person decides. When the warehouse reports missing units and no
-//! others are still to come, the receipt is closed, and the buyer hears of the missing ones.
+//! The node holds excess and damaged units until a person decides. When the warehouse reports missing units and no more units are due, the
+//! receipt is closed, and the buyer hears of the missing units.
 
 use std::collections::{BTreeMap, BTreeSet};
 

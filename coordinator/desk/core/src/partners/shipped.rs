@@ -1,4 +1,4 @@
-//! A warehouse shipped goods of an order (945): a parcel for each tracking number, and units that it did not find.
+//! A warehouse's shipping advice for an order (945): a parcel for each tracking number, and the units that were not found.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
-//! Stock of a warehouse beside that of its node, as of the moment of the report.
+//! Compares the stock of a warehouse with the stock of its node, as of the time of the report.
 //!
-//! Movements in files that the warehouse wrote after its report, by its own clock, are subtracted from the node's
-//! figure. So goods that moved since are no difference, in whatever order the files come.
+//! Movements in files that the warehouse wrote after its report, by its own clock, are subtracted from the node's figure. So goods that
+//! moved since cause no difference, in whatever order the files arrive.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
-//! Claims on the payments of an order: what is due by its terms, what may still come due, and what goes back to the customer.
+//! Claims on an order's payments: amounts due by its terms, amounts that may still fall due, and amounts owed to the customer.
 //!
-//! The account of the order is that of the coordinator and of finance ([`stockmesh_types::account`]), here from the facts that the desk has.
+//! The order's account is computed as in the coordinator and in finance ([`stockmesh_types::account`]), but from the desk's facts.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Refunds of an order that pay for another one: its goods were exchanged, or sent again.
+//! Refunds that pay for another order, because the goods were exchanged or sent again.
 
 use super::claims::Claims;
 use super::forwards::Source;

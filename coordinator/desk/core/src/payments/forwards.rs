@@ -1,7 +1,8 @@
 //! Refunds of goods that other goods paid for: the replacement of an exchange comes back, or is cancelled.
 //!
-//! No payment of the new order holds that money: the payments of the old order do. A command forwards the refund to the old order, where it is a
-//! refund like any other. So each payment is only ever refunded by its own order, and a row of exchanges is followed back one order at a time.
+//! No payment of the new order holds that money: the payments of the old order do. A command forwards the refund to the old order, where it
+//! is a refund like any other. So each payment is only ever refunded by its own order, and a chain of exchanges is followed back one order
+//! at a time.
 
 use super::claims::{Claims, Grant};
 use super::ledger::{Command, Step, Verb};

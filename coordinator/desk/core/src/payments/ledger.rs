@@ -1,4 +1,4 @@
-//! A payment and its commands. Only the provider's word changes amounts, and they stay consistent whatever it says.
+//! A payment and its commands. Only the provider's answers change amounts, and the amounts stay consistent whatever it answers.
 
 /// Kind of a payment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,4 +1,4 @@
-//! Payments of orders: rules of what is captured, released and paid back. The shell carries the commands out.
+//! Payments of orders: the rules for capture, release and refund. The shell carries the commands out.
 //!
 //! ```text
 //!   facts of an order ── claims ──▶ what is due, what may follow, what goes back ─┐

@@ -1,4 +1,4 @@
-//! Figures of an order's money for people, and payments and commands as the API says them.
+//! An order's money figures for people, and its payments and commands as API messages.
 
 use stockmesh_proto::desk::v1 as api;
 

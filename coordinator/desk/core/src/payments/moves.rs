@@ -1,4 +1,4 @@
-//! Movements of a payment's money, as finance hears of them: each once, with the total after it.
+//! Money movements of a payment, as reported to finance: each movement once, with the resulting total.
 
 use stockmesh_proto::feed::v1::{PaymentMove, PaymentMoved, PaymentTender};
 

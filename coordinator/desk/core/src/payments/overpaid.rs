@@ -1,6 +1,6 @@
 //! Money beyond the price of an order: the customer paid twice, or more than it costs. It goes back to the payments that hold it.
 //!
-//! This is no refund of goods: nobody approves it, and the account of an order counts its payments without that money.
+//! This is not a refund of goods: nobody approves it, and the account of an order counts its payments without that money.
 
 use stockmesh_types::Terms;
 

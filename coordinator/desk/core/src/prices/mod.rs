@@ -1,6 +1,6 @@
-//! Changes of the price list: what differs from the list, by how much, and whether a second person decides.
+//! Changes of the price list: which prices differ, by how much, and whether a second person must approve.
 //!
-//! Must not know: who asks, where the list is kept.
+//! Must not know: the caller, where the list is kept.
 
 pub mod orders;
 

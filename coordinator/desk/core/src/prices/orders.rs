@@ -1,4 +1,4 @@
-//! Orders on hold for their prices: their lines against the price list.
+//! Compares the lines of orders on a price hold with the price list.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The service that a parcel goes by: the cheapest that arrives as promised.
+//! Chooses a parcel's carrier service: the cheapest that arrives as promised.
 
 use stockmesh_proto::feed::v1::OrderPromised;
 use stockmesh_proto::feed::v1::entry_body::Fact;

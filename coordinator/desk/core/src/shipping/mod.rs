@@ -1,4 +1,4 @@
-//! Parcels at carriers: rules of what is bought, what a carrier's word means, and when a person has to act.
+//! Parcels at carriers: rules for choosing a service, interpreting scans, and raising exceptions for a person.
 //!
 //! ```text
 //!   rates, promised day ── choice ──▶ service that is bought

@@ -1,4 +1,4 @@
-//! Scans of a parcel, and where it is after them. Carriers repeat scans, and tell them late.
+//! A parcel's scans, and the status that follows from them. Carriers repeat scans and report them late.
 
 use stockmesh_types::ExceptionCode;
 

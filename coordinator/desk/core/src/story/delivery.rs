@@ -1,8 +1,8 @@
-//! Carriers' words in a story: where each parcel is since it left its node.
+//! Carrier scans in a story: where each parcel is since it left its node.
 //!
-//! Scans of carriers are no facts of the network. Without them a story ends when its parcels leave.
+//! Carrier scans are not facts of the network. Without them a story ends when its parcels leave.
 //!
-//! Must not know: where they come from.
+//! Must not know: where scans come from.
 
 use stockmesh_proto::desk::v1::{OrderStory, StoryEvent, StoryParcel};
 

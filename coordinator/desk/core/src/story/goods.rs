@@ -1,4 +1,4 @@
-//! Goods as people say them: `the blue mug`, `2 mugs and tea`, `5 items`.
+//! Goods in everyday words: `the blue mug`, `2 mugs and tea`, `5 items`.
 
 use std::fmt;
 

@@ -3,7 +3,7 @@
 //! Facts come from several writers, in the order of their links. They are sorted by time here, so that the same facts give the same story,
 //! to the byte, whenever they arrived.
 //!
-//! Must not know: the place of facts, the customer.
+//! Must not know: where facts are stored, the customer.
 
 mod delivery;
 mod events;

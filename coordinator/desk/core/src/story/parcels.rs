@@ -1,4 +1,4 @@
-//! Parcels of an order: those that left, and those to come as they are promised.
+//! Parcels of an order: shipped parcels, and future parcels as promised.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,7 @@
-//! The line of events to one endpoint. Events of one subject (an order, an item) go in order; a failed one holds up its
-//! own subject only.
+//! The delivery queue of one endpoint. Events of one subject (an order, an item) go in order; a failed event holds up its own subject only.
 //!
-//! Each event that is under way or failed has a lane. Later events of its subject wait in the log: the lane only notes
-//! that there are some. So a receiver that is down for days costs as many lanes as one that answers.
+//! Each event that is under way or failed has a lane. Later events of its subject wait in the log: the lane only notes that there are some.
+//! So a receiver that is down for days needs no more lanes than a working receiver.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Events for other systems: what a fact tells them, and the order in which an endpoint gets them.
+//! Events for other systems: the events that each fact yields, and their order of delivery to an endpoint.
 //!
 //! ```text
 //!   facts ── events ──▶ the log ── line ──▶ the event to send next ──▶ an endpoint
