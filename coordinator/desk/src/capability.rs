@@ -1,6 +1,6 @@
 //! A capability of the desk: one folder with its tables, its rules, its methods, its pages and its tests.
 //!
-//! The frame knows capabilities by [`CAPABILITIES`] only. `coordinator/desk/README.md` says how the next one is added.
+//! The frame knows capabilities by [`CAPABILITIES`] only. `coordinator/desk/README.md` explains how to add a capability.
 
 use std::sync::Arc;
 

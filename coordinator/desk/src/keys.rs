@@ -1,6 +1,6 @@
-//! Keys of personal data: one for each person, one for the words by which people are found, one for their badges, and one
-//! for links and codes that are sent to customers. All follow from one key in a file that no backup of the desk holds, and
-//! from a salt that is deleted with the person.
+//! Keys of personal data: one for each person, one for the words by which people are found, one for their badges, and one for links and
+//! codes that are sent to customers. All are derived from one key, in a file that no backup of the desk holds, and from a salt that is
+//! deleted with the person.
 //!
 //! Must not know: what is encrypted.
 

@@ -1,4 +1,4 @@
-//! Connections for reading, each read on a snapshot of its own.
+//! Read connections. Each read runs on its own snapshot.
 
 use std::any::Any;
 use std::path::PathBuf;

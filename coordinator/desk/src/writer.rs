@@ -1,6 +1,6 @@
 //! The one writer of the desk's file: a thread that runs all waiting work as one transaction, and answers after the commit.
 //!
-//! Each piece of work stands by itself: a refusal leaves the others as they are. A fault ends the thread, and with it the process.
+//! Each piece of work is independent: its refusal does not affect the others. A fault ends the thread, and with it the process.
 //!
 //! Must not know: the work.
 

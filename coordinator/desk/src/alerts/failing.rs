@@ -1,4 +1,4 @@
-//! Deliveries that keep failing: endpoints of other systems that take nothing, the mail server, shops, payment providers and carriers.
+//! Deliveries that keep failing: endpoints of other systems that accept nothing, the mail server, shops, payment providers and carriers.
 
 use rusqlite::Connection;
 

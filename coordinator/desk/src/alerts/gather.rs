@@ -1,5 +1,5 @@
-//! Open exceptions from everywhere: raised and resolved by facts, as they stand at this desk, and differences in the books. Those without a fact
-//! are events for other systems as well.
+//! Collects open exceptions from three sources: facts that raise and resolve them, this desk's own state, and differences in the books.
+//! Exceptions without a fact also become events for other systems.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Open exceptions, and the people who get them, for programs.
+//! gRPC methods for open exceptions and their recipients.
 
 use std::sync::Arc;
 

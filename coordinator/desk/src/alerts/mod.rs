@@ -1,4 +1,5 @@
-//! Exceptions of all services in one list: each goes to the people who work it off, by mail at once or in a daily list, and to other systems.
+//! Exceptions of all services in one list: each goes to the people who resolve it, by mail at once or in a daily list, and to other
+//! systems.
 //!
 //! ```text
 //!   facts of nodes and the coordinator ────────┐                      ┌─ grpc ──▶ ListOpenExceptions, GET /v1/exceptions

@@ -1,6 +1,6 @@
-//! Sends exceptions to people: new ones a few minutes apart, or all that are open once a day.
+//! Sends exceptions to people: new exceptions every few minutes, or all open exceptions once a day.
 //!
-//! Somebody counts as told once the server has the mail. After a crash in between they may get it twice.
+//! A recipient counts as notified once the mail server has accepted the mail. A crash before that is recorded may send the mail twice.
 
 use std::sync::Arc;
 use std::time::Duration;

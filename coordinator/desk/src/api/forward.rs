@@ -1,4 +1,4 @@
-//! Encoded requests on their way: to the coordinator group, to finance, or to the desk's own methods in this process.
+//! Forwards encoded requests to the coordinator group, to finance, or to the desk's own methods in this process.
 //!
 //! Must not know: JSON.
 

@@ -1,5 +1,5 @@
-//! `Idempotency-Key`: any text that names a request. It is stored with the request id that was drawn for it. A repeat
-//! gets the same id, so that the service knows it as a repeat too: both remember for the same time.
+//! `Idempotency-Key`: any text that names a request. It is stored with the request id that was drawn for it. A repeat gets the same id, so
+//! the service recognises the repeat too. The desk and the service remember requests equally long.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};

@@ -6,7 +6,7 @@
 //!   /v1/openapi.json, /api ── pages, of the same descriptors
 //! ```
 //!
-//! The rules of JSON stand in `stockmesh_desk_core::api`. Must not know: what methods do.
+//! The rules of JSON are in `stockmesh_desk_core::api`. Must not know: what methods do.
 
 mod call;
 mod forward;

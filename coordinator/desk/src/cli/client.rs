@@ -1,4 +1,4 @@
-//! Client commands: one call, shown as asked.
+//! Client commands: each makes one call and prints the answer in the requested format.
 
 use stockmesh_service::Cluster;
 use stockmesh_service::output::OutputFormat;

@@ -1,4 +1,4 @@
-//! `import`: orders of another shop's file. The command shows the outcome of each, and places them only with `--book`.
+//! `import`: orders from another shop's export file. The command shows the outcome of each, and places them only with `--book`.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;

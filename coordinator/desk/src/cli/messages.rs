@@ -1,4 +1,4 @@
-//! `messages`: texts of messages to customers, and what became of each message.
+//! `messages`: texts of messages to customers, and the outcome of each message.
 
 use std::path::PathBuf;
 

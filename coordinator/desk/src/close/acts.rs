@@ -1,4 +1,4 @@
-//! Decisions of people about the books, each carried out by finance's own method, once for each form.
+//! People's decisions about the books. Each is carried out by a method of finance, once for each form.
 
 use stockmesh_desk_core::cases::nth_request;
 use stockmesh_proto::feed::v1::BankLineResolved;

@@ -1,5 +1,5 @@
-//! Bank lines beside their best match. One form a line: Enter accepts what is chosen, arrows choose another match, and the next line has the
-//! focus when the page is back. No script takes part.
+//! Bank lines beside their best match. Each line is a form: Enter accepts the selected match, and arrow keys select another. After the page
+//! reloads, the next line has the focus. No script is used.
 
 use maud::{Markup, html};
 use stockmesh_proto::finance::v1::{BankLineCandidate, OpenBankLine};

@@ -1,4 +1,4 @@
-//! Documents that wait for a person, each with what may be done about it. The person who prepared one never sees a button that approves it.
+//! Documents that wait for a person, each with its available actions. A document's preparer never sees its approve button.
 
 use maud::{Markup, html};
 use stockmesh_proto::finance::v1::{ManualJournal, SupplierInvoice, SupplierPayment};

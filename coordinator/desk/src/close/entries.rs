@@ -1,4 +1,4 @@
-//! Journal entries behind a figure, and the accounts of a month with theirs.
+//! Journal entries behind a figure, and a month's accounts with their entries.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,7 @@
-//! The books: the checklist of a month, and everything in its way, for people who answer for them. All of it works from the keyboard.
+//! Pages for the people responsible for the books: a month's closing checklist and everything that blocks it. All pages work from the
+//! keyboard.
 //!
-//! Finance has the books, the rules and the records. These pages ask it for the person who looks, and keep nothing.
+//! Finance has the books, the rules and the records. These pages call finance on behalf of the viewer, and store nothing.
 //! Must not know: posting rules.
 
 mod acts;

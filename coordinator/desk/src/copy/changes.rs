@@ -1,7 +1,7 @@
-//! Pages that changed since the copy has them, in the memory of the desk, while a copy follows.
+//! In-memory buffer of the changed pages that the copy does not have yet. It is kept while a copy follows the desk.
 //!
-//! The writer adds the pages of each commit before anybody is answered. Only the latest of each page is kept, and none that the copy has on
-//! its disk. A copy that asks for nothing for long costs [`MOST_BYTES`]; then it begins anew.
+//! The writer adds the pages of each commit before any caller is answered. Only the latest version of a page is kept, until the copy has it
+//! on disk. A copy that stops asking costs at most [`MOST_BYTES`]; beyond that it starts over.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! The desk's side of a copy: blocks that differ, pages that changed, and the end of a desk that hands over.
+//! The desk's side of a copy: blocks that differ, pages that changed, and the shutdown of a desk that hands over.
 
 use std::fs::File;
 use std::path::Path;

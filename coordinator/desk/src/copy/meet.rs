@@ -1,7 +1,7 @@
-//! Two machines that serve as one desk: the one that took over last goes on, the other ends and stays down.
+//! Resolves two machines serving as the same desk. The machine that took over last continues; the other stops and stays down.
 //!
-//! A machine that was lost may come back with its old file. It has entries of people that the copy lacks: so the file stays as it is, for a
-//! person to look at.
+//! A machine that was lost may come back with its old file. That file has people's entries that the copy lacks, so it is left unchanged for
+//! a person to inspect.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

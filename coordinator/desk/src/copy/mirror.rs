@@ -1,7 +1,7 @@
-//! The file of a copy: pages and blocks go into it all together or not at all, so that it is whole at every moment, a crash included.
+//! The copy's database file. Pages and blocks are applied atomically, so the file is always consistent, even after a crash.
 //!
-//! A round of changes is written beside the file first (`copy.round`, with a checksum at its end), then into it. Only a copy that never was
-//! whole takes them directly. `copied-until` marks the folder as a copy's from the first bytes on, and says how far it is.
+//! A round of changes is written beside the file first (`copy.round`, with a checksum at its end), then into it. Only a copy that has never
+//! been complete is written directly. `copied-until` marks the folder as a copy from the first bytes on, and records its progress.
 //! Must not know: the source of changes.
 
 use std::fs::{File, OpenOptions};

@@ -5,8 +5,8 @@
 //!   desk.sqlite ── blocks that differ ───┴─ grpc ◀═══ follow ═══┘        standby (status, figures, the command)
 //! ```
 //!
-//! Pages of the file are copied, not entries: so the copy has every table of every capability as it stood at one moment, and no capability
-//! has to think of it. A customer who is erased at the desk is erased there too; the answer waits for the copy.
+//! The file's pages are copied, not entries. So the copy has all tables of all capabilities as of one moment, and no capability needs code
+//! for it. A customer who is erased at the desk is erased there too; the answer waits for the copy.
 //!
 //! Both machines have a certificate of the same desk, and may name each other in `copy_of`: the folder says which of them is the copy.
 //! Must not know: the contents of tables.

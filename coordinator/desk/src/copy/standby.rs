@@ -1,6 +1,6 @@
-//! A copy that waits: it follows its desk, says how far it is, and takes over when an operator says so.
+//! The standby copy: follows its desk, reports its progress, and takes over on an operator's command.
 //!
-//! Every method of a desk but status and take-over is answered with the address of the desk, so that clients which know both go there.
+//! All methods except status and take-over answer with the desk's address, so clients that know both machines go to the desk.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Take-overs as the desk's file remembers them, and what may be missing since the last one.
+//! Take-overs recorded in the desk's file, and the data that may be missing since the latest take-over.
 
 use std::path::Path;
 

@@ -1,7 +1,7 @@
 //! Pages that transactions wrote, read from the log that SQLite keeps beside its file (`desk.sqlite-wal`).
 //!
-//! The format is SQLite's (<https://sqlite.org/fileformat2.html#the_write_ahead_log>), and so is the rule by which a frame counts: its salts
-//! and its checksum go on from those before it, and the last frame of its transaction is there. SQLite reads its log in the same way after
+//! The format is SQLite's (<https://sqlite.org/fileformat2.html#the_write_ahead_log>). So is the rule for a valid frame: its salts and
+//! checksum continue from the previous frames, and the last frame of its transaction is present. SQLite reads its log in the same way after
 //! a crash.
 //!
 //! Only for the file's one writer, after each commit: SQLite begins the log anew only when a later transaction writes.

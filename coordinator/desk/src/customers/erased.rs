@@ -1,4 +1,4 @@
-//! Erased customers, as a list beside the desk's file: a restored backup has them again, and the list removes them.
+//! The list of erased customers, kept beside the desk's file. It erases them again when a restored backup brings them back.
 //!
 //! One line each: milliseconds since 1970-01-01T00:00:00Z, a blank, the reference. It is written and synced before anything is deleted.
 

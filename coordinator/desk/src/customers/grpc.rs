@@ -1,4 +1,4 @@
-//! Customers for programs.
+//! gRPC methods for customers.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! One call takes an order together with its customer. The desk keeps the customer, and places the order at the coordinator under the same
 //! id, in the caller's name.
 //!
-//! The customer is stored first, so that no order comes without one. A repeat finds the reference of the first call, and places the same
-//! order again.
+//! The customer is stored first, so that no order exists without its customer. A repeat finds the reference of the first call, and places
+//! the same order again.
 
 use stockmesh_desk_core::customers::{check, email_of, updated};
 use stockmesh_proto::common::v1::{Order, PartyRef};

@@ -1,4 +1,4 @@
-//! Decisions for programs.
+//! gRPC methods for decisions.
 
 use std::sync::Arc;
 

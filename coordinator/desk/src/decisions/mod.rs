@@ -5,8 +5,8 @@
 //!   person ── decide ──▶ tables, outbox ══ feed, pulled by the node ══▶ node judges and carries out
 //! ```
 //!
-//! The node judges each decision by its own table of access, with the person's name and roles; this desk only refuses early what the node
-//! would refuse anyway.
+//! The node judges each decision by its own table of access, with the person's name and roles; this desk only refuses early the decisions
+//! that the node would refuse anyway.
 //! Must not know: how nodes carry decisions out.
 
 mod grpc;

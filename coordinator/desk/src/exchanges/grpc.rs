@@ -1,4 +1,4 @@
-//! Exchanges for programs.
+//! gRPC methods for exchanges.
 
 use std::sync::Arc;
 

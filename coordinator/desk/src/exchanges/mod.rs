@@ -1,4 +1,4 @@
-//! Exchanges: goods of an order are replaced by a new order, or sent again, and the refund of the old ones pays for it.
+//! Exchanges: goods of an order are replaced by a new order, or sent again, and the refund of the old goods pays for the new order.
 //!
 //! ```text
 //!   person ── tables (once for each request) ── steps ──▶ coordinator: new order, return, refund
@@ -6,9 +6,9 @@
 //!                  └── work: goes on after a crash, and when the old goods were inspected
 //! ```
 //!
-//! The new order begins with a hold for payment. The desk lifts it as for every order, once refund and payments cover the price.
-//! Each step may be repeated: the coordinator knows orders, authorisations and refunds by ids that follow from the request.
-//! Must not know: payments, except that one of the old order may pay for the new one.
+//! The new order begins with a hold for payment. The desk lifts the hold as for every order, once refund and payments cover the price. Each
+//! step may be repeated: the coordinator knows orders, authorisations and refunds by ids that follow from the request.
+//! Must not know: payments, except that a payment of the old order may pay for the new order.
 
 mod grpc;
 mod pages;

@@ -1,4 +1,4 @@
-//! Exchanges on the page of an order: a form, its effects, and the list of those that there are.
+//! Exchanges on the page of an order: a form, its effects, and the list of existing exchanges.
 
 use std::sync::Arc;
 

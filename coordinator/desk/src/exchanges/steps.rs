@@ -1,4 +1,4 @@
-//! Steps of an exchange, each by a method that the coordinator has for everybody. They are asked for in the name of the person who wants it.
+//! Steps of an exchange. Each step calls a public method of the coordinator on behalf of the requesting person.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Goes on with exchanges by itself: after a crash, when a service answers again, and when old goods were inspected.
+//! Resumes exchanges in the background: after a crash, when a service answers again, and when old goods were inspected.
 
 use std::sync::Arc;
 use std::time::Duration;

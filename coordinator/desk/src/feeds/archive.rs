@@ -1,5 +1,5 @@
 //! Reads nodes' facts from finance's archive, feed by feed, from the desk's own cursors. It also reads the coordinator's feed to finance up
-//! to the moment at which this desk got a feed of its own: earlier orders are found too.
+//! to the start of this desk's own feed, so that earlier orders are found too.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
-//! Facts in: the coordinator's feed to this desk, and nodes' facts from finance's archive.
+//! Incoming facts: the coordinator's feed to this desk, and nodes' facts from finance's archive.
 //!
 //! The archive has nodes' facts from the first day on. A desk that begins late or comes back from a backup needs no other source, sites
-//! send nothing more over their links, and nodes need not keep entries for a further reader. The price: while finance is down, parcels that
-//! leave show later.
+//! send nothing more over their links, and nodes need not keep entries for a further reader. The drawback: while finance is down, shipped
+//! parcels appear late.
 //!
 //! Must not know: the meaning of facts.
 

@@ -1,6 +1,6 @@
-//! Figures of sites, for the people who answer for them: finance's metrics by site, each with its definition and its trend.
+//! Figures of sites, for the people responsible for them: finance's metrics by site, each with its definition and its trend.
 //!
-//! Managers see their own sites, beside what all sites come to; finance judges that.
+//! Managers see their own sites, beside the figures for all sites. Finance enforces that access.
 //! Must not know: how a metric is made.
 
 mod chart;

@@ -1,5 +1,5 @@
-//! Orders of other shops' files: as requests of the network ([`order`]), and a look at them before anything is placed. Files are read by
-//! `stockmesh-formats`, where the person is; they never come here.
+//! Orders from other shops' files: conversion to requests of the network ([`order`]), and a preview before anything is placed.
+//! `stockmesh-formats` reads the files on the user's machine; they never reach the desk.
 //!
 //! Must not know: customers' tables, formats of files.
 

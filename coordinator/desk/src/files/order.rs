@@ -1,4 +1,4 @@
-//! Orders of a shop as requests of the network, whose totals are the shop's to the minor unit.
+//! Converts a shop's orders to requests of the network. Their totals equal the shop's to the minor unit.
 //!
 //! A shop states each tax once for the whole order. It is spread over the lines by their value, so that the sum is the
 //! shop's. A single line may differ from its rate by a minor unit. With several rates, each line gets a part of every

@@ -1,7 +1,7 @@
 //! Gift cards with their balances. A payment by gift card lowers its balance, and a refund raises it. An unknown
 //! number belongs to another system: its payments are accepted without a check.
 //!
-//! A number is as good as money, so cards are kept by keyed hashes of them.
+//! A number is as good as money, so cards are kept under keyed hashes of their numbers.
 //!
 //! Must not know: payments, the books.
 

@@ -1,4 +1,4 @@
-//! Messages for programs, and the common part of gRPC and pages.
+//! gRPC methods for messages, and the code that they share with pages.
 
 use std::sync::Arc;
 

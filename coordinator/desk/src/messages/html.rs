@@ -1,4 +1,4 @@
-//! The HTML part of a message: mail programs take few styles, and only beside each element. Text of people is escaped by maud.
+//! The HTML part of a message: mail clients support few styles, and only inline. User text is escaped by maud.
 
 use maud::{DOCTYPE, Markup, html};
 use stockmesh_desk_core::messages::{Block, Letter, Span};

@@ -1,7 +1,7 @@
 //! Writes the messages that are due for orders with new facts, in the transaction that moves the cursor.
 //!
-//! Facts are read in the order in which the desk keeps them. No message is written about facts from before mail was set
-//! up, nor, after a restore, about those that the lost file may have written of.
+//! Facts are read in the order in which the desk keeps them. Facts from before mail was set up get no message. After a restore, neither do
+//! facts for which the lost file may already have had a message.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Messages to customers by mail: ordered, ready to be fetched, late, shipped, refunded.
+//! Messages to customers by mail: ordered, ready for pickup, late, shipped, refunded.
 //!
 //! ```text
 //!   kept facts ── look ──▶ messages that wait ── content ──▶ letter ── html, outlet ──▶ mail server, or a folder
@@ -6,8 +6,9 @@
 //!                              └───────── what became of it ◀─────────────┘
 //! ```
 //!
-//! The rules of due messages and of their texts stand in `stockmesh_desk_core::messages`. A message is written once, and sent until a server
-//! has it. Names, addresses and texts are put together when it is sent: nothing of them is kept, and erased customers get nothing.
+//! The rules of due messages and of their texts are in `stockmesh_desk_core::messages`. A message is written once, and retried until a
+//! server accepts it. Names, addresses and texts are put together when it is sent: nothing of them is kept, and erased customers get
+//! nothing.
 //! Must not know: how customers are kept.
 
 mod content;

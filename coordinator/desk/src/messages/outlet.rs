@@ -1,7 +1,8 @@
-//! The way out for mails: a mail server, or a folder for those who try things out.
+//! Mail delivery: to a mail server, or to a folder for trials.
 //!
-//! SMTP says of a mail that it was taken, refused for good or for now. A connection that breaks after the mail was sent says nothing: the mail
-//! is sent again under the same Message-ID, and the customer may get it twice. Answers of servers name addresses: only their codes are kept.
+//! SMTP reports a mail as accepted, permanently refused or temporarily refused. If the connection breaks after sending, the outcome is
+//! unknown: the mail is resent under the same Message-ID, and the customer may get it twice. Server replies contain addresses, so only
+//! their codes are stored.
 //! Must not know: orders, texts.
 
 use std::io::Write;

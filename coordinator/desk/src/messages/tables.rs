@@ -1,5 +1,5 @@
-//! Tables of messages: texts of people, what was written for each order, and how far facts were read. No name, no address and no text of a
-//! message is kept.
+//! Tables of messages: people's templates, the messages written for each order, and the cursor over facts. No name, no address and no text
+//! of a message is kept.
 
 use rusqlite::{Connection, OptionalExtension, Row as SqlRow, params};
 use stockmesh_desk_core::messages::{Kind, Written, usual};

@@ -1,4 +1,4 @@
-//! Mails against a small server: taken, refused for good, for now, and a connection that breaks after the mail was sent.
+//! Mails against a small server: accepted, refused permanently, refused temporarily, and a connection that breaks after the mail was sent.
 
 use stockmesh_types::Reason;
 

@@ -1,7 +1,7 @@
-//! Writes and sends messages, beside requests.
+//! Writes and sends messages, in the background.
 //!
-//! The outcome of a mail is kept before the next one goes by the same connection. After a crash in between, one mail for each connection may go
-//! twice, under the same Message-ID.
+//! The outcome of a mail is stored before the next mail is sent on the same connection. After a crash in between, one mail for each
+//! connection may go twice, under the same Message-ID.
 
 use std::sync::Arc;
 use std::time::Duration;

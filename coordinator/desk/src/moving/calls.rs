@@ -1,4 +1,4 @@
-//! Calls of any service by the path of a method, for the person who moves in.
+//! Calls of any service by the path of a method, on behalf of the person who runs the migration.
 //!
 //! Must not know: the meaning of a call.
 

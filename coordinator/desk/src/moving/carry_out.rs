@@ -1,4 +1,4 @@
-//! Carries a document out by the method that people call for it. The same request id gives the same answer, so that it may be repeated.
+//! Executes a document through its ordinary public method. The same request id gives the same answer, so the call may be repeated.
 //!
 //! Must not know: rows, the order of documents.
 

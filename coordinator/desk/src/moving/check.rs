@@ -1,6 +1,6 @@
-//! Has services check documents, and changes nothing.
+//! Asks the services to check documents. Changes nothing.
 //!
-//! Documents of one folder depend on each other: a refusal for items that the same folder brings is left out.
+//! Documents of one folder depend on each other, so a refusal is ignored if it concerns items that the same folder creates.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

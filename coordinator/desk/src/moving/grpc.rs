@@ -1,4 +1,4 @@
-//! Moves for programs: rows, documents, and what became of them.
+//! gRPC methods for moves: rows, documents and their outcomes.
 
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};

@@ -1,5 +1,5 @@
-//! Moving in from another system: documents of a move are kept, carried out by the methods that people call for them, and remembered row by
-//! row, so that a second run books nothing twice.
+//! Migration from another system. The documents of a move are stored and then executed through the ordinary public methods. Each row is
+//! remembered, so a second run books nothing twice.
 //!
 //! ```text
 //!   command line ── rows ──▶ tables: new, booked, changed
@@ -10,7 +10,7 @@
 //! A document is stored before it is carried out, with the id of its request. After a crash the next run carries it out again under the same
 //! id, which takes effect once.
 //!
-//! Must not know: files, which `stockmesh_desk_core::moving` reads where the person is.
+//! Must not know: files, which `stockmesh_desk_core::moving` reads on the user's machine.
 
 mod approve;
 mod calls;

@@ -1,4 +1,4 @@
-//! Opening stock on its way to a site: as a decision that the node pulls, so that sites behind a cut link or a router get it as well.
+//! Sends opening stock to a site as a decision that the node pulls. So it also reaches sites behind a cut link or a router.
 
 use std::sync::Arc;
 

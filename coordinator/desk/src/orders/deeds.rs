@@ -1,4 +1,4 @@
-//! Actions of people on an order: read from a form, shown with its effect, and carried out by the coordinator's own methods.
+//! People's actions on an order. Each is read from a form, previewed with its effect, and carried out by the coordinator's own methods.
 //!
 //! Each form has an id. Sent twice, it takes effect once: the coordinator gives its first answer again.
 

@@ -1,4 +1,4 @@
-//! Stories for programs, and the common part of gRPC, pages and JSON.
+//! gRPC methods for stories, and the code that they share with pages and JSON.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! Questions to the coordinator for each look at a story: descriptions of items, and expected days of missing goods. Without an answer a
-//! story has item numbers, and no day.
+//! Queries to the coordinator for each view of a story: item descriptions, and expected dates of missing goods. Without an answer, the
+//! story shows item numbers and no date.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};

@@ -1,4 +1,4 @@
-//! How an order stands at the coordinator, beside its story: lines, account, refunds. Asked for the person who looks.
+//! An order's current state at the coordinator, shown beside its story: lines, account, refunds. Fetched on behalf of the viewer.
 
 use stockmesh_desk_core::effects::Standing;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;

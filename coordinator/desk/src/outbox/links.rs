@@ -1,4 +1,4 @@
-//! Ends of the desk's feeds, for links that wait for entries.
+//! Latest positions of the desk's feeds, for links that wait for entries.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};

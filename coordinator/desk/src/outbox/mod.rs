@@ -4,9 +4,10 @@
 //!   capability ── append, in its own transaction ──▶ tables ── tell, after the commit ──▶ links ── grpc ══▶ consumer
 //! ```
 //!
-//! An entry is deleted once its consumer has it. Entries for finance stay, because its books may go on from a backup. A
-//! desk that goes on from a backup, or as the copy of a lost one, begins its feeds anew, and entries may come twice: a
-//! consumer knows each by its id. Must not know: the meaning of entries.
+//! An entry is deleted once its consumer has it. Entries for finance stay, because its books may be restored from a backup. A desk that is
+//! restored from a backup, or takes over as the copy of a lost desk, begins its feeds anew. Entries may then come twice: a consumer knows
+//! each by its id.
+//! Must not know: the meaning of entries.
 
 mod grpc;
 mod links;

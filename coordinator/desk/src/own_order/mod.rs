@@ -1,7 +1,8 @@
-//! The page of an order for its customer, without an account: where the parcels are, what was paid and paid back, payment of what is owed, and the start of a return.
+//! The customer's own order page, which needs no account. It tracks parcels, shows payments and refunds, takes payment of the amount owed,
+//! and starts returns.
 //!
-//! Messages lead there by a link that nobody can guess. Only its hash is kept, and it ends some months after the last message. The page shows what the
-//! reader of those messages knows: no name, no address, no site but the one where goods wait to be fetched.
+//! Messages carry an unguessable link to the page. Only the link's hash is stored, and the link expires some months after the last message.
+//! The page shows only what the messages already tell: no name, no address, and no site except the pickup site.
 //! Must not know: texts of messages.
 
 mod links;

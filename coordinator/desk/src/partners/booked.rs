@@ -1,4 +1,4 @@
-//! Outcome of a file, from the fates of its documents.
+//! Outcome of a file, derived from the outcomes of its documents.
 
 use rusqlite::Connection;
 use stockmesh_types::Reject;

@@ -1,4 +1,5 @@
-//! The last stock report of a warehouse beside the stock of its node. Differences are exceptions, and none is applied by itself: a person makes a count of it.
+//! Compares a warehouse's last stock report with the stock of its node. Differences become exceptions. None is applied automatically: a
+//! person turns it into a count.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! Files that `import` takes by hand: orders, payouts, bank statements, suppliers' invoices.
 //!
-//! Sound documents are booked. One that can't be booked, or that differs from the books, waits for a person; so does a file of no known format. A person who
-//! looked has the file booked in their own name, differences included.
+//! Valid documents are booked. A document that can't be booked, or that differs from the books, waits for a person. So does a file of
+//! unknown format. After review, the person has the file booked in their own name, differences included.
 
 use stockmesh_formats::kept::Kept;
 use stockmesh_formats::orders::{ShopOrder, State as ShopState};

@@ -1,4 +1,4 @@
-//! Partners for programs and people.
+//! gRPC methods for partners, used by programs and people.
 
 use std::sync::Arc;
 use std::time::Duration;

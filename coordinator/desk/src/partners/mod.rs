@@ -1,4 +1,4 @@
-//! Partners who exchange files: banks, shops and suppliers by folders, and warehouses that know nothing but files.
+//! Partners who exchange files: banks, shops and suppliers by folders, and warehouses whose only interface is files.
 //!
 //! ```text
 //!   folder ── watch ──▶ documents ── orders, payouts, statements, invoices ──▶ coordinator, finance
@@ -7,8 +7,8 @@
 //!   open work of that node ── send ──▶ 940, and 997 for what came ──▶ folder
 //! ```
 //!
-//! The node of a warehouse is an ordinary one, whose process runs with the others. The desk calls it in the name of the partner's system. Each file is taken
-//! once ([`watch`]); a part that needs a person is an exception until somebody has settled it.
+//! The node of a warehouse is an ordinary node, whose process runs with the other nodes. The desk calls it in the name of the partner's
+//! system. Each file is taken once ([`watch`]); a part that needs a person is an exception until somebody has settled it.
 //!
 //! Must not know: rules of formats, posting rules, what a node does with a command.
 

@@ -1,4 +1,4 @@
-//! Files for partners: shipping orders (940) for new work of their node, and answers (997) to what they brought.
+//! Files for partners: shipping orders (940) for new work of their node, and acknowledgements (997) of their files.
 //!
 //! Each is numbered and kept before it is written. A file that was written before a crash is written once more under its name and number, and the partner takes
 //! it once.

@@ -1,4 +1,4 @@
-//! The node that stands for a partner's warehouse: an ordinary node, called in the name of the partner's system or of a person.
+//! The node that represents a partner's warehouse: an ordinary node, called in the name of the partner's system or of a person.
 
 use stockmesh_desk_core::partners::Command;
 use stockmesh_proto::common::v1::StockKey;

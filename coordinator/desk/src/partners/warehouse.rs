@@ -1,6 +1,7 @@
-//! Files of a warehouse: 945, 944, 846 and 997. Each document becomes commands of the node that stands for the warehouse, which are kept before they are sent.
+//! Files of a warehouse: 945, 944, 846 and 997. Each document becomes commands to the node that represents the warehouse. The commands are
+//! stored before they are sent.
 //!
-//! Documents are booked in the order of the file. One that is refused leaves the others.
+//! Documents are booked in the order of the file. A refused document does not affect the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -4,7 +4,7 @@
 //!   found twice alike ── register ──▶ moved to taken/ ── book ──▶ booked | waits | moved to refused/, with a text beside it
 //! ```
 //!
-//! Each arrow is kept before the next begins, and each can be repeated: a crash at any moment takes effect once.
+//! Each step is stored before the next begins, and can be repeated. So a file takes effect once, even after a crash at any point.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

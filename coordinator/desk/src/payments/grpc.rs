@@ -1,4 +1,4 @@
-//! Payments for programs.
+//! gRPC methods for payments.
 
 use std::sync::Arc;
 

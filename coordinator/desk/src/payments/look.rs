@@ -1,4 +1,4 @@
-//! Looks at orders with news: their claims and payments become commands and exceptions, in one transaction.
+//! Processes orders with news: derives commands and exceptions from their claims and payments, in one transaction.
 
 use std::collections::BTreeSet;
 

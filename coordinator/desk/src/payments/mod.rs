@@ -7,8 +7,8 @@
 //!              └─ moves ══ feed, pulled by finance ══▶ books
 //! ```
 //!
-//! Rules stand in `stockmesh_desk_core::payments`. A command is stored before it is sent, with an idempotency key, and repeated until it is
-//! answered; the provider is asked first whether an earlier attempt took effect. Orders without payments cost one look-up for each fact.
+//! The rules are in `stockmesh_desk_core::payments`. A command is stored before it is sent, with an idempotency key, and repeated until it
+//! is answered; the provider is asked first whether an earlier attempt took effect. Orders without payments cost one look-up for each fact.
 //! Must not know: customers.
 
 mod coordinator;

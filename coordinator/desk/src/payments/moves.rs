@@ -1,7 +1,7 @@
 //! Movements of payments for finance: stored in the transaction that changes the payment, and handed over in order.
 //!
-//! Finance pulls a feed of this desk. It keeps every entry, so that books which go on from a backup take them again. Finance hears nothing of orders
-//! that the desk does not know: customers pay for some that are never placed.
+//! Finance pulls a feed of this desk. The feed keeps every entry, so that books restored from a backup can read them again. Finance hears
+//! nothing of orders that the desk does not know: customers pay for some that are never placed.
 
 use prost::Message;
 use rusqlite::{Connection, params};

@@ -1,4 +1,4 @@
-//! The address for events of the payment provider.
+//! The HTTP endpoint for the payment provider's events.
 
 use std::sync::Arc;
 

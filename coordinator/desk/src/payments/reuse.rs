@@ -1,4 +1,4 @@
-//! The card of one order pays for another one: its goods were exchanged for dearer ones.
+//! Reuses an order's card for another order, when its goods were exchanged for more expensive goods.
 
 use rusqlite::{Connection, params};
 use stockmesh_desk_core::payments::{Amounts, Kind, Payment};

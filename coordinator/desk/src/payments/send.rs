@@ -1,4 +1,4 @@
-//! Commands on their way: counted before they are sent, and changed by their answer, each in a transaction.
+//! Sends commands. One transaction counts a command before it is sent, and another applies its answer.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! The way of an order's money, for its page: goods that paid for it, and each refund followed to the payment that gets it.
+//! The money trail on an order's page: goods that paid for the order, and the payment that receives each refund.
 
 use std::collections::{BTreeMap, BTreeSet};
 

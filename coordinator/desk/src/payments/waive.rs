@@ -1,5 +1,5 @@
-//! Amounts that a customer need not pay: one person asks, and another one decides. They count as paid from then on, and lower the price of the goods
-//! once these have left.
+//! Waivers: amounts that a customer need not pay. One person requests a waiver, and a second person decides. The amount then counts as
+//! paid, and lowers the price of the goods once they have shipped.
 
 use rusqlite::Connection;
 use stockmesh_desk_core::payments::{Amounts, Kind, Payment, Refund, unpaid_minor};

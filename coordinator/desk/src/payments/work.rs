@@ -1,6 +1,6 @@
-//! Work beside requests: looks at orders with news, and carries their commands out.
+//! Background work: processes orders with news, and carries out their commands.
 //!
-//! A slow or silent provider takes its own places only: everything else of the desk, and the coordinator's commands, go on.
+//! A slow or silent provider blocks only its own slots. The rest of the desk, and commands to the coordinator, continue.
 
 use std::sync::Arc;
 use std::time::Duration;

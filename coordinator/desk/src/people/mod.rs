@@ -1,6 +1,6 @@
 //! People and systems that sign in at the desk: accounts with roles, sessions, and the log of actions.
 //!
-//! A session stands for a principal with roles, as a certificate does elsewhere; the table of access judges both. An operator with a
+//! A session stands for a principal with roles, as a certificate does elsewhere. The access table applies to both. An operator with a
 //! certificate makes the first accounts. People whom the company's identity provider vouches for need no account ([`provider`]). People who
 //! work at a site have a badge ([`badges`]).
 //! Must not know: the work of people at the desk.

@@ -1,4 +1,4 @@
-//! People for whom the desk goes on later: by name, with the roles that they have now.
+//! People on whose behalf the desk continues work later. They are looked up by name, with their current roles where those are known.
 
 use std::sync::Arc;
 

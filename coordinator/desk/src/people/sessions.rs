@@ -1,4 +1,5 @@
-//! The gate: names and passwords become sessions, sessions and keys become principals with roles. Guesses take ever longer.
+//! Authentication: turns names and passwords into sessions, and sessions and keys into principals with roles. The delay grows with each
+//! failed attempt.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

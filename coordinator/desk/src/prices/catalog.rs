@@ -1,4 +1,4 @@
-//! Items of a change that the catalog does not have: a mistyped number would get a price that nobody sees.
+//! Finds items in a price change that the catalog lacks. A mistyped item number would get a price that nobody sees.
 
 use std::collections::BTreeSet;
 

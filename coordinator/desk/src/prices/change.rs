@@ -1,4 +1,4 @@
-//! Changes of the list: looked at, made at once, or kept until a second person decides.
+//! Changes of the price list: previewed, applied at once, or kept until a second person decides.
 
 use std::sync::Arc;
 

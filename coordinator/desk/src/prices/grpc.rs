@@ -1,4 +1,4 @@
-//! The price list for programs.
+//! gRPC methods for the price list.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

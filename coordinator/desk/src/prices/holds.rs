@@ -1,4 +1,4 @@
-//! Orders on hold for their prices: the desk compares them with the list, and lets them go or writes the reason on the hold.
+//! Orders on hold for their prices: the desk compares them with the list, and either lifts the hold or writes the reason on it.
 //!
 //! Orders that are left to a person are compared again when the list changes.
 

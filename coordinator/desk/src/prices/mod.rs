@@ -7,7 +7,7 @@
 //!                                   └──────────────────────────────────────────────────▶ holds: lifted, or left to a person
 //! ```
 //!
-//! Prices are worked out by `stockmesh-pricing`, which nodes and the coordinator have too; rules of changes stand in
+//! Prices are worked out by `stockmesh-pricing`, which nodes and the coordinator have too; rules of changes are in
 //! `stockmesh_desk_core::prices`.
 //! Must not know: customers, payments.
 

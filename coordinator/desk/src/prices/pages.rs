@@ -1,4 +1,4 @@
-//! Pages of the price list: what counts on a day, one item with its history, changes that wait, and files.
+//! Pages of the price list: prices in force on a day, one item with its history, pending changes, and files.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};

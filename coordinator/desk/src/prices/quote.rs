@@ -1,6 +1,6 @@
-//! Baskets priced by the list, with the desk's signature over their prices.
+//! Prices baskets by the list, and signs their prices as the desk.
 //!
-//! The key follows from the desk's own (`customer_key`), so a copy that takes over signs alike.
+//! The signing key is derived from the desk's key (`customer_key`), so a copy that takes over makes the same signatures.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,4 @@
-//! Prices for counters: each node fetches those of its channel that were set since its last question, and reports the prices that people
-//! entered in place of them.
+//! Prices for counters. Each node fetches its channel's prices that were set since its last request, and reports manual price overrides.
 //!
 //! A position is the number of a change and its id. A file restored from a backup may have another change under that number: the node
 //! starts over.

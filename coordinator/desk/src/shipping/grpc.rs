@@ -1,4 +1,4 @@
-//! Parcels for programs and people.
+//! gRPC methods for parcels, used by programs and people.
 
 use std::sync::Arc;
 

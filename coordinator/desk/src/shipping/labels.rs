@@ -1,8 +1,8 @@
 //! Labels for nodes: one parcel gets one label, however often it is asked for.
 //!
-//! The shipment's reference at the carrier is stored before its label is bought, and buying a shipment succeeds once. So a question that ran out
-//! of time, a crash and two questions at a time all end with the same label. Nothing is bought unless a node asks: nodes repeat their questions, and
-//! the desk keeps no queue.
+//! The shipment's reference at the carrier is stored before its label is bought, and buying a shipment succeeds once. So a timeout, a crash
+//! and two concurrent requests all end with the same label. Nothing is bought unless a node asks: nodes repeat their requests, and the desk
+//! keeps no queue.
 
 use std::sync::Arc;
 

@@ -6,11 +6,12 @@
 //!                              └──▶ stories, events for other systems, exceptions
 //! ```
 //!
-//! The desk talks to the carrier, and never a node: sites stand behind NAT, the key of the carrier's account belongs at one place, and the desk has
-//! the address. A node asks when goods are packed, not when its work arrives: a label costs money, and only then weight and contents are known. It keeps
-//! the label for its printer. With its link cut it prints a label of its own, and gets the carrier's later (`node/src/recipients/labels.rs`).
+//! Only the desk talks to the carrier: sites stand behind NAT, the key of the carrier's account belongs in one place, and the desk has the
+//! address. A node asks when goods are packed, not when its work arrives: a label costs money, and only then weight and contents are known.
+//! The node keeps the label for its printer. With its link cut it prints a label of its own, and gets the carrier's later
+//! (`node/src/recipients/labels.rs`).
 //!
-//! Rules stand in `stockmesh_desk_core::shipping`. Tables hold no names: labels are fetched from the carrier when they are wanted.
+//! The rules are in `stockmesh_desk_core::shipping`. Tables hold no names: labels are fetched from the carrier when they are wanted.
 //! Must not know: customers' tables.
 
 pub mod carrier;

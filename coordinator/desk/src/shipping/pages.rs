@@ -1,4 +1,4 @@
-//! The address for events of the carrier.
+//! The HTTP endpoint for the carrier's events.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Labels and carriers' words against a small EasyPost that is slow, busy, down and forgetful.
+//! Labels and carrier scans against a small EasyPost that is slow, busy, down and forgetful.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,6 +1,6 @@
-//! Where parcels are: carriers say it by events, and are asked in case one got lost. Both ways end here.
+//! Parcel tracking. Carriers send events, and are also polled in case an event was lost. This module handles both.
 //!
-//! Carriers tell all scans each time, with the time of their last change: what comes again, or late, changes nothing.
+//! Carriers send all scans each time, with the time of their last change. So repeated or late reports change nothing.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Shops for programs and people.
+//! gRPC methods for shops, used by programs and people.
 
 use std::sync::Arc;
 

@@ -7,9 +7,9 @@
 //!   shop ◀── units that can be promised ── stock ◀── coordinator
 //! ```
 //!
-//! The desk asks the shop, which needs no way for it but its API. An order with news on either side is looked at until both agree
-//! (`stockmesh_desk_core::shops`); its row says when. Nothing else is queued, so that a shop that is away for days costs no more than the rows of its
-//! orders. Must not know: the shops' interfaces, which stand behind [`port`].
+//! The desk polls the shop, so the shop needs nothing but its API. An order that changed on either side is reconciled until both agree
+//! (`stockmesh_desk_core::shops`); its row says when to check next. Nothing else is queued, so that a shop that is down for days costs no
+//! more than the rows of its orders. Must not know: the shops' interfaces, which are behind [`port`].
 
 mod grpc;
 mod orders;

@@ -1,7 +1,7 @@
-//! Orders of a shop: changes there are read, and each order with news on either side is looked at until both agree.
+//! Orders of a shop: reads the shop's changes, and reconciles each order that changed on either side until both agree.
 //!
-//! A shop that does not answer stops all of its orders, and each goes on within a minute once it does. While it is away,
-//! reservations that it made are kept: some of them are orders that the desk has not heard of.
+//! If a shop does not answer, all of its orders pause. They resume within a minute of its return. While the shop is down, reservations that
+//! it made are kept: some of them are orders that the desk has not heard of.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

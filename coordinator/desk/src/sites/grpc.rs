@@ -1,4 +1,4 @@
-//! The service for nodes: each gets the recipients of its own orders, the badges of its own people, and reports what waits there.
+//! The service for nodes. Each node fetches the recipients of its orders and the badges of its people, and reports its pending matters.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! Service for sites: nodes dial the desk, fetch the names and addresses of their own orders and the badges of their people, and report what
-//! waits there for a second person.
+//! Service for sites: nodes dial the desk, fetch the names and addresses of their own orders and the badges of their people, and report
+//! matters that wait there for a second person.
 //!
 //! An order concerns a node once it was promised there, or the node took it on. Names and addresses stay out of feeds, which never forget:
 //! a node deletes them in time, and at once when the desk reports that a customer was erased.

@@ -1,4 +1,4 @@
-//! Work on the file itself: a copy while the desk runs, a copy put in place, and everything that follows from facts made anew.
+//! Operations on the file itself: backs it up while the desk runs, restores a backup, and rebuilds all data derived from facts.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};

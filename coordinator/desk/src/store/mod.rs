@@ -1,7 +1,7 @@
 //! The desk's file: SQLite, one writer, any number of readers.
 //!
-//! `schema.sql` has the tables of the frame; capabilities bring theirs as steps, each taken once. WAL mode with `synchronous=FULL`:
-//! answered changes are durable.
+//! `schema.sql` has the tables of the frame; capabilities add their tables as migration steps, each applied once. WAL mode with
+//! `synchronous=FULL`: answered changes are durable.
 //!
 //! Must not know: the tables of capabilities.
 

@@ -1,5 +1,5 @@
-//! Approvals that wait for a second person, at the coordinator and in finance. The person who asked for it is told that it waits, and never offered to
-//! approve it.
+//! Approvals that wait for a second person, at the coordinator and in finance. The requester sees that an approval is pending, but is never
+//! offered to approve it.
 
 use stockmesh_proto::convert::{principal, principal_text};
 use stockmesh_proto::finance::v1::journal_service_client::JournalServiceClient;

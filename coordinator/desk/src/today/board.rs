@@ -1,4 +1,4 @@
-//! Everything that the page shows, put together from the services that know it, for the person who looks.
+//! Collects the content of the page from the services, on behalf of the viewer.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

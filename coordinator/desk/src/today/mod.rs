@@ -1,6 +1,6 @@
-//! Today: what waits for a person, over all sites and services, with a way out of each case in one step.
+//! The Today page: cases that wait for a person at all sites and services, each with a one-step resolution.
 //!
-//! Exceptions, holds and approvals stand at the services that raised them, and are asked for there each time. Only the work that sites still
+//! Exceptions, holds and approvals stay at the services that raised them, and are fetched for each view. Only the work that sites still
 //! have to ship is kept here, from facts.
 //! Must not know: customers.
 

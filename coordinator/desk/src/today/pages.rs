@@ -1,4 +1,4 @@
-//! The page of today, a case of it, and a refund that waits for a second person.
+//! Pages for Today, for one of its cases, and for a refund that waits for a second person.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Transfers that somebody asked for: a planner lets them go, or not. One that goes binds its stock, and its source gets the work.
+//! Requested transfers, for a planner to release or reject. A released transfer allocates its stock, and its source gets the work.
 
 use futures::StreamExt as _;
 use maud::{Markup, html};

@@ -1,4 +1,4 @@
-//! Ways out of a case: the one that is proposed, and who may take it.
+//! Resolutions of a case: the proposed action, and the people who may take it.
 
 use std::collections::BTreeSet;
 

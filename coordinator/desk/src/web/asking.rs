@@ -1,5 +1,4 @@
-//! Calls to other services for the person who looks at a page or pressed a button there. The called service judges their roles, and records
-//! them.
+//! Calls to other services on behalf of a page's user. The called service checks the user's roles and records the user.
 //!
 //! Must not know: the meaning of a call.
 

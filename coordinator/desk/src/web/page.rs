@@ -1,4 +1,4 @@
-//! The frame of a page: one stylesheet, one bar, and the capability's part between them. Text of people is escaped by maud.
+//! The frame of a page: one stylesheet, one bar, and the capability's part between them. User text is escaped by maud.
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};

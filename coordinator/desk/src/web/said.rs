@@ -1,5 +1,4 @@
-//! Answers to forms, shown on the page that follows. A reload sends nothing again, and no address can make the page
-//! show a text.
+//! Answers to forms, shown on the page that follows. A reload resubmits nothing, and a crafted URL can't make the page show a text.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};

@@ -1,5 +1,5 @@
-//! Stock that can be promised, as events: the coordinator tells totals as they change, while some endpoint wants them. The first totals are no
-//! change, and make no event. Of each item the log keeps the latest event.
+//! Availability events. The coordinator streams changed totals while any endpoint subscribes to them. The initial totals produce no event.
+//! The log keeps the latest event of each item.
 
 use std::sync::Arc;
 use std::time::Duration;

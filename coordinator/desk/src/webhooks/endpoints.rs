@@ -1,4 +1,4 @@
-//! Tables of endpoints, and how far each is in the log.
+//! Tables of endpoints, and each endpoint's position in the log.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Changes of the catalog, as events. While some endpoint wants them, the coordinator is asked whether its catalog is still the same, and after a
-//! change for the version of every item. The first versions are no change, and make no event. Of each item the log keeps the latest event.
+//! Catalog events. While any endpoint subscribes to them, the desk polls the coordinator for a change of the catalog, and then fetches
+//! every item's version. The initial versions produce no event. The log keeps the latest event of each item.
 
 use std::sync::Arc;
 use std::time::Duration;

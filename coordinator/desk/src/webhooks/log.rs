@@ -1,4 +1,4 @@
-//! The log of events: which fact, what it is about, and when the desk heard of it.
+//! The log of events: each event's fact, its subject, and when the desk received it.
 
 use prost::Message;
 use rusqlite::{Connection, OptionalExtension, Row, params};

@@ -7,9 +7,9 @@
 //!                                  └────▶ send: one task for each endpoint ── sign ──▶ HTTPS
 //! ```
 //!
-//! The log refers to kept facts, and says for each event what it is about. Each endpoint has its own place in it, so that a slow one costs others
-//! nothing. The order of delivery and the delays stand in `stockmesh_desk_core::webhooks`. After a restore, facts come again and get new places
-//! under the ids that they had. Must not know: what receivers do.
+//! The log refers to stored facts, and records each event's subject. Each endpoint has its own position in the log, so a slow endpoint
+//! delays no other. The order of delivery and the delays are in `stockmesh_desk_core::webhooks`. After a restore, facts come again and get
+//! new positions under their old ids. Must not know: what receivers do.
 
 mod availability;
 mod endpoints;

@@ -1,5 +1,5 @@
-//! The desk is killed again and again, at any point, while orders run. In the end its stories are those of a desk that nobody disturbed,
-//! and those that are made anew from its facts, byte for byte.
+//! The desk is killed again and again, at any point, while orders run. In the end its stories equal, byte for byte, the stories of an
+//! undisturbed desk and the stories rebuilt from its facts.
 //!
 //! A few rounds in the test command; `STOCKMESH_KILL_ROUNDS=300` for more.
 

@@ -1,5 +1,5 @@
-//! Messages to customers: each goes once, whatever the mail server answers and however often the desk is killed. And exceptions,
-//! which reach the people who work them off.
+//! Messages to customers: each goes once, whatever the mail server answers and however often the desk is killed. Exceptions reach the
+//! people who resolve them.
 
 use std::time::{Duration, Instant, SystemTime};
 

@@ -1,4 +1,5 @@
-//! Endpoints of other systems: one that takes everything gets everything in order, whatever the others do and however often the desk is killed.
+//! Endpoints of other systems: a working endpoint gets all events in order, whatever other endpoints do and however often the desk is
+//! killed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};

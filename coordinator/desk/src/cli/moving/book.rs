@@ -1,4 +1,4 @@
-//! Books documents step by step, each step once the one before it is through.
+//! Books documents in steps. Each step starts when the previous step has finished.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

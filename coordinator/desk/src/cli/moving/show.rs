@@ -1,4 +1,4 @@
-//! The report of a rehearsal, and what became of documents.
+//! The report of a rehearsal, and the outcomes of documents.
 
 use serde_json::{Value, json};
 use stockmesh_desk_core::moving::Section;

@@ -1,4 +1,4 @@
-//! Folders of partners, on this machine or another. Each look is one visit.
+//! Folders of partners, on this machine or another. Each poll is one visit.
 //!
 //! Files are moved, never deleted: taken ones to `taken`, refused ones to `refused`. A file for a partner is written under a hidden name first, so that
 //! nobody takes half of it.

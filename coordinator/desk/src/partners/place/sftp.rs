@@ -1,6 +1,6 @@
 //! A folder on another machine, by SFTP. Each visit is a connection of its own.
 //!
-//! The machine proves itself by a key that the settings name: one with another key gets no password and no file.
+//! The settings name the server's host key. A server with a different key gets no password and no file.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Files that partners brought: each is taken once, by its content and by its control numbers.
+//! Files received from partners. Each file is taken once: its content and its control numbers identify it.
 
 use rusqlite::{Connection, OptionalExtension, Row, params};
 use stockmesh_proto::desk::v1 as api;

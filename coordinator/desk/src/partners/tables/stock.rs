@@ -1,4 +1,4 @@
-//! The last stock report of each warehouse, what files moved since, and what differs from our record.
+//! The last stock report of each warehouse, the movements in later files, and the differences from our record.
 
 use std::collections::BTreeMap;
 

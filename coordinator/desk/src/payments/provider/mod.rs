@@ -1,7 +1,7 @@
 //! The port to payment providers, and its settings.
 //!
-//! A provider carries one command out at a time for each payment. It may get the same command again, after a crash or a lost answer, and then
-//! finds out what became of the first attempt. The simulated one keeps no state and needs no network.
+//! A provider carries one command out at a time for each payment. It may get the same command again, after a crash or a lost answer, and
+//! then finds out what became of the first attempt. The simulated provider keeps no state and needs no network.
 
 mod amounts;
 mod signature;

@@ -1,8 +1,8 @@
 //! Stripe: PaymentIntents with manual capture, refunds, events.
 //!
 //! Each command asks Stripe first how the payment stands. An attempt whose answer was lost, or that a restored file does not know, is found
-//! there and not repeated, also after Stripe has forgotten its idempotency key. Only parameters are used that the public double `localstripe`
-//! knows too, unless the payment or the settings need more.
+//! there and not repeated, also after Stripe has forgotten its idempotency key. The adapter uses only parameters that the public test
+//! double `localstripe` supports, unless the payment or the settings need more.
 
 use axum::http::{Method, Request, StatusCode, header};
 use serde_json::Value;

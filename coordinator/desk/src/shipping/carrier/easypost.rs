@@ -1,6 +1,6 @@
 //! EasyPost: shipments, labels, trackers, events (API v2).
 //!
-//! A label is created as an image, which EasyPost converts: a label that begins as ZPL has no PDF.
+//! A label is created as an image, which EasyPost converts: a label created as ZPL has no PDF version.
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,8 @@
 //! The port to carriers, and its settings.
 //!
-//! EasyPost is the first one: a single documented API for over a hundred carriers (Royal Mail, DPD, Evri, DHL, UPS ...), with official clients
-//! whose recorded answers show every field. It suits a desk that repeats requests: a shipment is made first and costs nothing, and is bought
-//! by its id, which succeeds once. An answer that got lost is found by asking how the shipment stands.
+//! EasyPost is the first adapter: a single documented API for over a hundred carriers (Royal Mail, DPD, Evri, DHL, UPS ...), with official
+//! clients whose recorded answers show every field. It suits a desk that repeats requests. A shipment is first created, for free, and then
+//! bought by its id, which succeeds only once. A lost answer is recovered by querying the shipment.
 //!
 //! ```text
 //!   begin ──▶ reference (kept by the desk) ── buy ──▶ tracking number ── label, track, void

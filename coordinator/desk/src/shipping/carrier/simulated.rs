@@ -1,7 +1,7 @@
 //! A carrier that moves no parcel: within three minutes each is on its way, out for delivery and delivered.
 //!
-//! It keeps no state. A reference says when the label was bought, and what becomes of the parcel: the city `Refused` gets none, from `Returned`
-//! parcels come back, for `Lost` they are lost, and `Nextdoor` has them at once.
+//! It keeps no state. A reference encodes when the label was bought and the parcel's fate, which depends on the city: `Refused` gets no
+//! label, `Returned` sends the parcel back, `Lost` loses it, and `Nextdoor` delivers it at once.
 
 use stockmesh_desk_core::shipping::{Delivery, Scan, Tracked};
 use stockmesh_service::clock::now_ms;

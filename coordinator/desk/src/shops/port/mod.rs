@@ -1,7 +1,7 @@
 //! The port to shops, and its settings.
 //!
-//! A shop lists the orders that changed, shows one with everything that the network has told it, takes news, and has levels of stock that are
-//! set from here. News may come again after a crash or a lost answer: the shop keeps the name of each, and [`Shop::order`] shows it.
+//! A shop lists changed orders, shows an order with all updates from the network, accepts updates, and lets the desk set its stock levels.
+//! An update may be resent after a crash or a lost answer. So the shop stores each update's name, and [`Shop::order`] shows it.
 
 mod medusa;
 #[cfg(test)]

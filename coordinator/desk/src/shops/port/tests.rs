@@ -1,4 +1,4 @@
-//! The adapter of Medusa against a small one.
+//! The adapter of Medusa against a small Medusa.
 
 use std::collections::BTreeMap;
 use std::sync::PoisonError;

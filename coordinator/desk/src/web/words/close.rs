@@ -1,4 +1,4 @@
-//! Texts of the books' pages: the checklist of a month, and what is in its way.
+//! Texts of the books' pages: the checklist of a month, and the items that block its close.
 
 use super::count;
 

@@ -1,4 +1,4 @@
-//! Texts of the page that customers have of their order.
+//! Texts of the customer's own order page.
 
 use super::count;
 

@@ -1,4 +1,4 @@
-//! Texts of the page of today: cases, their proposals, and what became of them.
+//! Texts of the Today page: cases, their proposals and their outcomes.
 
 use stockmesh_desk_core::cases::{Case, Cause, OtherWay};
 use stockmesh_proto::common::v1::HoldReason;

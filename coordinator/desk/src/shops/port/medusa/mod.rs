@@ -1,7 +1,7 @@
 //! Medusa, version 2, by its Admin API.
 //!
-//! Payments change without their order: one that waits for its payment is looked at again by the caller. Parcels are fulfillments that have their
-//! name in their metadata, refunds have it as their note, and cancelled units are an edit of the order.
+//! A payment can change without changing its order, so the caller rechecks orders that await payment. A parcel is a fulfillment with the
+//! parcel's name in its metadata. A refund has its name as its note. Cancelled units are an edit of the order.
 
 mod order;
 

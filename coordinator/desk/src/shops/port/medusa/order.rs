@@ -1,4 +1,4 @@
-//! Orders of Medusa: its JSON as the port has them.
+//! Converts Medusa's order JSON to the port's orders.
 //!
 //! Medusa does not round its totals: taxes are exact, and a line may cost 8.3333. The lines are rounded so that their sum is the total that the
 //! customer paid.
