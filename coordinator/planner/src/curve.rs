@@ -1,6 +1,6 @@
 //! The cost of having `n` units at a node: a convex table.
 //!
-//! The first unit on a shelf prevents the most lost sales, the next a little less, and at some point one more only lies there.
+//! The first unit on a shelf prevents the most lost sales, the next a little less, and at some point a further unit stays unsold.
 //! Must not know: the source of the figures (`demand` makes them from a forecast; a planner's file may state them).
 
 use serde::{Deserialize, Serialize};

@@ -4,10 +4,10 @@
 //! leads from one place's `out` to another's `in`, and `in -> sink` has the cost of the convex table. So units that arrive are not shipped
 //! on: no unit takes more than one lane.
 //!
-//! The search starts from levels that one price explains: at each place the last unit is worth that price, up to half of the cheapest lane,
-//! so that no lane would gain by moving anything ([`balanced`]). Places at their level are done. From the others, excess units go along
-//! shortest paths to places that lack some, place by place. Each path moves at least one unit: at most `U` paths of O(m log n) for `U`
-//! misplaced units, `m` lanes and `n` places.
+//! The search starts from stock levels that share one price. At each place the last unit is worth that price, to within half the cost of
+//! the cheapest lane, so no move along a lane gains anything ([`balanced`]). Places at their level are done. From the others, excess units
+//! go along shortest paths to places that lack some, place by place. Each path moves at least one unit: at most `U` paths of O(m log n) for
+//! `U` misplaced units, `m` lanes and `n` places.
 //!
 //! Must not know: items, packs, trucks, money. The caller scales costs; their sums must fit ([`fits`]).
 

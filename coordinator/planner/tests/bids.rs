@@ -1,5 +1,4 @@
-//! Choices against an enumeration, bounds against the costs that they bound, and a model that is solved again against a
-//! new one.
+//! Compares choices with an enumeration, bounds with the costs that they bound, and a re-solved model with a fresh model.
 
 use proptest::prelude::*;
 use stockmesh_planner::bids::{Costs, Fluid, Kind, Model, NOBODY, choose};

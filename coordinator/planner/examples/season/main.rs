@@ -3,8 +3,8 @@
 //! `cargo run --release -p stockmesh-planner --example season [-- --seeds N]`
 //!
 //! Each week goods in transit arrive, customers buy (demand for missing goods is lost), transfers are decided from the *sales* so far, and
-//! leave. The season's stock stands in the center and, by the size of the stores, in the stores. No rule knows beforehand which store's
-//! customers like which item. The center sells online too. The ways differ only in the units that they move:
+//! leave. The season's stock starts in the center and in the stores, where it is split by store size. No rule knows beforehand which
+//! store's customers like which item. The center sells online too. The ways differ only in the units that they move:
 //!
 //! - do nothing;
 //! - share equally: every week all nodes get the same number of units of each item;

@@ -1,7 +1,7 @@
 //! The cheapest way to ship one order: which node ships which of its items.
 //!
-//! Nodes take the items in turn: after each node, the cheapest way to have shipped every set of items is known. Exact, in
-//! O(nodes x 3^items).
+//! Dynamic programming over the nodes: after each node, the cheapest way to ship every subset of the items is known. Exact, in O(nodes x
+//! 3^items).
 //!
 //! Must not know: why a unit has its price, or how many are left.
 

@@ -1,7 +1,7 @@
-//! The fluid model, solved by growing ways to ship each kind of order.
+//! The fluid model, solved by column generation. A column is a way to ship one kind of order.
 //!
-//! Rows are the kinds of order (what is expected of each is shipped in some way) and the cells of stock (no more is shipped than is there). At the
-//! prices of the rows the cheapest way of each kind is looked up (`choice`); a way that beats those of the program joins it, until none does.
+//! The rows are the kinds of order (all expected orders are shipped) and the cells of stock (no more ships than is there). `choice` finds
+//! the cheapest way for each kind at the rows' dual prices. A way that improves the program is added, until no way does.
 
 use stockmesh_types::reject::{Reason, Reject};
 

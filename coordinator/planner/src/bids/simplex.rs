@@ -1,8 +1,8 @@
 //! A linear program that grows by columns: minimise cost, every row met exactly, no variable negative.
 //!
-//! Revised simplex with the basis inverse kept in full: rows are few (kinds of order and cells of stock), columns come as they are found. The primal
-//! method takes it to the optimum over the columns that are there; after the right-hand side has changed, the dual method makes the last basis
-//! feasible again. The inverse is computed anew every so often, so that rounding does not add up.
+//! Revised simplex with the basis inverse kept in full: rows are few (kinds of order and cells of stock), columns come as they are found.
+//! The primal method finds the optimum over the current columns. After the right-hand side has changed, the dual method makes the last
+//! basis feasible again. The inverse is computed anew every so often, so that rounding does not add up.
 //!
 //! Must not know: what rows and columns stand for.
 

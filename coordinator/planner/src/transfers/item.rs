@@ -1,8 +1,8 @@
 //! One item: lanes as arcs of a flow, packs and minimum lots by branching.
 //!
 //! Where all lanes of an item carry the same pack, the flow counts packs and is exact at once. Packs that differ by lane, and minimum lots,
-//! are settled by branch and bound over the first lane whose flow breaks its rule: less than that, or more. A branch that forces a lane
-//! open closes its opposite.
+//! are settled by branch and bound over the first lane whose flow breaks its rule: one branch ships less than that flow, the other more. A
+//! branch that forces a lane open closes its opposite.
 //!
 //! Must not know: other items. The cost of room on a truck comes in as a price per gram.
 

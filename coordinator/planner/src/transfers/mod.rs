@@ -6,8 +6,8 @@
 //!    of most value (`trucks`). The prices prove a bound, so that the gap is known.
 //! 3. Each proposal states the lost sales that it prevents, its cost, and the stock that it leaves behind (`explain`); the parts add up to the plan's gain.
 //!
-//! Among answers of equal cost, short stock goes to the nodes that have the smallest part of their wish: shares are equal to a sixteenth of
-//! each wish. A lane against the item's latest direction is closed, and no plan uses a lane in both directions.
+//! Among answers of equal cost, short stock goes to the nodes that have the smallest fraction of the units they want. These fractions are
+//! equalised to within a sixteenth. A lane against the item's latest direction is closed, and no plan uses a lane in both directions.
 
 mod explain;
 mod item;

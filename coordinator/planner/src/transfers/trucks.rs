@@ -1,10 +1,10 @@
 //! Trucks that several items share: prices per gram, then a pass that makes loads fit.
 //!
-//! While a lane carries more than its truck takes, each gram on it gets dearer; where there is room again, cheaper, by halving in between.
-//! At any prices, the items' cost at them less the value of the room is a bound on every plan (Lagrange). After each round loads are made
-//! to fit: packs of least value per gram leave, then room is filled with those of most value. The best plan stays.
+//! The price per gram of a lane rises while its truck is overloaded, and falls by bisection when there is room again. At any prices, the
+//! items' cost less the value of the room is a bound on every plan (Lagrangian relaxation). After each round loads are made to fit: packs
+//! of least value per gram leave, then room is filled with those of most value. The best plan stays.
 //!
-//! Items that use no priced lane when room is free do not change when it gets dearer: only the others are solved again.
+//! An item that uses no priced lane at zero prices does not change when prices rise. Only the other items are solved again.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};

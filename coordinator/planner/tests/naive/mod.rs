@@ -1,4 +1,4 @@
-//! A planner that tries every plan, and the rules, written down a second time from their words.
+//! A planner that tries every plan, and a second implementation of the rules, written from their description.
 
 use stockmesh_planner::transfers::{ItemStock, NodeStock, Plan, Request};
 
