@@ -1,4 +1,4 @@
-//! The whole state as one file: a stream of chunks, as backups and snapshots of groups below the feature level of pieces have it.
+//! The whole state as one file, a stream of chunks. Backups use this format, as do snapshots of groups below the feature level of pieces.
 
 use std::io::{BufRead, Read, Write};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Exchange between replicas beside Raft, once a second: clocks, hashes of their state, identities of their disks.
+//! Once a second, outside Raft, replicas exchange their clocks, state hashes and disk identities.
 
 use std::time::Duration;
 

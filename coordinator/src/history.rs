@@ -1,7 +1,7 @@
-//! Acknowledged entries for finance, which no snapshot has: this replica fetches missing ones from the others.
+//! Fetches missing acknowledged entries for finance from other replicas. Snapshots do not contain these entries.
 //!
-//! Otherwise a group whose replicas were each replaced once would have none of them, and a finance service that is restored from a backup
-//! could not read on. Pieces come one at a time, in the background.
+//! Otherwise a group whose replicas were each replaced once would have none of the entries, and a finance service that is restored from a
+//! backup could not read on. Pieces come one at a time, in the background.
 
 use std::time::Duration;
 

@@ -6,7 +6,7 @@
 //!               └── transport (peers)              └── machine (coordinator core) ── outbox (our feeds)
 //! ```
 //!
-//! Business is decided in `stockmesh-coordinator-core`; nothing here knows the meaning of an order.
+//! Business rules are in `stockmesh-coordinator-core`; nothing here knows the meaning of an order.
 //!
 //! Reading order: [`replica`], [`storage`], [`outbox`], [`machine`], [`taking`], [`leader`], [`driver`], [`transport`], [`grpc`],
 //! [`serve`], [`restore`].

@@ -1,6 +1,7 @@
 //! Orders whose prices the desk did not sign: in a group where prices are governed, they begin on hold.
 //!
-//! The signature is checked here alone, so that orders go on while the desk is down. The price list is the desk's: none of it stands in the log.
+//! The signature is checked here alone, so that orders go on while the desk is down. The desk owns the price list, and none of it is in the
+//! log.
 //!
 //! Must not know: prices of goods.
 

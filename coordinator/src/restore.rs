@@ -1,4 +1,4 @@
-//! A group that goes on from a backup: the folder of its first replica, in incarnation K + 1.
+//! Restores a group from a backup: writes the folder of its first replica, in incarnation K + 1.
 //!
 //! ```text
 //!   backup ──verified──> state ──State::reborn──> state K + 1 ──> snapshot ─┐

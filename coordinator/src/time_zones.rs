@@ -1,5 +1,5 @@
-//! Offsets of the calendars of network data, which the core gets as data. Governments change their rules: after an upgrade of the program,
-//! existing calendars are resolved again.
+//! Resolves the time zone offsets of the calendars in network data. The core gets the offsets as data. Governments change their rules, so
+//! existing calendars are resolved again after an upgrade of the program.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Bid prices of a table: all of them are checked before the first is set.
+//! Bid prices from a table. All prices are checked before any is set.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,7 +1,7 @@
 //! `bid-price propose`: the value of scarce units to the orders that are still expected, by the planner's fluid model.
 //!
-//! The orders of a file stand for those to come. The model has room for some thousand cells: items whose stock would last longest are left
-//! out first, and have no price anyway.
+//! The orders of a file represent future orders. The model has room for a few thousand cells. Items whose stock would last longest are left
+//! out first; they have no price anyway.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,7 +1,7 @@
 //! Check of the legal entity when a node is registered. A mistyped name would open books of its own, and a node can't
 //! change its entity.
 //!
-//! Must not know: what finance does with them.
+//! Must not know: what finance does with entities.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,5 @@
-//! Products of a Shopify shop as it exports them, read as items: a row for each variant. The title stands on the first row of a product alone, and further
-//! pictures have rows of their own.
+//! Reads Shopify's product export as items, one row for each variant. Only a product's first row has its title, and further pictures have
+//! their own rows.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Records that a file names: looked up one by one where they are few, and found among all of them where they are many.
+//! Fetches the records that a file names: one by one if they are few, or else from a list of all records.
 
 use std::collections::{BTreeMap, BTreeSet};
 

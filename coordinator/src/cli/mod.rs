@@ -1,6 +1,6 @@
 //! The command line: `serve` runs a replica, everything else is a client of one.
 //!
-//! It must not know how a replica works; what it prints, programs may read (`--output json`).
+//! It must not know how a replica works. Programs may parse its output (`--output json`).
 
 mod account;
 mod amend;

@@ -1,4 +1,4 @@
-//! Changes of an import of network data, by name: an import replaces all of it.
+//! Lists by name the changes that an import makes to the network data. An import replaces all of the data.
 
 use std::collections::{BTreeMap, BTreeSet};
 

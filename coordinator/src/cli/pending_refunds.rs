@@ -1,4 +1,4 @@
-//! `refund approve`, `refund reject`, `refund pending`: the second person of a refund.
+//! `refund approve`, `refund reject`, `refund pending`: refund decisions by a second person.
 
 use serde_json::{Value, json};
 use stockmesh_proto::common::v1::RefundPeople;

@@ -1,4 +1,4 @@
-//! Files of planners: lanes and demand as tables, a plan as JSON. Everything that is wrong is listed at once.
+//! Files of planners: lanes and demand as tables, a plan as JSON. All errors are listed at once.
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Purchase orders from a table: one row for each line. Everything that is wrong is listed before anything is created.
+//! Purchase orders from a table: one row for each line. All errors are listed before anything is created.
 
 use std::collections::BTreeMap;
 use std::path::Path;

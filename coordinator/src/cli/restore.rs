@@ -1,4 +1,4 @@
-//! `cluster restore`, `cluster restore-status`, `cluster restore-give-up`: a group goes on from a backup.
+//! `cluster restore`, `cluster restore-status`, `cluster restore-give-up`: restore a group from a backup.
 
 use std::path::PathBuf;
 

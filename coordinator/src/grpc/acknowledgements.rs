@@ -1,5 +1,6 @@
-//! Acknowledgements of our feeds' consumers are logged, so that every replica can delete entries: a few times a second, the latest of each
-//! destination. A follower tells the leader. A lost one is followed by a later one.
+//! Logs the acknowledgements of our feeds' consumers, so that every replica can delete entries. The latest acknowledgement of each
+//! destination is logged a few times a second. Followers forward acknowledgements to the leader. A later acknowledgement makes up for a
+//! lost one.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Promise rights, and units that can be promised from them.
+//! Promise rights, and units that can be promised from these rights.
 
 use stockmesh_coordinator_core::{Answer, validate};
 use stockmesh_proto::coordinator::v1::availability_service_client::AvailabilityServiceClient;

@@ -1,4 +1,4 @@
-//! A replica's figures for monitoring. Only the leader gives those of the whole group, so that sums over replicas hold.
+//! A replica's figures for monitoring. Only the leader reports group-wide figures, so that sums over replicas are correct.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The way of every write of a client: caller, checks, leader, log, answer.
+//! The path of every client write: caller, checks, leader, log, answer.
 
 /// `logged!(handlers, request, roles, check, Client::method, kind, answer => response)`: `check` gives a `Result<_, Reject>`
 /// of the message; `kind` makes the command of it; what matches `answer` becomes the response.

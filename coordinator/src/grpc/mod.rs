@@ -1,9 +1,9 @@
 //! gRPC: access, routing to the leader, and answers as messages.
 //!
 //! Handlers check the caller and the shape of a request, hand it to the driver, and wait: a caller that goes away loses only the answer. A
-//! follower forwards writes to the leader, with the caller's principal, and answers reads itself. Business is the core's.
+//! follower forwards writes to the leader, with the caller's principal, and answers reads itself. Business rules are in the core.
 //!
-//! The replica that was called judges roles, those of a site as well: forwarded requests have a name and no roles.
+//! The replica that the client called checks roles, including site roles. Forwarded requests carry a name and no roles.
 
 mod acknowledgements;
 mod amendments;

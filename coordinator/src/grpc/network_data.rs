@@ -1,4 +1,4 @@
-//! Network data: set at the leader, which resolves time zones before it is logged; read and tried on any replica.
+//! Network data: set at the leader, which resolves time zones before it logs the data. The data can be read and tried on any replica.
 
 use stockmesh_coordinator_core::{Answer, State, decide};
 use stockmesh_proto::convert::required;

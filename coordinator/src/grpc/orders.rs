@@ -1,4 +1,4 @@
-//! Orders: placed and cancelled at the leader, read anywhere, never stale: customers look at them.
+//! Orders: placed and cancelled at the leader, and read at any replica. Reads are never stale, because customers see them.
 
 use prost::Message;
 use sha2::{Digest, Sha256};

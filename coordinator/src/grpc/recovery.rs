@@ -1,7 +1,7 @@
 //! Recovery of nodes: sealed epochs, welcomes in pages, and nodes that two people give up as lost.
 //!
-//! A node speaks for itself, operators for any. The certificate names the person; only without authentication (--insecure-dev) the request
-//! does.
+//! A node speaks for itself, operators for any. The certificate names the person. The request names the person only without authentication
+//! (--insecure-dev).
 
 use stockmesh_coordinator_core::Answer;
 use stockmesh_proto::coordinator::v1::node_recovery_service_client::NodeRecoveryServiceClient;

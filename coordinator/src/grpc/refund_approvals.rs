@@ -1,6 +1,6 @@
 //! Refunds and their second person: requested, approved, rejected, listed.
 //!
-//! The caller's limit follows from their roles, here: `apply` only adds up. That two people are different is judged here too,
+//! The caller's limit is derived here from their roles; `apply` only adds up amounts. This module also checks that the two people differ,
 //! before a decision is logged.
 
 use stockmesh_coordinator_core::{Answer, validate};

@@ -1,4 +1,4 @@
-//! Questions of other replicas beside Raft.
+//! Requests from other replicas outside Raft.
 
 use stockmesh_proto::FEATURE_LEVEL;
 use stockmesh_proto::raft::v1::replica_service_server::ReplicaService;

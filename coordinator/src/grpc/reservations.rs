@@ -1,4 +1,4 @@
-//! Reservations: made and changed at the leader, read anywhere, never stale: customers look at them.
+//! Reservations: made and changed at the leader, and read at any replica. Reads are never stale, because customers see them.
 
 use stockmesh_coordinator_core::{Answer, validate};
 use stockmesh_proto::coordinator::v1::reservation_service_client::ReservationServiceClient;

@@ -1,4 +1,4 @@
-//! Reports of nodes and finance to a group that was restored from a backup, and its progress.
+//! Reports of nodes and finance to a group that was restored from a backup, and the progress of the restore.
 //!
 //! A node reports for itself, finance hands back the feed that goes to it. Any replica answers questions about the progress from its
 //! applied state: a restore never goes backwards.

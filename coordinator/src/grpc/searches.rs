@@ -1,7 +1,7 @@
 //! Searches through the state that may take long: quotes, explanations, trials of other rules.
 //!
-//! They look at a copy, which shares everything with the state, and run apart from the threads that answer others, a few at a time: neither
-//! the log nor a leader's heartbeats wait for them. Excess searches are refused with a retry delay.
+//! Searches use a copy-on-write copy of the state. A few run at a time, apart from the threads that answer requests, so they delay neither
+//! the log nor a leader's heartbeats. Excess searches are refused with a retry delay.
 //! Must not know: the aim of a search.
 
 use std::sync::{Arc, Mutex, PoisonError};

@@ -1,4 +1,4 @@
-//! Streams that one participant may have open: a client that dials anew without hanging up must not take all there are.
+//! Limits the open streams of each participant. A client that reconnects without closing its streams must not use up all streams.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,4 +1,4 @@
-//! Silent nodes: the leader reports those that have open work and were silent for too long, and those that are back. An idle node that is
+//! Silent nodes: the leader reports nodes that have open work and were silent for too long, and reports their return. An idle node that is
 //! connected is not silent.
 
 use std::collections::{BTreeMap, BTreeSet};

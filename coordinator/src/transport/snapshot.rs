@@ -1,7 +1,7 @@
 //! Snapshots to a replica that is too far behind for the log: only the parts that it lacks.
 //!
-//! Of a snapshot of pieces, the manifest, the root, missing pieces and the feeds are sent, the latter straight from the
-//! outbox. Of a whole snapshot, all files are sent, from where an earlier attempt broke off.
+//! A snapshot of pieces is sent as its manifest, its root, the missing pieces and the feeds. The feeds come straight from the outbox. A
+//! whole snapshot is sent as all of its files, resuming where an earlier attempt broke off.
 
 use std::io::{Read, Seek, SeekFrom, Write};
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! Orders that leave memory for the disk: read, listed and repeated as before, after crashes too; damage ends the replica,
-//! loudly, and a start mends it.
+//! Orders evicted to disk are read, listed and repeated as before, also after crashes. Damage stops the replica with an error, and a
+//! restart repairs it.
 
 use std::path::PathBuf;
 

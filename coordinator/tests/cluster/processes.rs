@@ -1,4 +1,4 @@
-//! Real processes: leaders that are killed under load, and one that is stopped and goes on as if nothing had been.
+//! Real processes: leaders that are killed under load, and a leader that is paused and resumes as if nothing had happened.
 //!
 //! The long form: `STOCKMESH_KILLS=100 STOCKMESH_STOP_SECONDS=30 cargo test --release -p stockmesh-coordinator --test cluster
 //! processes -- --nocapture --test-threads 1`. It prints how long it took until the next order was accepted.

@@ -1,4 +1,4 @@
-//! Finance comes back from a backup of some days ago, and reads on from there: at any replica, whoever leads, and whichever of them was
+//! Finance comes back from a backup of some days ago, and reads on from there: at any replica, whichever replica leads, and whichever was
 //! replaced meanwhile.
 
 use std::sync::{Arc, Mutex};

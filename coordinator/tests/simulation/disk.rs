@@ -1,4 +1,4 @@
-//! A disk that loses unsynced writes: after a crash some first part of the unsynced writes is there, or none.
+//! A disk that loses unsynced writes: after a crash a prefix of the unsynced writes survives, possibly empty.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

@@ -1,8 +1,8 @@
 //! Units that decisions in flight hold or can't see. They explain why an order may get less than was free.
 //!
-//! A decision counts the units of earlier decisions as gone. When an earlier one fails (the same order came twice at a
-//! time), later ones got too little. Units that are granted between a decision and its log entry go to the queue, which
-//! has the rest of the order by then. Both excuse an order, by that number of units.
+//! A decision counts the units of earlier decisions as gone. When an earlier decision fails (the same order came twice concurrently), later
+//! decisions got too few units. Units that are granted between a decision and its log entry go to the queue, which has the rest of the
+//! order by then. Both cases excuse an order's shortage, up to that number of units.
 
 /// Receiver of a command's outcome.
 #[derive(Clone, Copy)]
