@@ -1,5 +1,5 @@
 //! The Stockmesh simulator: starts a whole network of real processes on one machine, plays a stream of orders, kills parts of the network,
-//! and compares its state with everything that it had acknowledged.
+//! and compares the network's state with everything that the network acknowledged.
 //!
 //! ```text
 //!   streams ── orders of real retailers, or generated in their shape (pure)

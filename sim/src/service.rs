@@ -1,4 +1,4 @@
-//! This program as one of the services: what a network's processes run.
+//! Runs this program as one of the services. Every process of a network starts this way.
 
 use std::ffi::OsString;
 use std::process::ExitCode;

@@ -1,7 +1,7 @@
 //! A small shop on this machine: a whole network that is kept between starts, with items, customers and orders to begin with, and the
 //! desk's pages to click on.
 //!
-//! Everything is entered by the public API under fixed ids: a first start that was interrupted is finished by the next one.
+//! Everything is entered by the public API under fixed ids: a first start that was interrupted is finished by the next start.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Purchases of customers agree with the books: units, revenue, discounts, coupons, tax, returns.
+//! Customers' purchases agree with the books: units, revenue, discounts, coupons, tax, returns.
 
 use stockmesh_types::share;
 

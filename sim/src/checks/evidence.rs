@@ -1,4 +1,4 @@
-//! State of the network at rest, by its own word: read once through its public API.
+//! The state that the network reports at rest, read once through its public API.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::time::{Duration, Instant};

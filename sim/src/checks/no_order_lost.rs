@@ -1,4 +1,4 @@
-//! Every acknowledged order is there, as it was placed, and there is none that nobody placed.
+//! Every acknowledged order exists as it was placed, and no order exists that was never placed.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,4 @@
-//! No unit appears or disappears: by node and stock key, and against what the simulator was told.
+//! No unit appears or disappears: by node and stock key, and against the acknowledgements that the simulator got.
 
 use std::collections::BTreeMap;
 

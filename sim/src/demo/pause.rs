@@ -1,5 +1,4 @@
-//! The pause between two looks while a run waits for the network. It grows with the wait, because each look takes
-//! processor time from the network.
+//! The polling interval while a run waits for the network. It grows with the wait, because each poll takes processor time from the network.
 
 use std::time::Duration;
 

@@ -1,5 +1,4 @@
-//! Waiting until the network has finished its work: no fixed times, only states that are reached, and an error when
-//! nothing moves any more.
+//! Waits until the network has finished its work. Waits for states rather than fixed times, and fails when progress stops.
 
 use std::time::Duration;
 

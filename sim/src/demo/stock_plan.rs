@@ -1,9 +1,8 @@
 //! Opening stock and later deliveries, which no file has: sized from the stream so that scarcity is real. Pure.
 //!
-//! Each item falls, by a hash of its name and the seed, into one of four classes: most are in good supply; some open
-//! short and are delivered half-way; some open short and are delivered when all orders are in; a few are discontinued:
-//! what is short of them stays short. Each item also gets one of five spreads over the warehouses, so that many orders
-//! must be split.
+//! Each item falls, by a hash of its name and the seed, into one of four classes: most are in good supply; some open short and are
+//! delivered half-way; some open short and are delivered when all orders are in; a few are discontinued, and their shortages remain. Each
+//! item also gets one of five spreads over the warehouses, so that many orders must be split.
 
 use std::collections::BTreeMap;
 

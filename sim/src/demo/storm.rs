@@ -1,5 +1,5 @@
-//! Faults without end: as long as orders come, something goes wrong in real processes on this machine, by seed, one thing after the
-//! other. Afterwards the network must pass every check of the demo.
+//! Continuous faults: while orders arrive, seeded faults hit the real processes on this machine, one after the other. Afterwards the
+//! network must pass every check of the demo.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

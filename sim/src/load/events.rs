@@ -1,6 +1,6 @@
-//! Events of a scenario: faults of a network under load, checked, and the steps that follow from them. Pure.
+//! Validates a scenario's events, which are faults of the network under load, and derives their steps. Pure.
 //!
-//! Must not know: processes, signals and clocks: it gives steps and their times.
+//! Must not know: processes, signals and clocks. This module only returns steps and their times.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! The nodes of a whole network under load: counters, docks, stock corrections, returns desks and shipping; and an end that can be checked.
+//! The nodes of a whole network under load: counters, docks, stock corrections, returns desks and shipping. A run ends in a state that can
+//! be checked.
 //!
 //! Requests without an answer are repeated at the end, with the same ids, until they have one. Only then are the right stock and books
 //! known.

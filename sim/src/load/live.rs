@@ -1,5 +1,4 @@
-//! Progress of a run, once a second: a few lines that are redrawn in place on a terminal, one plain line where there is
-//! none.
+//! Progress of a run, once a second: a few lines that are redrawn in place on a terminal, or one plain line without a terminal.
 //!
 //! Must not know: the purpose of requests, and limits.
 

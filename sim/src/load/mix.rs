@@ -1,4 +1,4 @@
-//! Requests beside orders, and the fate of carts: shares and rates of a scenario. Pure.
+//! The request mix of a scenario: shares and rates of requests other than orders, and of cart outcomes. Pure.
 //!
 //! Must not know: when requests are sent, and to whom.
 

@@ -10,8 +10,8 @@
 //!   live.rs      once a second                  report.rs  tables, JSON, page
 //! ```
 //!
-//! Open loop: a server that stalls does not slow the load down, and latency counts from the intended start. [`crate::bench`] is its closed
-//! counterpart: the highest rate of a group.
+//! Open loop: a server that stalls does not slow the load down, and latency counts from the intended start. [`crate::bench`] is the
+//! closed-loop counterpart, and measures the highest rate of a group.
 
 mod drive;
 mod events;

@@ -1,6 +1,6 @@
 //! Report of a load test: a table, JSON, and a page.
 //!
-//! Must not know: the network: it writes down findings of others.
+//! Must not know: the network. This module only formats the findings of other modules.
 
 use std::path::Path;
 

@@ -1,6 +1,6 @@
 //! Verdicts on the limits of a scenario.
 //!
-//! Must not know: the network, and how it is reported.
+//! Must not know: the network, and how verdicts are reported.
 
 use super::measure::{Kind, Measured};
 use super::scenario::Limits;

@@ -1,4 +1,4 @@
-//! The calls themselves, one function each, and lists read page by page.
+//! One function for each call, and paged reads of lists.
 
 use stockmesh_proto::coordinator::v1 as coordinator;
 use stockmesh_proto::finance::v1 as finance;

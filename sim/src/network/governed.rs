@@ -1,4 +1,4 @@
-//! Settings of a network whose price list binds: replicas hold orders with prices that the desk did not sign.
+//! Settings of a network that enforces its price list: replicas hold orders with prices that the desk did not sign.
 
 use std::fs::OpenOptions;
 use std::io::Write;

@@ -1,4 +1,4 @@
-//! Free ports on loopback, outside the range from which the system draws ports for outgoing connections: one of those could
+//! Free ports on loopback, outside the range from which the system draws ports for outgoing connections: an outgoing connection could
 //! otherwise take the port of a process that is being restarted.
 
 use std::net::{Ipv4Addr, TcpListener};

@@ -1,7 +1,7 @@
-//! Links that can be cut: relays between processes and those that they dial.
+//! Links that can be cut: relays between processes and their peers.
 //!
-//! On a link that is cut nothing moves, and nobody is told: connections stand still, and new ones get no answer, as when a cable is
-//! pulled. When it is healed, old connections are gone.
+//! A cut link passes no data and reports no error, like a pulled cable: open connections stall, and new connections get no answer. When the
+//! link is healed, old connections are gone.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! A small disk of its own for one process, to fill: a tmpfs, which takes root.
+//! A small disk for one process, to be filled: a tmpfs, which needs root.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

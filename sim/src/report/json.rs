@@ -1,5 +1,5 @@
-//! The report as JSON, for programs: `stream` is what an independent reading of the same file must find by the rules at the
-//! top of [`crate::streams::uci`] and [`crate::streams::complete_journey`].
+//! The report as JSON, for programs. `stream` holds the figures that an independent reader of the same file must reproduce. The rules for
+//! reading are at the top of [`crate::streams::uci`] and [`crate::streams::complete_journey`].
 
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! Reports of a demo, for people and programs: a summary for a minute's reading, a page with charts, JSON.
 //!
-//! [`figures`] computes every number once; the three others only show them.
+//! [`figures`] computes every number once; the other three modules only show them.
 
 pub mod charts;
 pub mod figures;

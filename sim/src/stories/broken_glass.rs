@@ -1,4 +1,4 @@
-//! Money goes back for a part of what was sold, and later all of it returns: no more is refunded than was paid.
+//! A sale is partly refunded, and later all of its goods are returned. The refunds never exceed the payment.
 
 use stockmesh_proto::raft::v1::command::Kind;
 

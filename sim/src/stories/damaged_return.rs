@@ -1,4 +1,4 @@
-//! A unit comes back broken: the customer is owed the money, and the retailer bears the goods.
+//! A unit comes back broken: the customer is owed the money, and the retailer bears the loss of the goods.
 
 use stockmesh_proto::feed::v1::Disposition;
 

@@ -1,4 +1,4 @@
-//! A marketplace takes a fee that belongs to no order, and later a further part of it, because the first was too low.
+//! A marketplace charges a fee that belongs to no order. Later it charges more, because the first amount was too low.
 
 use stockmesh_proto::feed::v1::PayoutLineKind;
 

@@ -1,5 +1,5 @@
-//! Finance lowers a price after the sale by a voucher. It counts in the account of the order, once: when the goods come back after all, that much less
-//! is refunded.
+//! Finance lowers a price after the sale by a voucher. The voucher counts once in the order's account: if the goods are returned later, the
+//! refund is reduced by its amount.
 
 use stockmesh_proto::common::v1::{ChargeKind, OrderCharge};
 use stockmesh_proto::feed::v1::office_fact::Document;

@@ -1,7 +1,7 @@
-//! Stories that retailers name as the hard ones, each played on a simulated network and checked in the books to the cent.
+//! Cases that retailers name as hard. Each story is played on a simulated network and checked in the books to the cent.
 //!
-//! Each stands in a file of its own, with figures that were worked out by hand from the posting rules. Nothing is drawn: a story goes the
-//! same way each time.
+//! Each story has its own file, with figures that were worked out by hand from the posting rules. Nothing is random: a story goes the same
+//! way each time.
 
 mod broken_glass;
 mod common;

@@ -1,4 +1,4 @@
-//! A card pays at the desk: it is charged for what leaves, and finance hears of each capture and refund before the provider pays out.
+//! A card pays at the desk: it is charged for the shipped goods, and finance hears of each capture and refund before the provider pays out.
 
 use stockmesh_desk_core::payments::Kind as Tender;
 use stockmesh_proto::common::v1::{ChargeKind, OrderCharge, PaymentTerms};

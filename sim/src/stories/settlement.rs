@@ -1,4 +1,4 @@
-//! A payment provider pays out what it captured, less its fee: nothing stays open of the order.
+//! A payment provider pays out the captured amount, less its fee. Nothing of the order stays open.
 
 use stockmesh_proto::feed::v1::PayoutLineKind;
 

@@ -1,4 +1,4 @@
-//! A refund is paid half in cash and half to a card: what is owed to the customer ends at nothing.
+//! A refund is paid half in cash and half to a card: the amount owed to the customer ends at zero.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::RequestRefund;

@@ -1,14 +1,14 @@
 //! Complete Journey (84.51°): grocery baskets of households at stores.
 //!
-//! Exactly what is replayed, so that anyone can recompute it. A line is taken when, in this order, it
+//! Exact rules of the replay, so that anyone can recompute it. A line is taken when, in this order, it
 //! 1. can be read: ten columns, integer ids and quantity (at most 1,000,000,000), decimal amounts, a time;
 //! 2. has a quantity of 1 or more;
 //! 3. is no fuel: fuel is sold by thousandths of a gallon, which shows as 100 units or more at less than a cent each;
 //! 4. has a value: no amount is negative, and sales value and retail discount are not both zero.
 //!
-//! Amounts are taken to the cent, half to even. `sales_value` is what the retailer takes in: sales before discount =
-//! sales_value + retail_disc, net revenue = sales_value. `coupon_disc` is the manufacturer's, and pays part of that; above
-//! the sales value it is capped at it. Groceries are taxed at 0 %.
+//! Amounts are taken to the cent, half to even. `sales_value` is the retailer's takings: sales before discount = sales_value + retail_disc,
+//! net revenue = sales_value. `coupon_disc` is the manufacturer's coupon. It pays part of the sales value, and is capped at that value.
+//! Groceries are taxed at 0 %.
 //!
 //! The largest stores by lines become nodes; a seeded share of their baskets is sold at the counter, all others are orders
 //! sent home. With a limit of N, reading stops at the line that begins basket N + 1.

@@ -1,8 +1,8 @@
 //! Any table of order lines, read by a mapping of its columns: `sim/mappings/example.toml` documents each field.
 //!
-//! A line is taken when it can be read, its unit price is above zero, and its quantity is not zero. Sales: lines with the same order
-//! number are one order, of up to 2,000 lines. Lines with a quantity below zero are returns, matched as those of the UCI file:
-//! [`super::uci_returns`]. Net amounts are rounded half to even, for the whole line.
+//! A line is taken when it can be read, its unit price is above zero, and its quantity is not zero. Sales: lines with the same order number
+//! are one order, of up to 2,000 lines. Lines with a quantity below zero are returns, matched as in the UCI file: [`super::uci_returns`].
+//! Net amounts are rounded half to even, for the whole line.
 
 use std::collections::{BTreeMap, HashMap};
 

@@ -1,8 +1,7 @@
 //! Streams of orders: read from the files of real retailers, or generated in their shape.
 //!
-//! A stream is a pure value: purchases of customers, in their order, priced and taxed, with everything that was left
-//! out of the file counted by class and every assumption written down. It knows nothing of the network that it will be
-//! played against: no nodes' stock, no clients, no clock.
+//! A stream is a pure value: customers' purchases in sequence, priced and taxed. It counts the omitted lines of the file by class, and
+//! records every assumption. It knows nothing of the network that it will be played against: no nodes' stock, no clients, no clock.
 //!
 //! ```text
 //!   file.rs            a path or .gz         uci.rs, uci_returns.rs      UCI Online Retail

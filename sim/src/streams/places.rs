@@ -1,4 +1,4 @@
-//! Places for customers and stores, which the files name by country at best. The same name always gives the same place.
+//! Places for customers and stores, for which the files give at most a country. The same name always gives the same place.
 
 use stockmesh_proto::common::v1::Place;
 use stockmesh_types::Country;

@@ -1,4 +1,4 @@
-//! Rows as dirty as the real ones, each with what must become of it.
+//! Rows as dirty as the real ones, each with its expected outcome.
 
 use super::super::model::Totals;
 use super::*;
