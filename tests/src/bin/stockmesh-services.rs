@@ -1,5 +1,5 @@
-//! All services in one program, so that the tests here can start each as a process of its own: they are the services' real entry
-//! points, which the binaries of the services call as well.
+//! All services in one program, so that these tests can start each service as its own process. It calls the same entry points as the
+//! services' own binaries.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! Lists that are narrowed down at the command line: a slip of the pen is refused, and never answered with an empty list.
+//! List filters at the command line: a typo is refused, never answered with an empty list.
 
 use crate::desk::Desk;
 use crate::world::World;

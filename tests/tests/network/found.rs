@@ -1,4 +1,4 @@
-//! Two people gave a node up that was alive. It says so, and comes back by a recovery of the store that it has.
+//! Two people retire a node that is still alive. The node reports this, and rejoins by a recovery of its existing store.
 
 use serde_json::Value;
 use stockmesh_proto::node::v1::RecoveryStage;

@@ -1,5 +1,5 @@
-//! The coordinator group is lost, disks and all, and goes on from a backup that is older than what it did last: nodes and finance tell
-//! it what they know, nothing is promised twice, and everything can be shipped.
+//! The coordinator group is lost with all disks, and is restored from a backup that lacks its latest work. Nodes and finance report their
+//! state to it. Nothing is promised twice, and everything can be shipped.
 
 use std::path::PathBuf;
 use std::process::{Command, Output};

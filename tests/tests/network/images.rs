@@ -1,5 +1,5 @@
-//! Folders and backups that a released build wrote (`tests/images/`) are opened by this one: whole, answering as before, and able
-//! to go on.
+//! Folders and backups that a released build wrote (`tests/images/`) open in this build. They are complete, answer as before, and accept
+//! new work.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,5 @@
-//! Payments with real processes: the desk holds and lets go orders at the coordinator, captures what left, and pays refunds back.
+//! Payments with real processes: the desk places and lifts order holds at the coordinator, captures payment for shipped goods, and pays
+//! refunds.
 
 use stockmesh_proto::common::v1::{HoldReason, Money, Order, PaymentTerms};
 use stockmesh_proto::coordinator::v1::PlaceOrderRequest;

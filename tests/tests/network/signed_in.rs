@@ -1,4 +1,5 @@
-//! People of one store get the same answer from every method, signed in at the desk and with a certificate: that of the table of access.
+//! A store's people get the answer that the access table prescribes from every method, whether they sign in at the desk or use a
+//! certificate.
 
 use stockmesh_proto::desk::v1::CreateAccountRequest;
 use stockmesh_proto::desk::v1::account_service_client::AccountServiceClient;
