@@ -1,4 +1,4 @@
-//! An allocation at the node: work for one order line, and how far it got.
+//! An allocation at the node: work for one order line, and its progress.
 //!
 //! `shipped`, `cancelled`, `lost`, `picked` and `packed` are cumulative. A decline is a cancellation with a reason.
 //!

@@ -1,5 +1,5 @@
-//! Records that a node keeps in its store only: documents, remembered requests, closed allocations. Each is read when a
-//! command names it.
+//! Records that a node keeps in its store only: documents, remembered requests, closed allocations. A record is read
+//! when a command refers to it.
 //!
 //! A lookup sees every write so far, durable or not: the shell lays its open batch over its store.
 //!

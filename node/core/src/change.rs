@@ -1,7 +1,7 @@
 //! Typed key values: the changes of a command, and the content of a store.
 //!
 //! [`Change::encode`] and [`Change::decode`] are each other's inverse; a state is rebuilt from the decoded values alone. Values are
-//! protobuf messages of the store's own, apart from the API: fields may be added, numbers are never used again.
+//! protobuf messages private to the store, separate from the API. Fields may be added; field numbers are never reused.
 //!
 //! Must not know: the purpose of a change.
 

@@ -1,11 +1,11 @@
 //! The fold of a node's feed: stock, work and documents from its facts alone.
 //!
-//! Verification folds the facts and compares the result with the state that commands wrote. So it finds facts that
-//! differ from the event. Recovery folds the facts that a restored store has lost, and takes the result over.
+//! Verification folds the facts and compares the result with the state that commands wrote. This reveals facts that misreport an event.
+//! Recovery folds the facts that a restored store has lost, and adopts the result.
 //!
 //! A node's feed does not have the range of items and returned rights (they are in the coordinator's feed), nor the content of bins.
 //!
-//! Must not know: commands, the place of facts.
+//! Must not know: commands, where facts are stored.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Commands take effect on a state: a repeat gets its first answer, a reject changes nothing.
+//! Applies commands to a state. A repeated request gets its first answer, and a reject changes nothing.
 //!
 //! Must not know: the content of commands.
 

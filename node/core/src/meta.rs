@@ -1,4 +1,4 @@
-//! The state's knowledge about itself, and the progress of a recovery's audit.
+//! Metadata of the state, and the progress of a recovery's audit.
 //!
 //! Must not know: commands.
 

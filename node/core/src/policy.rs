@@ -1,9 +1,9 @@
 //! The grant policy: how much of a cell's stock the node lets the coordinator promise.
 //!
-//! The first of these that exists counts: the coordinator's policy for the stock key, for the item's segment, for all
-//! items; the node's own configuration.
+//! The first existing policy applies, in this order: the coordinator's for the stock key, for the item's segment, and for all items; then
+//! the node's own configuration.
 //!
-//! Must not know: why a floor has its height. That is data.
+//! Must not know: the reason for a floor's value. Floors are data.
 
 use std::collections::BTreeMap;
 

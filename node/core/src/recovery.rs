@@ -1,5 +1,5 @@
-//! The node's side of a recovery: it takes over the missing end of the old history, begins a new epoch with the coordinator's welcome, and
-//! people audit stock and shipments.
+//! The node's side of a recovery. The node replays the missing end of the old history, and begins a new epoch with the coordinator's
+//! welcome. People then audit stock and shipments.
 //!
 //! ```text
 //!   replay (facts of the old epoch that others kept) ──> begin_epoch (Welcome) ──> audit: shipments, counts ──> EndRecovery

@@ -1,6 +1,6 @@
 //! The identity of a request: its id, and the hash of its body.
 //!
-//! Must not know: the memory of requests.
+//! Must not know: request deduplication.
 
 use stockmesh_types::RequestId;
 

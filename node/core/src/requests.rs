@@ -1,10 +1,9 @@
-//! The memory of requests: a repeat gets the first answer, and is never executed again.
+//! Request deduplication: a repeat gets the first answer, and is never executed again.
 //!
-//! Kept in the store, with the answer: the id and a hash of the body of every request that had an effect (rejects have
-//! none, and may be sent again with the same id), for 24 hours by the time in the id, at most [`CAPACITY`] of them. In
-//! memory are their number and the oldest id. Each eviction raises a mark in time (`forgotten_upto_ms`, durable): a
-//! request that is not remembered and is not younger than the mark is refused, never executed. So clocks that jump can
-//! make requests expire early, but never make one happen twice.
+//! The store keeps the id, body hash and answer of every request that had an effect. It keeps at most [`CAPACITY`] requests, for 24 hours
+//! from the time in the id. A rejected request has no effect, and may be resent with the same id. Memory holds only the count and the
+//! oldest id. Each eviction raises a durable watermark (`forgotten_upto_ms`). An unknown request that is not newer than the watermark is
+//! refused, never executed. So clocks that jump can make requests expire early, but never make one happen twice.
 //!
 //! Must not know: a clock. Each command brings the time.
 

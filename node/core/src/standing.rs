@@ -1,4 +1,4 @@
-//! The caller's standing: what their role lets them decide about the stock of a site, and whether they are a second person.
+//! The caller's standing: the stock decisions that their role allows at a site, and whether they count as a second person.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert;

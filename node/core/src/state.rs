@@ -1,8 +1,8 @@
 //! The state of a node: everything it knows, rebuilt from its key values and changed by commands.
 //!
-//! In memory: a cell (about 250 bytes) for each stock key, an allocation (about 350 bytes) for each piece of work with units left
-//! to ship. Everything that only has to be known again (documents, requests, closed allocations) is read from the
-//! [`Archive`] when a command names it: memory is O(stock keys + open work), however old the store is.
+//! In memory: a cell (about 250 bytes) for each stock key, an allocation (about 350 bytes) for each piece of work with units left to ship.
+//! Everything that is only looked up later (documents, requests, closed allocations) is read from the [`Archive`] when a command names it:
+//! memory is O(stock keys + open work), however old the store is.
 //!
 //! Must not know: sled, gRPC, actors.
 

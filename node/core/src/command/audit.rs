@@ -1,5 +1,4 @@
-//! AuditShipment, AuditStock and EndRecovery: after a restore, people record shipments and the stock on hand, and open
-//! the node again.
+//! AuditShipment, AuditStock and EndRecovery: after a restore, people record shipments and the stock on hand, then reopen the node.
 //!
 //! Must not know: the part of the history that is lost.
 

@@ -1,4 +1,4 @@
-//! SetBins: bins are set up, changed, or taken away when nothing lies in them.
+//! SetBins: creates bins, changes them, or removes empty ones.
 
 use stockmesh_proto::feed::v1 as feed;
 use stockmesh_proto::feed::v1::BinsChanged;

@@ -1,7 +1,7 @@
-//! Compares returned units with those that left, by serial number and lot, where the node knows them of every unit that left.
+//! Compares returned units with the units that left, by serial number and lot, if the node has these for every unit that left.
 //!
-//! Other units are taken as well, because the customer can't be sent away with them. An open exception keeps them from sale until a person
-//! decides.
+//! Mismatched units are accepted too, because the customer can't be sent away with them. An open exception keeps them
+//! from sale until a person decides.
 //!
 //! Must not know: bookings of returns.
 

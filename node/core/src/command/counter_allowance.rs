@@ -1,8 +1,8 @@
 //! AllowAtCounter: a customer keeps goods of a counter sale, and gets a part of their price back.
 //!
-//! When the goods come back after all, that much less is paid for them.
+//! If the goods are returned later, their refund is reduced by that amount.
 //!
-//! Must not know: the limits of people.
+//! Must not know: people's refund limits.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_types::{Money, OrderId, Reject};

@@ -1,10 +1,10 @@
-//! Refunds over the counter that may take a second person: for goods without a receipt, goods of another node's sale, and goods that the
-//! customer keeps.
+//! Counter refunds that may need a second person: for goods without a receipt, goods sold by another node, and goods
+//! that the customer keeps.
 //!
-//! One above the limit of its caller waits with its goods, which are still the customer's: nothing is booked before a second person has
-//! approved it.
+//! A refund above its caller's limit waits for approval, and the goods remain the customer's. Nothing is booked until a
+//! second person approves.
 //!
-//! Must not know: the ground of a refund; the commands that give one do.
+//! Must not know: the grounds for a refund; the refunding commands know them.
 
 use prost::Message;
 use stockmesh_proto::common::v1 as common;

@@ -1,11 +1,10 @@
-//! ReturnAtCounter: goods of a counter sale come back over a counter, and the money goes back at once.
+//! ReturnAtCounter: a customer returns goods of a counter sale, and is refunded at once.
 //!
-//! Each line is a return of its own, inspected at once where the condition is plain. For a sale that the node keeps, at
-//! most the price of the returned goods goes back, less earlier refunds. The node of a sale decides about returns
-//! elsewhere (`sale_refund`). Where nobody knows the sale, money is paid within the limit for refunds without asking,
-//! and a person looks at it afterwards.
+//! Each line is a return of its own, inspected at once where the condition is plain. For a sale on record at this node, the refund is at
+//! most the price of the returned goods, less earlier refunds. The selling node decides about returns at other nodes (`sale_refund`). If
+//! the sale is unknown, the refund is paid within the limit for refunds without asking, and a person reviews it afterwards.
 //!
-//! Must not know: bookings of goods; returns do them.
+//! Must not know: how goods are booked; returns do that.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert::money_text;

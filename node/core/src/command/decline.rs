@@ -1,7 +1,7 @@
 //! DeclineAllocation: the node will not ship part of an allocation.
 //!
-//! NOT_FOUND takes the units off sellable stock, DAMAGED moves them to damaged; both count as lost to promising. When
-//! fewer units are on hand than declined (they were lost in a shortfall before), only those on hand are lost now: the
+//! NOT_FOUND takes the units off sellable stock, DAMAGED moves them to damaged; both count as lost to promising. An
+//! earlier shortfall may have left fewer units on hand than are declined. Then only the units on hand are lost; the
 //! rest is cancelled, and counts towards the shortfall. Where the caller may only report losses, units that were not
 //! found are quarantined, and booked as lost once a manager has decided.
 

@@ -1,9 +1,9 @@
 //! MoveCash, CountDrawer, SignDrawerCount: the drawer of a till, from its float to its count.
 //!
-//! A count is blind: the expected amount is told with its answer. A difference above the limit of the node waits for a second person, and may be
-//! counted again meanwhile. Finance hears of a count once, when it is final.
+//! A count is blind: the expected amount is revealed only in the reply. A difference above the limit of the node waits for a second person,
+//! and the drawer may be recounted meanwhile. A count is reported to finance once, when it is final.
 //!
-//! Must not know: sales and refunds; drawers hear of them by their facts ([`crate::documents::drawer`]).
+//! Must not know: sales and refunds; drawers are updated from their facts ([`crate::documents::drawer`]).
 
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{CashMoved, CashPieces, CashReason, DrawerCounted};

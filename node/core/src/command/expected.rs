@@ -1,7 +1,7 @@
-//! Expected receipts, as goods come against them.
+//! Receiving goods against expected receipts.
 //!
-//! The claim of a line is the number of expected units that orders wait for. Units that become sellable fill it first: the entry that books
-//! them in also grants the rights for them, so that no walk-in customer gets them.
+//! The claim of a line is the number of expected units that orders wait for. Units that become sellable fill the claim first. The entry
+//! that books them in also grants their rights, so that no walk-in customer gets them.
 //!
 //! Must not know: announcements.
 

@@ -1,5 +1,5 @@
-//! ExpireLots: lots that are past their last day leave sellable stock, a bounded number at once. Where they were promised, that is a
-//! shortfall. The time is passed in: the business date of the command.
+//! ExpireLots: removes expired lots from sellable stock, a bounded number at a time. Expired units that were promised cause a shortfall.
+//! Expiry is judged by the command's business date.
 
 use std::collections::BTreeSet;
 

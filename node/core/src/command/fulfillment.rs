@@ -1,6 +1,6 @@
 //! Fulfillment orders: holds, resumption and return of a node's work for one order, and faults that a picker finds.
 //!
-//! Must not know: waves, pickups; they look at holds.
+//! Must not know: waves, pickups; they check the holds themselves.
 
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{

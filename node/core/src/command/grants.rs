@@ -1,5 +1,5 @@
-//! ReviewGrants: grants the rights that a changed policy allows, some cells at a time. A policy that allows less takes
-//! none back: only the coordinator returns rights.
+//! ReviewGrants: grants the rights that a changed policy allows, some cells at a time. A stricter policy revokes no rights: only the
+//! coordinator returns rights.
 
 use std::ops::Bound;
 

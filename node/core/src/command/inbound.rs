@@ -1,5 +1,5 @@
-//! Expected receipts: announced and closed by the coordinator, closed by people; decisions about units that are held because a receipt
-//! differed.
+//! Expected receipts: the coordinator announces and closes them, and people may close them too. Also decisions about units that are held
+//! because of a receipt discrepancy.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;

@@ -1,4 +1,4 @@
-//! SetCapacity: the picking capacity of the node on a day. Waves are cut to it; the coordinator hears of it.
+//! SetCapacity: the picking capacity of the node on a day. The capacity limits waves, and is reported to the coordinator.
 //!
 //! Planned work stays planned, even if the capacity is lowered. Picking without a wave takes labour too
 //! ([`crate::outbound`]).

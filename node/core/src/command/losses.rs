@@ -1,12 +1,12 @@
-//! Reported losses that wait for a manager. Their units leave sellable stock at once, so that nobody buys missing goods, and stay in the
-//! books until another person than the reporter enters how many were found.
+//! Reported losses that wait for a manager. Their units leave sellable stock at once, so that nobody buys missing goods. They stay in the
+//! books until someone other than the reporter enters how many were found.
 //!
 //! ```text
 //!   sellable ── reported ──> quarantined ──┬── found ──> sellable
 //!                                          └── lost ───> booked as reported: a loss, or a write-off
 //! ```
 //!
-//! Must not know: limits of persons.
+//! Must not know: people's limits.
 
 use std::ops::Bound;
 

@@ -1,8 +1,8 @@
-//! Commands: each a file that can be read in one sitting, with its input, its cases and its reply.
+//! Commands, one short file each, with its input, its cases and its reply.
 //!
 //! The boundary has checked each field by itself (ids, ranges, enumerations). Commands check fields against the state.
 //!
-//! Must not know: requests and their memory, which come before; durability, which comes after.
+//! Must not know: request deduplication, which comes before; durability, which comes after.
 
 mod adjust;
 mod audit;

@@ -1,5 +1,5 @@
-//! MoveStock: units change condition, or leave as written off. Every change is one movement: who, when, why, on whose word, and the
-//! quantity as it was entered.
+//! MoveStock: units change condition, or leave as written off. Every change is one movement. It records the person, time, reason, reference
+//! (a document or note), and the quantity as it was entered.
 //!
 //! Units that are returned or in receiving move by their own commands: a return's disposition, a receipt's decision.
 

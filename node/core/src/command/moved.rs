@@ -1,6 +1,6 @@
-//! A movement of units between conditions, as facts tell it.
+//! Builds the fact for a movement of units between conditions.
 //!
-//! Must not know: its reason.
+//! Must not know: the reason for the movement.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1::entry_body::Fact;

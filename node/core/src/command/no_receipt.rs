@@ -1,8 +1,8 @@
 //! ReturnWithoutReceipt: a customer brings goods back, and can't say where they were bought.
 //!
-//! They are worth the lowest price at which this node sold them lately. Where it did not, a second person judges the amount.
+//! The goods are valued at this node's lowest recent selling price. Without a recent sale, a second person judges the amount.
 //!
-//! Must not know: the limits of people.
+//! Must not know: people's refund limits.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert::money_text;

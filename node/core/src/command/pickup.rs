@@ -1,7 +1,7 @@
-//! Pickups: goods of an order wait until the customer fetches them, or until their time is over.
+//! Pickups: goods of an order wait until the customer fetches them, or until the pickup expires.
 //!
-//! Goods set aside leave by a handover only. The code that the customer brings is kept as a salted hash; after
-//! [`MAX_WRONG_CODES`] wrong ones a new code is needed. A wrong code is remembered, so it is an answer and no reject.
+//! Goods set aside leave by a handover only. The code that the customer brings is kept as a salted hash; after [`MAX_WRONG_CODES`] wrong
+//! ones a new code is needed. Wrong attempts must be stored, so a wrong code yields an answer, not a reject.
 //!
 //! Must not know: the delivery of the code to the customer.
 

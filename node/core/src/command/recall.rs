@@ -1,7 +1,7 @@
 //! RecallUnits: the node asks the coordinator for units that no order holds, to use them itself.
 //!
-//! Changes nothing here: returned units come as a fact of the coordinator's feed. A counter asks with its sale
-//! ([`super::Sell`]).
+//! The command changes no local state: returned units arrive as a fact of the coordinator's feed. A counter makes the recall as part of its
+//! sale ([`super::Sell`]).
 //!
 //! Must not know: the use of the units.
 

@@ -1,6 +1,7 @@
-//! ReceiveStock: goods arrive. Sellable units raise what the policy may grant, and cure a shortfall.
+//! ReceiveStock: goods arrive. Sellable units raise the quantity that the policy may grant, and cure a shortfall.
 //!
-//! A receipt takes effect once: the same content again under its number is answered and nothing else, another content is refused.
+//! A receipt takes effect once. A repeat with the same number and content is answered without effect. Different content
+//! under that number is refused.
 
 use prost::Message;
 use sha2::{Digest, Sha256};

@@ -1,4 +1,4 @@
-//! RequestRefund: asks the coordinator for a refund, or pays one within the node's limit; and the coordinator's answer.
+//! RequestRefund: asks the coordinator for a refund, or pays one within the node's limit. Also handles the coordinator's answer.
 //!
 //! The coordinator decides, because it knows the price and all refunds. Refunds paid without asking are always recorded: the money has
 //! gone. A refund above the limit of its caller waits for a second person (`refund_approval`).

@@ -1,7 +1,6 @@
-//! ApproveRefund, RejectRefund: the second person of a refund above the limit of its caller.
+//! ApproveRefund, RejectRefund: a second person decides on a refund above its caller's limit.
 //!
-//! Works with the link cut: the node adds up its own refunds of an order. The coordinator counts those of other places,
-//! when it is asked.
+//! Works with the link cut: the node adds up its own refunds of an order. The coordinator adds refunds made elsewhere when it is asked.
 //!
 //! Must not know: roles. The limit of each caller comes with the command.
 

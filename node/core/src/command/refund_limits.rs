@@ -1,6 +1,7 @@
-//! Limits of refunds: what may be paid on a day without asking, what a caller may give of one order, how many may wait.
+//! Refund limits: the daily amount payable without asking, the amount that a caller may refund per order, and the
+//! number of pending refunds.
 //!
-//! Must not know: the ground of a refund.
+//! Must not know: the grounds for a refund.
 
 use stockmesh_proto::node::v1::RefundState;
 use stockmesh_types::{Money, OrderId, Reason, Reject};

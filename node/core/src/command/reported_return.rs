@@ -1,8 +1,8 @@
-//! A return that a till reports: it has happened, and its money is paid. So it is booked whatever is known of its sale, and a person looks at
-//! what does not fit.
+//! A return that a till reports after paying the refund. The return is always booked, even if its sale is unknown. A
+//! person reviews any mismatch.
 //!
-//! A return takes effect once: a repeat changes nothing, and another content under its number raises an exception. It may come before its
-//! sale, and counts against that once it is reported.
+//! A return takes effect once: a repeat changes nothing, and different content under its number raises an exception. A return may arrive
+//! before its sale, and counts against the sale once that is reported.
 //!
 //! Must not know: limits of refunds.
 

@@ -1,7 +1,7 @@
-//! ReceiveReturn and InspectReturn: a customer's goods come back, wait, and go on by a disposition.
+//! ReceiveReturn and InspectReturn: a customer's goods are received, wait for inspection, and get a disposition.
 //!
-//! Goods of any order are taken. For a sale or shipment that the node knows, no more comes back than left. Other goods are taken as well,
-//! because they are here, and the fact says that nobody has compared them yet. Units that differ from those that left are told apart
+//! Goods of any order are accepted. For a known sale or shipment, no more units may come back than left. Other goods are accepted because
+//! they are already here, and the fact marks them as not yet compared. Units that differ from the units that left are flagged
 //! ([`super::compare`]).
 //!
 //! Units that go back to sale have their lot and serial number, and are granted by policy like all others. Units to be refurbished,

@@ -1,7 +1,7 @@
-//! ReverseReceipt: a receipt was booked wrongly, or its goods go back to their supplier. Its units leave stock as they came, and are no
-//! loss of the site: each movement names the receipt and its own cost.
+//! ReverseReceipt: a receipt was booked wrongly, or its goods go back to their supplier. Its units leave stock as they came, and do not
+//! count as a loss of the site. Each movement names the receipt and its own cost.
 //!
-//! Only units that the receipt has left and that no order holds can go.
+//! Only the receipt's remaining units can be reversed, and only if no order holds them.
 
 use std::collections::BTreeMap;
 

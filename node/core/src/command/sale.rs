@@ -1,13 +1,13 @@
-//! RecordSale, VoidSale: sales that a till reports, and sales that are taken back.
+//! RecordSale, VoidSale: sales that a till reports, and voids of sales.
 //!
-//! A reported sale has happened, so it is booked whatever the stock is. Units beyond those retained were promised to orders: a shortfall.
-//! Units beyond those on hand were sold before they were booked in: the next units that come are theirs
+//! A reported sale has happened, so it is booked whatever the stock is. Units sold beyond the retained quantity were promised to orders,
+//! and cause a shortfall. Units sold beyond the quantity on hand were not booked in yet, and are deducted from the next units that arrive
 //! ([`crate::cell::Counters::sold_ahead`]).
 //!
-//! A till document takes effect once. A repeat gets the same answer; other content under the same number raises an exception, and so do
-//! units with serial numbers that the till does not name.
+//! A till document takes effect once. A repeat gets the same answer. Different content under the same number raises an exception. So do
+//! serialised units whose numbers the till omits.
 //!
-//! Must not know: the value of a sale or void; prices travel through.
+//! Must not know: the value of a sale or void; prices are only passed on.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1::entry_body::Fact;

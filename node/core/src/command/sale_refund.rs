@@ -1,11 +1,10 @@
-//! Goods that one node sold come back to another one. AskSaleRefund asks the node of the sale by way of the
-//! coordinator, which also brings the answer.
+//! Returns of goods that another node sold. AskSaleRefund asks the selling node through the coordinator, which also relays the answer.
 //!
-//! The node of the sale decides: it knows the price, and refunds its sales even while its link is cut. It sets the
-//! amount aside, so that the goods are paid back once. A node that gets no answer pays within its limit for a day, and
-//! the node of the sale checks that refund later.
+//! The selling node decides, because it knows the price and refunds its own sales even while its link is cut. It sets
+//! the amount aside, so that the goods are refunded only once. A node that gets no answer pays within its daily limit,
+//! and the selling node checks that refund later.
 //!
-//! Must not know: limits of people; who passes the words on.
+//! Must not know: people's refund limits, how messages are relayed.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert::money_text;

@@ -1,7 +1,7 @@
-//! Sell: a walk-in customer buys retained units. Granted rights are never touched, however many units are on the shelf: the coordinator may
-//! be asked for those that no order holds.
+//! Sell: a walk-in customer buys retained units. Granted rights are never touched, however many units are on the shelf. The coordinator may
+//! be asked to return rights that no order holds.
 //!
-//! Must not know: prices; they travel through.
+//! Must not know: prices; they are only passed on.
 
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::node::v1::{SellOutcome, SellResponse};

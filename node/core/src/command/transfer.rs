@@ -1,8 +1,8 @@
 //! ReceiveTransfer: goods from another node are booked in: good, damaged, missing.
 //!
 //! The coordinator announces the shipped units. Excess units are held in receiving, like those of a purchase order, until a person decides.
-//! Goods may come before their announcement, when a link is cut: then all of them are held, and the announcement takes in those that it
-//! covers. Held units are in no figure of the transfer until they are taken in.
+//! Goods may come before their announcement, when a link is cut. Then all units are held, and the announcement accepts the units that it
+//! covers. Held units count in no figure of the transfer until they are accepted.
 //!
 //! Must not know: the shipper's work.
 

@@ -1,8 +1,7 @@
-//! CreateWave: open work is put together to be picked in one walk, by the cut-off of its carrier.
+//! CreateWave: groups open work by carrier cut-off, to be picked in one walk.
 //!
-//! A wave takes whole allocations, oldest first, until the labour of the cut-off's hour or day is used up. An hour or
-//! day without a capacity has no limit. An allocation that is larger than the whole capacity gets all of it, if nothing
-//! else was planned.
+//! A wave takes whole allocations, oldest first, until the labour of the cut-off's hour or day is used up. An hour or day without a
+//! capacity has no limit. An allocation that is larger than the whole capacity takes the full capacity, if nothing else was planned.
 //!
 //! Must not know: bins; the pick list is a view.
 

@@ -1,8 +1,8 @@
 //! FollowCoordinator: a fact of the coordinator's feed to this node takes effect, once.
 //!
-//! The feed is ordered and exactly-once. These checks are a second guard, which costs little where a slip would promise
-//! a unit twice: an allocation is accepted once by its id, counters are merged by maximum, an incarnation lower than
-//! one that was met is refused, and work beyond the rights that the node granted halts the feed.
+//! The feed is ordered and exactly-once. These checks are a cheap second guard against promising a unit twice. An
+//! allocation is accepted once per id. Counters are merged by maximum. An incarnation below the highest one seen is
+//! refused. Work beyond the node's granted rights halts the feed.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert;

@@ -1,6 +1,6 @@
-//! Units that each person corrected on the latest business date by themselves.
+//! Units that each person corrected without approval on the latest business date.
 //!
-//! Must not know: what was corrected.
+//! Must not know: the corrected goods.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert;

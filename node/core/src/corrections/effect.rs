@@ -1,6 +1,6 @@
-//! Effect of each command on the worth of stock. A command without an entry here does not compile.
+//! Effect of each command on the value of stock. A command without an entry here does not compile.
 //!
-//! Must not know: who gives it.
+//! Must not know: the caller.
 
 use stockmesh_proto::feed::v1::{AdjustReason, DeclineReason, Disposition, DispositionOutcome, ReceiptKind};
 use stockmesh_proto::node::v1::ShortPickReason;

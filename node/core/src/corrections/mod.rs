@@ -15,8 +15,8 @@
 //! | a receipt is taken back | yes | some a day | buyers |
 //! | opening stock, reviews, decisions about reported losses | yes | no | no |
 //!
-//! "Some a day" are [`Rules::correction_units`](crate::Rules::correction_units). Another person decides about a person's own count or
-//! report, whatever the role. A loss is never refused: its units would stay promised.
+//! "Some a day" means up to [`Rules::correction_units`](crate::Rules::correction_units). Another person decides about a person's own count
+//! or report, whatever the role. A loss is never refused: its units would stay promised.
 //!
 //! Must not know: certificates, access to methods, commands that are replayed from a store or feed.
 

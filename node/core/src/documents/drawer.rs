@@ -1,10 +1,9 @@
 //! Drawers of tills: cash since the last count, and that count.
 //!
-//! Drawers follow from facts alone. Numbers of sales and refunds begin with their drawer and a point (`till-1.m3k9x2`):
-//! each fact names its drawer, and the commands that sell and refund need not know of drawers. Cash is added up once a
-//! drawer was opened.
+//! Drawers follow from facts alone. Sale and refund numbers begin with the drawer's name and a dot (`till-1.m3k9x2`). So each fact
+//! identifies its drawer, and the sale and refund commands need not know of drawers. Cash is added up once a drawer was opened.
 //!
-//! Cash that is reported after a count belongs to the next one.
+//! Cash that is reported after a count belongs to the next count.
 //!
 //! Must not know: limits, second persons.
 

@@ -1,7 +1,7 @@
-//! Goods of a sale that came back before the sale was reported: a till that was cut off sends its documents late and in any order.
+//! Returns that arrive before their sale is reported. A till that was offline sends its documents late and in any order.
 //!
-//! They are kept under the number of the sale, and count against it once it is there. A store that is made anew of its feed does not know
-//! them.
+//! These returns are stored under the sale's number, and count against the sale once it arrives. A store rebuilt from
+//! its feed does not contain them.
 
 use stockmesh_proto::feed::v1::SaleUnits;
 

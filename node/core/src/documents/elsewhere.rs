@@ -1,5 +1,5 @@
-//! Refunds that other nodes give for sales of this one. The document of the sale keeps them: its goods are paid back once, whichever counter
-//! they come back to.
+//! Refunds that other nodes give for sales of this one. The sale's document records them, so that its goods are refunded only once,
+//! whichever counter they come back to.
 //!
 //! Must not know: facts, limits of people.
 

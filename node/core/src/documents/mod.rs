@@ -1,6 +1,6 @@
 //! Documents: a record for each number that was used. It is read from the store when a command names it.
 //!
-//! Messages of the store's own: fields may be added, numbers are never used again.
+//! The protobuf messages are private to the store. Fields may be added; field numbers are never reused.
 //!
 //! Must not know: commands.
 

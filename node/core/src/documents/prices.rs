@@ -1,7 +1,7 @@
-//! Lowest recent prices over the counter: what is given back for goods without a receipt.
+//! Lowest recent counter prices, used to refund goods without a receipt.
 //!
-//! A node knows its own prices, with its link cut as well. Each item has a document with the lowest price of each week.
-//! Voiding a sale removes its price. Otherwise a mistyped price would be paid back for weeks.
+//! A node knows its own prices, even with its link cut. Each item has a document with the lowest price of each week. Voiding a sale removes
+//! its price. Otherwise a mistyped price would be paid back for weeks.
 //!
 //! Must not know: returns.
 

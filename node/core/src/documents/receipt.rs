@@ -1,7 +1,7 @@
-//! A receipt as it is kept: the goods that it booked in, and how many of them may still be taken back.
+//! A stored receipt: the goods that it booked in, and how many of them may still be reversed.
 //!
-//! A reversal takes units off the lines of their goods, the last line first. Lots and serial numbers that came are known, so that no others
-//! go in their place.
+//! A reversal takes units off the lines of their goods, the last line first. The received lots and serial numbers are recorded, so that no
+//! others are reversed in their place.
 //!
 //! Must not know: stock. A receipt may have units left that were sold long ago.
 

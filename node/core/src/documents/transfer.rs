@@ -1,4 +1,4 @@
-//! Transfers that goods came by.
+//! Documents of received transfers.
 //!
 //! Must not know: the shipper's work.
 

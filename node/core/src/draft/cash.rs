@@ -1,4 +1,4 @@
-//! Cash of tills, as facts are drafted.
+//! Updates the cash of tills while facts are drafted.
 //!
 //! Must not know: sales, refunds.
 

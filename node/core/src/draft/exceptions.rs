@@ -1,6 +1,6 @@
 //! Exceptions are raised and closed by the commands that find their cause or its cure.
 //!
-//! Must not know: what an exception is about; who works it off stands in [`stockmesh_types::exception`].
+//! Must not know: the subject of an exception. Owner roles are in [`stockmesh_types::exception`].
 
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{ExceptionRaised, ExceptionResolved};

@@ -1,10 +1,10 @@
-//! Units that move without their lot or serial number, or with others than those on record.
+//! Units that move without their lot or serial number, or with a different one than is on record.
 //!
-//! Serial numbers are recorded as tills and customers name them. When a unit leaves without its number (a sale that a
-//! till reports late, a unit that is missing), more numbers than units are on record. An exception says so. A person
-//! closes it by naming the number, or a count finds it.
+//! Serial numbers are recorded as tills and customers name them. When a unit leaves without its number (a sale that a till reports late, a
+//! unit that is missing), more numbers than units are on record. This raises an exception. It closes when a person names the missing
+//! number, or a count finds it.
 //!
-//! Must not know: which command takes or puts.
+//! Must not know: the command that takes or puts the units.
 
 use std::ops::Bound;
 

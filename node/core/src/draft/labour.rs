@@ -1,8 +1,8 @@
 //! The labour of a day and of its hours, and the part that waves and pickers use.
 //!
-//! Work that is larger than a whole day or hour would never fit. It is planned for one that is still unused.
+//! Work that is larger than a whole day or hour would never fit. Such work is planned for a day or hour that is still unused.
 //!
-//! Must not know: which command takes it.
+//! Must not know: the command that uses the labour.
 
 use stockmesh_proto::feed::v1::CapacityReported;
 use stockmesh_types::{LogTime, Quantity};

@@ -1,4 +1,4 @@
-//! Prices over the counter, as sales are drafted.
+//! Records counter prices while sales are drafted.
 //!
 //! Must not know: returns.
 

@@ -1,5 +1,5 @@
-//! Removes finished records with the command that ended them: pickups that wait for nothing, waves with nothing to
-//! pick, holds of orders with nothing to ship.
+//! Removes finished records within the command that finished them: pickups with nothing to hand over, waves with nothing to pick, holds of
+//! orders with nothing to ship.
 //!
 //! Must not know: the commands.
 

@@ -1,7 +1,7 @@
-//! Units come and go: the lots, bins and serial numbers behind a cell's counter.
+//! Takes and puts units: the lots, bins and serial numbers behind a cell's counter.
 //!
 //! Every command changes a cell's counter through [`Draft::take_units`] and [`Draft::put_units`], so that holdings never exceed the
-//! counter. They change the counter of one condition and the holdings below it, nothing else: totals, facts and rights are the command's.
+//! counter. Both change only the counter of one condition and its holdings. The command updates totals, facts and rights.
 //!
 //! ```text
 //!   ship     take_units(key, Sellable, q, named, FOR_CUSTOMER) -> groups for the fact
@@ -9,7 +9,8 @@
 //!   receive  put_units(key, condition, &groups)
 //! ```
 //!
-//! Units without a name are taken first expired first out; within a lot, units outside bins before those in bins, bins in walk order.
+//! Units that the caller does not name are taken first expired, first out. Within a lot, units outside bins are taken
+//! first, then bins in walk order.
 //!
 //! Must not know: the command.
 

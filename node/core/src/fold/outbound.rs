@@ -1,4 +1,4 @@
-//! The fold of facts of the way out: transfers, sales that tills reported, voids, kits, dispositions, waves and pickups.
+//! The fold of outbound facts: transfers, sales that tills reported, voids, kits, dispositions, waves and pickups.
 //!
 //! Must not know: commands.
 

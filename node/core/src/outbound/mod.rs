@@ -1,5 +1,5 @@
-//! Open work on the way out of a node, beside its allocations: holds, waves, pickups, refunds that wait; and the daily
-//! limits of its people and its till.
+//! Open outbound work other than allocations: holds, waves, pickups and pending refunds. Also the daily limits of the
+//! node's people and till.
 //!
 //! In memory: one entry for each held order, wave with units to pick, pickup that waits, and day with a capacity (at most
 //! [`CAPACITY_DAYS`]). Finished work leaves memory and store; documents stay in the store, as [`crate::documents::Document`].

@@ -1,6 +1,6 @@
-//! Records of open work on the way out, as memory and store keep them.
+//! Records of open outbound work, in memory and in the store.
 //!
-//! Messages of the store's own: fields may be added, numbers are never used again.
+//! The protobuf messages are private to the store. Fields may be added; field numbers are never reused.
 //!
 //! Must not know: the commands that change them.
 

@@ -1,4 +1,4 @@
-//! Open work on the way out as people may see it: pickups, refunds, waves, fulfillment orders.
+//! User-facing views of open outbound work: pickups, refunds, waves, fulfillment orders.
 //!
 //! Must not know: states; each view is of a record.
 

@@ -1,4 +1,4 @@
-//! Counts as people may see them.
+//! User-facing views of counts.
 //!
 //! Must not know: cells.
 

@@ -1,4 +1,4 @@
-//! Quantities in packs: 4 cases become 48 base units, exactly, and stay known as 4 cases.
+//! Quantities in packs: 4 cases become 48 base units, exactly, and the entered quantity is kept too.
 //!
 //! Must not know: what a quantity is for.
 

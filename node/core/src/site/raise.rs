@@ -1,6 +1,6 @@
-//! Exceptions, as they are raised.
+//! Input for raising an exception.
 //!
-//! Must not know: owner roles; they stand in [`stockmesh_types::exception`].
+//! Must not know: owner roles; they are in [`stockmesh_types::exception`].
 
 use stockmesh_types::{ExceptionCode, Quantity, StockKey};
 

@@ -1,5 +1,5 @@
-//! Records of a site that commands open and close: exceptions, expected receipts, counts. Written to the store as they are
-//! (protobuf messages of the store's own): fields may be added, numbers are never used again.
+//! Records of a site that commands open and close: exceptions, expected receipts, counts. They are stored directly, as protobuf messages
+//! private to the store. Fields may be added; field numbers are never reused.
 //!
 //! Must not know: the commands that change them.
 

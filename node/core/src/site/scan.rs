@@ -1,9 +1,8 @@
 //! Scanned codes: GTINs, GS1 element strings, and any other text that an item carries.
 //!
-//! A GTIN of 8, 12 or 13 digits is the same as with leading zeros to 14. An element string is a row of application identifiers (AIs)
-//! with their values: fixed lengths need no end, others end with FNC1 (0x1D) or with the string. The form with brackets, as people
-//! write it below the bars, is read as well, and so is the same as an address (GS1 Digital Link). A scanner's prefix that tells
-//! the kind of bars is taken off.
+//! A GTIN of 8, 12 or 13 digits equals its form padded with leading zeros to 14. An element string is a sequence of application identifiers
+//! (AIs) with their values. Fixed-length values need no terminator; others end with FNC1 (0x1D) or with the string. The human-readable form
+//! with brackets and the URL form (GS1 Digital Link) are also read. A scanner's symbology prefix is stripped.
 //!
 //! Must not know: the purpose of a scan.
 

@@ -1,6 +1,6 @@
 //! Rules for taking units.
 //!
-//! Must not know: who takes them.
+//! Must not know: the command that takes them.
 
 use stockmesh_types::BusinessDate;
 

@@ -1,4 +1,4 @@
-//! A site as people may see it, in pages.
+//! Paged, user-facing views of a site.
 //!
 //! Must not know: cells.
 

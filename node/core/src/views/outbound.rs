@@ -1,4 +1,4 @@
-//! Views of the way out: pick lists, waves, pickups, fulfillment orders, refunds, labour.
+//! Outbound views: pick lists, waves, pickups, fulfillment orders, refunds, labour.
 //!
 //! Must not know: commands; nothing here changes anything.
 

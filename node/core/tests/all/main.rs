@@ -1,4 +1,4 @@
-//! Tests of commands, in one program: each program of tests is linked anew.
+//! Tests of commands, in one program: every extra test program costs a link step.
 
 mod commands;
 #[path = "../common/mod.rs"]

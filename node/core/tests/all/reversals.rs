@@ -1,4 +1,4 @@
-//! Receipts that are taken back: how many units may go, which ones, and what the node says of them.
+//! Receipt reversals: how many units may be reversed, which units, and how the node reports them.
 
 use crate::common;
 

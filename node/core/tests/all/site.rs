@@ -1,4 +1,4 @@
-//! Conditions, packs, lots, serial numbers, bins, expected receipts: which answer each command gives, and what it leaves behind.
+//! Conditions, packs, lots, serial numbers, bins, expected receipts: each command's answer and resulting state.
 
 use crate::common;
 

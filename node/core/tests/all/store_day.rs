@@ -1,5 +1,4 @@
-//! A store's day with phones and yoghurt: what is sold, comes back, and is asked for again keeps its serial number, its lot and its
-//! price.
+//! A store's day with phones and yoghurt: goods keep their serial number, lot and price when they are sold, returned and asked for again.
 
 use crate::common;
 

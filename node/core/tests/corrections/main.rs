@@ -1,7 +1,6 @@
-//! Limits of changes to the worth of stock: every way to do it, by everybody who might try, with more units than one person may correct.
+//! Limits on changes to the value of stock: every such command, by every kind of caller, with more units than one person may correct.
 //!
-//! The random histories check that no command is missing here. They fail when a command lets an outsider change the
-//! worth of stock.
+//! The random histories check that no command is missing here. They fail when a command lets an outsider change the value of stock.
 
 #[path = "../common/mod.rs"]
 mod common;

@@ -1,8 +1,7 @@
 //! Shared by the random histories of the core and of the engine: every command, drawn with mostly plausible arguments;
 //! a notebook in which a person without a computer would keep the same stock; and a small, correct coordinator.
 //!
-//! The notebook says of every command whether it is done or refused, and what is there afterwards. It shares no code with the core:
-//! only the words in which commands are given.
+//! The notebook predicts whether each command succeeds, and the resulting stock. It shares only the command types with the core.
 
 #![allow(dead_code, missing_docs)]
 

@@ -1,4 +1,4 @@
-//! The way out of a node: which reject wins for each command, and what each does to stock, rights and facts.
+//! Outbound commands: the winning reject of each, and its effect on stock, rights and facts.
 
 #[path = "../common/mod.rs"]
 mod common;

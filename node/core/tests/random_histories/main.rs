@@ -1,9 +1,9 @@
 //! Random histories of one node, of all its commands, against a notebook and a small, correct coordinator, over feeds that lag.
 //!
-//! Checked after every step: the node does and refuses exactly what the notebook says, and its stock, its rights, its lots, bins and
-//! serial numbers, its exceptions are the notebook's; I2, I4, I5 and I6 (ARCHITECTURE.md); work of a correct coordinator is never
-//! refused; and a node that is killed and rebuilt from the keys that it wrote has the same state. At the end everything is
-//! delivered, and both sides agree. Prints what came of each command (`--nocapture`).
+//! Checked after every step: the node does and refuses exactly what the notebook says, and its stock, its rights, its lots, bins and serial
+//! numbers, its exceptions are the notebook's; I2, I4, I5 and I6 (ARCHITECTURE.md); work of a correct coordinator is never refused; and a
+//! node that is killed and rebuilt from the keys that it wrote has the same state. At the end everything is delivered, and both sides
+//! agree. Prints the outcomes of each command (`--nocapture`).
 
 #[path = "../common/mod.rs"]
 mod common;

@@ -1,4 +1,4 @@
-//! Requests as such, and what is read: wire forms, scanned texts, views.
+//! Rejects of requests themselves, and of reads: wire forms, scanned texts, views.
 
 use stockmesh_node_core::command::Work;
 use stockmesh_node_core::outbound::views::PickListOf;

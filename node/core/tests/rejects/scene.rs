@@ -1,4 +1,4 @@
-//! One node in which everything is there that a command could stumble over.
+//! One node with every state that could make a command fail.
 
 use stockmesh_node_core::Answer;
 use stockmesh_node_core::allocation::Handling;

@@ -1,4 +1,4 @@
-//! The way out, and what the coordinator says.
+//! Rejects of outbound commands and of the coordinator's facts.
 
 use stockmesh_node_core::allocation::Handling;
 use stockmesh_node_core::command::*;

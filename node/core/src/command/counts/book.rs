@@ -1,4 +1,4 @@
-//! Booking of a count's differences: each line's, as an adjustment that names the count.
+//! Books the difference of each count line as an adjustment that refers to the count.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;

@@ -1,4 +1,4 @@
-//! RecordCount: people enter what they see.
+//! RecordCount: people enter the counted quantities.
 
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{CountState, StockCounted};

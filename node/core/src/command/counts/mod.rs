@@ -1,4 +1,4 @@
-//! Counts: people enter the units that they see, the node compares its record, and the difference is booked.
+//! Counts: people enter the units that they see, the node compares them with its record, and the difference is booked.
 //!
 //! ```text
 //!   requested ─start─> counting ─finish─┬─ within the threshold ──> approved
@@ -10,7 +10,7 @@
 //! counted figure is compared with the record at the last entry that the person's device knew, and only the difference
 //! is booked.
 //!
-//! Must not know: access; only that nobody decides about their own count.
+//! Must not know: access rules, except that nobody decides about their own count.
 
 mod book;
 mod lines;

@@ -1,6 +1,6 @@
-//! Open counts and their lines, as commands look them up.
+//! Lookups of open counts and their lines, for commands.
 //!
-//! Must not know: which command asks.
+//! Must not know: the calling command.
 
 use std::ops::Bound;
 

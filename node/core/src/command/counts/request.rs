@@ -1,4 +1,4 @@
-//! RequestCount: a scope becomes the lines of a new count.
+//! RequestCount: creates a count, with lines for the requested scope.
 
 use std::collections::BTreeSet;
 

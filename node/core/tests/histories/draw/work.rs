@@ -1,4 +1,4 @@
-//! The way out: work, waves, pickups.
+//! Outbound: work, waves, pickups.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! The way out: picking, packing, shipping, declining, waves, labour, pickups.
+//! Outbound: picking, packing, shipping, declining, waves, labour, pickups.
 
 use std::collections::{BTreeMap, BTreeSet};
 

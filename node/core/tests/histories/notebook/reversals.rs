@@ -1,4 +1,4 @@
-//! Receipts that are taken back: every unit that came is written down by itself, with its lot and serial number.
+//! Receipt reversals: every unit that came is written down by itself, with its lot and serial number.
 
 use std::collections::BTreeSet;
 
