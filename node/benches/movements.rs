@@ -1,5 +1,5 @@
-//! How many movements a node makes durable in a second, asked directly and through gRPC, beside what its disk can sync; and how
-//! long a store with many movements takes to open.
+//! Measures durable movements per second, called directly and through gRPC, against the disk's sync rate. Also measures the time to open a
+//! store with many movements.
 //!
 //! `cargo bench -p stockmesh-node [-- [--dir DIR] [--seconds N] [--movements N] [--json FILE]]`; DIR should be on the disk that
 //! nodes will use. Everything runs in this process: callers, server and node share its processors.

@@ -1,4 +1,4 @@
-//! The actor: a node's mailbox. It takes asks in order, bounded, and hands them to the node's [writer](crate::writer).
+//! The actor: a node's mailbox. It queues a bounded number of asks, and hands them in order to the node's [writer](crate::writer).
 //!
 //! Excess asks are answered OVERLOADED, never dropped.
 //!

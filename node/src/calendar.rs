@@ -1,4 +1,4 @@
-//! Timed work of a node: business days end, lots pass their last day, pickups that were not fetched go back to stock.
+//! Scheduled work of a node: ends business days, expires lots, and restocks uncollected pickups.
 //!
 //! Must not know: the effect on stock.
 

@@ -1,7 +1,7 @@
 //! Built-in carriers, for sites whose desk has none: a carrier gives a tracking number for the label. Real carriers are
 //! the desk's ([`crate::recipients`]).
 //!
-//! The only one is [`TestCarrier`]. Its numbers follow from the shipment, so that a repeat gets the same.
+//! The only one is [`TestCarrier`]. Its numbers follow from the shipment, so that a repeat gets the same number.
 //!
 //! Must not know: stock, gRPC.
 

@@ -1,4 +1,5 @@
-//! A node that serves after the coordinator ended its epoch: two people gave it up as lost, or another store runs under its name.
+//! Handles a node that still serves after the coordinator ended its epoch. Either two people gave the node up as lost, or another store
+//! runs under its name.
 //!
 //! A node that was given up goes on selling its own stock, and its status says how to bring it back. Once it is
 //! reinstated, it is fenced and begins a recovery. So does a node whose name another store uses.

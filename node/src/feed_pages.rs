@@ -1,6 +1,6 @@
-//! The node's own feed in pages, for people and exports. Links have their own way to it.
+//! The node's own feed in pages, for people and exports. Links read the feed separately.
 //!
-//! Read on the writer's thread, a bounded stretch at once: nothing waits for long.
+//! Pages are read on the writer's thread, a bounded stretch at a time, so that other requests never wait long.
 //!
 //! Must not know: the purpose of entries, apart from their movements.
 

@@ -3,7 +3,7 @@
 //! Both resume from cursors. Work takes effect exactly once, because the cursor is written with the effect. Entries are durable before they
 //! are sent.
 //!
-//! Must not know: facts, except the one after which grants are reviewed.
+//! Must not know: facts, except the fact that triggers a review of grants.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Pick lists as people walk them: where each line's units lie, and in which order one comes by.
+//! Pick lists in walk order, with the locations of each line's units.
 //!
 //! Must not know: requests, printers.
 

@@ -1,4 +1,4 @@
-//! The desk, asked every few seconds for data that a node keeps beside its feed: badges, prices.
+//! Polls the desk every few seconds for data that a node keeps outside its feed: badges, prices.
 //!
 //! Must not know: the requests, how the answers are kept.
 

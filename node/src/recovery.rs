@@ -1,5 +1,5 @@
-//! The driver of a recovery: it fetches the old history from finance, sends consumers the entries that they lack, ends the epoch at the
-//! coordinator, and fetches the welcome. People do the audit that follows.
+//! Drives a recovery: fetches the old history from finance, sends consumers their missing entries, ends the epoch at the coordinator, and
+//! fetches the welcome. People then do the audit.
 //!
 //! Every step may be repeated: an interrupted recovery begins anew, with a fresh id.
 //!

@@ -2,9 +2,9 @@
 //! the new feed.
 //!
 //! The pages are the node's cells in order, each with every allocation that the store keeps, closed ones too. An interrupted report begins
-//! again under the next page number: the group passes over cells that it has. Memory: the ids of all kept allocations, during the report.
+//! again under the next page number: the group skips cells that it already has. Memory: the ids of all kept allocations, during the report.
 //!
-//! Must not know: the group's use of it.
+//! Must not know: how the group uses the report.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

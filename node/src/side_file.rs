@@ -1,4 +1,4 @@
-//! SQLite files beside a node's store, for data that the desk has as well: a file that can't be read is begun anew.
+//! SQLite files beside a node's store, for data that the desk also has. An unreadable file is recreated.
 //!
 //! Must not know: what is in them.
 

@@ -1,5 +1,5 @@
-//! Compacts the store of a node that is stopped. The engine appends and reuses little: a store that has removed much keeps the room
-//! until it is compacted.
+//! Compacts the store of a node that is stopped. The engine appends, and reuses little space. Removed data occupies
+//! disk until the store is compacted.
 //!
 //! Must not know: what keys mean.
 

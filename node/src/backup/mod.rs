@@ -1,4 +1,4 @@
-//! Backups of a node's store: one file with the store as it was at one moment, taken while the node goes on.
+//! Backups of a node's store: one file with the store as it was at one moment, taken while the node keeps serving.
 //!
 //! ```text
 //!   scan of all keys, piece by piece ──┐

@@ -1,7 +1,7 @@
 //! Restores a store from a backup file, while no process uses its folder.
 //!
-//! The store is made beside its place, checked as at any start and against the fold of its own feed, and moved to its place as the
-//! last step: a restore that was broken off leaves nothing behind that a node would open. It opens RECOVERING.
+//! The store is built in a sibling folder. It is checked as at any start, and against the fold of its own feed. It is moved into place
+//! last, so an interrupted restore leaves nothing that a node would open. The restored store opens RECOVERING.
 //!
 //! Must not know: how a node recovers.
 

@@ -1,8 +1,7 @@
-//! Writes a store anew into a fresh one that takes its place, while no process uses its folder: to be smaller, or to have segments of
-//! another size.
+//! Replaces a store with a fresh copy, to shrink it or to change its segment size. No process may use the folder meanwhile.
 //!
-//! The copy is synced, opened again and compared with the original, key by key, before it takes its place. A crash at any point leaves
-//! the one or the other.
+//! The copy is synced, opened again and compared with the original, key by key, before it replaces the original. A crash at any point
+//! leaves either the original or the copy.
 //!
 //! Must not know: what keys mean.
 

@@ -1,4 +1,4 @@
-//! Takes a backup of a store while its node goes on.
+//! Takes a backup of a store while its node keeps serving.
 //!
 //! Must not know: the destination of the bytes.
 

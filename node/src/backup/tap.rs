@@ -1,6 +1,6 @@
-//! The tap: groups that are written while a backup is taken, for the backup. One backup at a time.
+//! The tap: passes a running backup the groups that are written meanwhile. Only one backup runs at a time.
 //!
-//! Bounded: a backup that does not keep up is broken off, the writer never waits.
+//! The tap is bounded. A backup that falls behind is aborted, so the writer never waits.
 //!
 //! Must not know: the content of groups.
 

@@ -1,7 +1,7 @@
-//! Badges: people of this site sign in at its devices by badge and PIN, with the link to the desk cut as well.
+//! Badges: people of this site sign in at its devices by badge and PIN, even with the link to the desk cut.
 //!
-//! The desk gives badges and PINs out. The node fetches their hashes, with the person's roles at this site, and keeps them in a file of
-//! its own, outside state, feed and backups. A badge that is taken back is gone with the next fetch.
+//! The desk issues badges and PINs. The node fetches their hashes, with the person's roles at this site, and keeps them in a file of its
+//! own, outside state, feed and backups. A revoked badge is removed with the next fetch.
 //!
 //! ```text
 //!   fetch ◀── desk (FetchBadges)          page, device ──▶ sign_in ──▶ name and roles, as a certificate gives them

@@ -1,6 +1,6 @@
-//! Wrong PINs in a row for one badge, and how long they lock it.
+//! Consecutive wrong PINs for one badge, and the resulting lockout.
 //!
-//! A PIN is short: guessing must take years. So waits are forgotten only by the right PIN or a new one, never by time.
+//! A PIN is short, yet guessing it must take years. So only the right PIN or a new PIN resets the delay; time never does.
 //! Must not know: PINs.
 
 /// Wrong PINs in a row before the badge is locked.

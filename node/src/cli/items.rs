@@ -1,5 +1,5 @@
-//! Items as people name them: by stock key, or by a code that was scanned. The node says what a code stands for; it may name pack, lot,
-//! last day and serial number as well.
+//! Items as people name them: by stock key, or by a code that was scanned. The node resolves a code, which may also
+//! give pack, lot, expiry and serial number.
 //!
 //! Must not know: what happens to the item.
 

@@ -1,4 +1,4 @@
-//! Goods that are sold at the price of the list.
+//! Sale lines that are priced from the price list.
 
 use stockmesh_proto::feed::v1::CounterSaleLine;
 use stockmesh_proto::node::v1::PriceSaleRequest;

@@ -1,6 +1,6 @@
 //! The command line: `serve`, and a client verb for each thing that people do at a site.
 //!
-//! Exit codes: 0 done, 1 refused, 2 the command line or config is wrong, 3 nobody answered.
+//! Exit codes: 0 done, 1 refused, 2 the command line or config is wrong, 3 no node answered.
 //!
 //! Must not know: how a node works; verbs talk to it over its API.
 

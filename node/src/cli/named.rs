@@ -1,4 +1,4 @@
-//! Options that name units by lot or serial number: by item beside the lines of a sale, or of one item alone.
+//! Options that identify units by lot or serial number: per item for the lines of a sale, or for a single item.
 //!
 //! Must not know: the use of the units.
 

@@ -1,4 +1,4 @@
-//! Client verbs of the way out. Each sends one request, with an id that makes a repeat safe, and prints the answer.
+//! Outbound client verbs. Each sends one request, with an id that makes a repeat safe, and prints the answer.
 //!
 //! Must not know: how arguments are read, how a node is reached.
 

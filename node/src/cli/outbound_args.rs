@@ -1,4 +1,4 @@
-//! The arguments of client verbs of the way out: counter, transfers, work, pickups, kits, labour.
+//! The arguments of outbound client verbs: counter, transfers, work, pickups, kits, labour.
 //!
 //! Must not know: how a verb is carried out.
 

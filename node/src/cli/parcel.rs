@@ -1,7 +1,7 @@
 //! Content of a parcel on the command line: allocations or a whole order, lots, bins and serial numbers.
 //!
-//! A lot or a bin is about one line. A serial number goes to the line whose item has it here, so that a parcel of several lines
-//! can name all of its units at once.
+//! A lot or a bin applies to one line. A serial number goes to the line whose item has it here, so that a parcel of several lines can name
+//! all of its units at once.
 //!
 //! Must not know: the shipment.
 

@@ -1,4 +1,4 @@
-//! The arguments of a return over the counter: the number on the receipt, the goods, and how the customer is paid are enough.
+//! Arguments of a counter return. The receipt number, the goods and the refund method are enough.
 //!
 //! Must not know: how it is carried out.
 

@@ -1,5 +1,4 @@
-//! Verbs for the files of a store: a backup into a file while the node serves; and, while it is stopped, restore, compaction and
-//! verification.
+//! Verbs for a store's files. Backup runs while the node serves. Restore, compaction and verification need the node stopped.
 //!
 //! Must not know: how any of them is done.
 

@@ -1,7 +1,7 @@
 //! Sales and returns from the file of a till: a row for each line of a receipt.
 //!
-//! Everything that can't be read is told before anything is sent. The node knows each receipt by its number, so a file
-//! may be given again, and may overlap the one before it. Sales are sent first: a return may stand before its sale.
+//! All parse errors are reported before anything is sent. The node knows each receipt by its number, so a file may be given again, and may
+//! overlap the one before it. Sales are sent first: a return may be listed before its sale.
 //!
 //! Must not know: bookings.
 

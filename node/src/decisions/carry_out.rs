@@ -1,4 +1,4 @@
-//! Carries a decision out: by the node's own method, as if the person had called it here.
+//! Executes a decision through the node's own method, as if the person had called it here.
 //!
 //! Must not know: rules of refunds, counts and losses.
 

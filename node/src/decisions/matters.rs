@@ -1,4 +1,4 @@
-//! Matters that wait for a second person at this node, as its own lists have them.
+//! Matters that wait for a second person at this node, read from the node's own lists.
 //!
 //! Must not know: who may decide.
 

@@ -1,5 +1,5 @@
-//! Decisions of office people: they come from the desk over a feed of this node's own, and are carried out here once, under the node's own
-//! table of access.
+//! Decisions of office staff. They arrive from the desk over a feed for this node, and are executed once, under the
+//! node's own access table.
 //!
 //! ```text
 //!   desk ══ feed ══▶ file: cursor and decision in one write ──▶ carry_out ──▶ the API's own method, for the person ──▶ file: outcome
@@ -7,8 +7,8 @@
 //!     └───────────────── report: outcomes, and what waits for a second person ◀── matters ◀─────────────────────────────┘
 //! ```
 //!
-//! A decision keeps the request id that it got here: after a crash it is given again, and the node answers as the first time. The file is in
-//! no backup: a node that lost its disk begins behind the decisions that it had, and the desk shows those without an outcome.
+//! A decision keeps the request id assigned here. After a crash it is resubmitted, and gets its first answer. The file is in no backup. A
+//! node that lost its disk resumes after the decisions it had received, and the desk shows the decisions that lack an outcome.
 //! Must not know: stock, rules of decisions.
 
 mod carry_out;

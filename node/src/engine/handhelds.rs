@@ -1,10 +1,11 @@
-//! Steps of handhelds: each handheld numbers its own, and the number of the last one that was taken is written with its effect.
+//! Deduplication of handheld steps. Each handheld numbers its steps, and the last accepted number is written together
+//! with the step's effect.
 //!
 //! So a handheld may send a step again after days, and it takes effect once. Remembered requests can't do that: they are forgotten after 24
-//! hours. A refused step changes no stock. It is kept with its number until a person has put it right.
+//! hours. A refused step changes no stock. It is kept with its number until a person has resolved it.
 //!
-//! A handheld sends one step after the other, so that it repeats at most the last one. A number below that, or the last one for another step,
-//! comes from a second handheld with a copy of its store ([`Taken::is_copied`]).
+//! A handheld sends one step at a time, so it repeats at most the last one. A lower number, or the last number on a different step, comes
+//! from a second handheld with a copy of its store ([`Taken::is_copied`]).
 //!
 //! Must not know: what a step does.
 

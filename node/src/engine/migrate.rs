@@ -1,7 +1,7 @@
-//! Bringing a store of an earlier format to the present one, in steps that a crash may interrupt anywhere: the format's number
-//! is written last, and every step may be done again.
+//! Migrates a store from an earlier format to the current one. A crash may interrupt it anywhere: the format number is written last, and
+//! every step can be repeated.
 //!
-//! | format | what it brought |
+//! | format | change |
 //! |---|---|
 //! | 1 | the first |
 //! | 2 | work is found by its number, its order, and whether it is open, without reading all of it; the number of remembered requests; a checkpoint to fold the feed from |

@@ -1,8 +1,8 @@
-//! Notes on the own feed: which of its entries move units, and of which items. A page of movements then reads these entries, and
-//! passes over the thousands between them.
+//! Index of the node's own feed: the entries that move units, and their items. A page of movements reads only these entries, and skips the
+//! thousands between them.
 //!
-//! One note covers a block of entries, and is written with the last of them. Some blocks have none: the newest, the one in which
-//! the node was started, and those that were written before notes were kept. They are read whole.
+//! One index record (a note) covers a block of entries, and is written with the block's last entry. Blocks without a note are read whole:
+//! the newest block, the block in which the node started, and blocks older than the index.
 //!
 //! Must not know: the effect of a movement.
 

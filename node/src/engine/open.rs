@@ -1,7 +1,7 @@
 //! Opening a store: the state is rebuilt from its key values, checked against the feed, and compared with the marker.
 //!
-//! Damage is a fault: the node does not start. A store behind its marker (restored from an older copy, replaced) is another
-//! thing: the node starts RECOVERING, shows what it has, and changes nothing.
+//! Damage is a fault: the node does not start. A store behind its marker (restored from an older copy, replaced) is not damage: the node
+//! starts RECOVERING, serves reads, and changes nothing.
 //!
 //! Must not know: how a node recovers; that takes the coordinator.
 

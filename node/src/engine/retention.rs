@@ -1,9 +1,9 @@
-//! How long the own feed is kept: until every registered consumer has it, and for a set time.
+//! Retention of the node's own feed: entries are kept until every registered consumer has them, and for a set time.
 //!
-//! A consumer is registered durably when it first stands in the config, and waited for until it is retired: one that is
-//! away for a week costs disk, not memory. Removed entries are folded into a checkpoint first (cells and open work as
-//! of its last entry), so that the state can always be computed again from the checkpoint and the entries behind it.
-//! The chain hash at the checkpoint ties it to the feed.
+//! A consumer is registered durably when it first appears in the config, and is waited for until it is retired. A
+//! consumer that is away for a week costs disk, not memory. Removed entries are folded into a checkpoint first (cells
+//! and open work as of its last entry), so that the state can always be computed again from the checkpoint and the
+//! entries after it. The chain hash at the checkpoint ties it to the feed.
 //!
 //! Must not know: links.
 

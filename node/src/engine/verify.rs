@@ -2,7 +2,7 @@
 //! compared with the state. The computation uses nothing that commands wrote, except the feed. Serial numbers are
 //! compared with the units on hand.
 //!
-//! Reading goes on beside the writer; only the last stretch and the comparison are done where nothing changes meanwhile.
+//! Reading runs concurrently with the writer. Only the last stretch and the comparison run while the state cannot change.
 //!
 //! Must not know: threads.
 

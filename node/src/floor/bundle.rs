@@ -1,5 +1,4 @@
-//! Data that a handheld keeps for the time without the node: the most urgent jobs, codes of goods and bins, and a page
-//! that draws them.
+//! Data that a handheld keeps for offline work: the most urgent jobs, codes of goods and bins, and a page that draws them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Notes and coins by currency, as people find them in a drawer. A country that changes its money changes a row here.
+//! Notes and coins by currency, as people find them in a drawer. Update a row here when a country changes its denominations.
 //!
 //! Must not know: drawers.
 

@@ -1,4 +1,4 @@
-//! Steps that were refused, and the end of the day, which says what is still open.
+//! Pages for refused steps, and the end-of-day page that lists open work.
 
 use std::sync::Arc;
 

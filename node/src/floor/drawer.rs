@@ -1,4 +1,4 @@
-//! The drawer of a till: opened with its float, counted at the end of the day. The expected amount is shown once it is counted.
+//! The drawer of a till: opened with its float, counted at the end of the day. The expected amount is shown only after the count.
 //!
 //! Must not know: sums. The node works them out.
 

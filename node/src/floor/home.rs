@@ -1,4 +1,4 @@
-//! The first page, and the page with the rest.
+//! The home page, and the "more" page for occasional tasks.
 
 use std::sync::Arc;
 

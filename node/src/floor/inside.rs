@@ -1,4 +1,4 @@
-//! The node's own methods, called as the person who signed in: by the same table of access, over no network.
+//! Calls the node's own methods in process, as the signed-in person and under the same access table.
 //!
 //! Must not know: pages.
 

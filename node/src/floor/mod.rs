@@ -1,17 +1,17 @@
-//! The floor: pages for people who work with handhelds at a site. Every node serves them, with its links cut as well.
+//! The floor: pages for people who work with handhelds at a site. Every node serves them, even with its links cut.
 //!
 //! ```text
 //!   handheld ── pages, jobs ──> waiting, jobs: one look at the node's state
 //!            ── steps ────────> steps ──> inside: the node's own methods, as the person
 //! ```
 //!
-//! A handheld out of reach goes on with what it keeps: jobs ([`bundle`]), pages (`static/sw.js`), numbered steps (`static/send.js`). Its steps
-//! take effect in their order and once, days later too.
+//! An offline handheld keeps working from its stored data: jobs ([`bundle`]), pages (`static/sw.js`), numbered steps (`static/send.js`).
+//! Its steps take effect in their order and once, even days later.
 //!
 //! Must not be here: a decision about stock. The node's methods decide, under the table of access.
 //!
-//! Reading order: [`settings`], [`people`], [`waiting`], [`home`], [`jobs`], [`steps`], [`counter`], [`drawer`], [`scan`], [`bundle`], then the small
-//! ones. Texts stand in [`texts`], a file for each language.
+//! Reading order: [`settings`], [`people`], [`waiting`], [`home`], [`jobs`], [`steps`], [`counter`], [`drawer`], [`scan`], [`bundle`], then
+//! the small ones. Texts are in [`texts`], a file for each language.
 
 pub mod bundle;
 pub mod clock;

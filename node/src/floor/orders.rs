@@ -1,6 +1,6 @@
-//! Orders whose goods come back here: the coordinator is asked while the customer waits.
+//! Looks up orders whose goods are returned here. The coordinator is asked while the customer waits.
 //!
-//! With the link cut, the node answers for what it shipped itself. Amounts follow when the link is back: only the coordinator knows prices and
+//! With the link cut, the node answers from its own shipments. Amounts follow when the link is back: only the coordinator knows prices and
 //! all refunds of an order.
 //!
 //! Must not know: pages.

@@ -1,4 +1,5 @@
-//! The frame of a page: a bar with the state of the links, the content, and buttons in reach of the thumb. Text of people is escaped by maud.
+//! The frame of a page: a bar with the state of the links, the content, and buttons in reach of the thumb.
+//! User-supplied text is escaped by maud.
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};

@@ -1,8 +1,8 @@
 //! People at handhelds: they sign in by badge and PIN, and get a ticket that the node signed.
 //!
-//! A ticket says who the person is, and their roles. So sessions outlive a restart, and steps that are sent days later still prove who made
-//! them. One ticket opens pages, in a cookie that scripts can't read; another one goes with steps, and opens none. A session ends with its badge;
-//! steps that were made in it are still taken, because their goods have moved.
+//! A ticket carries the person's name and roles. So sessions outlive a restart, and steps that are sent days later still prove who made
+//! them. One ticket opens pages, in a cookie that scripts can't read; a second ticket accompanies steps, and opens no pages. A session ends
+//! with its badge; its steps are still accepted, because their goods have moved.
 //!
 //! Must not know: badges; [`crate::badges`] does.
 

@@ -1,4 +1,4 @@
-//! Where goods lie: items, bins, and goods that lie in none.
+//! Stock locations: items, bins, and goods without a bin.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Prices at the counter: of the desk's list, or of a table that head office sends. The table is read again when it changes.
+//! Prices at the counter: from the desk's list, or from a table that head office sends. The table is read again when it changes.
 //!
 //! Must not know: sales.
 

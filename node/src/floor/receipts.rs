@@ -1,4 +1,4 @@
-//! Receipts on paper: on the office printer of the site. Without one, browsers print the page.
+//! Prints receipts on the site's office printer. If the site has none, the browser prints the page.
 //!
 //! Must not know: printers.
 

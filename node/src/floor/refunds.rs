@@ -1,4 +1,4 @@
-//! Refunds: those that wait for a second person, and what became of one, as a receipt for the customer.
+//! Refund pages: refunds that wait for a second person, and a refund's outcome as a receipt for the customer.
 //!
 //! Must not know: limits. The node's methods judge the second person.
 

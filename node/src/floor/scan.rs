@@ -1,6 +1,6 @@
-//! Opens what a code stands for: an order, a pickup, a delivery, a bin, an item with the most urgent order that needs it, a receipt.
+//! Opens the page for a scanned code: an order, a pickup, a delivery, a bin, an item with the most urgent order that needs it, a receipt.
 //!
-//! Must not know: what is done there.
+//! Must not know: the actions on that page.
 
 use std::sync::Arc;
 

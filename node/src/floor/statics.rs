@@ -1,6 +1,6 @@
-//! Files of the pages that are the same for everybody: the style sheet, scripts, the icon.
+//! Static files of the pages: the style sheet, scripts, the icon.
 //!
-//! Their version stands in their paths. So browsers ask for each once, and after an upgrade no page runs the scripts of the program before.
+//! Their paths contain their version. So browsers fetch each file once, and no page runs stale scripts after an upgrade.
 
 use std::sync::{Arc, LazyLock};
 

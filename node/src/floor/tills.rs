@@ -1,7 +1,7 @@
-//! The node's methods as JSON, for tills of other makers: `POST /v1/CounterService/RecordSale`.
+//! The node's methods as JSON, for third-party tills: `POST /v1/CounterService/RecordSale`.
 //!
-//! Each till has a name and a key in the settings, and may do what a till may. It sends what happened when it can: sales
-//! and returns are known by their own numbers, and take effect once.
+//! Each till has a name and a key in the settings, and has a till's permissions. A till may report late: sales and returns are known by
+//! their own numbers, and take effect once.
 //!
 //! Must not know: the meaning of methods.
 

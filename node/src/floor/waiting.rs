@@ -1,6 +1,6 @@
 //! Work that waits for people at a site: orders by stage and cut-off, deliveries, pickups, counts, goods without a bin, refused steps.
 //!
-//! Read from the node's state in one look.
+//! All of it comes from a single read of the node's state.
 //!
 //! Must not know: pages.
 

@@ -1,7 +1,7 @@
 //! Asks the coordinator for rights that no order holds, before a counter sale or the reversal of a receipt is refused:
 //! the units are on the shelf, and only the rights to them are elsewhere.
 //!
-//! Must not know: who may call, what units are worth.
+//! Must not know: access rules, the value of units.
 
 use std::collections::BTreeMap;
 use std::sync::PoisonError;

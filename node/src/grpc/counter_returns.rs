@@ -1,5 +1,5 @@
-//! Returns over the counter: the reason becomes a fee, and the caller's roles a limit. Where another node sold the goods, it is asked while the
-//! customer waits.
+//! Counter returns: maps the reason to a fee, and the caller's roles to a limit. If another node sold the goods, that
+//! node is asked while the customer waits.
 //!
 //! Must not know: prices, stock.
 

@@ -1,4 +1,4 @@
-//! The services of the way out: counter, transfers, fulfillment, pickups, returns, kits, labour.
+//! The outbound services: counter, transfers, fulfillment, pickups, returns, kits, labour.
 //!
 //! Must not know: stock. Requests become commands in [`super::parse_outbound`], answers come from the actor.
 

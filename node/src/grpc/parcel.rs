@@ -1,6 +1,6 @@
-//! Content of an order's parcel: the one that is packed now, or one that has left.
+//! Content of an order's parcel, either being packed or already shipped.
 //!
-//! Parcels that left are read back from the node's own feed, from its end to the time at which the order was taken on.
+//! Shipped parcels are read from the node's own feed, backwards from its end to the time at which the order was accepted.
 //!
 //! Must not know: paper.
 

@@ -1,4 +1,4 @@
-//! Requests of the way out become commands: sales, transfers, work, pickups, kits, labour, returns, refunds.
+//! Outbound requests become commands: sales, transfers, work, pickups, kits, labour, returns, refunds.
 //!
 //! Must not know: the node's state; the core checks requests against it.
 

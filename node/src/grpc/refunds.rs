@@ -1,4 +1,4 @@
-//! Refunds and the limits of people: roles become a limit here, and the core adds up.
+//! Refunds and people's limits. This module maps roles to a limit; the core sums the refunds.
 
 use stockmesh_node_core::Answer;
 use stockmesh_node_core::command::Command;

@@ -1,8 +1,8 @@
 //! Paper: pick lists, packing slips and labels, as text, PDF and ZPL.
 //!
-//! A document is pages of lines first ([`Sheet`]), and takes a form afterwards.
+//! A document is first laid out as pages of lines ([`Sheet`]), then rendered in a format.
 //!
-//! Must not know: stock; what is printed is handed in.
+//! Must not know: stock; callers pass in the content.
 
 pub mod barcode;
 mod pdf;

@@ -1,6 +1,6 @@
 //! Shipping labels: for label printers as ZPL II, for others as a sheet.
 //!
-//! Must not know: carriers; what stands on a label is handed in.
+//! Must not know: carriers; callers pass in a label's content.
 
 use stockmesh_service::text::blanked;
 

@@ -1,4 +1,4 @@
-//! Prices of the counter, from the desk's price list: with the link cut as well.
+//! Counter prices from the desk's price list, available even with the link cut.
 //!
 //! ```text
 //!   desk ══ FetchPrices ══▶ file ──▶ list ──▶ pages of the floor, PriceSale
@@ -6,7 +6,7 @@
 //!     └── other prices, with their reason ◀── Sell, RecordSale
 //! ```
 //!
-//! A sale at another price than that of the list is an override: the node keeps it until the desk has it.
+//! A sale that departs from the list price is an override. The node keeps the override until the desk has it.
 //! Must not know: stock, who may sell.
 
 mod fetch;

@@ -1,4 +1,4 @@
-//! Asks the desk: about new work within a second, and every few seconds for customers who changed or were erased.
+//! Asks the desk for recipients: within a second for new work, and every few seconds for customers who changed or were erased.
 //!
 //! Must not know: how the answers are kept.
 

@@ -1,4 +1,4 @@
-//! Carriers' labels in the file of names and addresses: they have both on them, and are deleted with them.
+//! Carriers' labels, stored in the recipients file. A label shows a name and address, so it is deleted with them.
 //!
 //! Must not know: how they are fetched.
 

@@ -1,7 +1,7 @@
 //! Carriers' labels: the desk gets them, the node keeps them for its printer.
 //!
-//! The desk is asked when a parcel is packed. While neither it nor the carrier answers, the parcel goes with the node's own label, which has name,
-//! address and the number of the shipment; the carrier's label follows as soon as there is one, and people print it then.
+//! The desk is asked when a parcel is packed. While neither the desk nor the carrier answers, the parcel gets the node's own label, with
+//! name, address and shipment number. People print the carrier's label as soon as it arrives.
 //!
 //! Must not know: paper, stock.
 

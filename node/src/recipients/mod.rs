@@ -1,6 +1,6 @@
 //! Recipients: names and addresses that this node's orders go to, and hashes of the codes by which customers fetch them.
 //!
-//! They come from the desk, not from feeds, and are kept in a file of their own, outside state, feed and backups: those never forget.
+//! They come from the desk, not from feeds, and are kept in a file of their own, outside state, feed and backups, which never erase data.
 //! Without a link to the desk the node uses the recipients that it has. A recipient is deleted thirty days after its order was done, and at
 //! once when the customer is erased at the desk.
 //!

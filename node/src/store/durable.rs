@@ -1,7 +1,7 @@
-//! Makes files and folders durable. Every sync of a node goes through here, so that a test can hear of each and cut the power: what
-//! was not synced is then lost.
+//! Makes files and folders durable. Every sync of a node goes through here, so that a test can observe each sync and simulate a power cut,
+//! which loses unsynced data.
 //!
-//! The bytes of a file last after [`sync_file`], its name after [`sync_dir`] of the folder that it is in.
+//! A file's bytes are durable after [`sync_file`], its name after [`sync_dir`] of the folder that it is in.
 //!
 //! Must not know: what is in a file.
 

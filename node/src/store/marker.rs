@@ -1,7 +1,7 @@
-//! The marker: how far a node had acknowledged, kept outside its store's folder, against a rollback that nobody noticed.
+//! The marker: the last feed position that a node acknowledged. It is kept outside the store's folder, to detect silent rollbacks.
 //!
-//! The order is: store synced, then the marker, then acknowledgements. So a store ahead of its marker is normal, and one behind it
-//! was restored from an older copy. Two slots are written in turn, each with a checksum: a torn write leaves the other.
+//! The order is: store synced, then the marker, then acknowledgements. So a store ahead of its marker is normal, and a store behind its
+//! marker was restored from an older copy. Two slots are written in turn, each with a checksum: a torn write leaves the other.
 //!
 //! | bytes of a slot | |
 //! |---|---|

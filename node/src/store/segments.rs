@@ -1,4 +1,4 @@
-//! The size of the segments into which sled divides its data file, as its files tell it.
+//! Reads the segment size of sled's data file from sled's files.
 //!
 //! A page of sled's tree that is longer than a quarter of a segment goes to a file of its own in `blobs/`, which sled never syncs.
 //! With [`SEGMENT_BYTES`] the limit is 4,194,284 bytes, and no page reaches it:
@@ -8,8 +8,8 @@
 //!   [`MAX_VALUE_BYTES`](super::MAX_VALUE_BYTES) with their keys have 2.7 MB.
 //! - An index has at most 320 keys and numbers of pages, and the page of names has one tree: some 100 KB.
 //!
-//! sled refuses a store whose segments have another size than it was told. The size stands in the file `conf`, which sled does not
-//! sync, and writes anew when it is empty: a store that lost it must not be opened with the wrong one, which would destroy it.
+//! sled refuses a store whose segment size differs from the configured size. The size is in the file `conf`, which sled does not sync, and
+//! rewrites when it is empty. Opening a store that lost `conf` with the wrong size would destroy the store.
 //!
 //! Must not know: keys, values.
 

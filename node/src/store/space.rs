@@ -1,7 +1,7 @@
-//! Room on the disk: a ballast file, and a low-water mark below which a node only reads.
+//! Disk space: a ballast file, and a low-water mark below which a node only reads.
 //!
-//! On a full disk sled fails for good, and even opening it fails. So writes stop while there is room left, and the ballast is a
-//! file that an operator may delete to start a node whose disk is full all the same.
+//! On a full disk sled fails for good, and even opening it fails. So writes stop while space is left. If the disk fills up anyway, an
+//! operator may delete the ballast file to start the node.
 //!
 //! Must not know: what is written.
 

@@ -1,4 +1,4 @@
-//! A group in the making: requests, worked out one after the other, and their answers, which leave once the group is durable.
+//! The open group: requests executed one after the other, and their answers, which are sent once the group is durable.
 //!
 //! Reads are requests too: they see the state at their turn, and their answers wait with the group, so that no caller sees a change that is
 //! not durable.

@@ -1,8 +1,8 @@
 //! The queue of a node's writer: asks, which become groups, and reads of the store.
 //!
-//! Group commit lives here, in [`Inbox::next`]: when a sync is under way, asks gather until it is done; when none is, they gather until
-//! as many wait as the last sync answered, for a short while at most, because callers that were answered together come
-//! back together. Many that wait are worked out while a sync is under way, so that neither processor nor disk is idle.
+//! Group commit lives here, in [`Inbox::next`]. During a sync, asks accumulate until it ends. Otherwise they accumulate briefly, until
+//! there are as many as the last sync answered: callers that were answered together come back together. A large backlog is executed during
+//! a sync, so that neither processor nor disk is idle.
 //!
 //! Must not know: the content of asks.
 

@@ -6,9 +6,9 @@
 //!                          +------------- that group is done ------------+
 //! ```
 //!
-//! The order of a group never changes: written, synced, marked, answered. One sync may cover two groups, and the next group may be
-//! worked out and written while a sync is under way: it waits for a sync that began after its write.
-//! On the first error both threads stop for good and say so to [`OnFault`], which ends the process.
+//! The order of a group never changes: written, synced, marked, answered. One sync may cover two groups, and the next group may be worked
+//! out and written while a sync is under way: it waits for a sync that began after its write. On the first error both threads stop for good
+//! and report to [`OnFault`], which ends the process.
 //!
 //! Must not know: gRPC, the meaning of commands.
 

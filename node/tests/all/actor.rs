@@ -1,4 +1,4 @@
-//! The actor: nothing is answered or shown before it is durable, what waits becomes one group, and bounds hold.
+//! The actor: nothing is answered or shown before it is durable, waiting requests become one group, and bounds hold.
 
 use crate::common;
 

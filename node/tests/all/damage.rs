@@ -1,7 +1,7 @@
 //! Damage of a store's files on a real disk: a full disk, files that are cut short or flipped, a snapshot that was left unfinished.
 //!
-//! For any damage, a store opens with exactly the acknowledged work, or it is refused or RECOVERING, in words: never
-//! with other stock, and never with less than was acknowledged.
+//! For any damage, a store opens with exactly the acknowledged work, or is refused or RECOVERING with a stated reason. It never opens with
+//! different stock, or with less than was acknowledged.
 
 use crate::common;
 

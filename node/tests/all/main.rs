@@ -1,4 +1,4 @@
-//! Tests of a node with its store, in one program: each program of tests is linked anew.
+//! Tests of a node with its store, in one program: every extra test program costs a link step.
 
 mod actor;
 mod api;

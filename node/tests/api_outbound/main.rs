@@ -1,4 +1,4 @@
-//! The services of the way out: each call from its request to its answer, and fields that can be wrong named.
+//! The outbound services: each call from request to answer, and refusals that name the wrong field.
 
 #[path = "../common/mod.rs"]
 mod common;

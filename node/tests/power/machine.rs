@@ -1,8 +1,7 @@
-//! A machine whose power can be cut: it knows what was synced below a folder, and makes the folder as the disk may have it afterwards.
+//! Simulates power cuts: tracks the syncs below a folder, and produces the folder as the disk might hold it after a cut.
 //!
-//! Synced are the bytes of a file and the names in a folder as they were at the last sync that the node asked for, and the snapshots of
-//! sled, which syncs each before it gives it its name. Of everything later, any part may have reached the disk: each block of a file,
-//! and all names of a folder or none.
+//! A file's bytes and a folder's names are durable as of the node's last sync. So are sled's snapshots, which sled syncs before naming
+//! them. Of everything later, any part may have reached the disk: each block of a file, and all names of a folder or none.
 //!
 //! Must not know: what is in a file.
 

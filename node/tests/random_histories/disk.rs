@@ -1,4 +1,4 @@
-//! A disk that loses what was not synced, in whole groups.
+//! A disk that loses unsynced writes, in whole groups.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

@@ -1,4 +1,4 @@
-//! Verbs of kits. When a node keeps too few components, the coordinator is asked for those that no order holds.
+//! Verbs of kits. When a node keeps too few components, the coordinator is asked to return components that no order holds.
 
 use std::time::Duration;
 

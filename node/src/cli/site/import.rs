@@ -1,8 +1,8 @@
 //! Opening stock from a table: all bad rows are listed with their faults, before anything is booked.
 //!
 //! A dry run sends the same receipts to the node without booking them, and leaves out refused rows. An import books receipts of up to
-//! [`ROWS_AT_ONCE`] rows. Their numbers are the import's name, a digest of the whole file, and a count. A second run books the missing
-//! ones, and a file with other content is refused before anything of it is booked.
+//! [`ROWS_AT_ONCE`] rows. A receipt's number consists of the import's name, a digest of the whole file, and a counter. A second run books
+//! only the missing receipts. A file with different content is refused before any of it is booked.
 //!
 //! Must not know: the bookings of a node.
 

@@ -1,4 +1,4 @@
-//! `reverse`: takes a receipt back.
+//! `reverse`: reverses a receipt.
 //!
 //! Must not know: which units may go; the node refuses with the figures.
 

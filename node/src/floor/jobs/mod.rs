@@ -1,6 +1,6 @@
 //! Jobs: lists of goods that people scan. Scripts draw them, also while the node is out of reach; a browser without script gets a form.
 //!
-//! Must not know: what becomes of a scan; [`super::steps`] does.
+//! Must not know: how a scan is processed; [`super::steps`] knows that.
 
 pub mod counter;
 pub mod goods;

@@ -1,4 +1,4 @@
-//! Goods that come back: of a receipt, of another store's, of an order, and without any proof.
+//! Returns: with a receipt, with another store's receipt, of an order, and without proof of purchase.
 
 use stockmesh_node_core::{Document, DocumentKind};
 use stockmesh_proto::convert;

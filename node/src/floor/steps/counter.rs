@@ -1,4 +1,4 @@
-//! Steps at the counter: selling, at the prices of the list or at others.
+//! Steps at the counter: selling, at list prices or at overridden prices.
 
 use stockmesh_proto::common::v1::{StockKey as WireKey, Tender};
 use stockmesh_proto::feed::v1::CounterSaleLine;

@@ -1,4 +1,4 @@
-//! Steps: what people do at the floor, as forms. Each becomes one request to the node's own methods, as the person who made it.
+//! Steps: people's actions on the floor, sent as forms. Each step becomes one request to the node's own methods, on behalf of its author.
 //!
 //! ```text
 //!   form of a page ───────────────────┐                        ┌─> done
@@ -6,8 +6,8 @@
 //!                                                              └─> refused later: kept until a person has put it right
 //! ```
 //!
-//! The node writes the number of a handheld's step with its effect ([`crate::engine::handhelds`]). A step that needs two changes has a first
-//! one that may be repeated without harm.
+//! The node writes the number of a handheld's step with its effect ([`crate::engine::handhelds`]). If a step needs two changes, the first
+//! change is idempotent.
 //!
 //! Must not know: pages.
 

@@ -1,4 +1,4 @@
-//! Steps on the way out: picking, packing, labels, pickups.
+//! Outbound steps: picking, packing, labels, pickups.
 
 use ring::rand::{SecureRandom, SystemRandom};
 use stockmesh_proto::common::v1::{AllocationId as WireId, Condition, UnitGroup};

@@ -1,4 +1,4 @@
-//! Steps with goods that come back, and with the money for them.
+//! Steps for returns and their refunds.
 
 use stockmesh_node_core::{Document, DocumentKind};
 use stockmesh_proto::common::v1::{Money, StockKey as WireKey};

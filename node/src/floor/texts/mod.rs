@@ -1,7 +1,8 @@
-//! Every text of these pages: a file for each language, with the same names in all of them. Another one is another such file, and a line in
-//! [`LANGUAGES`]; the compiler names what it lacks.
+//! Every text of these pages: a file for each language, with the same names in all of them. To add a language, add such a file and a line
+//! in [`LANGUAGES`]. The compiler reports missing texts.
 //!
-//! `{n}` stands for a value, and `{n:item/items}` for the word that goes with a number. Scripts read theirs by the same rules ([`script`]).
+//! `{n}` stands for a value, and `{n:item/items}` for the word that goes with a number. Scripts read their texts by the
+//! same rules ([`script`]).
 //!
 //! Must not know: pages.
 

@@ -1,4 +1,4 @@
-//! Money as the readers of a language write it.
+//! Formats money for each language.
 //!
 //! Must not know: what is paid.
 
