@@ -1,5 +1,5 @@
-//! Currency of stock: one at a time. It is the entity's own if a rate is known when the stock begins, else that of the first goods. It
-//! stays the same until the stock is empty.
+//! Currency of stock. Stock has one currency until it is empty: the entity's own if a rate is known when the stock begins, else the
+//! currency of the first goods.
 //!
 //! Goods at a cost in another currency are measured at the rate of the day on which they came, and keep that value (IAS 21.21, 21.23b).
 //! Without a rate they wait for one. The debt for them is a monetary item, and revalued every month (21.23a, 21.28).

@@ -1,8 +1,8 @@
 //! The moving weighted average (IAS 2.27): all units on hand have the same cost, which each receipt moves.
 //!
-//! A cell of such an item has a *pool*: the units on hand and their value, as two numbers. Its layers say which units are there, and since when.
-//! A receipt, a sale or a late cost changes the pool and few layers, however many are open. Layers whose value is not final are no part
-//! of it, and join when it is.
+//! A cell of such an item has a *pool*: the units on hand and their value, as two numbers. Its layers record which units are on hand, and
+//! since when. A receipt, a sale or a late cost changes the pool and few layers, however many are open. Layers whose value is not final
+//! stay outside the pool until the value is final.
 //!
 //! The valuation of an item is a setting. A cell adopts a changed setting at its next movement.
 //!

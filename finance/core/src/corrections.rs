@@ -1,4 +1,5 @@
-//! Comparison of stored books with those that the raw feeds give by the present rules. Finance hands in the differences as a correction.
+//! Compares the stored books with books recomputed from the raw feeds under the current rules. Finance submits the
+//! differences as a correction.
 //!
 //! Goods in stock, issued goods that may come back, and returned goods that wait for inspection are compared. Units
 //! that are not the same on both sides are left as they are.

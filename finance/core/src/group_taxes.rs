@@ -1,10 +1,10 @@
 //! VAT on goods that legal entities of one group sell to each other (Directive 2006/112/EC, articles 2 and 80: such a sale is a supply,
 //! unless both are one taxable person). Settings name the pairs that owe it, and the country.
 //!
-//! The tax is on the price of the goods, cost and markup. When the price becomes known later, or changes, so does the tax: earlier tax
-//! counts, so that the sum is the tax on the whole price, rounded once.
+//! The tax is on the price of the goods, cost and markup. The tax is adjusted when the price becomes known later, or changes. Tax posted
+//! earlier is deducted, so the total is the tax on the whole price, rounded once.
 //!
-//! Must not know: facts, the making of prices.
+//! Must not know: facts, how prices are computed.
 
 use stockmesh_types::money::tax_of;
 use stockmesh_types::{Currency, ItemId, LegalEntity, NodeId};

@@ -1,8 +1,8 @@
 //! Costs that become known late. They follow the units that left at a provisional cost, wherever these went.
 //!
-//! Goods may have moved any number of times, to and fro between the same nodes, so that a cost reaches a layer over many ways. All records
-//! that a change may reach are sorted first. Then each layer, issue, return and passage is worked on once, after all that it depends on.
-//! The change stops where neither a value nor its finality changed.
+//! Goods may have moved any number of times, to and fro between the same nodes, so that a cost reaches a layer by many paths. All records
+//! that a change may reach are sorted first. Then each layer, issue, return and passage is processed once, after its dependencies. The
+//! change stops where neither a value nor its finality changed.
 //!
 //! Must not know: facts, prices.
 

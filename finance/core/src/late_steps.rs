@@ -1,4 +1,4 @@
-//! Open steps of a late cost: the records that it reaches next.
+//! Pending steps of a late cost: the records that it reaches next.
 //!
 //! Must not know: how a step is taken.
 

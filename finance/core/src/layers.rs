@@ -7,8 +7,8 @@
 //!   *unreceived stock*. The next goods from outside (a receipt, a find) replace them and give them their cost.
 //!   Returned goods don't, because a unit's cost could then depend on itself. Units from elsewhere (transfers,
 //!   conversions) replace them too, but the units that left keep their provisional cost.
-//! - Returned goods whose sale has not arrived make a layer of value 0 that is not *settled*. Takers of its units are noted, and get their
-//!   share when the value is known.
+//! - Returned goods whose sale has not arrived make a layer of value 0 that is not *settled*. Consumers of its units are recorded, and get
+//!   their share when the value is known.
 //!
 //! At the weighted average (`averages`), units leave at the mean of all that are on hand. Units that left keep their cost.
 //!

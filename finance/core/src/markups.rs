@@ -1,9 +1,9 @@
 //! Profit between entities of one group: goods that go to another entity's node are sold to it, at cost and a markup from the settings.
 //!
-//! Layers keep the cost to the group, wherever the goods are. The markup is on an account of the buyer beside them, and becomes cost of
-//! sales as units leave, first in, first out. So the four accounts of these rules add up to zero over all entities. Consolidated statements
-//! leave them out, and have no profit of the group with itself in inventory (IFRS 10.B86c). In the buyer's own books inventory is at the
-//! price paid (IAS 2.10).
+//! Layers keep the cost to the group, wherever the goods are. The markup is kept in a separate account of the buyer,
+//! and becomes cost of sales as units leave, first in, first out. So the four accounts of these rules add up to zero
+//! over all entities. Consolidated statements leave them out, and have no intra-group profit in inventory (IFRS
+//! 10.B86c). In the buyer's own books inventory is at the price paid (IAS 2.10).
 //!
 //! The same holds where settings name a seller for a channel: goods that another entity's node ships to its customers are bought and sold
 //! at once.

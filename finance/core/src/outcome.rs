@@ -1,4 +1,4 @@
-//! Ways in which posting ends early: a fact waits, a document is refused, or the books fail.
+//! Early exits from posting: a fact waits, a document is refused, or the books fail.
 //!
 //! Must not know: facts, records.
 

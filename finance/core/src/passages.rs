@@ -1,7 +1,7 @@
 //! Passages: units that left stock and arrived in stock with their value, by transfers, conversions and voided sales.
 //!
 //! The units arrive in the order of their node's feed, as a layer without a value yet. Their cost follows from the issues that took them
-//! out, however late it is known, and reaches everything that took from the layer.
+//! out, however late it is known, and reaches every consumer of the layer.
 //!
 //! Must not know: facts.
 

@@ -1,6 +1,6 @@
 //! Exchange rates by day, substitutes for days without one, and means of months. Pure figures.
 //!
-//! Must not know: documents, the place of rates.
+//! Must not know: documents, where rates are stored.
 
 use std::collections::BTreeMap;
 

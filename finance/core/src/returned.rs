@@ -1,4 +1,4 @@
-//! Returned goods whose cost changed: entries of the difference, through all that became of them since.
+//! Posts the difference when the cost of returned goods changes, through every later step of those goods.
 //!
 //! Must not know: facts.
 

@@ -1,7 +1,7 @@
 //! Choices of the operator about how books are kept.
 //!
-//! Settings decide the accounts that facts post to. So each change is recorded with the first fact that it holds for,
-//! and recomputed books use the settings of each time.
+//! Settings decide the accounts that facts post to. So each change is recorded with the first fact that it applies to, and recomputed books
+//! use the settings of each time.
 
 use std::collections::{BTreeMap, BTreeSet};
 

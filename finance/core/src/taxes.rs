@@ -1,8 +1,8 @@
 //! The tax ledger: base and amount of every tax, by period, jurisdiction, rate and channel.
 //!
-//! It is kept while entries are posted, so that the cost of a tax report grows with the number of rates, not of entries. Taxes are summed
-//! from the postings to tax accounts themselves: ledger and accounts differ only when a file is damaged. Bases come from the taxed lines,
-//! exempt ones too.
+//! The ledger is updated as entries are posted, so that the cost of a tax report grows with the number of rates, not of entries. Taxes are
+//! summed from the postings to tax accounts themselves: ledger and accounts differ only when a file is damaged. Bases come from the taxed
+//! lines, exempt ones too.
 //!
 //! Must not know: facts, the form of reports.
 

@@ -2,8 +2,8 @@
 //!
 //! A cost belongs to the units of one layer, wherever they are by now. The share of units on hand goes to the layer. The share of units
 //! that are gone for good is a cost of sales, in one amount. Issues note the returns and passages that received their units: these are
-//! recomputed, and pass the difference on to the receiving layers in the same way. A later reference to an issue, as by a return, first
-//! adds the costs since then ([`update_issue`]).
+//! recomputed, and pass the difference on to the receiving layers in the same way. A later reference to an issue, such as a return, first
+//! adds the costs that arrived since the issue ([`update_issue`]).
 //!
 //! At the weighted average (`averages`), a late cost is spread as if it had been known when the goods came: each issue since then bears the
 //! share that it took of the stock on hand.

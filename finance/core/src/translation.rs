@@ -13,7 +13,7 @@
 //! currency are revenue at the mean rate of the month that earns them. The difference to their own rate (IFRIC 22.8) is shown with exchange
 //! differences: the profit is right, and revenue may be off by it.
 //!
-//! Must not know: entries, the place of rates and balances.
+//! Must not know: entries, where rates and balances are stored.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Documents that a line of a bank statement may be, ranked by amount, text and date. Each says why it is one of them.
+//! Candidate documents for a bank statement line, ranked by amount, text and date. Each candidate states why it matches.
 //!
 //! Must not know: the source of documents, the decisions of people.
 

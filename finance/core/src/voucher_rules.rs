@@ -1,7 +1,6 @@
-//! Posting rules of estimates and vouchers: business that people and their systems hand in, because no node or
-//! coordinator reports it.
+//! Posting rules of estimates and vouchers: business that people and their systems submit, because no node or coordinator reports it.
 //!
-//! Where a rule has a net amount, taxes and a cost, the cost is the second amount of its line, which `vouchers` says of each kind.
+//! Where a rule has a net amount, taxes and a cost, the cost is the second amount of its line. `vouchers` specifies this for each kind.
 //!
 //! Must not know: documents, records.
 

@@ -1,5 +1,4 @@
-//! Keys that facts in suspense wait for, one each. The fact or document that brings a key wakes the facts that wait for
-//! it.
+//! Wake keys. Each fact in suspense waits for one key, and is woken by the fact or document that brings that key.
 
 use stockmesh_types::NodeId;
 

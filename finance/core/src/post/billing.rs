@@ -1,8 +1,9 @@
-//! Invoices and credit notes to customers who buy on account. They are written in the step that posts their sale or return, so that no
-//! number is missing or given twice, and books that are recomputed from the feeds have the same documents. Names and addresses are those of
-//! that day.
+//! Invoices and credit notes to customers who buy on account. They are written in the step that posts their sale or
+//! return, so that no number is missing or given twice, and books that are recomputed from the feeds have the same
+//! documents. Names and addresses are as of the posting day.
 //!
-//! Refunds to such a customer are set off against the debt for the order. Only a paid order makes them a debt to the customer.
+//! Refunds to such a customer are set off against the debt for the order. A refund becomes a debt to the customer only
+//! if the order is paid.
 
 use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 

@@ -1,8 +1,8 @@
 //! Charges of orders beside their goods: delivery, gift wrap, service.
 //!
-//! A charge is earned with the first shipment of its order that is posted, whole, by the entity that sells it (IFRS 15.B26 leaves no later
-//! moment: nothing of it is left to do when the goods are with the carrier). Until then a prepaid one is a deposit, like goods. It is cancelled
-//! with its order when nothing ships, and refunded by itself.
+//! A charge is earned in full with the first posted shipment of its order, by the selling entity. IFRS 15.B26 allows no later moment:
+//! nothing remains to be done once the carrier has the goods. Until then a prepaid charge is a deposit, like prepaid goods. A charge is
+//! cancelled with its order when nothing ships, and is refunded separately.
 
 use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::feed::v1::OrderChargesCancelled;

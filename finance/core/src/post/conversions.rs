@@ -1,9 +1,8 @@
 //! Conversions: components become kits, or kits components. Value moves with the units, and passes through an account that is
 //! at zero again when the fact is posted.
 //!
-//! Kits that are taken apart give their value to the components in proportion to what these last cost; by units, when
-//! no cost of any of them is known. A consignor's components are owed for from the moment at which they become part of
-//! the retailer's kit.
+//! A disassembled kit's value is spread over its components in proportion to their last cost, or by units if no cost is known. The debt for
+//! a consignor's components arises when they become part of the retailer's kit.
 
 use stockmesh_proto::feed::v1::KitsConverted;
 use stockmesh_types::quantity::{change, positive};

@@ -1,6 +1,6 @@
-//! Credit for goods that came back. It follows from the sums of their order line ([`stockmesh_types::account`]), which later facts change: a
-//! refund that was given before, more units that left. Each such fact posts the difference, so that the books are the same in any order of
-//! arrival.
+//! Credit for returned goods, derived from the totals of their order line ([`stockmesh_types::account`]). Later facts
+//! change these totals: a refund given earlier, or more shipped units. Each such fact posts the difference, so that the
+//! books are the same in any order of arrival.
 //!
 //! Must not know: facts.
 

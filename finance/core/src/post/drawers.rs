@@ -1,6 +1,7 @@
 //! Drawers of tills: cash that was paid in or out beside sales, and differences of their counts.
 //!
-//! The cash of a site is one account, its safe included: money between safe and drawer posts nothing. Sales and refunds have posted theirs.
+//! The cash of a site is one account, its safe included: money between safe and drawer posts nothing. Sales and refunds
+//! post their own cash.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, specified};
 use stockmesh_proto::feed::v1::{CashMoved, CashReason, DrawerCounted};

@@ -1,8 +1,8 @@
 //! Epochs of nodes: a restored node goes on in a new epoch, and the old one is sealed.
 //!
-//! Missing entries of a sealed epoch are named in suspense until they come; lost ones stay there for a person. Entries that come after the
-//! seal are set apart, never posted in silence. Facts of the new epoch wait until the coordinator says that it is open. By then the old one
-//! is sealed, whichever feed comes first.
+//! Missing entries of a sealed epoch are listed in suspense until they arrive; lost entries stay there for a person. Entries that come
+//! after the seal are set apart, never posted silently. Facts of the new epoch wait until the coordinator says that the epoch is open. By
+//! then the old epoch is sealed, whichever feed comes first.
 
 use stockmesh_proto::feed::v1::NodeEpochOpened;
 use stockmesh_types::{FeedId, NodeId, Reason, Reject};

@@ -1,5 +1,5 @@
-//! Expected returns: a part of the sales is no revenue yet, and its goods are not sold for good (IFRS 15.B21). The estimate covers all
-//! sales of a channel. Returns use it up, and further returns lower sales. People correct it (`vouchers`).
+//! Expected returns: part of the sales is not yet revenue, and those goods are not finally sold (IFRS 15.B21). The estimate covers all
+//! sales of a channel. Returns consume the estimate, and returns beyond it reduce sales. People correct the estimate (`vouchers`).
 
 use stockmesh_types::{Currency, LegalEntity, NodeId, share};
 

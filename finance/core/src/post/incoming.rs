@@ -1,4 +1,4 @@
-//! A fact on its way into the books: its writer, its dates, and checks of what it names.
+//! An incoming fact: its writer, its dates, and checks of its references.
 
 use prost::Message;
 use sha2::{Digest, Sha256};

@@ -1,4 +1,4 @@
-//! Ends of business days, as nodes mark them in their feeds: nothing of that day follows. A close rests on them.
+//! End-of-day marks in nodes' feeds. No fact of that business day follows a mark. A period close relies on these marks.
 
 use stockmesh_proto::feed::v1::PeriodMarked;
 use stockmesh_types::{BusinessDate, Reason, Reject};

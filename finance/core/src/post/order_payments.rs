@@ -6,8 +6,8 @@
 //!   owed to the customer ◀── paid back ──┘
 //! ```
 //!
-//! The desk tells totals of each payment. So a movement that comes again, in another life of the desk, posts nothing. Payouts of such orders clear
-//! the money on its way, whichever comes first (`office/payouts`).
+//! The desk reports totals for each payment. So a movement that a later incarnation of the desk repeats posts nothing. Payouts of such
+//! orders clear the money in transit, in either order of arrival (`office/payouts`).
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Cost of units that came from elsewhere (transfers, conversions, voided sales), once it is known where they left.
+//! Cost of units that came from elsewhere (transfers, conversions, voided sales), posted once their issue at the source is known.
 
 use stockmesh_types::{Currency, Reason};
 

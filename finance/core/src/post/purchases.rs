@@ -1,8 +1,8 @@
 //! Goods received and not invoiced, by line of their purchase order; and price differences that become known with the invoice.
 //!
-//! A difference is split by *coverage*: the share of a receipt's units on hand goes to their layer, the share in transit goes with them,
-//! units that arrived elsewhere take theirs to the layer there, and the rest is the cost of units that are gone. The work grows with the
-//! layers and shipments concerned; nothing is posted anew.
+//! A difference is split by *coverage*. The share of a receipt's units on hand goes to their layer. The share of units in transit travels
+//! with them. The share of units that arrived elsewhere goes to the layer there. The rest is the cost of units that are gone. The work
+//! grows with the layers and shipments concerned; nothing is posted anew.
 
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, StockKey, share};
 

@@ -1,4 +1,4 @@
-//! Receipts of purchased goods and of opening stock. Goods that differ from their order may be held in receiving: they are no stock yet,
+//! Receipts of purchased goods and of opening stock. Goods that differ from their order may be held in receiving: they are not stock yet,
 //! and have an account of their own until somebody decides. Refused goods were never owed.
 //!
 //! The debt is in the currency of the order; goods whose stock has another currency are converted (`abroad`). Opening stock and a

@@ -1,4 +1,4 @@
-//! Cost of returned goods: that at which they left, in the currency of the stock that they join.
+//! Cost of returned goods: the cost at which they left, in the currency of the stock that they join.
 
 use stockmesh_types::Reason;
 

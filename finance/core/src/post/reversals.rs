@@ -1,4 +1,4 @@
-//! A receipt that a node takes back: booked by mistake, or its goods went back to their supplier. The postings of exactly those units are
+//! Receipt reversals: the receipt was booked by mistake, or its goods went back to the supplier. The postings of exactly those units are
 //! reversed, at their own cost.
 //!
 //! ```text

@@ -1,8 +1,7 @@
 //! Shipments: cost when goods leave, in the order of the node's feed; revenue as soon as the order is known too.
 //!
-//! The entity of the shipping node is the seller of what it ships, unless settings name another one for the channel: that one has the
-//! revenue, and pays for the goods (`markups`). When yet another entity holds the customer's deposit, it owes that to the seller from
-//! then on.
+//! The seller is the entity of the shipping node, unless settings name another entity for the channel. That entity then has the revenue,
+//! and pays for the goods (`markups`). If a third entity holds the customer's deposit, it owes the deposit to the seller from then on.
 
 use std::collections::BTreeMap;
 

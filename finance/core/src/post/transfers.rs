@@ -1,8 +1,8 @@
 //! Transfers: goods leave one node, are in transit, and arrive at another, at the value with which they left.
 //!
 //! A receipt books the units of its line in the order in which they left. So the result does not depend on how the feeds of the two nodes
-//! interleave. The entity that sent the goods bears missing units. Goods that are called back arrive at their source: the units that left
-//! last. A consignor's goods stay the consignor's: only their losses are posted.
+//! interleave. The entity that sent the goods bears missing units. Recalled goods arrive back at their source, as the units that left last.
+//! A consignor's goods stay the consignor's: only their losses are posted.
 
 use stockmesh_proto::feed::v1::{TransferReceived, TransferReceivedLine, TransferShipped};
 use stockmesh_types::quantity::positive;

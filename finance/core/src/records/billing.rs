@@ -1,7 +1,7 @@
 //! Invoices and credit notes to customers who buy on account: their content, issuer and recipient.
 //!
-//! A document is written with the entry that it is about, and never changed. A correction is another document. Names and addresses are
-//! those of its day.
+//! A document is written with its journal entry, and never changed. A correction is a new document. Names and addresses
+//! are as of the document's date.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, Reason, Reject, country_code};

@@ -1,4 +1,4 @@
-//! Documents that take two people: their state, and the word of the second one.
+//! Documents that need two people: their state, and the second person's decision.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,5 +1,5 @@
-//! The books' memory between facts: nodes, sales and their lines, stock and its cost layers, issues, returns, business documents, and facts
-//! that wait.
+//! The state of the books between facts: nodes, sales and their lines, stock and its cost layers, issues, returns,
+//! business documents, and facts that wait.
 //!
 //! Records are values. An implementation of [`Records`] keeps them; changes come back as [`crate::books::Changes`], to be written together
 //! with their entries.

@@ -1,4 +1,4 @@
-//! Nodes as finance knows them: their entity, and the lives of their history.
+//! Nodes as finance knows them: their entity, and their epochs.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{BusinessDate, LegalEntity};

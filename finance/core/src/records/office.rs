@@ -1,4 +1,4 @@
-//! Records of documents that people hand in. They stay on disk for ever: auditors ask for them.
+//! Records of documents that people submit. They stay on disk for ever: auditors ask for them.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity};

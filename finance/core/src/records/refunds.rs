@@ -1,4 +1,4 @@
-//! Refunds that somebody may ask about: goods that customers keep, and amounts above the limit of the caller.
+//! Refunds that may be questioned later: for goods that customers keep, and for amounts above the caller's limit.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{Currency, LegalEntity};

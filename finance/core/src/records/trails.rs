@@ -1,7 +1,7 @@
 //! Whereabouts of goods that left stock: a late cost follows them.
 //!
-//! A layer has a trail of its own. Items at the weighted average have a pool for each cell besides: a cost that belongs to one receipt
-//! is spread over all that was on hand since.
+//! A layer has a trail of its own. Items at the weighted average have a pool for each cell too. A cost of one receipt is spread over all
+//! units that were on hand since that receipt.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::share;

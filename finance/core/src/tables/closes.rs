@@ -1,4 +1,4 @@
-//! The office's own papers: closes of periods, manual journals, decisions about facts in suspense.
+//! The office's internal records: closes of periods, manual journals, decisions about facts in suspense.
 
 use stockmesh_types::LegalEntity;
 

@@ -1,4 +1,4 @@
-//! All tables that a cost may reach: it becomes known late, and follows its goods.
+//! All tables that a late cost may reach as it follows its goods.
 
 use super::{Currencies, Ledger, Suspense, Trails};
 

@@ -1,4 +1,4 @@
-//! Exchange rates, and what entities owe and own in foreign currencies.
+//! Exchange rates, and entities' debts and assets in foreign currencies.
 
 use std::ops::RangeInclusive;
 

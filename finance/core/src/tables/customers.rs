@@ -1,4 +1,5 @@
-//! Customers who buy on account: their terms, invoices and credit notes, refunds to be set off, and people's word on credits and refunds.
+//! Customers who buy on account: their terms, invoices and credit notes, refunds to be set off, and people's decisions
+//! on credits and refunds.
 
 use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 

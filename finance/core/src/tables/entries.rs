@@ -1,4 +1,4 @@
-//! The ledger between two writes of the store: entries with their numbers and hash chain, and all that is summed from them.
+//! The ledger between two writes of the store: entries with their numbers and hash chain, and the totals derived from them.
 //!
 //! Must not know: facts, other tables.
 

@@ -1,7 +1,8 @@
 //! Tables of the books: rows between two writes of the store, and all ways to change them.
 //!
-//! A function says by its bounds which tables it touches: `fn cancel<B: Ledger + Sales>(books: &mut B, …)` posts entries and changes sales, and
-//! nothing else. Rows are read on first use and kept while they are few; [`crate::Books::take_changes`] hands over those that changed.
+//! A function's trait bounds declare which tables it touches: `fn cancel<B: Ledger + Sales>(books: &mut B, …)` posts
+//! entries and changes sales, and nothing else. Rows are read on first use and kept while they are few;
+//! [`crate::Books::take_changes`] returns the changed rows.
 //!
 //! | table | rows |
 //! |---|---|
@@ -10,7 +11,7 @@
 //! | [`Stock`] | cells with their cost layers, issues, returns, passages, goods in transit and held |
 //! | [`Trails`] | whereabouts of layers and receipts, for costs that come late; goods bought within the group |
 //! | [`Sales`] | orders and till sales, with their lines |
-//! | [`Customers`] | invoices to customers, customers, people's word on credits and refunds |
+//! | [`Customers`] | invoices to customers, customers, people's decisions on credits and refunds |
 //! | [`Suppliers`] | purchase orders' lines, receipts, suppliers' invoices |
 //! | [`Banking`] | payments, payouts, vouchers, exchanges, bank statements |
 //! | [`Currencies`] | exchange rates, positions in foreign currencies |

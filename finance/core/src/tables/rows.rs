@@ -1,4 +1,4 @@
-//! All rows of the books, and the ground that every table stands on.
+//! All rows of the books, and the base trait of every table.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! Records of one kind between two writes of the store: read on first use, kept while they are few, handed over when they changed.
+//! Cache of one kind of record between two writes of the store. Records are read on first use, kept while they are few,
+//! and handed over when changed.
 //!
 //! Must not know: the meaning of records.
 

@@ -1,4 +1,4 @@
-//! Debts to suppliers: purchase orders' lines, what receipts became, invoices.
+//! Debts to suppliers: purchase orders' lines, receipts, invoices.
 
 use super::rows::{read, write};
 use super::{Keeper, Read};

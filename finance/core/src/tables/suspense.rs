@@ -1,4 +1,4 @@
-//! Facts in suspense, what wakes them, and how far feeds are posted.
+//! Facts in suspense, the keys that wake them, and the posted position of each feed.
 
 use std::collections::VecDeque;
 

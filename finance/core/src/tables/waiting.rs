@@ -1,4 +1,5 @@
-//! Facts in suspense and ends of feeds between two writes of the store, and what became known for facts that wait.
+//! State between two writes of the store: facts in suspense, the last posted entry of each feed, and newly known keys
+//! that wake waiting facts.
 //!
 //! Must not know: facts, other tables.
 

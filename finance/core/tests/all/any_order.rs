@@ -1,5 +1,5 @@
-//! The account of an order does not depend on the order in which its facts arrive. The coordinator commits refunds by what it has heard by then, tills
-//! pay some without asking, and finance hears of all of it in another order.
+//! The account of an order does not depend on the order in which its facts arrive. The coordinator commits refunds by the facts that it has
+//! so far, tills pay some without asking, and finance hears of all of it in another order.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Drawers of tills: what was paid out of them, and cash over and short.
+//! Drawers of tills: cash paid out, and cash over and short.
 
 use crate::common;
 

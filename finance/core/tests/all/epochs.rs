@@ -1,4 +1,4 @@
-//! Lives of nodes: gaps of sealed epochs are named until they are filled, and nothing is posted in silence behind a seal.
+//! Node epochs: gaps of sealed epochs are listed until they are filled, and nothing is posted silently after a seal.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Tests of the posting rules, in one program: each program of tests is linked anew.
+//! Tests of the posting rules, in one program: every extra test program costs a link step.
 
 mod agency;
 mod any_order;

@@ -1,4 +1,4 @@
-//! Facts that can't be posted: what they say, when they post after all, and that nothing else is held up.
+//! Facts that can't be posted: their stated reason, when they post after all, and that they block nothing else.
 
 use crate::common;
 

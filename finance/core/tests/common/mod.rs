@@ -1,4 +1,4 @@
-//! Facts made briefly, and books to post them to.
+//! Shorthand constructors of facts, and books to post them to.
 #![allow(dead_code, unused_imports)]
 
 mod corrected;

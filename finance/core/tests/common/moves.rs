@@ -1,4 +1,4 @@
-//! Facts of goods that are held, set aside, sent to other nodes, converted or refunded, made briefly.
+//! Shorthand constructors of facts about goods that are held, set aside, sent to other nodes, converted or refunded.
 
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::feed::v1::entry_body::Fact;

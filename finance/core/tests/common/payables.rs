@@ -1,4 +1,4 @@
-//! Suppliers' invoices and payments, briefly.
+//! Shorthand constructors of suppliers' invoices and payments.
 
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{

@@ -1,4 +1,4 @@
-//! Payouts and bank statements, briefly.
+//! Shorthand constructors of payouts and bank statements.
 
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{

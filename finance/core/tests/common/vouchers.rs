@@ -1,4 +1,4 @@
-//! Vouchers, made briefly.
+//! Shorthand constructors of vouchers.
 
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{

@@ -1,5 +1,5 @@
-//! Closes without a feed that can't be reached: a manual journal accrues what the feed may still bring, and a second
-//! person signs for it.
+//! Accruals for closing a period while a feed is unreachable. A manual journal accrues the amounts that the feed may still bring, and a
+//! second person signs it.
 
 use stockmesh_proto::feed::v1::CutOffAccrued;
 use stockmesh_types::{Reason, Reject};

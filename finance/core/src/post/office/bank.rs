@@ -1,5 +1,6 @@
-//! Bank statements: lines that name a payment, a payout, a voucher or an exchange are matched with it, by their reference, or by their text when
-//! the amount is the same. Others are exceptions, which a second person resolves. A matched line posts nothing: its document has posted it.
+//! Bank statements. A line is matched with a payment, payout, voucher or exchange by its reference, or by its text when
+//! the amount is the same. Unmatched lines are exceptions, which a second person resolves. A matched line posts
+//! nothing, because its document already posted the amount.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency};
 use stockmesh_proto::feed::v1::{BankLine, BankLineResolved, BankStatementReceived};

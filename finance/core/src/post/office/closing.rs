@@ -1,11 +1,11 @@
-//! The close of periods: soft, then hard, each by another person. Failed items are waived by name. Opening a period again takes two people,
+//! The close of periods: soft, then hard, each by a different person. Failed items are waived by name. Reopening a period takes two people,
 //! and the former close stays readable as a version.
 //!
-//! The checklist is computed from the whole file of books, and comes in with the fact. Here it is checked: no item fails, waivers are those
-//! on record, and nothing was posted since.
+//! The checklist is computed from the whole file of books, and comes in with the fact. This module checks that no item fails, that the
+//! waivers match the record, and that nothing was posted since.
 //!
-//! A step that changes nothing is taken as well under another request. Only taken requests are remembered: a late repeat would otherwise be
-//! refused after the period was opened again.
+//! A step that changes nothing is still accepted under a new request id. Only accepted requests are remembered, so a late repeat would
+//! otherwise be refused after the period was reopened.
 
 use stockmesh_proto::convert::{currency, specified};
 use stockmesh_proto::feed::v1::{

@@ -1,6 +1,5 @@
-//! Foreign currencies: rates with date and source, exchanges between banks, valuation at closing rates. An exchange is
-//! an entry in each of its two currencies, through one account. The change of that account's worth in the entity's own
-//! currency is the exchange difference.
+//! Foreign currencies: rates with date and source, exchanges between banks, valuation at closing rates. An exchange is an entry in each of
+//! its two currencies, through one account. The change of that account's value in the entity's own currency is the exchange difference.
 
 use std::collections::BTreeSet;
 

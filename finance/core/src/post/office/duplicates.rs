@@ -1,5 +1,5 @@
-//! Invoices that look like one that is there: of the same supplier, near by number, amount and date. The rules say their
-//! reason, and a person decides.
+//! Detects likely duplicate invoices: same supplier, and similar number, amount and date. Each rule states its reason,
+//! and a person decides.
 
 use crate::records::SeenInvoice;
 

@@ -1,4 +1,4 @@
-//! A document that people or their systems hand in: its author, and the days that it may be posted on.
+//! A document submitted by a person or system: its author, and its allowed posting dates.
 //!
 //! Segregation of duties is decided here, not by the API: the author of a document may not approve it, and systems
 //! approve nothing.

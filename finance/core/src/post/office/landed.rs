@@ -1,5 +1,5 @@
-//! Landed costs (freight, duty, insurance) and suppliers' credits on received goods. They are spread over the goods of receipts, and follow
-//! the goods like price differences. A bill that names an unknown receipt waits for it.
+//! Landed costs (freight, duty, insurance) and suppliers' credits on received goods. These amounts are spread over the goods of receipts,
+//! and follow the goods like price differences. A bill that names an unknown receipt waits for it.
 //!
 //! The cost of refurbishing returned goods comes the same way, with the id of the finished work instead of a receipt's. Cost beyond the
 //! goods' net realisable value is expensed at once (IAS 2.28).

@@ -1,4 +1,4 @@
-//! Documents that people and their systems hand in, as facts of finance's own feed.
+//! Documents that people and their systems submit, as facts of finance's own feed.
 //!
 //! [`Books::offer`] checks a document against the books and posts it in one step, or refuses it with nothing changed. Only accepted
 //! documents become entries of the feed. So a document of the feed always posts, and the archive alone is enough to rebuild the books. A

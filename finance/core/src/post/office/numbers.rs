@@ -1,5 +1,5 @@
-//! Numbers of invoices and manual journals after a restore that lacks some of them: they continue after the last number
-//! that people have.
+//! Numbering of invoices and manual journals after a restore that lost some of them. Numbering resumes after the last
+//! number that people have.
 
 use stockmesh_proto::feed::v1::NumbersContinued;
 use stockmesh_types::{LegalEntity, Reason, Reject};

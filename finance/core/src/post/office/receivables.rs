@@ -1,6 +1,6 @@
 //! Customers who buy on account: one person proposes their terms, another approves them; reminders are kept.
 //!
-//! A proposal without a change is kept as well, with its request: a late repeat of it must not undo later terms.
+//! A proposal that changes nothing is also stored with its request, so that a late repeat cannot undo later terms.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, specified};
 use stockmesh_proto::feed::v1::{

@@ -1,5 +1,5 @@
-//! Facts in suspense, settled by people: tried again, assigned to a sale, or cleared because their partner never comes. Up to an amount that
-//! the settings state one person is enough.
+//! Manual resolution of facts in suspense: retry, assign to a sale, or clear because the partner will never arrive. One person is enough up
+//! to a configured amount.
 
 use prost::Message as _;
 use stockmesh_proto::convert::specified;

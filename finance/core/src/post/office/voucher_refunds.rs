@@ -1,5 +1,5 @@
-//! Vouchers that name an order and change what its customer is given back. The coordinator commits refunds that stand for them, so that every
-//! service counts them once.
+//! Vouchers that change the refund of an order. The coordinator commits a corresponding refund for each, so that every
+//! service counts the voucher once.
 //!
 //! A lowered price becomes a refund without return: of the order's goods first, then of its charges; or of the one
 //! charge that the voucher names. An exchange, or a gift card in place of money, pays the refund of returned goods,

@@ -1,4 +1,4 @@
-//! Refunds that are about no goods: of charges, and of what was paid for cancelled units.
+//! Refunds that involve no goods: of charges, and of payments for cancelled units.
 
 use stockmesh_proto::convert::required;
 use stockmesh_proto::feed::v1::RefundCommitted;

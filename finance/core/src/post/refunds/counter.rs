@@ -1,7 +1,7 @@
 //! Refunds at tills that are more, or less, than the price of returned goods: a restocking fee, goods that the customer keeps, goods without a
 //! receipt.
 //!
-//! Nobody can say what tax was paid for goods without a receipt, so none is taken back: the whole amount lowers the sales.
+//! The tax paid on goods without a receipt is unknown, so no tax is reversed: the whole amount reduces sales.
 
 use stockmesh_proto::feed::v1::{CounterRefundPaid, SaleUnits};
 use stockmesh_types::quantity::positive;

@@ -1,4 +1,4 @@
-//! Money that is given back, and the people behind it: shared by all ways to refund.
+//! Refund payouts and the people who decided them, shared by all kinds of refund.
 
 use stockmesh_proto::common::v1::{RefundPeople, TaxLine, TaxRegime, Tender};
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, principal_text, specified};
