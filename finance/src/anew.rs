@@ -1,4 +1,4 @@
-//! Posts rows of the archive anew: the same order gives the same books.
+//! Reposts rows of the archive. The same order gives the same books.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! The books of all entities as those of one: added up where they are in one currency, else translated into that of the group.
+//! Consolidates the books of all entities: summed if they share one currency, else translated into the group's currency.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,8 @@
 //! Corrects values that earlier releases computed by other rules, once: when the present rules begin on stored books. The books are
-//! recomputed from the raw feeds, and the differences are handed in as documents of finance itself. So they have entries that state the
+//! recomputed from the raw feeds, and the differences are submitted as documents of finance itself. So they have entries that state the
 //! reason, and are part of the archive from which books are recomputed.
 //!
-//! Each document is posted before the next one is made. A start that is broken off leaves the rest to the next one.
+//! Each document is posted before the next one is made. If a start is interrupted, the next start posts the rest.
 //!
 //! Must not know: how values are compared (`stockmesh_finance_core::corrections`), or posted.
 

@@ -1,5 +1,5 @@
-//! Reports vouchers to the coordinator that change the refund of an order. The coordinator commits refunds that stand
-//! for them, so that every service counts them once. A repeat after a lost answer is known by its id.
+//! Reports to the coordinator the vouchers that change an order's refund. The coordinator commits a corresponding refund for each, so that
+//! every service counts the voucher once. A repeat after a lost answer is recognised by its id.
 
 use std::path::PathBuf;
 use std::time::Duration;

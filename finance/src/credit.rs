@@ -1,5 +1,5 @@
-//! Orders that wait for a decision on their customer's credit. The coordinator keeps their work from nodes. Finance knows the customer's
-//! debt, and lifts the hold or writes the reason on it. Later payments, cancellations and approvals count at the next look.
+//! Orders that wait for a decision on their customer's credit. The coordinator withholds their work from nodes. Finance knows the
+//! customer's debt, and lifts the hold or writes the reason on it. Later payments, cancellations and approvals count at the next check.
 //!
 //! [`judge`] decides from the books alone; [`judge_held_orders`] asks and answers the coordinator.
 

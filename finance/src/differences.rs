@@ -1,7 +1,7 @@
 //! Differences that wait for a person: facts that can't be booked, invoices that differ from their goods, lines of payouts and of bank statements
 //! that match nothing.
 //!
-//! Texts of banks name people, and stay out: a difference is told by mail. Must not know: gRPC, who is told.
+//! Bank texts are left out, because they name people and differences are sent by mail. Must not know: gRPC, the recipients.
 
 use stockmesh_finance_core::records::{BlockReason, Exception, Invoice, Mismatch, OfficeRecord, Payout, Statement};
 use stockmesh_proto::finance::v1::BookDifference;

@@ -1,5 +1,5 @@
-//! Invoices and credit notes as European law wants them electronically: EN 16931, in the syntax of UN/CEFACT Cross Industry Invoice
-//! (D16B). It is the XML of Factur-X and ZUGFeRD, profile EN 16931.
+//! Electronic invoices and credit notes as European law requires them: EN 16931, in the syntax of UN/CEFACT Cross Industry Invoice (D16B).
+//! This is the XML of Factur-X and ZUGFeRD, profile EN 16931.
 //!
 //! Names in brackets (BT-1) are those of the standard's semantic model.
 //!

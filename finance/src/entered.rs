@@ -1,5 +1,5 @@
-//! Legal entities and currencies that people name in documents. A mistyped one would open books of its own, and is
-//! refused. Stored documents are not checked again, so that they post as before.
+//! Validates the legal entities and currencies that people enter in documents. A mistyped name is refused, because it would open separate
+//! books. Stored documents are not checked again, so that they post as before.
 //!
 //! Must not know: gRPC, posting rules.
 

@@ -1,7 +1,7 @@
-//! Finance's part in a restore of its coordinator group: it durably goes over to the new incarnation, hands back the end of the old feed
+//! Finance's part in a restore of its coordinator group: it durably switches to the new incarnation, hands back the end of the old feed
 //! from its archive, and follows the new feed.
 //!
-//! Must not know: the group's use of it, posting rules.
+//! Must not know: how the group uses the entries, posting rules.
 
 use std::path::PathBuf;
 use std::sync::Arc;

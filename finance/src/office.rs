@@ -1,4 +1,4 @@
-//! Finance's own feed: each document of people and their systems is an entry, once the core has taken it.
+//! Finance's own feed. Each document from a person or system becomes an entry once the core accepts it.
 //!
 //! Must not know: gRPC, the content of documents.
 

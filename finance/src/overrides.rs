@@ -1,5 +1,5 @@
-//! Decisions of people against the rules of the books, read from finance's own feed, where every one leaves an entry; and orders on account
-//! and refunds that people approved, from other feeds.
+//! Overrides: people's decisions against the rules of the books. Each leaves an entry in finance's own feed, and is read from there.
+//! Approved orders on account and approved refunds are read from other feeds.
 //!
 //! Must not know: gRPC.
 

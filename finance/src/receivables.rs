@@ -1,10 +1,11 @@
-//! Debts of customers who buy on account, their age, and the room for further orders: open orders of the books beside the customers' terms.
+//! Receivables of customers who buy on account: debts, their age, and the remaining credit. Computed from the open orders in the books and
+//! the customers' terms.
 //!
 //! An order is due some days after the posting of its sale, as the customer's terms say; its invoices have due dates of their own. Payments
 //! and credits count for the oldest invoice first. The dunning level of a customer is that of the order that is overdue longest; a notice
 //! counts while anything is overdue.
 //!
-//! Must not know: gRPC, the place of the books.
+//! Must not know: gRPC, where the books are stored.
 
 use std::collections::BTreeMap;
 

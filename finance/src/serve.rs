@@ -1,4 +1,4 @@
-//! The running service: books, links and API put together, and taken down in order.
+//! The running service: starts books, links and API, and shuts them down in order.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! The key of this service, which signs heads of the journal's chain.
 //!
-//! The owner of the file of books could write it anew, with a chain that is right in itself. A signed head that an auditor or a mail
-//! archive keeps reveals that: `verify --heads FILE` compares.
+//! The owner of the file of books could rewrite it with a self-consistent chain. A signed head kept by an auditor or a mail archive reveals
+//! such a rewrite: `verify --heads FILE` compares the heads.
 //!
 //! Must not know: SQLite, gRPC.
 

@@ -1,4 +1,4 @@
-//! Signed heads against the journal: heads in the file, and heads kept elsewhere.
+//! Verifies signed heads against the journal: both heads in the file and heads kept elsewhere.
 
 use crate::signing::is_signed;
 use crate::store::{Finding, Reader, SignedHead, StoreError};

@@ -1,10 +1,10 @@
-//! The one writer of the books: a thread that takes feed entries from a bounded queue, posts all that wait as one batch, writes the batch
-//! with the raw entries and cursors in one transaction, and answers after the commit. Documents of people come through the same queue: each
-//! that the core takes becomes the next entry of finance's own feed. Between two batches the writer signs the head of the journal's chain
-//! on request.
+//! The one writer of the books: a thread that takes feed entries from a bounded queue, and posts all waiting entries as one batch. It
+//! writes the batch with the raw entries and cursors in one transaction, and answers after the commit. People's documents come through the
+//! same queue. Each document that the core accepts becomes the next entry of finance's own feed. Between two batches the writer signs the
+//! head of the journal's chain on request.
 //!
-//! With a second place for arrivals, both are written at the same time, and answers wait for both. While the second place can't be written,
-//! finance takes nothing in.
+//! With a second place for arrivals, the books and the second place are written at the same time, and answers wait for both. While the
+//! second place can't be written, finance accepts no input.
 //!
 //! A refusal (a gap, a fork, a fact of a newer release) goes to the link that brought the entry; the entries before it take effect. A fault
 //! ends the thread and the process: books in memory are never used after a fault.

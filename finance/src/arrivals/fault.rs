@@ -1,4 +1,4 @@
-//! Faults of the second place of arrivals.
+//! Errors of the second place (the copy of arrivals on another disk).
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! Copies arrivals to the second place that only the books have: after an error of its disk, or when it is new.
+//! Backfills the second place with arrivals that only the books have: after a disk error, or when the second place is new.
 
 use stockmesh_finance_core::LedgerHead;
 use stockmesh_proto::feed::v1::FeedRef;

@@ -1,7 +1,7 @@
-//! The thread that writes the second place, beside the writer of the books: both disks sync at the same time.
+//! The thread that writes the second place, in parallel with the writer of the books, so that both disks sync at the same time.
 //!
-//! While it can't write, finance takes nothing in. The books may be one unacknowledged batch ahead then: the thread
-//! copies it from their archive.
+//! While this thread can't write, finance accepts no input. The books may then be one unacknowledged batch ahead. The thread copies that
+//! batch from their archive.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};

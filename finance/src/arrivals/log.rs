@@ -1,5 +1,5 @@
-//! The folder of the second place: segments, named by the row of the archive behind which each begins. Only the newest grows; every start,
-//! and every error of the disk, begins another one, so that nothing is written behind a torn record.
+//! The folder of the second place. Each segment is named after the archive row that precedes it. Only the newest segment grows. Every start
+//! and every disk error begins a new segment, so that nothing is written after a torn record.
 
 use std::fs::File;
 use std::io::{ErrorKind, Write};

@@ -1,5 +1,5 @@
-//! The second place for arrivals, on another disk: every raw entry and document, written and synced before finance
-//! acknowledges it. A backup and later arrivals give the books as they were at the last answer, entry for entry.
+//! The second place: a log of arrivals on another disk. Every raw entry and document is written and synced there before finance
+//! acknowledges it. A backup plus the later arrivals reproduces the books as of the last answer, entry for entry.
 //!
 //! ```text
 //!   writer ──▶ SQLite, one transaction          ─┐

@@ -1,4 +1,4 @@
-//! Posts what arrived to books that end earlier: an old copy, a backup, or one batch less after a crash.
+//! Replays arrivals into books that are behind: an old copy, a backup, or books that lost one batch in a crash.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! The backup file: the books as one SQLite file, which every SQL tool reads, and behind it 56 bytes that make a cut or a change show.
+//! The backup file: the books as one SQLite file, which every SQL tool reads, followed by 56 bytes that reveal truncation or changes.
 //!
 //! | | |
 //! |---|---|

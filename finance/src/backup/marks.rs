@@ -1,4 +1,4 @@
-//! The last backups that are durable and checked: the second place may drop arrivals from before them.
+//! Records the latest durable, verified backups. The second place may drop arrivals that are older than these backups.
 
 use std::fs::File;
 use std::io::{ErrorKind, Write};

@@ -1,6 +1,6 @@
-//! Backups of the books, taken while finance goes on, and the way back from one.
+//! Online backups of the books, and their restore.
 //!
-//! `file` knows the bytes of a backup, `marks` which backups there are, `restore` puts one in place and adds what arrived since.
+//! `file` defines the format. `marks` records the existing backups. `restore` installs a backup and adds later arrivals.
 //!
 //! Must not know: gRPC, posting rules.
 

@@ -1,8 +1,8 @@
 //! Puts the books of a backup in place, while finance is stopped, and adds later arrivals from the second place.
 //!
-//! They are made beside their place, checked, and moved there as the last step: an interrupted restore leaves nothing
-//! that finance would open. Where arrivals are lost, the feeds of nodes and coordinator give most of them again, in
-//! another order. No number that customers have may be given twice: a person enters the last ones.
+//! The books are built beside their final location, checked, and moved there last. So an interrupted restore leaves nothing that finance
+//! would open. Where arrivals are lost, the feeds of nodes and coordinator give most of them again, in another order. A number already
+//! issued to a customer must not be reused, so a person enters the last issued numbers.
 //!
 //! Must not know: gRPC.
 

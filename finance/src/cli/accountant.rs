@@ -1,7 +1,7 @@
-//! Journals of a month in the layouts that packages of accountants import: QuickBooks Online, Xero, DATEV.
+//! Journals of a month in the layouts that accounting packages import: QuickBooks Online, Xero, DATEV.
 //!
-//! An entry belongs to the month that it was posted in, and to no other: exported month by month, each is there once. Accounts are those of the
-//! accountant's own chart, by a file that says which of ours goes to which. Lines of an entry that go to the same account are one.
+//! An entry belongs only to the month in which it was posted, so monthly exports contain each entry once. A mapping file translates our
+//! accounts to the accountant's chart. Lines of an entry that map to the same account are merged.
 //!
 //! Must not know: gRPC, files.
 

@@ -1,4 +1,4 @@
-//! `bank match`: open lines of bank statements, with the payments and payouts that they may be.
+//! `bank match`: open lines of bank statements, with their candidate payments and payouts.
 
 use serde_json::{Value, json};
 use stockmesh_proto::feed::v1::BankLineResolved;

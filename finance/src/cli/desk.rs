@@ -1,4 +1,4 @@
-//! Shared arguments of verbs that hand in, list or decide about documents: request id, person, decision.
+//! Shared arguments of verbs that submit, list or decide about documents: request id, person, decision.
 
 use stockmesh_service::request;
 

@@ -1,5 +1,5 @@
-//! `import`: files of banks, payment providers and suppliers, known by their content. The command compares them with
-//! the books, and enters new documents only with `--book`. A second run changes nothing.
+//! `import`: files of banks, payment providers and suppliers, recognised by their content. The command compares them with the books, and
+//! enters new documents only with `--book`. A second run changes nothing.
 //!
 //! Must not know: the rules of formats (`stockmesh-formats`), posting rules.
 

@@ -1,4 +1,4 @@
-//! Verbs of metrics: each figure stands beside its definition.
+//! Verbs of metrics: each figure is shown with its definition.
 
 use clap::Subcommand;
 use serde_json::{Value, json};

@@ -1,5 +1,4 @@
-//! Rows of a file that became lines of a document. A refusal names the line of the document; people need the row of
-//! their file.
+//! Maps lines of a document back to rows of the imported file. A refusal names the document line, but people need the file row.
 //!
 //! Must not know: what the rows are about.
 

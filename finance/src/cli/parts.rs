@@ -1,8 +1,8 @@
-//! Files with more rows than a document may have lines: rows that differ only in their amounts are added up, or the
-//! document is handed in as parts.
+//! Handles files with more rows than a document may have lines. Rows that differ only in their amounts are summed, or
+//! the document is submitted in parts.
 //!
-//! Parts are named after the document, and the last one has its name. A part that is in the books already is taken as repeated, so that the
-//! same command goes on where it ended.
+//! Parts are named after the document, and the last part has the document's own name. A part already in the books counts as a repeat, so
+//! rerunning the command resumes where it stopped.
 //!
 //! Must not know: files, tables.
 

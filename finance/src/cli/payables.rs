@@ -1,4 +1,4 @@
-//! Verbs of what is owed to suppliers: invoices, goods received and not invoiced, payments.
+//! Verbs of payables: invoices, goods received and not invoiced, payments.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! Questions to the file of books itself: sample queries by name, or SQL of one's own. Reads only.
+//! Read-only queries on the books' file: named sample queries, or the user's own SQL.
 
 use std::path::Path;
 use std::process::ExitCode;

@@ -1,18 +1,18 @@
-//! beancount 3: a file that `bean-check` accepts, and that a missing or changed entry breaks.
+//! beancount 3: a file that `bean-check` accepts. A missing or changed entry fails the check.
 //!
 //! Traps, and what is done about them:
-//! - Amounts are checked with a tolerance of half a last digit unless `tolerance_multiplier` is 0: it is 0.
+//! - Amounts are checked with a tolerance of half a last digit by default, so the export sets `tolerance_multiplier` to 0.
 //! - A balance assertion holds at the *start* of its day: every account is asserted on the day after the last posting date,
 //!   so that a missing entry does not go unseen.
-//! - Account parts match `[A-Z0-9][A-Za-z0-9-]*`: names are made so, with the legal entity as the second part. Two entities
-//!   whose names would become the same part get a number behind it.
+//! - Account parts match `[A-Z0-9][A-Za-z0-9-]*`: names are converted to match, with the legal entity as the second part. Two entities
+//!   whose names would become the same part get a numeric suffix.
 //! - beancount has one list of transactions: entries of several entities stand side by side, each balanced by itself.
-//! - Transactions stand on their posting date: that of the writer's books. Earlier business (an order placed long
-//!   before it was recorded) has its `effective-date` as metadata: reports by date don't show business of another year.
+//! - Transactions carry their posting date in the writer's books. Earlier business (an order placed long before it was recorded) has its
+//!   `effective-date` as metadata: reports by date don't show business of another year.
 //! - Transactions are sorted by date when read; entry number, rule and order travel as metadata, the source as a link.
 //!   The narration is for people; there is no payee.
-//! - Postings of one entry to one account are summed, so that large books stay readable, but for those of different tax rates,
-//!   which have theirs as metadata. Other dimensions are in the CSV export.
+//! - Postings of one entry to one account are summed, so that large books stay readable. Postings with different tax rates stay separate,
+//!   with the rate as metadata. Other dimensions are in the CSV export.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

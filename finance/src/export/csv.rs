@@ -1,4 +1,4 @@
-//! CSV (RFC 4180): one posting per row, with every dimension. Text that a spreadsheet would compute has a `'` before it.
+//! CSV (RFC 4180): one posting per row, with every dimension. Text that a spreadsheet would treat as a formula is prefixed with `'`.
 
 use stockmesh_service::text::csv_field;
 

@@ -1,13 +1,13 @@
-//! hledger: a journal that `hledger check --strict` accepts, and that a missing or changed entry breaks.
+//! hledger: a journal that `hledger check --strict` accepts. A missing or changed entry fails the check.
 //!
 //! Traps, and what is done about them:
 //! - hledger balances a transaction at the precision at which its commodity is *displayed*: every currency is declared with all
 //!   of its digits.
 //! - Accounts and commodities that are not declared fail a strict check: all are declared.
-//! - A balance assertion holds behind the postings of its own transaction and of those before it: every account is asserted by
-//!   one last transaction of zero amounts on the last posting date, in this same file.
-//! - `;` begins a comment, `|` parts payee and note, a first `*`, `!` or `(` of a description says something else: descriptions
-//!   have none of them. Tags end at a comma.
+//! - A balance assertion holds after the postings of its own and all earlier transactions: every account is asserted by one last
+//!   transaction of zero amounts on the last posting date, in this same file.
+//! - `;` begins a comment, `|` separates payee and note, and a leading `*`, `!` or `(` has a special meaning. Descriptions contain none of
+//!   these. Tags end at a comma.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

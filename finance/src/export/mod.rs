@@ -1,4 +1,4 @@
-//! The books as files for tools that are not ours. Written piece by piece from one snapshot: never held whole.
+//! Exports the books for third-party tools. Each file is streamed from one snapshot, and never held whole in memory.
 
 mod beancount;
 mod csv;

@@ -1,4 +1,4 @@
-//! Backups of running books: a copy of one moment is made beside them, then sent. A slow reader holds up nothing but its own backup.
+//! Online backups: a point-in-time copy is made beside the books, then sent. A slow reader delays only its own backup.
 
 use std::fs::File;
 use std::io::Read;

@@ -1,4 +1,4 @@
-//! Open lines of bank statements, each with the documents that it may be.
+//! Open lines of bank statements, each with its candidate documents.
 
 use stockmesh_finance_core::records::{BankItem, Exception, Mismatch, OfficeRecord, Statement, statement_key};
 use stockmesh_finance_core::unbanked::{Candidate, Unbanked, candidates};

@@ -1,5 +1,5 @@
-//! Documents that people hand in. The certificate names the person; only without authentication (--insecure-dev) the request does. The core
-//! decides what a person may do with a document.
+//! Documents that people submit. The certificate names the person. The request names the person only without authentication
+//! (--insecure-dev). The core decides what a person may do with a document.
 
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::OfficeRecord;

@@ -1,4 +1,4 @@
-//! Connections for reading, and who may use them: shared by the services that show the books.
+//! Read connections and their access checks, shared by the services that show the books.
 
 use std::any::Any;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! How safe the books are: the second place of arrivals, and the last backup.
+//! Durability status of the books: the second place of arrivals, and the last backup.
 
 use std::path::PathBuf;
 

@@ -1,8 +1,7 @@
-//! Metrics with one definition each. `definitions.toml` has name, owner, formula, posting logic and refresh; here the figures are
-//! made, each by the definition of its id.
+//! Metrics with one definition each. `definitions.toml` has name, owner, formula, posting logic and refresh; this module computes each
+//! figure by the definition with its id.
 //!
-//! A figure is a fraction, kept as such until it is shown. A figure without its facts in the books has no value, and
-//! says so.
+//! A figure is a fraction, kept as such until it is shown. A figure whose facts are not in the books has no value, and says so.
 //!
 //! Must not know: gRPC, how figures are printed.
 

@@ -1,4 +1,4 @@
-//! SQL statements of people, answered as a table.
+//! Runs users' SQL statements, and returns the result as a table.
 
 use rusqlite::types::ValueRef;
 

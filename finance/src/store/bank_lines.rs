@@ -1,4 +1,4 @@
-//! Documents that a bank has still to show, and lines of statements that matched nothing.
+//! Documents that are on no bank statement yet, and unmatched statement lines.
 
 use rusqlite::params;
 use stockmesh_finance_core::records::{OfficeRecord, Statement};

@@ -1,5 +1,5 @@
-//! Checks at each opening of the books, in time that does not grow with them: the books belong to this service, the
-//! chain's head is the last entry, unchanged, and balances sum to zero. `verify` checks everything.
+//! Checks made whenever the books are opened, in time independent of their size. The books must belong to this service, the chain's head
+//! must be the unchanged last entry, and balances must sum to zero. `verify` checks everything.
 
 use rusqlite::Connection;
 use stockmesh_finance_core::journal::LedgerHead;

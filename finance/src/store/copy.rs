@@ -1,4 +1,4 @@
-//! A copy of the books at one moment, while they are written to.
+//! A point-in-time copy of the books, taken while writes continue.
 
 use std::path::Path;
 

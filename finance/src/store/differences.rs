@@ -1,4 +1,4 @@
-//! Documents of the office that differ from what was expected, and wait for somebody.
+//! Office documents with discrepancies that wait for a person.
 
 use rusqlite::params;
 use stockmesh_finance_core::records::OfficeRecord;

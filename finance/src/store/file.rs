@@ -1,4 +1,4 @@
-//! Connections to the books' file: the writer's, with what it remembers of the file, and those of readers.
+//! Connections to the books' file: the writer's connection with its cached state, and read connections.
 
 use std::collections::BTreeMap;
 use std::fs::File;

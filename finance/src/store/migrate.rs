@@ -1,4 +1,4 @@
-//! Files of earlier formats, brought to the present one when the service opens them. All or nothing.
+//! Atomically migrates files of earlier formats to the current format when the service opens them.
 
 use rusqlite::Connection;
 

@@ -1,6 +1,5 @@
-//! Checks that a file of books is complete. A copy of `books.sqlite` without the file `-wal` beside it is sound in
-//! itself and lacks the last batches. Two marks tell: the file says that it is in use, and `books.place` beside it says
-//! how far it had come.
+//! Checks that a file of books is complete. A copy of `books.sqlite` without its `-wal` file is consistent, but lacks the last batches. Two
+//! marks reveal this: the file records that it is in use, and `books.place` beside it records the position that it had reached.
 //!
 //! Must not know: the contents of the books.
 

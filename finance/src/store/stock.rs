@@ -1,4 +1,5 @@
-//! Stock records in the file. One with many cost layers keeps them in parts beside it, so that a receipt or a sale writes what it changed.
+//! Stock records in the file. A record with many cost layers stores them in separate parts, so that a receipt or a sale
+//! writes only the changed parts.
 //!
 //! Must not know: how layers are valued.
 

@@ -1,5 +1,5 @@
-//! Planted defects: counterparties' documents of a small month, made by a generator that shares no code with finance. The close
-//! of a clean month passes; of one with defects it fails on exactly those, each named with its amount.
+//! Planted defects: counterparties' documents of a small month, made by a generator that shares no code with finance. The close of a clean
+//! month passes; the close of a month with defects fails on exactly those defects, each named with its amount.
 
 use crate::common;
 #[path = "defects/month.rs"]

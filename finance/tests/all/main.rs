@@ -1,4 +1,4 @@
-//! Tests of the service and its commands, in one program: each program of tests is linked anew.
+//! Tests of the service and its commands, in one program: every extra test program costs a link step.
 
 mod archive;
 mod backup;

@@ -1,5 +1,5 @@
-//! The service is killed again and again, at any point, while facts and documents come in; its books are lost with their disk, and restored.
-//! In the end they have the same bytes as those that nobody disturbed.
+//! The service is killed again and again, at any point, while facts and documents come in; its books are lost with their disk, and
+//! restored. In the end they have the same bytes as the books of an undisturbed run.
 //!
 //! A few rounds in the test command; `STOCKMESH_KILL_ROUNDS=300` for more.
 
