@@ -1,4 +1,4 @@
-//! Numbers in files of programs: one mark before the decimals, none between thousands.
+//! Numbers in machine-written files: one decimal separator, no thousands separator.
 
 use rust_decimal::Decimal;
 use stockmesh_types::{Currency, Money};

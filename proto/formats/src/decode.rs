@@ -1,5 +1,5 @@
-//! Text of a file in the encoding that it declares. Files that declare none are UTF-8 or UTF-16, as everywhere; older banks write Latin letters in
-//! formats that have no place to say so.
+//! Decodes a file in its declared encoding. Files that declare none are UTF-8 or UTF-16, as elsewhere. Older banks write Latin encodings in
+//! formats that cannot declare one.
 
 use encoding_rs::{Encoding, WINDOWS_1252};
 use stockmesh_tables::Fault;

@@ -1,7 +1,7 @@
 //! Choices that people make once and keep in a file: the owner of an account number, the item behind a name, the
 //! meaning of a column.
 //!
-//! Both programs that read files take the same choices. They contain no amounts, and nothing personal.
+//! Both programs that read files use the same choices. The choices contain no amounts, and nothing personal.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Files that shops, payment providers, banks and suppliers write, known by their content.
+//! Files that shops, payment providers, banks and suppliers write, recognised by their content.
 //!
 //! ```text
 //!   bytes -- decode --> text -- <Document>, <Invoice>, … --> banks::camt, banks::ofx, invoices
@@ -10,8 +10,8 @@
 //!
 //! Documents of warehouses ([`x12`]) are read and written for partners who exchange files.
 //!
-//! A file is read by the rules of its format, whatever its name. Totals that it states are compared with its rows. The result is what a
-//! clean file of the same content gives, or a refusal that names line and cause.
+//! A file is read by the rules of its format, whatever its name. Totals that it states are compared with its rows. The result is either the
+//! same as for a clean file of the same content, or a refusal that names line and cause.
 //!
 //! Must not know: files, services, the books, what people decide about a document.
 

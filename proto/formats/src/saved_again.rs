@@ -1,4 +1,4 @@
-//! Tables of other systems after somebody opened them in a spreadsheet, and saved them again in one of a hundred ways: the same documents.
+//! Other systems' tables must yield the same documents after a spreadsheet has saved them again, in any of a hundred ways.
 
 use stockmesh_tables::Columns;
 use stockmesh_tables::again::hold;

@@ -1,7 +1,7 @@
-//! CAMT.053 (ISO 20022), versions 2 to 13: amounts without a sign, which `CdtDbtInd` gives; booked entries only.
+//! CAMT.053 (ISO 20022), versions 2 to 13: amounts are unsigned, and `CdtDbtInd` gives the sign. Only booked entries are read.
 //!
-//! Sources disagree whether `RvslInd` turns the sign once more: the closing balance decides. An entry that stands for several payments
-//! is parted when they add up to it.
+//! Sources disagree whether `RvslInd` inverts the sign again: the closing balance decides. An entry that stands for several payments is
+//! split when they add up to it.
 
 use roxmltree::Node;
 use stockmesh_tables::Faults;

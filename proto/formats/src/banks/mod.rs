@@ -1,6 +1,6 @@
 //! Statements of banks: CAMT.053, MT940, OFX and banks' own tables, all as one kind of statement.
 //!
-//! Opening balance and entries have to give the closing balance; where a format leaves something open, that decides.
+//! The opening balance plus the entries must equal the closing balance. This check also settles ambiguities of a format.
 
 mod camt;
 mod mt940;

@@ -1,7 +1,6 @@
-//! OFX, versions 1 (SGML, in which values have no end) and 2 (XML).
+//! OFX, versions 1 (SGML, in which values have no closing tag) and 2 (XML).
 //!
-//! A file has one balance, and none from before its entries. The opening balance is computed from it when it is of the
-//! last day.
+//! A file states one balance, and no opening balance. If the stated balance is of the last day, the opening balance is computed from it.
 
 use stockmesh_tables::{Fault, Faults};
 use stockmesh_types::{BusinessDate, Currency};

@@ -1,4 +1,4 @@
-//! Tables that banks export: some are known, any other by columns that people name once.
+//! Tables that banks export. Some layouts are built in; for any other, people name the columns once.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! Suppliers' invoices and credit notes by EN 16931, in either of its two syntaxes: UBL and CII, the latter also within a PDF (Factur-X, ZUGFeRD).
 //!
-//! Lines, allowances, charges and taxes have to give the totals that the invoice states.
+//! Lines, allowances, charges and taxes must add up to the totals that the invoice states.
 
 mod cii;
 mod pdf;

@@ -1,6 +1,6 @@
 //! The invoice within a PDF (Factur-X, ZUGFeRD): a file embedded in it, as a stream that is plain or deflated.
 //!
-//! Streams are looked through one by one for the invoice: neither pages nor the table of objects matter.
+//! The streams are searched one by one for the invoice. Pages and the object table are ignored.
 
 use std::io::Read;
 

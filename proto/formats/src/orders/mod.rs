@@ -1,7 +1,7 @@
 //! Orders of shops, and of retailers ([`x12`]). Shopify writes a row for each line of goods, and the order itself on its first row.
 //!
-//! Whether prices have tax in them shows in the total. A discount that stands on the order alone is spread over its
-//! lines. Totals have to match the lines. An order whose totals differ keeps the reason; the other orders are read.
+//! The total reveals whether prices include tax. An order-level discount is spread over its lines. Totals have to match the lines. An order
+//! whose totals differ is marked with the reason; the other orders are still read.
 
 mod prices;
 mod x12;

@@ -1,4 +1,4 @@
-//! Prices of an order of a shop, held against its totals.
+//! Checks the prices of a shop's order against its totals.
 
 use stockmesh_tables::{Fault, typed};
 use stockmesh_types::share;

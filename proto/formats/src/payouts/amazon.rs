@@ -1,7 +1,7 @@
 //! Amazon, settlement report, flat file V2: the second row has total, currency and day; all others add up to that total.
 //!
-//! Rows of one order and kind are one line. Tax that the marketplace collects and remits lowers the amount. Amazon adds kinds of rows at any
-//! time: those that are not known keep their name.
+//! Rows of one order and kind are one line. Tax that the marketplace collects and remits lowers the amount. Amazon adds kinds of rows at
+//! any time: unknown kinds keep their name.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
-//! Payouts of payment providers and marketplaces, all as one kind of payout: what was paid and refunded by order, fees, reserves, and what
-//! reaches the bank.
+//! Payouts of payment providers and marketplaces, in one common form: payments and refunds by order, fees, reserves,
+//! and the amount paid to the bank.
 //!
-//! Entries that are none of these keep their name, so that a person can say what they are: nothing is guessed, and nothing left out.
+//! Other entries keep their name, so that a person can classify them. Nothing is guessed or left out.
 
 mod adyen;
 mod amazon;

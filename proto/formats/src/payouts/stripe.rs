@@ -1,5 +1,5 @@
-//! Stripe, payout reconciliation, itemised: net = gross - fee. Rows without a payout are not paid out yet. The balance history of the dashboard has the same
-//! under other names, where it names payouts ("Transfer").
+//! Stripe, payout reconciliation, itemised: net = gross - fee. Rows without a payout are not paid out yet. The balance history of the
+//! dashboard has the same data under other headings, if it names payouts ("Transfer").
 
 use stockmesh_tables::{Columns, Faults, Row, Table};
 use stockmesh_types::{BusinessDate, Currency};

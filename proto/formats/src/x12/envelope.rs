@@ -1,4 +1,4 @@
-//! Envelopes: an interchange (ISA) has groups (GS) of documents (ST). A document that is broken says so, and leaves the others as they are.
+//! Envelopes: an interchange (ISA) has groups (GS) of documents (ST). A malformed document is reported, and does not affect the others.
 
 use std::fmt;
 

@@ -6,8 +6,8 @@
 //!   write: 940 shipping order, 997             <-- envelope
 //! ```
 //!
-//! The first segment says how segments and elements are parted. Partners place some elements one off from where the standard has them: numbers of goods
-//! are found by their kind.
+//! The first segment declares the segment and element separators. Some partners shift elements by one position from the standard, so
+//! product ids are found by their qualifier.
 //!
 //! Must not know: orders of the network, folders.
 

@@ -1,4 +1,4 @@
-//! Documents of warehouses: what left (945), what came (944), what is there (846).
+//! Warehouse documents: shipments (945), receipts (944), stock on hand (846).
 //!
 //! A 944 counts every unit that came, damaged ones among them; exceptions (W13) say how many were damaged, missing or too many.
 

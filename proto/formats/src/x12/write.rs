@@ -1,7 +1,7 @@
-//! Documents that are written: shipping orders (940) and acknowledgements (997), between their envelopes.
+//! Writes shipping orders (940) and acknowledgements (997), with their envelopes.
 //!
-//! Text of people becomes plain letters without accents, as label printers of warehouses have them; characters that
-//! separate elements become blanks. Long texts go on in the next element, as far as there is one.
+//! User-supplied text is reduced to unaccented letters, which warehouse label printers support. Element separators become blanks. Long
+//! texts continue in the next element, if there is one.
 
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
