@@ -1,4 +1,4 @@
-//! Suppliers' invoices of a file: their lines are found among goods that were received, by purchase order and line, or by item.
+//! Imports suppliers' invoices. Their lines are matched with received goods, by purchase order and line, or by item.
 
 use std::collections::BTreeMap;
 

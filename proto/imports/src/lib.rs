@@ -1,12 +1,12 @@
-//! Documents of banks, payment providers and suppliers, compared with the books: new ones, known ones, and those that
-//! can't be booked, with the reason.
+//! Compares documents of banks, payment providers and suppliers with the books. Each document is new, already known, or
+//! unbookable for a stated reason.
 //!
 //! ```text
 //!   Content (stockmesh-formats) -- look --> Found: document, fate, notes -- take --> the books
 //! ```
 //!
-//! People hand files in by `stockmesh-finance import`, partners by folders that the desk watches. Looking changes nothing, and a document that was taken is
-//! there the next time.
+//! People submit files with `stockmesh-finance import`; partners use folders that the desk watches. The `look` step changes nothing. After
+//! `take`, the next run finds the document in the books.
 //!
 //! Must not know: where a file comes from, the rules of formats, posting rules.
 

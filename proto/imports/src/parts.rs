@@ -1,7 +1,7 @@
-//! Documents with more lines than finance takes at once: rows that differ only in their amounts are added up, or the
-//! document is handed in as parts.
+//! Handles documents with more lines than finance accepts at once. Rows that differ only in their amounts are summed,
+//! or the document is submitted in parts.
 //!
-//! Parts are named after the document, and the last one has its name.
+//! Parts are named after the document, and the last part has the document's own name.
 //!
 //! Must not know: files, tables.
 

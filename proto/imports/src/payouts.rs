@@ -1,4 +1,4 @@
-//! Payouts of a file: held against the books before they are taken.
+//! Imports payouts, after checking them against the books.
 
 use stockmesh_formats::kept::Kept;
 use stockmesh_formats::payouts::{Payout, PayoutKind, PayoutLine};

@@ -1,5 +1,5 @@
-//! Statements of a file: the entries that follow the last statement in the books. Files may overlap, and banks book
-//! entries on a day after its statement was written.
+//! Imports bank statements: only the entries that follow the last statement in the books. Files may overlap, and banks book entries on a
+//! day after its statement was written.
 
 use std::collections::BTreeMap;
 
