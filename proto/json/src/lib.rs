@@ -1,7 +1,7 @@
-//! Messages of the contract as JSON, made of their descriptors: one form for the desk and for nodes.
+//! Messages of the contract as JSON, driven by their descriptors: one form for the desk and for nodes.
 //!
-//! Field names are those of the protos. 64-bit integers are numbers; the few that exceed 2^53 are text. An enumeration's value is its name
-//! without the enumeration's, in small letters: `PAYMENT_TERMS_PREPAID` is `prepaid`.
+//! Field names are those of the protos. 64-bit integers are numbers; the few that exceed 2^53 are strings. An enum value is its name in
+//! lower case, without the enum's prefix: `PAYMENT_TERMS_PREPAID` is `prepaid`.
 //!
 //! Must not know: callers, connections.
 

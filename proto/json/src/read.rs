@@ -1,4 +1,4 @@
-//! JSON into a message. A refusal names the field, and says what it takes.
+//! JSON into a message. A refusal names the field, and states the values that it accepts.
 
 use base64::alphabet;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig};

@@ -1,4 +1,4 @@
-//! Messages into JSON: every field that is not a message, also when it is empty, and messages that are set.
+//! Messages into JSON. Non-message fields are always written, even when empty. Message fields are written only when set.
 
 use std::fmt::Write as _;
 
