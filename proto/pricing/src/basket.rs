@@ -1,7 +1,6 @@
 //! A basket, priced to the minor unit.
 //!
-//! Units of an item count together for its price by quantity, on however many lines they stand. Taxes come later: they depend on the place that an
-//! order ships to.
+//! An item's quantity price is chosen by its total units over all lines. Taxes come later: they depend on the place that an order ships to.
 
 use std::collections::BTreeMap;
 

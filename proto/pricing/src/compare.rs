@@ -1,7 +1,8 @@
-//! Orders against the price list: lines that cost the customer something else.
+//! Compares orders with the price list, and finds lines on which the customer pays a different price.
 //!
-//! Customers keep a basket for a while, and shops price lines one by one or together. So a line may have the price of its own quantity or that of
-//! all units of its item, on the day of the order or the day before. Shops round taxes in other ways: a minor unit a line is no difference.
+//! Customers keep a basket for a while, and shops price lines one by one or together. So a line may have the price of
+//! its own quantity or that of all units of its item, on the day of the order or the day before. Shops round taxes in
+//! other ways: one minor unit per line is tolerated.
 
 use std::collections::BTreeMap;
 

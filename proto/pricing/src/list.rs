@@ -1,4 +1,4 @@
-//! The price list, and the price that counts where several are for the same goods.
+//! The price list, and the precedence of several prices for the same goods.
 //!
 //! 1. A price of the channel itself comes before one for all channels.
 //! 2. Among these, the one with the shortest period: a day's offer before a month's, and that before a price without an end.
