@@ -2,8 +2,8 @@
 //!
 //! For development, demos and tests. A company's CA issues the same shape: an X.509 certificate with a URI `stockmesh://<kind>/<id>` for
 //! each principal among its subject alternative names, beside the host names, and `stockmesh://role/<role>` or
-//! `stockmesh://role/<role>@<node>` for the roles of a person or system. The certificate is the grant of its roles, at nodes without a link
-//! as well. A role that is taken back ends with it: give people short ones.
+//! `stockmesh://role/<role>@<node>` for the roles of a person or system. The certificate is the grant of its roles, even at nodes without a
+//! link. A revoked role lasts until the certificate expires, so give people short-lived certificates.
 
 mod known;
 

@@ -1,4 +1,4 @@
-//! Files that people name on a command line, as tables and documents. Faults are told with the file's name, all at once.
+//! Reads files named on a command line, as tables and documents. All errors are reported at once, with the file's name.
 //!
 //! Must not know: what the files are about.
 

@@ -1,8 +1,8 @@
 //! Logs: to standard error, as text or JSON lines, filtered by `RUST_LOG`.
 //!
-//! An event is one line, whatever text of people is in it. Lines name no customers, and no amounts that they owe.
+//! An event is one line, even if it contains user-supplied text. Lines name no customers, and no amounts that they owe.
 //!
-//! ERROR means that a person must act now, WARN that one should look soon. INFO is the normal course of operation.
+//! ERROR means that a person must act now, WARN that a person should look soon. INFO is the normal course of operation.
 
 use std::io::IsTerminal;
 

@@ -1,7 +1,7 @@
 //! Figures for monitoring: `GET /metrics` in the OpenMetrics text format, which Prometheus reads, on a port of its own.
 //!
-//! Plain HTTP, read only, without names of customers or goods: let it listen where only your monitoring is. Must not know: its service,
-//! which gives its own figures by [`Observed`].
+//! Plain HTTP, read only, without names of customers or goods: bind it to an address that only your monitoring can reach. Must not know:
+//! its service, which gives its own figures by [`Observed`].
 
 use std::fmt;
 use std::future::Future;

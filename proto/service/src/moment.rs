@@ -1,4 +1,4 @@
-//! Moments as people and programs give them on a command line.
+//! Parses points in time given on a command line.
 
 use jiff::Timestamp;
 

@@ -1,6 +1,6 @@
 //! Output of client commands: a table for people or JSON for programs, errors with advice, exit codes.
 //!
-//! Everything goes out by this module, so that no text of people acts on a terminal or in a spreadsheet ([`crate::text`]).
+//! All output passes through this module, so that no terminal or spreadsheet interprets user-supplied text ([`crate::text`]).
 
 use std::io::{IsTerminal, Write as _};
 use std::process::ExitCode;

@@ -1,7 +1,7 @@
 //! Reasons of returns and refunds: one list for counters, for goods of orders and for refunds, whichever service is asked.
 //!
-//! `[[return_reasons]]` in the settings of a service adds reasons to it, and changes the terms of those that are there. A restocking fee is
-//! such a term: a refund of all that was paid for returned goods is less by it.
+//! `[[return_reasons]]` in the settings of a service adds reasons to the list, and changes the terms of existing reasons. A restocking fee
+//! is such a term: it is deducted from a full refund of returned goods.
 //!
 //! Must not know: refunds, amounts.
 

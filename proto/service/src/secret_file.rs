@@ -1,6 +1,6 @@
 //! Files that hold a secret, for the service's own user alone.
 //!
-//! A power cut leaves the whole file or none: the name is given once the content is durable.
+//! A power cut leaves the whole file or none: the file gets its name only after the content is durable.
 //!
 //! Must not know: the secret.
 

@@ -1,4 +1,4 @@
-//! The gRPC server of a service: limits, keepalive, health, reflection, and an end that does not hang.
+//! The gRPC server of a service: limits, keepalive, health, reflection, and a shutdown that does not hang.
 //!
 //! It must not know what it serves. Every limit is stated in [`Limits`].
 

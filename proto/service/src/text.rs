@@ -1,4 +1,4 @@
-//! Text of people stays text: in terminals and logs, in spreadsheets, in JSON. One function for each medium.
+//! Escapes user-supplied text for terminals and logs, spreadsheets, and JSON. One function for each medium.
 //!
 //! Must not know: what the text is about.
 

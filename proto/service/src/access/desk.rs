@@ -1,8 +1,9 @@
-//! The desk's column of the table: calls that come by way of a desk.
+//! Access rules for calls that come through a desk.
 //!
-//! A desk asks for people and systems that signed in there. It names them and their roles beside the request, and the call is judged
-//! and recorded as theirs. The options of the callers say which methods a desk may not pass on, and which it may call by itself. A service
-//! that knows the company's identity provider reads the person's name and roles in their signed token, and takes no word of the desk for it.
+//! A desk calls on behalf of people and systems that signed in there. It names them and their roles beside the request,
+//! and the call is judged and recorded as theirs. The caller options say which methods a desk may not pass on, and
+//! which it may call by itself. A service that knows the company's identity provider reads the person's name and roles
+//! from their signed token, and does not trust the desk's claim.
 //!
 //! Must not know: how people sign in.
 

@@ -1,8 +1,9 @@
-//! Access: one table of all methods and their callers, made of the contract, and the layer that checks every request against it.
+//! Access: one table of all methods and their callers, derived from the contract, and the layer that checks every request against it.
 //!
-//! People and systems need a role that the method's row names. Roles are in their certificate, so that a node judges them with its link cut
-//! as well. A role that is taken back ends with the certificate: give people short ones. Services (nodes, coordinators, finance) pass, except to
-//! the desk's methods for people; each method checks their requests itself. A desk asks for the people who signed in there ([`desk`]).
+//! People and systems need a role that the method's row names. Roles are in their certificate, so that a node judges them even with its
+//! link cut. A revoked role lasts until the certificate expires, so give people short-lived certificates. Services (nodes, coordinators,
+//! finance) pass, except to the desk's methods for people; each method checks their requests itself. A desk calls on behalf of the people
+//! who signed in there ([`desk`]).
 //!
 //! Must not know: requests. Where a role counts at one node only, [`Site`] goes along to the method's handler, which compares it with the
 //! node of the request.

@@ -1,4 +1,4 @@
-//! Passwords, PINs and badge codes as they are kept: as hashes that can't be read back.
+//! Stores passwords, PINs and badge codes as one-way hashes.
 //!
 //! Must not know: people, files.
 

@@ -1,5 +1,4 @@
-//! Open streams end soon after the certificate of their caller expired. No new call comes on them that could be
-//! refused.
+//! Ends open streams soon after their caller's certificate expires. An open stream makes no new call that could be refused.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};

@@ -1,6 +1,6 @@
-//! The table of access: each method of the contract with the roles that may call it, and the reach of roles of a site.
+//! The table of access: each method of the contract with the roles that may call it, and the scope of site roles.
 //!
-//! It is made of the options of each method in its `.proto` file (`proto/stockmesh/common/v1/access.proto`). A role of a site
+//! The table is built from the options of each method in its `.proto` file (`proto/stockmesh/common/v1/access.proto`). A role of a site
 //! (`store-manager@store-1`) counts at that site: the method's handler compares it with the node of the request. Methods in which such a
 //! role counts for all nodes say so.
 

@@ -1,5 +1,5 @@
-//! Compares this machine's clock with the other side's, as a link comes up. A wrong one is told, and stops nothing: a shop sells whatever its
-//! clock says.
+//! Compares the local clock with the peer's when a link comes up. Clock skew is reported but stops nothing: a shop must
+//! sell even with a wrong clock.
 
 use super::LinkState;
 use super::redial::LinkName;

@@ -1,7 +1,7 @@
-//! Delays between dials of a link, and reports of an outage. Without clock and sockets.
+//! Delays between dials of a link, and reports of an outage. Uses no clock or sockets.
 //!
-//! The delay starts again only after a dial that brought entries over. A peer that welcomes and then refuses is dialled as seldom as one
-//! that is down.
+//! The delay resets only after a dial that transferred entries. A peer that welcomes and then refuses gets the same
+//! backoff as a peer that is down.
 
 use std::time::Duration;
 

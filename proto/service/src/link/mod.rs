@@ -1,7 +1,7 @@
 //! Feed links: entries from a writer to a consumer, in order, resumed from the consumer's cursor, over gRPC.
 //!
-//! A link must not know the content of entries. It is allowed to send an entry twice and never allowed to leave one
-//! out; that it takes effect once is the consumer's doing, which stores its cursor in the same write as the effect.
+//! A link must not know the content of entries. It may send an entry twice, but must never skip one. The consumer applies each entry once,
+//! by storing its cursor in the same write as the effect.
 //!
 //! ```text
 //!   run_push (writer dials)  ── hello ──▶ serve_push          run_pull (consumer dials) ── hello, cursor ──▶ serve_pull
@@ -10,10 +10,9 @@
 //!                            ◀─ ack ──  (cumulative)                                    ── ack ──▶
 //! ```
 //!
-//! Memory: at most [`MAX_UNACKNOWLEDGED`] batches of about [`MAX_BATCH_BYTES`] are under way on a link. A fork
-//! (`FEED_FORKED`) or a life that is over (`STALE_EPOCH`) halts the link with an ERROR; a group that goes on from a
-//! backup ends it (`INCARNATION_OVER`), and its consumer reports before it follows the new feed; everything else is tried again, ever
-//! more seldom until something gets over the link.
+//! Memory: at most [`MAX_UNACKNOWLEDGED`] batches of about [`MAX_BATCH_BYTES`] are under way on a link. A fork (`FEED_FORKED`) or an ended
+//! epoch (`STALE_EPOCH`) halts the link with an ERROR. A group restored from a backup ends the link (`INCARNATION_OVER`), and the consumer
+//! reports before it follows the new feed. All other failures are retried, with growing delays until the link transfers data.
 
 mod clocks;
 mod course;

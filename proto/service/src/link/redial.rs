@@ -1,5 +1,5 @@
-//! Dialling again: from address to address with backoff, after the leader where one is named, and no further after a
-//! fork. [`super::course`] decides when.
+//! Redialling: tries the addresses in turn with backoff, follows a named leader, and stops after a fork.
+//! [`super::course`] decides when to dial.
 
 use std::future::Future;
 use std::time::Duration;

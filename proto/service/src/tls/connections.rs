@@ -1,4 +1,4 @@
-//! TLS connections, each with the certificates as they are when it is made. tonic's own take them once, for good.
+//! TLS connections, each with the certificates that are current when it opens. tonic's own connections load certificates only once.
 
 use std::io;
 use std::task::{Context, Poll};

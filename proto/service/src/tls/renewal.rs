@@ -1,5 +1,4 @@
-//! Renewal of the own certificates while a service runs: renewed files are loaded, and a warning comes in time when
-//! there are none.
+//! Reloads a running service's certificates when they are renewed. Warns in time if no renewed files appear.
 
 use std::time::Duration;
 

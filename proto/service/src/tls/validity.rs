@@ -1,4 +1,4 @@
-//! Begin and end of a certificate, and the time at which its end needs attention.
+//! Validity period of a certificate, and the time at which its expiry needs attention.
 
 use jiff::Timestamp;
 use x509_parser::prelude::{FromDer, X509Certificate};

@@ -1,6 +1,6 @@
 //! Signed tokens (RFC 7515): their signature checked by the keys that the provider publishes (RFC 7517).
 //!
-//! Only signatures by a key pair are taken: a secret that the provider shares with others would let them sign.
+//! Only public-key signatures are accepted: any holder of a shared secret could sign tokens.
 //! Must not know: what the claims mean.
 
 use ring::signature::{
