@@ -1,7 +1,7 @@
-//! A table saved again as spreadsheets, banks and people save it: for the tests of importers.
+//! Test helper for importers: saves a table again in the ways that spreadsheets, banks and people do.
 //!
-//! A sample is plain CSV: commas, a point before decimals, dates like 2026-12-31, `true` and `false`. Each way of
-//! saving it has to give the same rows, or, where a text gets two meanings by it, a refusal that names them.
+//! A sample is plain CSV: commas, a point before decimals, dates like 2026-12-31, `true` and `false`. Each way of saving it must give the
+//! same rows. If saving makes a text ambiguous, the result must be a refusal that names both meanings.
 
 use std::fmt::Debug;
 

@@ -1,4 +1,4 @@
-//! Faults of a file, each with its place. All are told at once.
+//! Errors in a file, each with its position. All are reported at once.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! The line that names a table's columns, wherever it stands, and what separates them.
+//! Finds a table's heading line, wherever it is, and the column separator.
 
 use crate::Columns;
 use crate::fault::{Fault, Faults};

@@ -1,8 +1,8 @@
 //! Tables and documents as people save them, read alike by every importer.
 //!
 //! Spreadsheets, banks and people write the same table in many ways: encodings, separators, titles above the heading, totals below it,
-//! `1.200,50` or `1,200.50`. All of them say the same here, or are refused with line and column. A text with two meanings is refused
-//! with both of them where nothing in its file decides.
+//! `1.200,50` or `1,200.50`. All variants are read alike, or refused with line and column. An ambiguous text that its file does not settle
+//! is refused, with both meanings.
 //!
 //! ```text
 //!   bytes -- decode --> text -- grid --> cells -- heading, table --> Table -- row --> typed values

@@ -1,4 +1,4 @@
-//! Text of our own files that spreadsheets would compute: marked on the way out, and the same text again on the way in.
+//! Escapes exported text that spreadsheets would treat as a formula, and restores the text on import.
 
 /// Marks a CSV field as text for spreadsheets, which would compute it otherwise.
 const MARK: char = '\'';

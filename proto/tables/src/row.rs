@@ -1,4 +1,5 @@
-//! Typed cells of a row. A cell that can't be read is noted with its line and column, and the row goes on: all faults of a file are told at once.
+//! Typed cells of a row. A cell that can't be read is noted with its line and column, and the row goes on: all faults
+//! of a file are reported at once.
 
 use std::cell::RefCell;
 

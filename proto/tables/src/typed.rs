@@ -1,4 +1,4 @@
-//! Values of single texts, as options of a command line give them: no file tells their style, so that a text with two meanings is refused.
+//! Parses single texts, such as command-line options. No file shows their style, so an ambiguous text is refused.
 
 use rust_decimal::Decimal;
 use rust_decimal::prelude::ToPrimitive;
