@@ -1,11 +1,10 @@
-//! The account of an order: what goes back to the customer, and what is open. Coordinator, finance and desk use the
-//! same rules.
+//! The account of an order: the amount to refund to the customer, and the open amount. Coordinator, finance and desk use the same rules.
 //!
 //! Units of a line leave from its bottom, come back from its bottom, and are cancelled from its top. Units that come back are worth their
-//! price, as far as that much is left of the price of all units that left. So a refund for goods that the customer keeps (an *allowance*)
-//! lowers the refund of the units that come back last, and of no others.
+//! price, capped at the unrefunded price of all units that left. So a refund for goods that the customer keeps (an *allowance*) lowers the
+//! refund of the units that come back last, and of no others.
 //!
-//! All figures follow from sums of what happened. They do not depend on the order in which it became known.
+//! All figures follow from totals of events. They do not depend on the order in which the events became known.
 //!
 //! A charge of an order (delivery, gift wrap) is a line of one unit that leaves with the first goods.
 //!

@@ -1,4 +1,4 @@
-//! The hash chain of feeds: what makes a gap, a change or a fork of history show.
+//! The hash chain of feeds, which reveals a gap, a change or a fork of history.
 //!
 //! Anyone can recompute it with a SHA-256 tool; the bytes hashed are those of the entry as received.
 

@@ -1,4 +1,4 @@
-//! Countries: one table of their codes and usual names, so that "UK" is no other country than GB.
+//! Countries: one table of their codes and usual names, so that "UK" and GB are the same country.
 //!
 //! Codes are those of ISO 3166-1, and XK as it is used for Kosovo. Each country has the coordinates of one town from
 //! the tz database, its largest or its capital: good enough to rank nodes by distance, and not to rule one out.

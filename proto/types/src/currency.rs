@@ -1,4 +1,4 @@
-//! Currencies of ISO 4217, and the digits of their money.
+//! Currencies of ISO 4217, and their decimal places.
 
 use std::fmt;
 

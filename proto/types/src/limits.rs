@@ -1,5 +1,5 @@
-//! Lines of finance's documents. Each document is one entry of a feed and one step of a writer, and both are bounded; files with more rows are taken in
-//! parts.
+//! Line limits of finance's documents. Each document is one feed entry and one step of a writer, and both are bounded. Files with more rows
+//! are imported in parts.
 
 /// Lines of a manual journal.
 pub const JOURNAL_LINES: usize = 1_000;

@@ -1,7 +1,7 @@
 //! Rejects: business answers that say no, with a reason that a program can act on.
 //!
-//! One numbered list for all services, extended only here. A number is never used again: rejects are recorded.
-//! Faults (I/O, corruption) are another thing: they are errors of the shells, and stop a process.
+//! One numbered list for all services, extended only here. A number is never used again: rejects are recorded. Faults (I/O, corruption) are
+//! different: they are errors of the shells, and stop a process.
 
 use std::fmt;
 

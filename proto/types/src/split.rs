@@ -1,9 +1,8 @@
 //! Splits the amounts of an order line over its units, alike for charges, refunds and postings.
 //!
-//! Each amount is spread by itself with [`share`], so that the parts of a line add up to the line's own amounts, to the
-//! minor unit, however it is split. The charge for units is the sum of their parts, and not a share of the sum, which
-//! could differ by rounding. For prices that the customer saw with taxes in them, the sum is spread, and the net amount
-//! is the sum less the parts of taxes.
+//! Each amount is spread by itself with [`share`], so that the parts of a line add up to the line's own amounts, to the minor unit, however
+//! it is split. The charge for units is the sum of their parts, and not a share of the sum, which could differ by rounding. For
+//! tax-inclusive prices, the sum is spread, and the net amount is the sum less the parts of taxes.
 
 use crate::money::share;
 
