@@ -1,7 +1,7 @@
 //! Clients and servers of the contract's services.
 //!
-//! tonic generates generic code, which each package that calls or answers a method compiles again. Most methods take one request and give one
-//! answer: theirs is generated here, on [`rpc.rs`](../src/rpc.rs), and compiled once. Services with streams keep tonic's code.
+//! tonic generates generic code, which each package that calls or answers a method compiles again. Most methods are unary. Their code is
+//! generated here, on top of [`rpc.rs`](../src/rpc.rs), and compiled once. Services with streams keep tonic's code.
 
 use prost_build::{Comments, Method, Service, ServiceGenerator};
 

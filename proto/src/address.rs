@@ -1,6 +1,6 @@
-//! Postal addresses as they stand on paper: the parts in the order that their country's post reads them.
+//! Formats postal addresses for printing, in the order that each country's postal service expects.
 //!
-//! Must not know: who lives there.
+//! Must not know: the addressee.
 
 use crate::desk::v1::PostalAddress;
 

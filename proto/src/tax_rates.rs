@@ -1,5 +1,5 @@
-//! Tax rates as data: by country, postal code, class of items and date. They tax an order that asks for it, and find taxes that differ from
-//! them.
+//! Tax rates as data: by country, postal code, class of items and date. The rates are used to tax an order on request, and to detect taxes
+//! that differ from them.
 //!
 //! Must not know: where the rates are kept.
 
