@@ -1,6 +1,6 @@
 //! Refunds: committed by the coordinator, paid at tills.
 //!
-//! The debt for returned goods arises on their arrival, at the sale price (`returns`). A committed refund says how much of that is kept.
+//! The debt for returned goods arises on their arrival, at the sale price (`returns`). A lower committed refund leaves the rest as a fee.
 //! For goods that the customer keeps, the committed refund makes the amount payable. If a till paid it without asking, its report does both
 //! at once, because the coordinator commits no other refund for it. The seller of the units owes the refund; a till of another entity that
 //! pays it has a claim on the seller.

@@ -4,7 +4,7 @@
 //! ```text
 //!   not billed yet ──────> less is owed (GRNI)         stock ──> the receipt's own layer, from its end
 //!   billed already ──────> the supplier owes (claims)            where those units count as sold: others, in their place
-//!   by mistake ──────────> costs that were expected of them are not; what they left behind is cost of sales
+//!   by mistake ──────────> expected landed costs are reversed too; any remainder is cost of sales
 //! ```
 //!
 //! A supplier may bill goods that went back, and credit them later: such a bill is matched with them, and is a claim.

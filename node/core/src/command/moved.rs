@@ -1,6 +1,6 @@
 //! Builds the fact for a movement of units between conditions.
 //!
-//! Must not know: the reason for the movement.
+//! Must not know: the command that causes the movement.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1::entry_body::Fact;
