@@ -11,7 +11,7 @@
 //! The law: a unit is promised again only after the node that may ship it has said durably that it will not. `rights/promise-rights.md` is
 //! the specification; comments cite its transitions and invariants by number.
 //!
-//! No clock, no randomness, no I/O, and no float outside [`decide`]: the same log gives the same bytes.
+//! No clock, no randomness, no I/O, and only [`decide`] computes with floats: the same log gives the same bytes.
 //!
 //! Reading order: [`State`], `records`, `tables`, `rights`, `recovery`, `apply` (one command, one file), [`decide`], [`snapshot`].
 

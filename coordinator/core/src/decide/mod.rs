@@ -1,7 +1,7 @@
 //! The leader's decisions before it logs: nodes for orders, and the next promises for waiting units.
 //!
 //! Runs at the leader only, on applied state plus an [`Overlay`] of its own decisions in flight. A decision is a proposal: `apply` checks
-//! every promise again. Floats are allowed here (distances), and nowhere else.
+//! every promise again. Only decisions compute with floats (distances).
 //! Must not know: the log, callers, the number of replicas.
 
 mod amendment;
