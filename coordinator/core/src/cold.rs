@@ -1,4 +1,4 @@
-//! Old records leave memory: chunks without a recent change go to the shell's store, and come back on their next use.
+//! Eviction of old records: chunks without a recent change move to the shell's store and are reloaded on their next use.
 //!
 //! ```text
 //!   warm, changed ---cool: encoded, given to the store---> cold
@@ -7,11 +7,11 @@
 //!        +---------------- looked at: warm and clean -------+    put back without being written again
 //! ```
 //!
-//! A snapshot gives every chunk its piece ([`ColdVec::save`]). After that, putting the chunk away costs nothing, and neither does the next
-//! snapshot unless the chunk changed. Beyond [`MOST_WARM`] records, such chunks leave whatever their age: a peak of orders does not fill memory.
+//! A snapshot gives every chunk its piece ([`ColdVec::save`]). After that, evicting the chunk costs nothing, and neither does the next snapshot
+//! unless the chunk changed. Beyond [`MOST_WARM`] records, such chunks are evicted regardless of age, so a peak of orders does not fill memory.
 //!
-//! Cold records concern this replica's memory only: commands, answers, snapshots and digests are the same. The core sees memory that is
-//! slower (a read of some 20 KB), and no disk. A clone shares every chunk and every piece, as with [`crate::cow`].
+//! Eviction affects only this replica's memory: commands, answers, snapshots and digests stay the same. The core sees no disk, only slower memory
+//! (a read of about 20 KB). A clone shares every chunk and every piece, as with [`crate::cow`].
 //! Must not know: the meaning of records, the place of their bytes.
 
 use std::borrow::Borrow;

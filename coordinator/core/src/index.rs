@@ -1,4 +1,4 @@
-//! From text ids to dense indices, in shared shards: a clone shares them, a write copies the one that it touches.
+//! Sharded index from text ids to dense indices. A clone shares all shards, and a write copies only the shard that it touches.
 //!
 //! Never iterated: order comes from the dense records. Must not know: what has an id.
 

@@ -1,7 +1,7 @@
-//! Pieces: bytes that the shell keeps under the name of their content, while the core needs them.
+//! Pieces: content-addressed bytes that the shell stores for as long as the core needs them.
 //!
-//! Records out of memory and snapshots share their pieces: a chunk without a change since the last snapshot is neither encoded nor written
-//! again. Must not know: the meaning and the place of the bytes.
+//! Evicted records and snapshots share their pieces. A chunk unchanged since the last snapshot is neither encoded nor written again.
+//! Must not know: the meaning and the place of the bytes.
 
 use std::fmt::Debug;
 use std::sync::{Arc, OnceLock};

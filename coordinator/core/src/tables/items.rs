@@ -1,4 +1,4 @@
-//! Items of the catalog. Their attributes stand with supply (`supply/items.rs`).
+//! Catalog items. Their attributes are stored with supply (`supply/items.rs`).
 
 use std::ops::Deref;
 

@@ -1,14 +1,14 @@
-//! The rows of the replicated state: all changes of one kind of row are here, in one place.
+//! Tables of the replicated state. All changes to one kind of row are in one place.
 //!
 //! ```text
 //!   position   feature level, log index and log time     feeds      the group, and its feeds to other services
 //!   items      the catalog                               nodes      the network, and how far each node's feed is applied
 //!   keys       stock keys with their cells and queues    orders     orders with their lines and allocations
-//!   requests   outcomes that a repeat gets again
+//!   requests   stored outcomes, returned again on a retry
 //! ```
 //!
-//! A table keeps its fields to itself. It lends its main rows, to be read by dense index ([`std::ops::Deref`]); only its verbs change
-//! them, and keep counts and lists that follow from a row in step. Tables of single capabilities stand in the folder of each.
+//! A table's fields are private. Its main rows can be read by dense index ([`std::ops::Deref`]). Only its methods change them, and these also
+//! update the derived counts and lists. A table that serves a single capability is in that capability's folder.
 //! Must not know: other tables, commands, feature levels.
 
 mod feeds;

@@ -1,4 +1,4 @@
-//! Nodes of the network: what they were registered with, how far their feed is applied, the items that they may handle.
+//! Nodes of the network: registration data, feed cursors, and the items that each may handle.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;

@@ -1,4 +1,4 @@
-//! Position of the state in the log. Each of its parts only rises.
+//! Position of the state in the log. No part of it ever decreases.
 
 use sha2::{Digest, Sha256};
 use stockmesh_types::{Incarnation, LogTime};

@@ -1,4 +1,4 @@
-//! Requests that were answered, kept so that a repeat gets the same answer.
+//! Answered requests, kept so that a retry gets the same answer.
 
 use std::sync::Arc;
 

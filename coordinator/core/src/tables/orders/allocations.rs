@@ -1,6 +1,6 @@
 //! Allocations: an order line's claims on nodes.
 //!
-//! Units that were asked back of an allocation are taken off as soon as its node cancels, or can't cancel any more.
+//! Units with a pending cancellation request stop counting as such once the node cancels them or can no longer cancel.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_types::{AllocationId, Quantity};

@@ -1,13 +1,13 @@
 //! Orders with their lines and allocations.
 //!
 //! ```text
-//!   mod           orders: found by id, ended with their last unit that waits or may ship
+//!   mod           orders: found by id, ended once no unit waits or may ship
 //!   lines         units ordered, waiting, shipped, cancelled
 //!   allocations   promises to lines: opened, shipped, cancelled, asked back
 //! ```
 //!
 //! Rows refer to each other by dense index: an order to its first line, a line to its first allocation, an allocation to the next one.
-//! Orders of the group's own stand for transfers. They are not found by id, and don't count as open.
+//! The group's internal orders represent transfers. They are not indexed by id and don't count as open.
 //! Must not know: stock, nodes, why something is shipped or cancelled.
 
 mod allocations;
