@@ -1,4 +1,4 @@
-//! Configuration of a replica: a TOML file, and flags over it.
+//! Configuration of a replica: a TOML file, overridden by flags.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;

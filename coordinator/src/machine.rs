@@ -1,4 +1,4 @@
-//! The state machine behind the log: the core's state and the feeds that it emits, moving together.
+//! The state machine that the log drives: the core's state and the feeds that it emits, advanced together.
 //!
 //! One thread applies; readers hold the read lock while they copy an answer. Must not know: Raft's messages, waiting callers.
 

@@ -1,4 +1,4 @@
-//! One replica put together: folder, driver thread, peers, gRPC.
+//! Assembles one replica: folder, driver thread, peers, gRPC.
 
 use std::future::Future;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

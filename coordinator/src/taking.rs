@@ -1,7 +1,7 @@
-//! Taking a snapshot, on a thread of its own: changes since the last one go to the disk, little by little.
+//! Takes a snapshot on its own thread, gradually writing the changes since the last one to disk.
 //!
-//! Groups below [`PIECES_LEVEL`] have replicas that read whole snapshots only, and such a replica may still be started on this very folder.
-//! They write the whole state each time, and every feed that waits.
+//! Groups below [`PIECES_LEVEL`] have replicas that read only whole snapshots, and such a replica may still be started on this folder. These
+//! groups write the whole state and every pending feed each time.
 
 #[cfg(test)]
 mod tests;

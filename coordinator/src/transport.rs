@@ -1,8 +1,8 @@
 //! Messages to the other replicas: streams and bounded queues for each.
 //!
-//! Messages are opaque bytes in order. A full queue or a broken stream drops them, and the replica hears that the peer can't be reached:
-//! Raft tolerates every loss here, and repeats. Entries, heartbeats and snapshots go by streams of their own, and heartbeats from a thread of
-//! their own, so that no leader is given up because its heartbeats wait behind megabytes or behind the work of clients.
+//! Messages are opaque bytes, sent in order. A full queue or a broken stream drops them, and the replica is told that the peer is unreachable.
+//! Raft tolerates any such loss and resends. Entries, heartbeats and snapshots use separate streams, and heartbeats have their own thread. So no
+//! leader is deposed because its heartbeats wait behind megabytes of data or behind client work.
 
 mod snapshot;
 

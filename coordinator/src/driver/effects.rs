@@ -1,4 +1,4 @@
-//! Carries out the replica's effects in their order, one after the other.
+//! Carries out the replica's effects sequentially, in order.
 
 use std::time::Instant;
 

@@ -1,4 +1,4 @@
-//! How the rest of the process talks to the driver: bounded queues in, one answer each out.
+//! The driver's interface to the rest of the process: requests enter bounded queues, and each gets one answer.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};

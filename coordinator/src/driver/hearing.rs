@@ -1,4 +1,4 @@
-//! Starved ticks: this replica had no processor time to hear its peers.
+//! Detects starved ticks, in which this replica had no processor time to receive from its peers.
 //!
 //! On a busy machine, messages wait in sockets while the driver's thread counts ticks. The replica would take a live leader for a dead one,
 //! and leadership would move again and again. So each tick starts a small task on the runtime that serves the sockets. The next tick is

@@ -1,4 +1,4 @@
-//! Changing the members: asked for by people, or because a member's disk was met for the first time.
+//! Membership changes, requested by an operator or triggered when a member's disk is first seen.
 
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::oneshot;

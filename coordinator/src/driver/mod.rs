@@ -1,4 +1,4 @@
-//! The driver: one thread that owns the replica, its log and its state machine, and does what the replica says.
+//! The driver: one thread that owns the replica, its log and its state machine, and carries out the replica's effects.
 //!
 //! ```text
 //!   gRPC handlers ──requests──>┐                        ┌──messages──> peers (bounded queues)
@@ -7,13 +7,13 @@
 //!   ticks ────────────────────>                         └──> Machine: apply, answer
 //! ```
 //!
-//! Its own thread, because a synced write blocks it. Everything that comes in waits in a bounded queue.
+//! The driver has its own thread because a synced write blocks it. All input waits in bounded queues.
 //!
 //! Orders are decided on this thread too. A decision needs the newest state and all decisions in flight: a second thread would wait for the
 //! same lock. A turn ends after half a tick, and the next one decides and applies the rest, so that heartbeats go out under any load.
 //!
-//! Leadership stays in its place on a busy machine: heartbeats have a thread of their own (`crate::transport`), a follower answers them while
-//! its disk syncs (`crate::replica`), and ticks without processor time hardly count (`hearing`).
+//! Three measures keep leadership stable on a busy machine. Heartbeats have their own thread (`crate::transport`). A follower answers them while
+//! its disk syncs (`crate::replica`). Starved ticks hardly count (`hearing`).
 
 mod effects;
 mod handle;

@@ -1,4 +1,4 @@
-//! Opening a replica's folder: the newest good snapshot, and the log to replay behind it.
+//! Opens a replica's folder: the newest valid snapshot, and the log to replay after it.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -1,12 +1,12 @@
-//! Taking snapshots, and cutting the log behind them.
+//! Takes snapshots and compacts the log.
 //!
-//! A snapshot is written on a thread of its own, from a state that shares all unchanged records. The log is cut only when it is synced, and
-//! keeps a tail.
+//! A snapshot is written on its own thread, from a clone of the state that shares all unchanged records. The log is compacted only after the
+//! snapshot is synced, and keeps a tail.
 //!
-//! A snapshot begins once it is worth its writes: it writes no more than was logged since the last one, however large the state is.
+//! A snapshot begins only once it would write no more than was logged since the last one, however large the state is.
 //!
-//! Replicas apply the same log at the same time. Their first snapshots after a start are spread over the distance between two, and later ones
-//! stay apart: snapshots of a majority do not take processors and disks from orders at once.
+//! Replicas apply the same log at the same time, so their snapshots are staggered. The first ones after a start are spread over one snapshot
+//! interval, and later ones stay apart. Snapshots thus do not compete with orders for processors and disks on a majority at once.
 
 use super::{Control, Driver, Peers, SnapshotPolicy};
 use crate::fault::Fault;

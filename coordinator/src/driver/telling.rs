@@ -1,4 +1,5 @@
-//! Outcomes on their way back: a call gets its own, a stream all that landed together. So a stream's writer wakes up once for hundreds of orders.
+//! Delivers outcomes to callers. A call gets its own outcome. A stream gets all outcomes that landed together, so its writer wakes once for
+//! hundreds of orders.
 
 use stockmesh_coordinator_core::Answer;
 use stockmesh_types::{Reason, Reject};

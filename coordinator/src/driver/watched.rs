@@ -1,4 +1,4 @@
-//! This replica's knowledge of the others and itself: clocks, hashes of the state, disks, feature levels.
+//! This replica's view of its peers and itself: clocks, state hashes, disks, feature levels.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,4 @@
-//! Requests to a leader, and its decisions about them: orders, units for a cart, new lines of an order. Other commands are logged as
-//! they are.
+//! Requests that the leader decides, and its decisions: orders, cart reservations, new order lines. Other commands are logged unchanged.
 
 use stockmesh_coordinator_core::decide::{self, Beside, Overlay};
 use stockmesh_coordinator_core::{Answer, State};

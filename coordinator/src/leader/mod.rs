@@ -1,4 +1,4 @@
-//! The leader: decides requests, gathers decisions into log entries, and answers once an answer can't turn out wrong.
+//! The leader: decides requests, batches decisions into log entries, and answers once the answer is final.
 //!
 //! ```text
 //!   ask, queue ──> decide (core: state + overlay) ──> gathered ──propose──> Replica ──> committed, applied

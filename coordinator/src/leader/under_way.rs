@@ -1,4 +1,4 @@
-//! Decided requests in flight, by the ids under which a repeat would come.
+//! Decided requests in flight, indexed by the ids that a retry would carry.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,4 @@
-//! Entries that are not in a feed's file yet: encoded once, as they will stand there.
+//! Entries not yet written to a feed's file. They are encoded once, in the file's format.
 
 use prost::Message;
 use stockmesh_proto::entry::Head;

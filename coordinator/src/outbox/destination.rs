@@ -1,7 +1,7 @@
 //! The feed to one destination: its segments, in order, and the entries that are not in a file yet.
 //!
-//! The latest entries are kept in memory until they are worth a write: a file is opened for some hundred of them, not for each
-//! batch, and a consumer that follows closely is served without a disk.
+//! The latest entries are buffered in memory until they are worth a write. A file is thus opened once for a few hundred entries, not for each
+//! batch. A consumer that keeps up is served from memory.
 
 use std::collections::VecDeque;
 use std::fs::File;

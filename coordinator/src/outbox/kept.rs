@@ -1,14 +1,14 @@
-//! Acknowledged entries, kept for a time: finance that was restored from a backup reads them again.
+//! Acknowledged entries, retained for a time so that finance can read them again after a restore from backup.
 //!
 //! ```text
 //!   outbox/kept/<destination>/<first>-<last>-<acknowledged>.feed      numbers of 20 digits: first and last entry, log time in ms
 //! ```
 //!
-//! A segment of the outbox is moved here once all of it is acknowledged, and removed by age or for room, the oldest first. Its name has all
-//! that a start or removal needs. A replica that was replaced or away for long fetches missing segments from the others
+//! An outbox segment moves here once it is fully acknowledged. Segments are removed by age or to free space, oldest first. The file name holds
+//! all the data that startup and removal need. A replica that was replaced or long absent fetches missing segments from its peers
 //! ([`crate::history`]).
 //!
-//! These are copies for the books, no part of the state: a damaged one is removed, and fetched again.
+//! These segments are copies for the books, not part of the state. A damaged one is removed and fetched again.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};

@@ -1,14 +1,14 @@
 //! The coordinator's own feeds on disk: one for each node, finance service and desk.
 //!
-//! Every replica has the same entries, because `apply` emits them, and every replica can serve them. New entries are not synced: a replay
-//! of the log makes them again, byte by byte, which is checked. They are synced before a snapshot lets the log be compacted. A snapshot for
-//! another replica has the entries that are not acknowledged. A consumer that stays away costs disk, not memory: at most [`MAX_PENDING`]
-//! bytes and one batch wait to be written.
+//! Every replica has the same entries, because `apply` emits them, and every replica can serve them. New entries are not synced: replaying the
+//! log reproduces them byte for byte, which is checked. They are synced before a snapshot lets the log be compacted. A snapshot for another
+//! replica includes the unacknowledged entries. An absent consumer costs disk, not memory: at most [`MAX_PENDING`] bytes and one batch wait to be
+//! written.
 //!
-//! Entries that finance acknowledged are kept for a while ([`Retention`]) for books that are restored from a backup. A node that is
-//! restored begins a new epoch, and gets its work anew.
+//! Entries that finance acknowledged are kept for a while ([`Retention`]), in case the books are restored from a backup. A restored node begins a
+//! new epoch and is sent its work again.
 //!
-//! Segment files of our own, and no second database: entries are written once, read in order, and deleted by whole segments.
+//! Feeds use our own segment files, not a second database, because entries are written once, read in order, and deleted by whole segments.
 //! Must not know: the content of entries.
 
 mod batch;

@@ -1,7 +1,7 @@
-//! Fetches acknowledged entries from other replicas: this one was replaced, or caught up by a snapshot, which has none
-//! of them. The newest come first, so that the entries here always reach the present.
+//! Fetches acknowledged entries from other replicas after this one was replaced or caught up by a snapshot. Snapshots omit these entries.
 //!
-//! A piece proves itself: its hash chain must end at the known position.
+//! The newest entries are fetched first, so that the local entries always reach the present. Each piece is verified: its hash chain must end at
+//! the known position.
 
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedEntry;

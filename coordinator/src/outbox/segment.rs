@@ -5,7 +5,7 @@
 //!   record   length (u32), CRC-32 of the payload (u32), payload: an encoded FeedEntry      repeated
 //! ```
 //!
-//! The base is the position before the first entry: a segment without entries still says where the feed stands.
+//! The base is the position before the first entry, so an empty segment still records the feed's position.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;

@@ -1,7 +1,7 @@
-//! Syncs files of feeds soon after they were written, on a thread of its own.
+//! Syncs feed files soon after they are written, on its own thread.
 //!
-//! No answer depends on it: the log makes these entries again. Without it the kernel would write them all at once some day, and hold up the
-//! log's sync.
+//! No answer depends on this sync, because the log can reproduce the entries. Without it, the kernel would eventually flush them all at once and
+//! delay the log's sync.
 
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};

@@ -1,5 +1,5 @@
-//! Checks of a peer's message before it is stepped. raft-rs takes its peers for honest and well, and panics on an impossible message; one
-//! damaged message must not end a replica.
+//! Validates a peer's message before it is stepped. raft-rs assumes honest, healthy peers and panics on an impossible message. One damaged
+//! message must not crash a replica.
 
 use raft::eraftpb::{Message, MessageType};
 use raft::{Raft, StateRole, Storage};

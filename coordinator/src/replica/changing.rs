@@ -1,4 +1,4 @@
-//! The leader's check before it changes the members: the group must be able to go on afterwards.
+//! The leader's check before a membership change: the group must still be able to make progress afterwards.
 
 use raft::{ProgressState, Storage};
 

@@ -1,11 +1,11 @@
 //! Decides whether this replica's clock may stamp the log.
 //!
-//! Log time is the maximum of all stamps and never falls, so that one stamp a year ahead would last a year. A leader therefore stamps only
-//! while two conditions hold: its clock is within [`TOLERANCE_MS`] of the median of a majority of voters, itself included, and its wall
-//! clock has moved with its monotonic clock since that comparison. Otherwise it hands leadership over. Of two clocks that differ, the one
-//! behind counts, because it can't move log time ahead.
+//! Log time is the maximum of all stamps and never decreases, so one stamp a year ahead would last a year. A leader therefore stamps only while
+//! two conditions hold. First, its clock is within [`TOLERANCE_MS`] of the median of a majority of voters, itself included. Second, its wall
+//! clock has moved with its monotonic clock since that comparison. Otherwise it transfers leadership. When two clocks differ, the earlier one
+//! counts, because it can't move log time ahead.
 //!
-//! Times come in; nothing here reads a clock.
+//! Times are passed in; this module reads no clock.
 
 use std::collections::BTreeMap;
 

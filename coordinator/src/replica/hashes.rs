@@ -1,8 +1,8 @@
-//! Replicas compare a running hash of their state at set indices. The one that differs from a majority stops.
+//! Replicas compare a running hash of their state at fixed indices. A replica that differs from a majority stops.
 //!
-//! Each reports its hashes to the others. With hashes A, A and B, the replica with B knows that it is wrong: the log is the same, so its
-//! memory, disk or build is not. Without a majority the culprit is unknown, and the log says so as an ERROR. Bounded: the latest [`KEPT`]
-//! indices of each member.
+//! Each replica reports its hashes to the others. With hashes A, A and B, the replica with B knows that it is wrong: the log is the same, so its
+//! memory, disk or build is at fault. Without a majority the culprit is unknown, and an ERROR is logged. Only the latest [`KEPT`] indices of each
+//! member are kept.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
-//! Members that answered lately, by ticks: the leader looks here before it changes the members.
+//! Members that answered recently, measured in ticks. The leader checks them before a membership change.
 //!
-//! Raft keeps a mark of its own, and wipes it at every check of its quorum: right after that, every member seems silent.
+//! Raft has its own activity flag but clears it at every quorum check. Right after a check, every member seems silent.
 
 use std::collections::BTreeMap;
 

@@ -1,9 +1,8 @@
 //! How a removed replica leaves its group.
 //!
-//! A change of several members ends with an entry that a majority of the old members has to hold as well, and an old member may be
-//! the first to learn that it is committed. The others elect by the old rule until they have learned it too. If that member stopped
-//! at once and another one was lost, they could elect nobody, ever. So it stays, and votes, until a majority of the voters knows of
-//! its removal.
+//! A change of several members ends with an entry that a majority of the old members must also hold. An old member may be the first to learn that
+//! this entry is committed. The others elect by the old rule until they learn it too. If that member stopped at once and another one was lost,
+//! they could never elect a leader. So a removed replica stays and votes until a majority of the voters knows of its removal.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! raft-rs logs through slog; this hands its lines to `tracing`, with their fields.
+//! Forwards raft-rs's slog lines to `tracing`, with their fields.
 
 use std::fmt::{Arguments, Write};
 

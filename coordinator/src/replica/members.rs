@@ -1,7 +1,7 @@
 //! Members of the group: Raft's configuration, and a directory of all present and former members with address and disk.
 //!
-//! Both are replicated: a change of members is a log entry that also has the directory's records and the members at the time of the
-//! decision. A replica whose own members differ from those is not of this group, and stops.
+//! Both are replicated. A membership change is a log entry that also carries the directory's records and the members at the time of the decision.
+//! A replica whose own member list differs from the entry's does not belong to this group, and stops.
 //!
 //! The directory makes a lost disk harmless: it binds an id to the disk that joined under it. A replica on another disk has forgotten its
 //! votes; its peers refuse it, and it stops.

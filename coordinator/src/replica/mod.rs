@@ -1,7 +1,7 @@
 //! One replica of the group, without I/O: a struct over raft-rs's `RawNode`.
 //!
-//! It takes ticks, messages, proposals and reads, and gives [`Effect`]s (send, persist, apply, answer) in the only safe order. The
-//! service's driver and the simulations run this same struct. It knows no socket, disk or clock, and no command's meaning.
+//! It takes ticks, messages, proposals and reads, and returns [`Effect`]s (send, persist, apply, answer) in the only safe order. The service's
+//! driver and the simulations run this same struct. It knows no socket, disk or clock, and no command's meaning.
 //!
 //! ```text
 //!   tick, step, propose, read ──> Replica ──turn()──> Turn ──next()──> Effect, Effect, … ──> done

@@ -1,7 +1,7 @@
-//! Proposals in flight: how an entry that commits finds the call that waits for it.
+//! Proposals in flight: matches a committed entry with its waiting call.
 //!
-//! Raft drops proposals silently when leadership changes. So every proposal has a number of its own, travels with it in
-//! the entry's context, and is given up as *unknown* as soon as this replica stops leading the term it was made in.
+//! Raft drops proposals silently when leadership changes. So every proposal has a unique number, carried in the entry's context. A proposal is
+//! given up as *unknown* as soon as this replica stops leading the term in which it was made.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,7 @@
-//! Linearizable reads: ReadIndex, one round for all that wait together.
+//! Linearizable reads: one `ReadIndex` round serves all reads that wait together.
 //!
-//! Raft drops a ReadIndex silently: while the leader has not committed in its term, when there is no leader, when a
-//! message is lost. So an attempt that is not answered in time is made again, under a fresh context: an answer to an old
-//! one must never serve a read that came after it.
+//! Raft drops a `ReadIndex` silently if the leader has not yet committed in its term, if there is no leader, or if a message is lost. So an
+//! attempt that times out is retried under a fresh context. The answer to an old attempt must never serve a later read.
 
 use std::collections::BTreeMap;
 

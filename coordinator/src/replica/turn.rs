@@ -1,7 +1,7 @@
-//! One turn: a raft-rs `Ready`, worked off in the one order that keeps its promises: nothing is said before it is durable.
+//! One turn: processes a raft-rs `Ready` in the only order that keeps Raft's guarantees. Nothing is announced before it is durable.
 //!
-//! Each step is an [`Effect`]; asking for the next one says that the one before is done (for [`Effect::Persist`]:
-//! durable). A turn that is dropped half-way leaves the replica unusable: only a fault, which ends the process, does.
+//! Each step is an [`Effect`]. Asking for the next effect confirms that the previous one is done (for [`Effect::Persist`]: durable). Dropping a
+//! turn half-way leaves the replica unusable. Only a fault that ends the process drops one.
 
 #[cfg(test)]
 mod tests;

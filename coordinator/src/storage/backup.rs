@@ -1,4 +1,4 @@
-//! Backup files: one snapshot in one file, which proves itself whole.
+//! Backup files: one snapshot in one file, with a checksum over all of it.
 //!
 //! ```text
 //!   "stockmesh-coordinator-backup\n"

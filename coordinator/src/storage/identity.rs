@@ -1,4 +1,4 @@
-//! Owner of a replica's disk. A folder that is started under another replica's id would vote twice in one term.
+//! Owner of a replica's disk. Starting a folder under another replica's id would let it vote twice in one term.
 
 use std::io::Write;
 use std::path::Path;

@@ -7,9 +7,9 @@
 //!   region 2 + g       the entries of generation g
 //! ```
 //!
-//! `bounds` names the last entry that is *not* in the log any more: compacted, or covered by an installed snapshot. An
-//! installed snapshot replaces the whole log: it begins a new generation, in one write, because raft-engine can't drop
-//! a tail, and a region that was once cleaned must not be used again.
+//! `bounds` names the last entry that is *no longer* in the log: compacted, or covered by an installed snapshot. An installed snapshot replaces
+//! the whole log by beginning a new generation, in one write. Generations are needed because raft-engine can't drop a tail, and a cleaned region
+//! must not be reused.
 
 use std::collections::VecDeque;
 use std::path::Path;

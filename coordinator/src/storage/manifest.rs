@@ -1,4 +1,4 @@
-//! Manifest of a snapshot: its place, its members, its files with their sums.
+//! Manifest of a snapshot: its log position, its members, and its files with their checksums.
 
 use raft::eraftpb::{ConfState, Snapshot, SnapshotMetadata};
 use serde::{Deserialize, Serialize};

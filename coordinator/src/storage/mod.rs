@@ -9,8 +9,8 @@
 //!   <data_dir>/snapshots/pieces/        parts of snapshots, and records that left memory       [`pieces`]
 //! ```
 //!
-//! A restart takes the newest good snapshot and replays the log behind it; the state itself is nowhere else. Must not know: the meaning of
-//! commands and state.
+//! A restart loads the newest valid snapshot and replays the log after it. The state is stored nowhere else.
+//! Must not know: the meaning of commands and state.
 
 pub mod backup;
 pub mod identity;

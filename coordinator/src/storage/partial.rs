@@ -1,7 +1,7 @@
-//! A snapshot on its way to disk: written here, or received from another replica.
+//! A snapshot being written to disk, either taken locally or received from another replica.
 //!
-//! The stream `pieces` of a received snapshot has the pieces that were missing here: for each its length (u32,
-//! big-endian) and its bytes. They go into the store; everything else is kept as files.
+//! The `pieces` stream of a received snapshot carries the pieces that this replica lacked, each as its length (u32, big-endian) and its bytes.
+//! These pieces go into the store. Everything else is kept as files.
 
 use std::fs::{self, File};
 use std::io::Write;

@@ -9,11 +9,11 @@
 //!   snapshots/<anything>.partial/                               being written, received or removed; removed at start
 //! ```
 //!
-//! A folder without `.partial` is whole and synced: it was written under another name, synced, and renamed, after its pieces were. It is
-//! renamed again before it is removed, and its pieces stay until its name is gone for good.
+//! A folder without `.partial` is complete and synced. It was written under another name, then synced and renamed after its pieces were synced.
+//! It is renamed again before removal, and its pieces stay until its name is durably gone.
 //!
-//! A snapshot without a root has the whole state in a file. Groups below feature level 4 write them, because a replica may go back to a
-//! release that reads nothing else.
+//! A snapshot without a root holds the whole state in one file. Groups below feature level 4 write this format, because a replica may be rolled
+//! back to a release that reads no other.
 //! Must not know: the content of the other files.
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Durable steps of storage. Tests copy the folder after each, as a crash would leave it; elsewhere a step costs nothing.
+//! Durable steps of storage. Tests copy the folder after each step, as a crash would leave it. Outside tests a step costs nothing.
 
 #[cfg(test)]
 pub(crate) use watched::{Crash, copy, crashes, done};

@@ -1,4 +1,4 @@
-//! Entries kept after finance confirmed them: over restarts, for a time and some room, and on every replica.
+//! Retention of entries that finance acknowledged: across restarts, within age and size limits, and on every replica.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
 //! The log's own thread: it writes and syncs new entries while the driver does other work.
 //!
-//! One queue, worked off in order; waiting entries are encoded here, and become one write with one sync. [`Behind::written`] is the number
-//! of the last durable write. The queue is bounded: a caller waits for a disk that is far behind.
+//! One queue is processed in order. Waiting entries are encoded on this thread and combined into one write with one sync. [`Behind::written`] is
+//! the number of the last durable write. The queue is bounded, so a caller blocks when the disk is far behind.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, RwLock};

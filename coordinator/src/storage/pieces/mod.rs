@@ -1,4 +1,4 @@
-//! Pieces of the state on disk, each once, under the name of its content. Snapshots consist of them, and so do records that left memory.
+//! Content-addressed store of the state's pieces, each on disk once. Snapshots and evicted records consist of pieces.
 //!
 //! ```text
 //!   <data_dir>/pieces/<number>.pack                       [`pack`]
@@ -7,11 +7,11 @@
 //!                                                         └──most are not needed──> the rest is put into the open pack
 //! ```
 //!
-//! A snapshot seals its pieces before its manifest names them. A piece is kept while the state in memory or the folder of a snapshot needs
-//! it; names of folders are looked up at the start ([`Pieces::sweep`]). A crash leaves at most packs that are not needed, and they go then.
+//! A snapshot seals its pieces before its manifest names them. A piece is kept while the in-memory state or a snapshot folder needs it. The
+//! pieces that folders name are looked up at startup ([`Pieces::sweep`]). A crash leaves at worst unneeded packs, which that sweep removes.
 //!
-//! A damaged piece ends the process: there is no right answer without it. All snapshots of the replica share the piece, so that the replica
-//! has to be replaced.
+//! A damaged piece ends the process, because no correct answer is possible without it. All snapshots of the replica share the piece, so the
+//! replica must be replaced.
 //! Must not know: the meaning of the bytes.
 
 mod pack;

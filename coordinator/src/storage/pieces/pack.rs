@@ -1,4 +1,4 @@
-//! One pack: a file of pieces that is only appended to.
+//! One pack: an append-only file of pieces.
 //!
 //! ```text
 //!   magic     "SMPACK01"                                                                                   8 bytes
@@ -7,8 +7,8 @@
 //!   seal      end of the seal before, or 0 (u64), pieces (u32), CRC-32 of index and these (u32), "SMSEALED"  24 bytes, big-endian /
 //! ```
 //!
-//! A seal is written when its pieces are durable. Bytes behind the last one were being written when the process ended: no snapshot
-//! names a piece of them, and they are cut.
+//! A seal is written once its pieces are durable. Bytes after the last seal were being written when the process ended. No snapshot names a piece
+//! in them, so they are truncated.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
