@@ -1,7 +1,6 @@
-//! The desk as it runs: it reads finance's archive, feed by feed, and keeps facts and cursors in batches of which only whole ones survive a
-//! stop.
+//! The simulated desk. It reads finance's archive feed by feed, and stores facts and cursors in batches. Only complete batches survive a stop.
 //!
-//! It draws from numbers of its own and changes nothing for others: a seed runs as it would without a desk.
+//! It has its own random numbers and affects no other component, so a seed runs as it would without a desk.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Evidence beside a broken guarantee: every fact, and every entry of finance, about the documents that its message names.
+//! Evidence for a broken guarantee: every fact and finance entry about the documents that the failure message names.
 
 use stockmesh_finance_core::records::{counter_key, order_key};
 use stockmesh_proto::feed::v1::EntryBody;

@@ -1,4 +1,4 @@
-//! Names of commands of nodes and documents of finance. One that is not here does not compile.
+//! Names of node commands and finance documents. A missing name is a compile error.
 
 use stockmesh_node_core::Command;
 use stockmesh_proto::feed::v1::office_fact::Document;

@@ -1,5 +1,7 @@
-//! Finance as it runs: the real books over records of which only whole batches survive a stop, as in the service, where a batch with
-//! its cursors is one transaction. Documents of the office come in beside the feeds, and are answered once they are durable.
+//! Simulated finance: the real books over records of which only complete batches survive a stop.
+//!
+//! This matches the service, where a batch and its cursors are one transaction. Office documents arrive alongside the feeds and are answered once
+//! they are durable.
 //!
 //! It must not know what the network does with the entries it is sent.
 

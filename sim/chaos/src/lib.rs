@@ -1,6 +1,7 @@
-//! Whole networks from one seed, without processes, sockets and clocks: three replicas through the real replica struct, nodes through the
-//! real engine, finance through its real books, the desk's stories and payments by its rules, on simulated disks that lose unsynced writes and a
-//! simulated network that loses, doubles and reorders.
+//! Simulates whole networks from one seed, without processes, sockets or clocks.
+//!
+//! Three replicas run the real replica struct, nodes the real engine, and finance its real books. The desk's stories and payments follow the
+//! desk's rules. Simulated disks lose unsynced writes. The simulated network loses, duplicates and reorders messages.
 //!
 //! ```text
 //!   workload   callers and people: almost every command       nemesis   crashes, cuts, pauses, clocks, hours of silence
@@ -10,8 +11,8 @@
 //!   invariants, one to a file                                 trace: hash, counts, words ── report
 //! ```
 //!
-//! A run has three parts: the network is set up; it works under all faults; the faults end, all work is finished, and every invariant must
-//! hold with nothing under way. The same seed gives the same run, to the bit.
+//! A run has three phases. First the network is set up. Then it works under all faults. Finally the faults end, all work is finished, and every
+//! invariant must hold with nothing in flight. The same seed gives the same run, bit for bit.
 //!
 //! Must not know: processes, sockets, the real time. Nothing of the product imports it.
 

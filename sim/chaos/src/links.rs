@@ -1,4 +1,4 @@
-//! Links push and pull. They may repeat entries and let them overtake; receivers must cope.
+//! Links push and pull feed entries. They may duplicate and reorder entries; receivers must cope.
 //!
 //! Nodes push their facts to the coordinator and to finance, and pull their work; finance pulls facts of the coordinator. Followers of a
 //! restored group ask for its incarnation first: see `rebirth`.

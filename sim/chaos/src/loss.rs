@@ -1,4 +1,4 @@
-//! Stores of nodes that are lost or rolled back, and the facts that remain: goods on shelves, parcels that left.
+//! Loss or rollback of a node's store, and the facts that outlive it: goods on shelves and shipped parcels.
 //!
 //! Must not know: how a node finds out.
 

@@ -1,5 +1,4 @@
-//! Faults and their frequency: crashes, cuts, pauses, clocks, hours of silence; machines, stores and groups that are
-//! lost.
+//! Faults and their frequency: crashes, partitions, pauses, clock faults, hours of silence, and the loss of machines, stores and groups.
 
 use rand::RngExt;
 

@@ -1,7 +1,7 @@
-//! Loss of the whole coordinator group. It goes on from a backup as its next incarnation, on one new replica that others join. Finance
-//! hands back the end of its feed, nodes report their rights, and both follow the new feeds.
+//! Loss of the whole coordinator group. The group resumes from a backup as its next incarnation, on one new replica that others join. Finance
+//! hands back the end of the group's feed, nodes report their rights, and both follow the new feeds.
 //!
-//! Facts since the backup that only the group had are lost, and the checks allow for that. Everything else must be there.
+//! Facts newer than the backup are lost if only the group had them, and the checks allow for that. Everything else must survive.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

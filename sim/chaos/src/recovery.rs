@@ -1,8 +1,9 @@
-//! A node that lost its store recovers in the steps of the service's driver: it fetches the entries that finance kept,
-//! delivers those that its consumers lack, seals its epoch, fetches the Welcome, and begins the next one. Then people
-//! audit it, and open it.
+//! Recovery of a node that lost its store, in the same steps as the service's driver.
 //!
-//! Any step may be interrupted: the recovery begins anew then, with a fresh id.
+//! The node fetches the entries that finance kept and delivers the entries that its consumers lack. It then seals its epoch, fetches the
+//! `Welcome`, and begins the next epoch. Finally, staff audit and open the node.
+//!
+//! Any step may be interrupted. The recovery then restarts with a fresh id.
 //! It must not know how stores are lost.
 
 use std::collections::BTreeMap;

@@ -1,5 +1,4 @@
-//! Runs seeds: one by one, many on all cores, and a failing one with fewer faults and steps until only the needed ones
-//! are left.
+//! Runs seeds, singly or in parallel on all cores. Shrinks a failing run to the faults and steps that the failure needs.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};

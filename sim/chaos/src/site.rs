@@ -1,5 +1,5 @@
-//! One node as it runs: the real engine and core over a store that loses unsynced writes. It works in the order of the service's writer and
-//! sync thread: groups are written, synced, marked, and only then answered and shown.
+//! One simulated node: the real engine and core over a store that loses unsynced writes. It follows the order of the service's writer and sync
+//! thread: groups are written, synced, marked, and only then answered and made visible.
 //!
 //! Must not know: callers, the fate of entries in the network, the driver of a recovery.
 

@@ -1,4 +1,4 @@
-//! Trace of a run: a hash of all events, counts for the report, and words for people who replay a seed.
+//! Trace of a run: a hash of all events, counts for the report, and readable text for replaying a seed.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Readings of the committed state. Checks ask for them in each step, and most steps commit nothing.
+//! Views of the committed state. Checks request them in every step, and most steps commit nothing.
 
 use std::cell::OnceCell;
 

@@ -1,4 +1,4 @@
-//! The simulated network: messages under way, which may be lost, doubled, overtaken and cut off.
+//! The simulated network: messages in flight, which may be lost, duplicated, reordered or cut off.
 //!
 //! It knows nothing of the meaning of messages.
 

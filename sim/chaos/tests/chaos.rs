@@ -1,6 +1,6 @@
-//! Whole networks from seeds: a quick run, seeds that found something once, the same run twice, and bugs on purpose.
+//! Whole networks from seeds: a quick run, regression seeds, the same run twice, and deliberate bugs.
 //!
-//! More of them: `stockmesh-sim chaos --seeds 0..10000`.
+//! To run more seeds: `stockmesh-sim chaos --seeds 0..10000`.
 
 use std::sync::atomic::AtomicBool;
 

@@ -1,6 +1,8 @@
-//! An order has one account: the same at the coordinator, in finance and at the desk. Where the desk keeps its payments, finance has the money
-//! that changed hands, to the minor unit, and the desk what the provider has. No more goes back to the customer than they paid, except what
-//! tills paid while nobody could be asked: the coordinator knows how much of that was too much.
+//! An order's account is the same at the coordinator, in finance and at the desk.
+//!
+//! Where the desk keeps the order's payments, finance records the money that changed hands, to the minor unit, and the desk agrees with the
+//! provider. Refunds never exceed the customer's payments, except for refunds that tills paid offline. The coordinator knows the amount of that
+//! excess.
 
 use std::collections::BTreeSet;
 

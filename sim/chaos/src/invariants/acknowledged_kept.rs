@@ -1,5 +1,5 @@
-//! No acknowledged operation is lost, and none takes effect twice: at rest every acknowledged call is repeated, and is
-//! answered as done, with nothing changed.
+//! No acknowledged operation is lost, and none takes effect twice. At rest every acknowledged call is repeated. It must be answered as done and
+//! change nothing.
 
 use stockmesh_coordinator_core::decide::{self, OrderDecision, Overlay};
 use stockmesh_finance_core::Offered;

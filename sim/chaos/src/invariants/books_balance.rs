@@ -1,6 +1,7 @@
-//! Debits equal credits in every entry, and the entries are one chain. Inventory accounts equal their layers. The same
-//! facts in the same order give the same bytes, however often finance stopped. Numbers of invoices have no gap, and
-//! each is about an entry of its own.
+//! Debits equal credits in every entry, and the entries form one chain.
+//!
+//! Inventory accounts equal their layers. The same facts in the same order give the same bytes, however often finance stopped. Invoice numbers
+//! have no gaps, and each refers to its own entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! The trial balance of a closed month stands: later facts are posted later, until two people open the month again.
+//! The trial balance of a closed month does not change. Later facts are posted to a later period, unless two people reopen the month.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! I7: every feed is one chain, the same wherever it is read, and nobody knows more of it than is durable with its writer.
+//! I7: every feed is one chain, identical wherever it is read. No reader has more of a feed than its writer has made durable.
 
 use stockmesh_coordinator_core::Emitted;
 use stockmesh_proto::entry::Head;

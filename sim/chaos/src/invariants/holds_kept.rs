@@ -1,4 +1,4 @@
-//! Orders on hold stay where they are: no node gets further work of an order before a request lifts the hold.
+//! Held orders do not advance: no node gets further work for an order until a request lifts the hold.
 
 use prost::Message as _;
 use stockmesh_coordinator_core::Emitted;

@@ -1,5 +1,4 @@
-//! When the faults have ended, everything comes to an end: calls are answered, feeds are delivered, work is done, and one more order is
-//! taken.
+//! After the faults end, everything completes: calls are answered, feeds are delivered, work is done, and one more order is accepted.
 
 use std::collections::{BTreeMap, BTreeSet};
 

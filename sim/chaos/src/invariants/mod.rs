@@ -1,5 +1,5 @@
-//! Guarantees, one to a file, by the numbers of ARCHITECTURE.md. Some are checked while everything goes wrong, all of
-//! them when the faults have ended and nothing is under way.
+//! Guarantees, one per file, numbered as in ARCHITECTURE.md. Some are checked during the faults. All are checked at rest, when the faults have
+//! ended and nothing is in flight.
 
 pub(super) mod accounts_agree;
 pub(super) mod acknowledged_kept;

@@ -1,5 +1,4 @@
-//! Each refund is in the books exactly once: money that tills gave back left their drawers once, and refunds of an order add up to what its
-//! account has.
+//! Each refund is in the books exactly once. A till refund leaves its drawer once, and an order's refunds add up to the amount in its account.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! A receipt that is taken back is no loss: what came by mistake, or went back to its supplier, is not written off in the books.
+//! A reversed receipt is not a loss: goods received by mistake or returned to their supplier are not written off in the books.
 
 use std::collections::BTreeSet;
 

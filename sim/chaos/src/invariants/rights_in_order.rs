@@ -1,5 +1,5 @@
-//! I4: the coordinator never knows more rights granted, or fewer returned, than the node does, nor more shipped. At rest both know the
-//! same, but for units that await others which leave with them.
+//! I4: the coordinator never records more rights granted, fewer returned or more shipped than the node does. At rest both agree, except for units
+//! that wait to leave together with other units.
 
 use std::collections::BTreeMap;
 

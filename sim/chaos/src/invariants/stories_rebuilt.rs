@@ -1,4 +1,4 @@
-//! The desk's stories of orders are those that its facts give when they are taken anew, in another order, to the byte.
+//! Rebuilding the desk's order stories from its facts, taken in a different order, gives the same bytes.
 
 use std::collections::BTreeMap;
 

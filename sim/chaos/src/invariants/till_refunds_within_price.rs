@@ -1,5 +1,5 @@
-//! Goods of a till are paid back once, at whichever counter they come back. Should more than their price go back, the
-//! node of the sale finds out and tells people. Node and finance agree on the amount that is still due.
+//! Goods sold at a till are refunded once, whichever counter takes them back. If refunds exceed the price, the selling node detects and reports
+//! it. Node and finance agree on the amount still due.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! A unit that left comes back at most once: the books have each return that nodes recorded, and returns of more units than had left wait for
-//! people.
+//! A unit that left is returned at most once. The books have every return that nodes recorded. Returns of more units than left wait for manual
+//! review.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! I6, at rest: units in the books are the units that nodes have, less those that left before their receipt.
+//! I6, at rest: the units in the books equal the units at the nodes, less units that left before their receipt.
 
 use std::collections::BTreeSet;
 

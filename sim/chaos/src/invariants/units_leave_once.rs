@@ -1,5 +1,5 @@
-//! I5, by the goods and not the records: no order line gets more units than were ordered, even when a node's store is
-//! lost in between, unless two people accepted that.
+//! I5, checked on the goods instead of the records: no order line gets more units than were ordered, unless two people accepted that. This holds
+//! even when a node's store is lost in between.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

@@ -1,5 +1,4 @@
-//! I1: what the coordinator has promised or may still promise of a cell, and the node has not shipped, is on the node's shelf, but for a
-//! shortfall that it knows of.
+//! I1: a cell's unshipped units that the coordinator has promised or may still promise are on the node's shelf, except for a known shortfall.
 
 use super::super::world::World;
 use super::super::{Broken, Checked};

@@ -1,4 +1,4 @@
-//! At rest nobody waits beside free stock, unless rules, a hold or the node's next day keep them from it.
+//! At rest no order waits while stock is free, unless rules, a hold or the node's next day keep it from that stock.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Payments as the desk's file has them: it is copied to another machine now and then.
+//! Payments as stored in the desk's file, which is occasionally copied to another machine.
 
 use std::collections::BTreeMap;
 

@@ -1,12 +1,13 @@
-//! Payments of orders at the desk: customers pay, the provider captures and pays back, and finance hears of each movement.
+//! Order payments at the desk: customers pay, the provider captures and refunds, and finance is told of each movement.
 //!
 //! ```text
 //!   orders that are asked for ─▶ customers ─▶ payments ◀── commands ══▶ provider
 //!   facts that the desk has ──────── plan ───────┘└── moves ══ feed: lost, doubled, sent again ══▶ finance
 //! ```
 //!
-//! Rules are the desk's own; here is what its tables do. Its machine is lost now and then, and goes on from a copy that lacks the latest changes.
-//! All numbers are drawn apart from those of others: a seed runs as it would without payments. Holds of orders are in `workload::holds`.
+//! The rules are the desk's own; this module simulates its tables. The desk's machine is occasionally lost, and the desk resumes from a copy that
+//! lacks the latest changes. Payments draw their own random numbers, so a seed runs as it would without them. Order holds are in
+//! `workload::holds`.
 
 mod kept;
 mod provider;

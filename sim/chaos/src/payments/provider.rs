@@ -1,5 +1,5 @@
-//! The payment provider: it captures and pays back once, however often a desk asks, and says how each payment stands. So a desk that goes on
-//! from a copy of its file finds what that lacks.
+//! The payment provider. It captures and refunds once, however often a desk asks. It reports each payment's status, so a desk that resumes from a
+//! copy of its file can find the missing changes.
 //!
 //! It must not know why a desk asks.
 

@@ -1,6 +1,6 @@
-//! Customers change orders that were placed: units off, new lines, both at once, another destination, other delivery terms.
+//! Customers amend placed orders: fewer units, new lines, both at once, another destination, other delivery terms.
 //!
-//! They look at the order as it stands at one replica, which may be behind: a line number that somebody else took meanwhile is refused.
+//! They read the order from one replica, which may lag. A line number that another caller has taken meanwhile is refused.
 
 use rand::RngExt;
 use stockmesh_proto::common::v1 as wire;

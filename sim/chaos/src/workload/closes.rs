@@ -1,4 +1,4 @@
-//! Months are closed, softly and then hard, and opened again: each step by another person than the one before.
+//! Soft close, hard close and reopening of months. Consecutive steps are taken by different people.
 //!
 //! The service computes the whole checklist over its file. Here only the items about balances are computed, over the
 //! written records.

@@ -1,4 +1,4 @@
-//! The counter of a node: sales, inspections of returned goods and what follows from them, kits. `tills` has returns and refunds.
+//! A node's counter: sales, inspection and disposition of returned goods, kits. `tills` has returns and refunds.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::*;

@@ -1,4 +1,4 @@
-//! Counts of a node's stock: asked for, begun, entered, finished, reviewed.
+//! Counts of a node's stock: requested, begun, entered, finished, reviewed.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::*;

@@ -1,5 +1,5 @@
-//! Customer service gives money back for orders: for goods, charges and cancelled units, in parts, less a fee, or to pay for another
-//! order. A second person decides about amounts above a limit.
+//! Customer service refunds orders: goods, charges and cancelled units. A refund may be partial, less a fee, or used to pay for another order. A
+//! second person decides on amounts above a limit.
 
 use rand::RngExt;
 use stockmesh_finance_core::records::{OfficeRecord, VoucherRefund};

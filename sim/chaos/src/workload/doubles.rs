@@ -1,4 +1,4 @@
-//! Orders that move while a node does not answer: somebody accepts that the customer may get the goods twice, and mostly somebody else does too.
+//! Orders moved while a node is silent. One person accepts the risk of a double delivery, and usually a second person does too.
 
 use stockmesh_proto::common::v1::{Principal, PrincipalKind};
 use stockmesh_proto::coordinator::v1::OrderStatus;

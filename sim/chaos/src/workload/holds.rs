@@ -1,4 +1,4 @@
-//! Orders are put on hold, and let go: by customer service, by screening, by finance.
+//! Order holds, placed and lifted by customer service, screening and finance.
 
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::OrderStatus;

@@ -1,7 +1,7 @@
-//! Requests to the network: of callers of the coordinator ([`network`]), and of people at nodes ([`people`]).
+//! Requests to the network, from the coordinator's callers ([`network`]) and from staff at nodes ([`people`]).
 //!
-//! Callers repeat unanswered requests under the same id, and now and then answered ones. They know only their answers, and data that
-//! anybody can read.
+//! Callers repeat unanswered requests under the same id, and occasionally answered ones. They know only their own answers and publicly readable
+//! data.
 
 mod amendments;
 mod arrivals;

@@ -1,7 +1,6 @@
-//! People of finance's office: journals, suppliers' invoices and payments, payouts, bank statements, closes; [`treasury`] has the
-//! rest.
+//! Finance office staff: journals, supplier invoices and payments, payouts, bank statements, closes. [`treasury`] has the rest.
 //!
-//! They look at the books, and mostly hand in sensible documents; one prepares, another one approves.
+//! They read the books and mostly submit sensible documents. One person prepares a document, and another approves it.
 
 use rand::RngExt;
 use stockmesh_finance_core::records::{Approval, CloseState, InvoiceState, OfficeRecord};

@@ -1,4 +1,4 @@
-//! Goods that customers fetch: set aside, handed over, taken back into stock when nobody came.
+//! Customer pickups: goods are set aside, then handed over, or restocked if nobody comes.
 
 use stockmesh_node_core::command::*;
 use stockmesh_node_core::site::Condition;

@@ -1,5 +1,5 @@
-//! Stores that are planned: registered, and never opened. Two people may give such a node up. They have to when a
-//! restored group waits for its report, because none will come.
+//! Planned stores: registered but never opened. Two people may abandon such a node. They must do so when a restored group waits for its report,
+//! because none will come.
 
 use rand::RngExt;
 use stockmesh_proto::coordinator::v1::RetirementStage;

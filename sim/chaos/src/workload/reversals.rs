@@ -1,4 +1,4 @@
-//! Receipts that are taken back: booked by mistake, or their goods go back to the supplier.
+//! Reversed receipts: booked by mistake, or for goods that go back to the supplier.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::{ReverseReceipt, ReversedLine};

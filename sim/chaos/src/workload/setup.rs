@@ -1,4 +1,4 @@
-//! The beginning of a network: its group, items, nodes, their assortment, and opening stock. Nothing goes wrong yet.
+//! Sets up a network: its group, items, nodes, their assortment, and opening stock. No faults occur yet.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::{ReceiptLine, ReceiveStock, ReceivedCondition, SetBins};

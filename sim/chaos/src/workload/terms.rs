@@ -1,5 +1,5 @@
-//! Network data and bid prices: working days of sites, collections of carriers, worth of scarce units. People change
-//! their mind often here, and now and then take all of it back.
+//! Network data and bid prices: sites' working days, carrier collections, the value of scarce units. The workload changes them often and
+//! occasionally withdraws them all.
 
 use rand::RngExt;
 use stockmesh_proto::common::v1::NodeKind;

@@ -1,7 +1,6 @@
-//! Money that a counter gives back: for goods of any node's till, for goods without a receipt, for goods that customers keep, and for
-//! orders.
+//! Refunds at a counter: for goods sold at any node's till, for goods without a receipt, for goods that customers keep, and for orders.
 //!
-//! Customers hold receipts of all nodes, and come back with the same one now and then.
+//! Customers hold receipts from all nodes, and occasionally present the same one again.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::*;

@@ -1,5 +1,4 @@
-//! People of finance's office who look after money: vouchers, currencies, feeds that a close leaves behind, customers
-//! on account.
+//! Treasury staff of the finance office: vouchers, currencies, feeds that a close leaves behind, customers on account.
 //!
 //! Must not know: their postings. The state of documents is read from the feed of the office, as others do.
 
