@@ -1,4 +1,4 @@
-//! Cost of the replicas' processes, as the system counts it.
+//! Resource use of the replicas' processes, as the operating system reports it.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! Three replicas to measure, and what orders need: items, nodes, rights.
+//! The three replicas under test, and the data that orders need: items, nodes, rights.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;

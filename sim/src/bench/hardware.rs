@@ -1,4 +1,4 @@
-//! Hardware and build of a measurement: no figure without them.
+//! Hardware and build of a measurement, reported with every figure.
 
 use std::path::Path;
 

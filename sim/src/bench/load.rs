@@ -1,4 +1,4 @@
-//! Orders that are drawn, and the two ways to place them.
+//! Random orders, and the two ways to place them.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};

@@ -3,19 +3,19 @@
 //! ```text
 //!   group.rs     three replicas, items, nodes, rights
 //!   sites.rs     nodes that ship their work, and finance, while the group is filled
-//!   load.rs      random orders; calls and streams with so many orders in flight
-//!   stream.rs    a stream that goes on over a change of leader
+//!   load.rs      random orders; calls and streams with a given number of orders in flight
+//!   stream.rs    a stream that survives a change of leader
 //!   cost.rs      disk and memory of the replicas
-//!   reads.rs     availability, read while orders come
+//!   reads.rs     availability reads under order load
 //!   hardware.rs  the machine
 //!   report.rs    table and JSON
 //! ```
 //!
 //! `--orders N` fills the group first: most orders ship at once, some stay open, and the feeds are confirmed, as in a real year.
 //!
-//! Closed loop: a level has a number of orders in flight, and sends the next when one is answered. Then orders come at half of the highest
-//! rate, evenly, as on a usual day: alone, and while one replica is asked for availability. Every answer is durable on a majority. Replicas
-//! and load share the machine, and the loopback has no TLS: compare figures of one machine only.
+//! The load is a closed loop: each level keeps a number of orders in flight and sends the next when one is answered. Afterwards orders arrive
+//! evenly at half the highest rate, as on a usual day: first alone, then while one replica serves availability reads. Every answer is durable on
+//! a majority. Replicas and load share the machine, and the loopback has no TLS, so compare only figures from the same machine.
 
 mod cost;
 mod group;

@@ -1,4 +1,4 @@
-//! Availability read in bulk, as channels and caches do, while orders come.
+//! Bulk availability reads under order load, as channels and caches make them.
 
 use std::time::{Duration, Instant};
 

@@ -1,5 +1,5 @@
-//! Nodes and finance as the coordinator sees them: they grant rights, ship what they are given at once, and confirm their feeds. So most
-//! orders of a group are settled, as in a real year.
+//! Nodes and finance as the coordinator sees them: they grant rights, ship their work at once, and acknowledge their feeds. So most orders of a
+//! group are settled, as in a real year.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,7 +1,7 @@
-//! A client's stream of orders that goes on over a change of leader: unanswered orders are sent again, under the same ids.
+//! A client's order stream that survives a change of leader: unanswered orders are resent under the same ids.
 //!
-//! An order that is sent again is made anew from its number, as a shop reads it from its own records: no order is
-//! copied in case the stream breaks.
+//! A resent order is regenerated from its number, as a shop would read it from its own records. So no order has to be copied as a precaution
+//! against a broken stream.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
