@@ -3,7 +3,8 @@
 //! A snapshot is written on its own thread, from a clone of the state that shares all unchanged records. The log is compacted only after the
 //! snapshot is synced, and keeps a tail.
 //!
-//! A snapshot begins only once it would write no more than was logged since the last one, however large the state is.
+//! A snapshot waits until as many bytes were logged as the previous snapshot wrote. Cheap snapshots do not wait ([`CHEAP`]), and a long log is
+//! compacted at any cost ([`LONGEST`]).
 //!
 //! Replicas apply the same log at the same time, so their snapshots are staggered. The first ones after a start are spread over one snapshot
 //! interval, and later ones stay apart. Snapshots thus do not compete with orders for processors and disks on a majority at once.

@@ -1,7 +1,7 @@
 //! Content-addressed store of the state's pieces, each on disk once. Snapshots and evicted records consist of pieces.
 //!
 //! ```text
-//!   <data_dir>/pieces/<number>.pack                       [`pack`]
+//!   <data_dir>/snapshots/pieces/<number>.pack             [`pack`]
 //!
 //!   put ──> the open pack, sealed with each snapshot ──> full ──no piece is needed──> removed, after the next seal
 //!                                                         └──most are not needed──> the rest is put into the open pack
