@@ -1,4 +1,4 @@
-//! Membership changes, requested by an operator or triggered when a member's disk is first seen.
+//! Raft membership changes: operators' requests, and the binding of each member's id to the disk that the leader first saw it on.
 
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::oneshot;

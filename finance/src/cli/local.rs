@@ -1,4 +1,4 @@
-//! Verbs that work on the file itself, with or without the service.
+//! The `verify` command: checks the SQLite file of the books directly, whether or not the service is running.
 
 use std::path::Path;
 use std::process::ExitCode;

@@ -1,6 +1,6 @@
 //! Card terminals at the site.
 //!
-//! Must not know: what is paid.
+//! Must not know: the goods of a sale.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};

@@ -1,4 +1,4 @@
-//! Own certificates that are renewed on disk while a service runs.
+//! Renewal of a service's certificate files while the service runs.
 
 mod common;
 
