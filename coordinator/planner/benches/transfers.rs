@@ -1,4 +1,4 @@
-//! Time that a plan takes for 10,000 items over 50 nodes.
+//! Measures the time to plan 10,000 items over 50 nodes.
 //!
 //! `cargo bench -p stockmesh-planner`
 

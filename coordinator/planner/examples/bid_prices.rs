@@ -1,5 +1,5 @@
-//! Bid prices from JSON: one model with its stock and expected orders on each line of standard input, one answer on each line of standard
-//! output. Used by `tests/planner_highs.py`.
+//! Computes bid prices from JSON. Each line of standard input holds a model with its stock and expected orders, and gets one line of standard output.
+//! Used by `tests/planner_highs.py`.
 //!
 //! `cargo run --release -p stockmesh-planner --example bid_prices < models.jsonl`
 

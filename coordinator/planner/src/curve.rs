@@ -6,22 +6,22 @@
 use serde::{Deserialize, Serialize};
 use stockmesh_types::reject::{Reason, Reject};
 
-/// Steps that one table may have.
+/// Maximum steps in one table.
 pub const MAX_STEPS: usize = 4_096;
-/// Units that one table, or one stock, may count.
+/// Maximum units in one table or one stock.
 pub const MAX_UNITS: i64 = 1_000_000_000;
-/// The largest amount that one unit may cost or be worth, in micro.
+/// Maximum cost or value of one unit, in micro.
 pub const MAX_MICRO: i64 = 1_000_000_000_000;
 
-/// Some units in a row that are worth the same.
+/// A run of units of equal value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Step {
     /// How many units.
     pub units: i64,
-    /// Cost of each, in micro: negative where it is expected to save more in lost sales than it costs to hold.
+    /// Cost of each unit, in micro. Negative when the lost sales that the unit is expected to prevent outweigh its holding cost.
     pub each_micro: i64,
-    /// How likely it is that each is asked for before the next delivery, in parts per million. For the reasons only.
+    /// Probability that each unit is demanded before the next delivery, in parts per million. Used only to explain proposals.
     #[serde(default)]
     pub wanted_ppm: i64,
 }
@@ -32,12 +32,12 @@ pub struct Step {
 pub struct Curve {
     /// Steps from the first unit on; `each_micro` never falls.
     pub steps: Vec<Step>,
-    /// Cost of each unit after the last step, in micro; not negative, or a node would want no end of units.
+    /// Cost of each unit after the last step, in micro. Never negative, or a node would want unlimited units.
     pub beyond_micro: i64,
 }
 
 impl Curve {
-    /// Refuses a table that is not convex, wants no end of units, or is beyond the limits of this module.
+    /// Refuses a table that is not convex, wants unlimited units, or exceeds the limits of this module.
     ///
     /// # Errors
     /// [`Reason::InvalidCostTable`], with the field.
@@ -88,7 +88,7 @@ impl Curve {
         cost + i128::from(left) * i128::from(self.beyond_micro)
     }
 
-    /// How many of the first `units` are expected to be asked for, in millionths of a unit.
+    /// Expected demand for the first `units`, in millionths of a unit.
     #[must_use]
     pub fn wanted_millionths(&self, units: i64) -> i128 {
         let mut left = units;
@@ -101,7 +101,7 @@ impl Curve {
         wanted
     }
 
-    /// Units that the node would have if moving them cost nothing: all that are worth more than they cost.
+    /// Stock that the node would hold if moving were free: every unit that is worth more than it costs.
     #[must_use]
     pub fn ideal_units(&self) -> i64 {
         self.steps.iter().take_while(|step| step.each_micro < 0).map(|step| step.units).sum()

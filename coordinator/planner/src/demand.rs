@@ -1,9 +1,10 @@
-//! From a forecast to a cost table: the probability of a demand for the `n`-th unit, and its value then.
+//! Turns a forecast into a cost table, from the probability that the `n`-th unit is demanded and its value in that case.
 //!
-//! Demand over lead time and review is Poisson where its variance is at most its mean, else negative binomial. Probabilities are built from
-//! the most likely count outwards by the ratio of neighbours, in integers: no exponential, no floating point, the same everywhere.
+//! Demand over lead time and review period is Poisson if its variance is at most its mean, and negative binomial otherwise. Probabilities are built
+//! outwards from the mode, by the ratio of neighbouring counts. They use only integers, without exponentials or floating point, so they are the same
+//! on every machine.
 //!
-//! Must not know: the making of forecasts.
+//! Must not know: how forecasts are made.
 
 use stockmesh_types::reject::{Reason, Reject};
 
@@ -14,7 +15,7 @@ pub const MAX_MEAN_MILLI: i64 = 100_000_000;
 /// The largest variance, as a multiple of the mean: tails grow with it.
 pub const MAX_VARIANCE_TO_MEAN: i64 = 1_000;
 
-/// Weight of the most likely count; others are shares of it. A count whose share is below one is never expected.
+/// Weight of the most likely count; other weights are fractions of it. A count with a weight below 1 is treated as impossible.
 const MODE: u128 = 1 << 60;
 const PPM: i64 = 1_000_000;
 
@@ -27,12 +28,12 @@ pub struct Demand {
     pub variance_milli: i64,
 }
 
-/// Cost of a unit that is there and not asked for, and of one that is asked for and not there.
+/// Overage and underage costs: of a unit left unsold, and of a unit of unmet demand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnitWorth {
-    /// Holding one unit over the period, in micro.
+    /// Cost of holding one unit over the period, in micro.
     pub hold_micro: i64,
-    /// Losing the sale of one unit, in micro.
+    /// Cost of one lost sale, in micro.
     pub lost_micro: i64,
 }
 
@@ -66,7 +67,7 @@ impl Demand {
         }
     }
 
-    /// Probability that more than `n` units are asked for, for `n` from 0 until it is no longer one in a million.
+    /// Probability that demand exceeds `n`, for `n` from 0 until the probability falls below one in a million.
     fn exceeding_ppm(self) -> Vec<i64> {
         if self.mean_milli == 0 {
             return Vec::new();
@@ -116,7 +117,7 @@ impl Demand {
         exceeding
     }
 
-    /// The cost table: the `n`-th unit is held when at most `n - 1` are asked for, and saves a sale when more are.
+    /// Builds the cost table. The `n`-th unit incurs holding cost if demand is below `n`, and saves a sale otherwise.
     ///
     /// # Errors
     /// [`Reason::InvalidCostTable`] for figures beyond the limits of this module.
@@ -144,7 +145,7 @@ impl Demand {
     }
 }
 
-/// Where a table would be long, neighbours that differ little get one probability: at most 1,000 different ones.
+/// Shortens a long table by giving close neighbours the same probability. At most 1,000 distinct probabilities remain.
 fn coarsen(exceeding: &mut [i64]) {
     if exceeding.len() > 1_000 {
         for ppm in exceeding {

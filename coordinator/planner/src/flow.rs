@@ -1,13 +1,13 @@
 //! Convex min-cost flow of one item over lanes: successive shortest paths with potentials.
 //!
-//! Every place is two vertices: `out` for units that may leave, `in` for units that are there in the end. `out -> in` costs nothing, a lane
-//! leads from one place's `out` to another's `in`, and `in -> sink` has the cost of the convex table. So units that arrive are not shipped
-//! on: no unit takes more than one lane.
+//! Every place has two vertices: `out` for units that may leave, and `in` for units that end up there. `out -> in` costs nothing. A lane leads from
+//! one place's `out` to another's `in`. `in -> sink` has the cost of the convex table. So units that arrive are not shipped on: no unit takes more
+//! than one lane.
 //!
-//! The search starts from stock levels that share one price. At each place the last unit is worth that price, to within half the cost of
-//! the cheapest lane, so no move along a lane gains anything ([`balanced`]). Places at their level are done. From the others, excess units
-//! go along shortest paths to places that lack some, place by place. Each path moves at least one unit: at most `U` paths of O(m log n) for
-//! `U` misplaced units, `m` lanes and `n` places.
+//! The search starts from stock levels that share one price ([`balanced`]). At each place, the last unit is worth that price to within half the cost
+//! of the cheapest lane, so no move along a lane gains anything. Places already at their level are done. The others, one at a time, send excess units
+//! along shortest paths to places with a deficit. Each path moves at least one unit. So `U` misplaced units take at most `U` paths of O(m log n), for
+//! `m` lanes and `n` places.
 //!
 //! Must not know: items, packs, trucks, money. The caller scales costs; their sums must fit ([`fits`]).
 
@@ -17,10 +17,10 @@ use std::collections::BinaryHeap;
 /// Units of the last, endless segment of a table.
 pub(crate) const ENDLESS: i64 = i64::MAX / 4;
 
-/// Halvings of the range in which the common price is looked for: any price is right, a good one leaves less to do.
+/// Bisection steps in the search for the common price. Any price is correct; a good price leaves less work.
 const PRICE_STEPS: usize = 12;
 
-/// Some units in a row that cost the same.
+/// A run of units of equal cost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Segment {
     pub units: i64,
@@ -43,7 +43,7 @@ pub(crate) struct Arc {
 pub(crate) struct Network {
     /// Units at each place that may leave it.
     pub movable: Vec<i64>,
-    /// Costs of units at each place, from the first on top of those that can't leave; the last segment is [`ENDLESS`].
+    /// Cost table of each place, starting above the units that can't leave. The last segment is [`ENDLESS`].
     pub tables: Vec<Vec<Segment>>,
     pub arcs: Vec<Arc>,
 }
@@ -56,7 +56,7 @@ pub(crate) fn fits(network: &Network) -> bool {
     2 * u128::from(dearest) * places + 4 * u128::from(worth) < 1 << 60
 }
 
-/// Units in each arc of a cheapest flow; `None` when the least that arcs must carry is more than may leave a place.
+/// Returns the units on each arc of a cheapest flow. `None`: the arcs' lower bounds exceed the units that may leave a place.
 pub(crate) fn solve(network: &Network) -> Option<Vec<i64>> {
     let mut search = Search::new(network)?;
     for place in 0..search.excess.len() {
@@ -68,14 +68,14 @@ pub(crate) fn solve(network: &Network) -> Option<Vec<i64>> {
     Some(search.flow)
 }
 
-/// How far a place's table is used: `within` units of segment `at`, all before it, none after.
+/// A position in a place's table: all segments before `at` are full, and segment `at` holds `within` units.
 #[derive(Clone, Copy, Debug)]
 struct Level {
     at: usize,
     within: i64,
 }
 
-/// Where the search begins at a place: how many units are there, and the price that explains it.
+/// Starting point of the search at a place: a stock level, and a price consistent with that level.
 struct Start {
     level: Level,
     units: i64,
@@ -88,10 +88,10 @@ struct Place<'a> {
     before: Vec<i64>,
     own: i64,
     at: Level,
-    /// Cost of the last of its own units, and of one more.
+    /// Cost of the place's last own unit; `next` is the cost of one more.
     last: i64,
     next: i64,
-    /// How far its price may be from the common one.
+    /// Maximum distance of the place's price from the common price.
     slack: i64,
 }
 
@@ -109,7 +109,7 @@ impl<'a> Place<'a> {
         Self { table, before, own, at: Level { at, within }, last, next: table[at].each, slack }
     }
 
-    /// Its level at a common price: its own, if that can be explained.
+    /// Returns the place's level at a common price. The place keeps its own level if that is consistent with the price.
     fn at(&self, common: i64) -> Start {
         let (low, high) = (common.saturating_sub(self.slack), common.saturating_add(self.slack));
         let (at, price) = if self.last > high {
@@ -123,8 +123,8 @@ impl<'a> Place<'a> {
     }
 }
 
-/// Prices that differ nowhere by more than a lane costs, and levels that they explain, as near to what places have as one common price
-/// allows.
+/// Finds starting prices that differ by no more than a lane's cost, and levels consistent with them. The levels are as close to the places' own stock
+/// as one common price allows.
 fn balanced(network: &Network, flow: &[i64], own: &[i64]) -> Vec<Start> {
     let mut cheapest = vec![i64::MAX; own.len()];
     for (arc, _) in network.arcs.iter().zip(flow).filter(|(arc, flow)| **flow < arc.most) {
@@ -163,16 +163,16 @@ struct Search<'a> {
     flow: Vec<i64>,
     stay: Vec<i64>,
     level: Vec<Level>,
-    /// Arcs by the place they leave and by the place they reach, as ranges of two lists.
+    /// Arcs by source and by destination, as ranges of two lists.
     leaving: Lists,
     reaching: Lists,
-    /// Excess of each vertex, or its lack below 0: `in` of each place, `out` of each place, sink.
+    /// Excess of each vertex; negative for a deficit. Order: `in` of each place, `out` of each place, sink.
     excess: Vec<i64>,
     potential: Vec<i64>,
     distance: Vec<i64>,
     via: Vec<Via>,
     settled: Vec<usize>,
-    /// Vertices found that lack units, the nearest first.
+    /// Deficit vertices found so far, the nearest first.
     ends: Vec<usize>,
     heap: BinaryHeap<Reverse<(i64, usize)>>,
 }
@@ -258,14 +258,14 @@ impl<'a> Search<'a> {
         2 * self.places
     }
 
-    /// Cost of one more unit at a place, and how many cost the same.
+    /// Cost of one more unit at a place, and the number of units at that cost.
     fn next(&self, place: usize) -> Segment {
         let Level { at, within } = self.level[place];
         let segment = self.network.tables[place][at];
         Segment { units: segment.units - within, each: segment.each }
     }
 
-    /// Cost of the last unit at a place, and how many cost the same; no units: there are none.
+    /// Cost of the last unit at a place, and the number of units at that cost (0 if the place has none).
     fn last(&self, place: usize) -> Segment {
         let Level { at, within } = self.level[place];
         let table = &self.network.tables[place];
@@ -289,8 +289,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Finds the vertices that lack units and are nearest to `start`, until together they take its excess, and makes
-    /// every arc on the ways there cost nothing.
+    /// Finds the deficit vertices nearest to `start`, until together they absorb its excess. Brings the reduced cost of every arc on the paths to
+    /// them to zero.
     fn reach_wanting(&mut self, start: usize) {
         self.distance.fill(FAR);
         self.heap.clear();
@@ -356,7 +356,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// The vertex before on the way found, the cost of the arc between them, and how many units it can take at that.
+    /// Returns a vertex's predecessor on the path found, the cost of the arc between them, and the arc's capacity at that cost.
     fn before(&self, vertex: usize) -> Option<(usize, i64, i64)> {
         let arcs = &self.network.arcs;
         Some(match self.via[vertex] {
@@ -370,7 +370,7 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// Moves as much as fits along the ways found, the nearest end first: as long as an arc costs nothing, using it is right.
+    /// Pushes as many units as fit along the paths found, the nearest end first. Any arc with zero reduced cost is safe to use.
     fn push(&mut self) {
         for at in 0..self.ends.len() {
             let end = self.ends[at];

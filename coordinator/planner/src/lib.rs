@@ -10,9 +10,9 @@
 //!   demand by order type and region, stock, shipping costs -> bids: fluid LP -> bid price per item and node
 //! ```
 //!
-//! It proposes and never commits: an approved proposal becomes a transfer, which the coordinator checks against the state of that moment.
-//! Amounts are integers in *micro*: millionths of the currency's major unit, so that probabilities in parts per million can be multiplied
-//! in. Only `bids` computes with floating point, and gives its advice in whole micro.
+//! The planner never commits anything. An approved proposal becomes a transfer, which the coordinator checks against its current state. Amounts are
+//! integers in *micro*: millionths of the currency's major unit, so that they can be multiplied by probabilities in parts per million. Only `bids`
+//! uses floating point, and its results are whole micro.
 //!
 //! Must not know: clocks, files, randomness, the coordinator's state. The same input gives the same plan everywhere.
 

@@ -26,7 +26,7 @@ fn figures(model: &Model) -> impl Strategy<Value = (Vec<i64>, Vec<i64>)> + use<>
     (stock, prop::collection::vec(prop_oneof![Just(0), 0..9_000_000i64], model.kinds.len()))
 }
 
-/// Cost of a choice, written down from its words: a parcel for each node, units, and what is not shipped.
+/// Cost of a choice, computed from its definition: a parcel for each node, the units, and penalties for unshipped units.
 fn cost(model: &Model, kind: &Kind, nodes: &[usize], prices: &[i64]) -> i64 {
     let costs = &model.costs;
     let mut used: Vec<usize> = nodes.to_vec();
@@ -92,7 +92,7 @@ proptest! {
     }
 }
 
-/// One item at a near and a far node, two regions: only the near node's stock is scarce, and is worth what going farther costs.
+/// One item, a near and a far node, two regions. Only the near node's stock is scarce; a unit there is worth the extra cost of the far node.
 #[test]
 fn a_scarce_unit_is_worth_what_the_next_best_way_costs_more() {
     let costs = Costs {

@@ -1,4 +1,4 @@
-//! Plans against a model that tries everything, and the rules that every plan keeps.
+//! Compares plans with a brute-force model, and checks the rules that every plan must keep.
 
 mod naive;
 

@@ -1,4 +1,4 @@
-//! Random numbers of the examples: from a seed, the same on every machine and with every version of every library.
+//! Seeded random numbers for the examples. They are the same on every machine and with every library version.
 
 /// SplitMix64.
 pub struct Dice(u64);

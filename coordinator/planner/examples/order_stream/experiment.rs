@@ -31,7 +31,7 @@ pub struct Experiment {
     pub model: Model,
     /// Units by cell.
     pub stock: Vec<i64>,
-    /// Probability of each kind at an arrival; the rest up to 1 is no order.
+    /// Probability of each kind of order at an arrival. With the remaining probability, an arrival brings no order.
     probability: Vec<f64>,
     seed: u64,
 }
@@ -103,7 +103,7 @@ impl Experiment {
         Self { stock: demand.iter().map(units).collect(), model, probability, seed }
     }
 
-    /// Orders of each kind that this many arrivals bring, in millionths.
+    /// Expected orders of each kind over `arrivals` arrivals, in millionths.
     pub fn expected_millionths(&self, arrivals: usize) -> Vec<i64> {
         self.probability.iter().map(|probability| (probability * arrivals as f64 * 1e6).round() as i64).collect()
     }

@@ -8,10 +8,10 @@
 //! the price of the farthest unit. Every region's demand for an item is stocked at the nearest center that carries it:
 //! `T m + 0.5 sqrt(T m (1 - m))`, rounded. The places are our own: ten large cities, five towns with large warehouses.
 //!
-//! Printed: cost over the bound of the fluid LP with expected demand, for rules that see one order at a time, and for the fluid LP with
-//! hindsight. The bound is that of whole ways to ship an order. The paper's LP, with parts of units and parcels, lies a little lower:
-//! `tests/planner_highs.py` computes it from the output of `--json` (each model with its costs), and prints the table over that bound as
-//! well.
+//! Prints costs relative to the bound of the fluid LP with expected demand: for rules that see one order at a time, and for the fluid LP with
+//! hindsight. This bound is over complete ways to ship an order. The paper's LP allows fractions of units and parcels, so its bound is a little
+//! lower. `tests/planner_highs.py` computes that bound from the output of `--json` (each model with its costs), and prints the table relative to it
+//! as well.
 
 #[path = "../common/mod.rs"]
 mod common;
@@ -49,7 +49,7 @@ fn options() -> Result<Options, String> {
     Ok(options)
 }
 
-/// The nearest center that has an item, item by item.
+/// Picks for each item the nearest center that has it.
 fn nearest(model: &Model, kind: &Kind, has: impl Fn(usize) -> bool) -> Vec<usize> {
     let near = |item: &usize| {
         let nodes = (0..model.nodes).filter(|node| has(model.cell(*node, *item)));
@@ -98,7 +98,7 @@ const NAMES: [&str; 5] = [
     "hindsight bound",
 ];
 
-/// Cost in micro, for each way.
+/// Cost of each rule in `NAMES`, in micro.
 fn measure(
     experiment: &Experiment,
     sequence: &[Option<usize>],

@@ -1,10 +1,10 @@
-//! A season of a center and its stores, played with four ways to move stock, on the same demand.
+//! Simulates a season of a distribution center and its stores under four transfer rules, with the same demand.
 //!
 //! `cargo run --release -p stockmesh-planner --example season [-- --seeds N]`
 //!
-//! Each week goods in transit arrive, customers buy (demand for missing goods is lost), transfers are decided from the *sales* so far, and
-//! leave. The season's stock starts in the center and in the stores, where it is split by store size. No rule knows beforehand which
-//! store's customers like which item. The center sells online too. The ways differ only in the units that they move:
+//! Each week, goods in transit arrive and customers buy; unmet demand is lost. Transfers are then decided from the *sales* so far, and leave. The
+//! season's stock starts in the center and in the stores, split by store size. No rule knows beforehand which store's customers like which item. The
+//! center sells online too. The rules differ only in the units that they move:
 //!
 //! - do nothing;
 //! - share equally: every week all nodes get the same number of units of each item;
@@ -23,9 +23,9 @@ use world::{CENTER, ITEMS, NODES, WEEKS, World};
 const OUT_MICRO: i64 = 400_000;
 const BACK_MICRO: i64 = 500_000;
 const ACROSS_MICRO: i64 = 900_000;
-/// Holding a unit for a week.
+/// Cost of holding a unit for a week.
 const HOLD_MICRO: i64 = 30_000;
-/// Units that moved do not move back within so many days.
+/// Days within which moved units do not move back.
 const NO_RETURN_DAYS: i64 = 28;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -68,7 +68,7 @@ fn lane_micro(from: usize, to: usize) -> i64 {
     }
 }
 
-/// Knowledge of one item: smoothed sales, units by node, latest moves.
+/// Known data on one item: smoothed sales, units by node, latest moves.
 struct Known {
     on_hand: [i64; NODES],
     arriving: [i64; NODES],
@@ -78,7 +78,7 @@ struct Known {
 }
 
 impl Known {
-    /// Simple exponential smoothing of sales; a week that sold out says only that demand was no less.
+    /// Simple exponential smoothing of sales. A sold-out week gives only a lower bound on demand.
     fn learn(&mut self, node: usize, sold: i64, sold_out: bool) {
         let forecast = &mut self.forecast_milli[node];
         if !sold_out || sold * 1_000 > *forecast {
@@ -87,7 +87,7 @@ impl Known {
     }
 }
 
-/// Moves from where there is more than the target to where there is less, from the center first.
+/// Moves units from nodes above their target to nodes below it, from the center first.
 fn towards(targets: [i64; NODES], on_hand: &[i64; NODES], arriving: &[i64; NODES]) -> Vec<(usize, usize, i64)> {
     let mut over: Vec<i64> =
         (0..NODES).map(|node| (on_hand[node] + arriving[node] - targets[node]).min(on_hand[node])).collect();

@@ -1,4 +1,4 @@
-//! The season itself: demand by store, item and week. The same for every way to move stock.
+//! The season's demand by store, item and week. It is the same for every transfer rule.
 
 use super::common::Dice;
 
@@ -8,18 +8,18 @@ pub const ITEMS: usize = 60;
 pub const WEEKS: usize = 20;
 
 pub struct World {
-    /// Units asked for, by week, item, node.
+    /// Demand in units, by week, item and node.
     pub demand: Vec<Vec<[i64; NODES]>>,
-    /// Where the season's stock stands at first.
+    /// Opening stock of the season.
     pub opening: Vec<[i64; NODES]>,
-    /// Units a week expected from the size of nodes alone, in thousandths.
+    /// Weekly forecast from node size alone, in thousandths of a unit.
     pub first_forecast_milli: Vec<[i64; NODES]>,
     /// Cost of a lost sale, in micro.
     pub margin_micro: Vec<i64>,
     season: Vec<f64>,
 }
 
-/// A count with this mean (Knuth's method; means here are small).
+/// Draws a Poisson count with this mean (Knuth's method; means here are small).
 fn poisson(dice: &mut Dice, mean: f64) -> i64 {
     let (limit, mut product, mut count) = ((-mean).exp(), dice.unit(), 0);
     while product > limit {
@@ -75,14 +75,14 @@ impl World {
         world
     }
 
-    /// Units that are lost wherever the stock stands: demand for an item beyond all of its stock.
+    /// Lost sales that no transfer can prevent: an item's demand beyond its total stock.
     pub fn unavoidable(&self) -> i64 {
         let asked = |item: usize| self.demand.iter().map(|week| week[item].iter().sum::<i64>()).sum::<i64>();
         let short = self.opening.iter().enumerate().map(|(item, opening)| asked(item) - opening.iter().sum::<i64>());
         short.map(|short| short.max(0)).sum()
     }
 
-    /// Demand of the two weeks after this one, as a multiple of this one's, in thousandths. Everybody knows the season's shape.
+    /// Demand of the next two weeks as a multiple of this week's, in thousandths. Every rule knows the season's shape.
     pub fn ahead_milli(&self, week: usize) -> i64 {
         let next = |ahead: usize| self.season.get(week + ahead).copied().unwrap_or(0.0);
         ((next(1) + next(2)) / self.season[week] * 1_000.0) as i64

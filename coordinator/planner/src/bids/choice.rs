@@ -7,7 +7,7 @@
 
 use super::{Kind, MAX_LINES, Model};
 
-/// The node of items that are not shipped.
+/// Placeholder node for items that are not shipped.
 pub const NOBODY: usize = usize::MAX;
 
 /// A way to ship an order.
@@ -15,14 +15,14 @@ pub const NOBODY: usize = usize::MAX;
 pub struct Choice {
     /// For each item of the kind, its node, or [`NOBODY`].
     pub nodes: Vec<usize>,
-    /// Its cost, prices of units left out, in micro.
+    /// Cost without bid prices, in micro.
     pub cost_micro: i64,
-    /// Its cost with them.
+    /// Cost with bid prices, in micro.
     pub priced_micro: i64,
 }
 
-/// The cheapest way at these prices (by [`Model::cell`], in micro) from the nodes that have the item. Of ways that cost the same, the one that
-/// uses the first nodes.
+/// Finds the cheapest way to ship at these prices (by [`Model::cell`], in micro), using only nodes that have the item. Ties go to the way that uses
+/// the first nodes.
 #[must_use]
 pub fn choose(model: &Model, kind: &Kind, prices: &[i64], has: impl Fn(usize) -> bool) -> Choice {
     let lines = kind.items.len();

@@ -1,7 +1,7 @@
 //! The fluid model, solved by column generation. A column is a way to ship one kind of order.
 //!
-//! The rows are the kinds of order (all expected orders are shipped) and the cells of stock (no more ships than is there). `choice` finds
-//! the cheapest way for each kind at the rows' dual prices. A way that improves the program is added, until no way does.
+//! There is a row for each kind of order (all expected orders are shipped) and for each cell of stock (shipments do not exceed stock). `choice` finds
+//! the cheapest way for each kind at the rows' dual prices. Ways that improve the program are added until none is left.
 
 use stockmesh_types::reject::{Reason, Reject};
 
@@ -9,24 +9,24 @@ use super::choice::choose;
 use super::simplex::{Column, Program};
 use super::{Model, NOBODY};
 
-/// Rounds of growing at most; what is left then is the stated gap.
+/// Maximum rounds of column generation. Any gap left after them is reported.
 const ROUNDS: usize = 200;
-/// Ways that are kept for each kind before those out of use are forgotten.
+/// Columns kept for each kind of order before unused columns are dropped.
 const WAYS_PER_KIND: usize = 40;
 const MICRO: f64 = 1e6;
 
-/// Bid prices with what they prove.
+/// Bid prices, and the lower bound that they prove.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bids {
-    /// By [`Model::cell`]: what one unit there is worth, in micro.
+    /// Value of one unit in each [`Model::cell`], in micro.
     pub prices_micro: Vec<i64>,
-    /// Expected cost that no way of shipping beats, in micro: exact for these prices.
+    /// Lower bound on the expected cost of shipping, in micro. Exact for these prices.
     pub bound_micro: i128,
-    /// Cost of the fluid plan that the linear program found, in micro. It rounds; its distance to the bound says how much is left.
+    /// Cost of the fluid plan that the linear program found, in micro, subject to rounding. Its distance from the bound is the remaining gap.
     pub plan_micro: i128,
 }
 
-/// The model with its program, to be solved again and again as stock and horizon shrink.
+/// The model and its linear program, re-solved as stock and horizon shrink.
 #[derive(Clone, Debug)]
 pub struct Fluid {
     model: Model,
@@ -101,7 +101,7 @@ impl Fluid {
         best.ok_or_else(|| Reject::new(Reason::InvalidPlanInput, "no round was made").field("stock"))
     }
 
-    /// Adds the ways that beat the program's at these prices; whether there are any, and what the prices prove.
+    /// Adds the columns that improve the program at these prices. Returns whether any were added, and the bound that the prices prove.
     fn grow(&mut self, duals: &[f64], prices: Vec<i64>, stock: &[i64], expected: &[i64]) -> (bool, Bids) {
         let kinds = self.model.kinds.len();
         let mut grown = false;

@@ -1,15 +1,16 @@
 //! Bid prices: the value of one unit of an item at a node to the orders that are still expected.
 //!
-//! Sourcing that adds the bid price to the cost of a unit keeps scarce stock for the orders that need it most. Prices are the duals of the
-//! stock constraints in the fluid model of Jasin and Sinha (Operations Research 63/6, 2015): every kind of order arrives exactly as often
-//! as expected, and every order chooses, in parts where need be, how it is shipped.
+//! Sourcing that adds the bid price to the cost of a unit keeps scarce stock for the orders that need it most. Prices are the duals of the stock
+//! constraints in the fluid model of Jasin and Sinha (Operations Research 63/6, 2015). In that model, every kind of order arrives exactly as often as
+//! expected, and may be split fractionally between ways to ship it.
 //!
 //! - [`choice`] finds the cheapest way to ship one order at given prices, exactly;
-//! - `simplex` is the linear program that weighs ways against each other, grown way by way and taken up again when stock and horizon shrink;
+//! - `simplex` is the linear program that chooses among those ways; it grows column by column, and resumes from its last basis when stock and horizon
+//!   shrink;
 //! - [`Fluid`] joins the two.
 //!
-//! Floating point proposes, integers prove: prices are rounded to whole micro, and the reported bound is computed from the rounded prices,
-//! in integers. So it holds whatever the linear program rounded.
+//! The linear program uses floating point, but the bound does not. Prices are rounded to whole micro, and the reported bound is computed from them in
+//! integers. So the bound holds despite rounding errors in the linear program.
 
 mod choice;
 mod fluid;
@@ -21,21 +22,21 @@ use stockmesh_types::reject::{Reason, Reject};
 pub use choice::{Choice, NOBODY, choose};
 pub use fluid::{Bids, Fluid};
 
-/// Items that one kind of order may have.
+/// Maximum items in one kind of order.
 pub const MAX_LINES: usize = 8;
-/// Nodes times items, and kinds of order, that one model may have.
+/// Maximum kinds of order in one model, and maximum of nodes times items.
 pub const MAX_ROWS: usize = 2_000;
 
-/// Shipping costs by node and region. One order is shipped by one parcel from each node that it uses.
+/// Shipping costs by node and region. An order takes one parcel from each node that it uses.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Costs {
-    /// For each node, by region: a parcel, in micro.
+    /// Cost of a parcel, by node and region, in micro.
     pub parcel_micro: Vec<Vec<i64>>,
-    /// For each node, by region: a unit, in micro.
+    /// Cost of a unit, by node and region, in micro.
     pub unit_micro: Vec<Vec<i64>>,
-    /// By region: an order of which any unit is not shipped, in micro.
+    /// Penalty for an order with any unshipped unit, by region, in micro.
     pub short_order_micro: Vec<i64>,
-    /// By region: each unit that is not shipped, in micro.
+    /// Penalty for each unshipped unit, by region, in micro.
     pub short_unit_micro: Vec<i64>,
 }
 
@@ -62,7 +63,7 @@ pub struct Model {
 }
 
 impl Model {
-    /// Where a node's stock of an item stands in lists of stock and prices.
+    /// Index of a node's item in the lists of stock and prices.
     #[must_use]
     pub fn cell(&self, node: usize, item: usize) -> usize {
         node * self.items + item

@@ -1,14 +1,14 @@
-//! A linear program that grows by columns: minimise cost, every row met exactly, no variable negative.
+//! A linear program that grows by columns. It minimises cost, subject to equality rows and non-negative variables.
 //!
-//! Revised simplex with the basis inverse kept in full: rows are few (kinds of order and cells of stock), columns come as they are found.
-//! The primal method finds the optimum over the current columns. After the right-hand side has changed, the dual method makes the last
-//! basis feasible again. The inverse is computed anew every so often, so that rounding does not add up.
+//! Revised simplex with an explicit basis inverse: rows are few (kinds of order and cells of stock), and columns are added as they are found. The
+//! primal method finds the optimum over the current columns. After the right-hand side has changed, the dual method makes the last basis feasible
+//! again. The inverse is recomputed periodically, so that rounding errors do not accumulate.
 //!
 //! Must not know: what rows and columns stand for.
 
-/// Smaller is zero: reduced costs, infeasibility, pivots.
+/// Tolerance: smaller reduced costs, infeasibilities and pivots count as zero.
 const ZERO: f64 = 1e-9;
-/// Exchanges between two fresh inverses.
+/// Pivots between recomputations of the inverse.
 const FRESH: usize = 150;
 
 /// A column: its cost, and its entries by row.
@@ -33,7 +33,7 @@ pub(super) struct Program {
 }
 
 impl Program {
-    /// A program whose first columns, one for each row with the entry 1, are the first basis.
+    /// Creates a program whose initial basis is `first`: one unit column for each row.
     pub fn new(first: Vec<Column>, rhs: Vec<f64>) -> Self {
         let rows = rhs.len();
         debug_assert!(
@@ -61,7 +61,7 @@ impl Program {
         self.basic.push(false);
     }
 
-    /// Forgets columns from `keep` on that are not basic.
+    /// Drops the non-basic columns from index `keep` on.
     pub fn forget(&mut self, keep: usize) {
         let mut place = vec![usize::MAX; self.columns.len()];
         let mut columns = Vec::with_capacity(keep + self.rows());
@@ -144,7 +144,7 @@ impl Program {
         }
     }
 
-    /// Computes the inverse anew, by Gauss and Jordan with the largest pivots.
+    /// Recomputes the inverse by Gauss-Jordan elimination, with the largest pivots.
     fn refresh(&mut self) {
         self.exchanges = 0;
         let rows = self.rows();
@@ -194,7 +194,7 @@ impl Program {
         self.values();
     }
 
-    /// To the optimum over the columns that are there, from a feasible basis; whether it got there within the exchanges allowed.
+    /// Runs the primal simplex over the current columns, from a feasible basis. Returns whether it reached the optimum within `most` pivots.
     pub fn primal(&mut self, most: usize) -> bool {
         for round in 0..most {
             let duals = self.duals();
@@ -228,7 +228,7 @@ impl Program {
         false
     }
 
-    /// To a feasible basis, from one whose reduced costs are not negative; whether it got there within the exchanges allowed.
+    /// Runs the dual simplex from a basis with non-negative reduced costs. Returns whether it reached a feasible basis within `most` pivots.
     pub fn dual(&mut self, most: usize) -> bool {
         let rows = self.rows();
         for _ in 0..most {

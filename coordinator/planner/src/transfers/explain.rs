@@ -1,47 +1,46 @@
-//! Reasons of each proposed transfer: the saving at the destination, the loss at the source, the cost of moving.
+//! Explains each proposed transfer: the saving at the destination, the loss at the source, the cost of moving.
 //!
-//! Proposals of an item are weighed one after the other, the best first, each on top of those before. So their gains add up to the plan's
-//! gain, to the micro.
+//! An item's proposals are evaluated in turn, the best first, each on top of the earlier proposals. So their gains add up exactly to the plan's gain.
 
 use serde::{Deserialize, Serialize};
 
 use super::trucks::Answers;
 use super::{ItemStock, LaneLoad, Plan, Request};
 
-/// Up to so many proposals of one item are put in order of their gain; more are weighed in the order of lanes.
+/// Maximum proposals of one item that are sorted by gain. More are evaluated in lane order.
 const ORDERED: usize = 64;
 
-/// Effect of a transfer, on top of those of the same item that gain more.
+/// Effect of a transfer, on top of the same item's transfers with a higher gain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Gain {
-    /// Expected cost of lost sales and holding that it saves where it arrives, in micro.
+    /// Expected cost of lost sales and holding saved at the destination, in micro.
     pub saved_there_micro: i128,
-    /// Expected cost of lost sales and holding that it adds where it leaves, in micro; negative: it saves there too.
+    /// Expected cost of lost sales and holding added at the source, in micro. Negative: the source saves too.
     pub given_up_here_micro: i128,
-    /// Moving, in micro.
+    /// Cost of moving, in micro.
     pub moving_micro: i128,
     /// Net gain, in micro.
     pub net_micro: i128,
-    /// Lost sales that it is expected to prevent where it arrives, in millionths of a unit.
+    /// Expected lost sales prevented at the destination, in millionths of a unit.
     pub prevented_millionths: i128,
-    /// Lost sales that it is expected to cause where it leaves, in millionths of a unit.
+    /// Expected lost sales caused at the source, in millionths of a unit.
     pub caused_millionths: i128,
-    /// Units on hand and in transit where it arrives, without it and with it.
+    /// Units on hand and in transit at the destination, before and after the transfer.
     pub there_before: i64,
     /// See `there_before`.
     pub there_after: i64,
-    /// Units on hand and in transit where it leaves, with it.
+    /// Units on hand and in transit at the source, after the transfer.
     pub here_after: i64,
 }
 
-/// A transfer of one item that is proposed.
+/// A proposed transfer of one item.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Proposal {
     /// Its item.
     pub item: String,
-    /// Place in [`Request::lanes`].
+    /// Index in [`Request::lanes`].
     pub lane: usize,
-    /// Where units leave, as a place in [`Request::nodes`].
+    /// Source, as an index in [`Request::nodes`].
     pub from: usize,
     /// Where they go.
     pub to: usize,
@@ -114,11 +113,11 @@ pub(super) fn plan(request: &Request, answers: Answers) -> Plan {
     }
 }
 
-/// An item's proposals while they are put in order.
+/// An item's proposals while they are being ranked.
 struct Weighing<'a> {
     request: &'a Request,
     stock: &'a ItemStock,
-    /// Units at each place of the item, with the proposals that are in order.
+    /// Units at each of the item's places, after the proposals ranked so far.
     at: Vec<i64>,
 }
 
@@ -131,7 +130,7 @@ impl Weighing<'_> {
         (place(lane.from), place(lane.to))
     }
 
-    /// Gain of moving some units on top of the proposals in order.
+    /// Gain of moving `units` on top of the proposals ranked so far.
     fn weigh(&self, lane: usize, units: i64) -> Gain {
         let (from, to) = self.ends(lane);
         let lane = &self.request.lanes[lane];

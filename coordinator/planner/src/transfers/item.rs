@@ -1,8 +1,8 @@
-//! One item: lanes as arcs of a flow, packs and minimum lots by branching.
+//! Plans one item. Lanes become the arcs of a flow; branching handles packs and minimum lots.
 //!
-//! Where all lanes of an item carry the same pack, the flow counts packs and is exact at once. Packs that differ by lane, and minimum lots,
-//! are settled by branch and bound over the first lane whose flow breaks its rule: one branch ships less than that flow, the other more. A
-//! branch that forces a lane open closes its opposite.
+//! If all lanes of an item carry the same pack, the flow counts packs and is exact at once. Minimum lots, and packs that differ by lane, need branch
+//! and bound. The search branches on the first lane whose flow breaks its rule: one branch ships less than that flow, the other more. A branch that
+//! forces a lane open closes the opposite lane.
 //!
 //! Must not know: other items. The cost of room on a truck comes in as a price per gram.
 
@@ -11,38 +11,38 @@ use stockmesh_types::reject::{Reason, Reject};
 use super::{ItemStock, Lane, Request};
 use crate::flow::{self, Arc, ENDLESS, Network, Segment};
 
-/// Flows that one item may take before it gives the best plan so far, with its gap.
+/// Maximum flows solved for one item. The search then returns the best plan so far, with its gap.
 const EFFORT: usize = 200;
-/// Parts of a node's wish, by which units that are worth the same are shared.
+/// Number of shares into which a node's ideal stock is divided, to spread units of equal value between nodes.
 const SHARES: i64 = 16;
 
 /// A lane that the item may use.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ItemLane {
-    /// Place in the request's lanes.
+    /// Index in the request's lanes.
     pub lane: usize,
-    /// Places in the item's nodes.
+    /// Indices in the item's nodes.
     pub from: usize,
     pub to: usize,
     /// Units move in multiples of this.
     pub pack: i64,
-    /// Fewer are not moved; a multiple of `pack`.
+    /// Minimum lot; a multiple of `pack`.
     pub minimum: i64,
     /// Cost of moving a unit, in micro.
     pub each_micro: i64,
-    /// Units that its truck takes when nothing else is on it.
+    /// Units that fit on the lane's truck when it carries nothing else.
     pub most: i64,
     /// The lane in the other direction, if the item may use it too.
     pub opposite: Option<usize>,
 }
 
-/// An item made ready.
+/// An item prepared for solving.
 pub(super) struct Problem<'a> {
     pub stock: &'a ItemStock,
     pub lanes: Vec<ItemLane>,
-    /// Units that flows count: the pack that all lanes share, or 1.
+    /// Size of one flow unit: the pack that all lanes share, or 1.
     unit: i64,
-    /// Costs are multiplied by this, so that the choice between equals never outweighs a millionth.
+    /// Factor on all costs, so that tie-breaking never outweighs one micro.
     scale: i64,
     network: Network,
 }
@@ -54,13 +54,13 @@ pub(super) struct Answer {
     pub units: Vec<i64>,
     /// Cost without prices of trucks, in micro.
     pub cost_micro: i128,
-    /// No answer costs less, prices of trucks included, in micro.
+    /// Lower bound on the cost of any answer, prices of trucks included, in micro.
     pub bound_micro: i128,
     /// The bound is reached.
     pub proven: bool,
 }
 
-/// A part of the answers, by bounds on lanes (in flow units), with the bound of the part that it comes from.
+/// A branch of the search: bounds on lanes (in flow units), and the cost bound of its parent.
 struct Part {
     bounds: Vec<(i64, i64)>,
     bound_micro: i128,
@@ -177,7 +177,7 @@ impl<'a> Problem<'a> {
         Answer { units: best, cost_micro, bound_micro, proven: bound_micro == best_cost }
     }
 
-    /// The two parts of the answers in which lane `at` carries less than the units that break its rule, or more.
+    /// Splits a branch in two: lane `at` carries either less or more than `units`, which break its rule.
     fn split(&self, parts: &mut Vec<Part>, bounds: &[(i64, i64)], at: usize, units: i64, bound_micro: i128) {
         let lane = &self.lanes[at];
         let below = lane.allowed(units);
@@ -205,13 +205,13 @@ impl<'a> Problem<'a> {
 }
 
 impl ItemLane {
-    /// The most that may be moved of `units`: whole packs, and the minimum or nothing.
+    /// Rounds `units` down to an allowed quantity: whole packs, and either at least the minimum or nothing.
     pub fn allowed(&self, units: i64) -> i64 {
         let packs = units / self.pack * self.pack;
         if packs < self.minimum { 0 } else { packs }
     }
 
-    /// The least that may be moved above `units`.
+    /// The smallest allowed quantity above `units`.
     pub fn next_allowed(&self, units: i64) -> i64 {
         (units / self.pack * self.pack + self.pack).max(self.minimum)
     }
@@ -258,8 +258,8 @@ fn usable(request: &Request, stock: &ItemStock) -> Vec<ItemLane> {
     lanes
 }
 
-/// Cost of each pack on top of `base` units, scaled. The share of the node's wish that is filled before it decides
-/// between equals. `None`: it does not fit.
+/// Builds the scaled cost of each pack on top of `base` units. Ties are broken by the share of the node's ideal stock that is filled before the pack.
+/// `None`: a cost overflows.
 fn table(curve: &crate::curve::Curve, base: i64, pack: i64, scale: i64) -> Option<Vec<Segment>> {
     let ideal = curve.ideal_units();
     // Filled shares before a pack that begins at a position, and the first position with more.

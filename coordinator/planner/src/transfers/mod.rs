@@ -1,13 +1,13 @@
 //! Transfers: units that should be at another node before the next review.
 //!
-//! 1. Each item alone is a convex min-cost flow over the lanes (`crate::flow`). Where all its lanes carry the same pack, the flow counts packs and is exact.
-//!    Mixed packs and minimum lots are settled by branching over lanes (`item`), with the gap stated when the search gives up.
-//! 2. A lane whose truck is too small gets a price per gram, raised until loads fit. The packs of least value are dropped, and free room is filled with those
-//!    of most value (`trucks`). The prices prove a bound, so that the gap is known.
+//! 1. Each item alone is a convex min-cost flow over the lanes (`crate::flow`). If all its lanes carry the same pack, the flow counts packs and is
+//!    exact. Mixed packs and minimum lots are settled by branching over lanes (`item`). If that search gives up, it reports its gap.
+//! 2. A lane whose truck is too small gets a price per gram, raised until loads fit. The least valuable packs are dropped, and free room is filled
+//!    with the most valuable (`trucks`). The prices prove a bound, so the gap is known.
 //! 3. Each proposal states the lost sales that it prevents, its cost, and the stock that it leaves behind (`explain`); the parts add up to the plan's gain.
 //!
-//! Among answers of equal cost, short stock goes to the nodes that have the smallest fraction of the units they want. These fractions are
-//! equalised to within a sixteenth. A lane against the item's latest direction is closed, and no plan uses a lane in both directions.
+//! Among answers of equal cost, scarce stock goes to the nodes that have the smallest fraction of the units they want. These fractions are equalised
+//! to within a sixteenth. A lane that would reverse a recent move of the item is closed. No plan uses a lane in both directions.
 
 mod explain;
 mod item;
@@ -21,22 +21,22 @@ use crate::curve::Curve;
 
 pub use explain::{Gain, Proposal};
 
-/// Nodes that one plan may have.
+/// Maximum nodes in one plan.
 pub const MAX_NODES: usize = 1_000;
-/// Lanes that one plan may have.
+/// Maximum lanes in one plan.
 pub const MAX_LANES: usize = 50_000;
-/// Items that one plan may have.
+/// Maximum items in one plan.
 pub const MAX_ITEMS: usize = 1_000_000;
 /// The heaviest unit and the largest truck, in grams.
 pub const MAX_GRAMS: i64 = 1_000_000_000_000;
 
-/// A way by which units move from one node to another.
+/// A route from one node to another.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Lane {
-    /// Where units leave, as a place in [`Request::nodes`].
+    /// Source, as an index in [`Request::nodes`].
     pub from: usize,
-    /// Where they arrive.
+    /// Destination, likewise.
     pub to: usize,
     /// Cost of moving one unit whatever it weighs, in micro.
     #[serde(default)]
@@ -44,7 +44,7 @@ pub struct Lane {
     /// Cost of moving a kilogram, in micro.
     #[serde(default)]
     pub per_kg_micro: i64,
-    /// Fewer units of an item than this are not worth opening a transfer for; 0 or 1: any number.
+    /// Minimum units of an item that are worth a transfer; 0 or 1: no minimum.
     #[serde(default)]
     pub minimum_units: i64,
     /// Units move in whole packs of the item, not in single units.
@@ -59,11 +59,11 @@ pub struct Lane {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeStock {
-    /// Place in [`Request::nodes`].
+    /// Index in [`Request::nodes`].
     pub node: usize,
     /// Sellable units there now.
     pub on_hand: i64,
-    /// Units of them that may leave: neither promised nor needed for display.
+    /// Units on hand that may leave: neither promised nor needed for display.
     pub movable: i64,
     /// Units on their way there.
     #[serde(default)]
@@ -72,13 +72,13 @@ pub struct NodeStock {
     pub curve: Curve,
 }
 
-/// A move of the item that has lately been made.
+/// A recent move of the item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RecentMove {
-    /// Where units left.
+    /// Source node.
     pub from: usize,
-    /// Where they went.
+    /// Destination node.
     pub to: usize,
     /// How many days ago.
     pub days_ago: i64,
@@ -107,13 +107,13 @@ pub struct ItemStock {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
-    /// Names of nodes, for the reasons.
+    /// Names of nodes, used to explain proposals.
     pub nodes: Vec<String>,
     /// Lanes between them; at most one for each direction.
     pub lanes: Vec<Lane>,
     /// Items with their stock.
     pub items: Vec<ItemStock>,
-    /// Units that moved from A to B do not move back within so many days.
+    /// Days within which units that moved from A to B do not move back.
     #[serde(default)]
     pub no_return_days: i64,
 }
@@ -121,13 +121,13 @@ pub struct Request {
 /// Load of the trucks of one lane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LaneLoad {
-    /// Place in [`Request::lanes`].
+    /// Index in [`Request::lanes`].
     pub lane: usize,
     /// Load of the proposals, in grams.
     pub grams: i64,
     /// Capacity of the truck, in grams.
     pub capacity_grams: i64,
-    /// Worth of room for one more gram, in micro; 0: there is room.
+    /// Value of one more gram of capacity, in micro; 0: the truck has room.
     pub price_micro_per_gram: i64,
 }
 
@@ -136,13 +136,13 @@ pub struct LaneLoad {
 pub struct Plan {
     /// Proposed transfers, by item in the order of the request, then by lane.
     pub proposals: Vec<Proposal>,
-    /// Expected lost sales and holding without any transfer, in micro.
+    /// Expected cost of lost sales and holding without any transfer, in micro.
     pub before_micro: i128,
-    /// Expected lost sales, holding and moving with all of them, in micro.
+    /// Expected cost of lost sales, holding and moving with all proposals, in micro.
     pub cost_micro: i128,
-    /// No plan that keeps the rules costs less, in micro. `cost_micro - bound_micro` is the gap.
+    /// Lower bound on the cost of any valid plan, in micro. `cost_micro - bound_micro` is the gap.
     pub bound_micro: i128,
-    /// Items whose packs and minimum lots were not settled to the end.
+    /// Items whose search over packs and minimum lots stopped before proving the optimum.
     pub unproven_items: usize,
     /// Lanes with a limited truck.
     pub loads: Vec<LaneLoad>,

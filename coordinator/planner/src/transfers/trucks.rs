@@ -1,10 +1,10 @@
 //! Trucks that several items share: prices per gram, then a pass that makes loads fit.
 //!
-//! The price per gram of a lane rises while its truck is overloaded, and falls by bisection when there is room again. At any prices, the
-//! items' cost less the value of the room is a bound on every plan (Lagrangian relaxation). After each round loads are made to fit: packs
-//! of least value per gram leave, then room is filled with those of most value. The best plan stays.
+//! A lane's price per gram rises while its truck is overloaded, and falls by bisection once there is room again. At any prices, the items' cost minus
+//! the value of the trucks' capacity is a lower bound on every plan (Lagrangian relaxation). After each round, loads are made to fit: the packs of
+//! least value per gram are removed, then free room is filled with the most valuable packs. The best plan is kept.
 //!
-//! An item that uses no priced lane at zero prices does not change when prices rise. Only the other items are solved again.
+//! Only some items are solved again when prices rise. An item that uses no priced lane at zero prices does not change.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -16,7 +16,7 @@ use super::item::{Answer, Problem};
 
 /// Rounds of prices.
 const ROUNDS: usize = 24;
-/// The dearest gram, in micro.
+/// Highest price per gram, in micro.
 const DEAREST: i64 = 1_000_000_000;
 
 /// Moves of all items.
@@ -31,7 +31,7 @@ pub(super) struct Answers {
     pub prices: Vec<i64>,
 }
 
-/// One item's answer when room is free.
+/// One item's answer when truck capacity costs nothing.
 struct Free {
     moves: Vec<(usize, i64)>,
     cost_micro: i128,
@@ -89,9 +89,9 @@ fn overloaded<'a>(request: &'a Request, loads: &'a [i128]) -> impl Iterator<Item
 struct Pricing<'a> {
     request: &'a Request,
     free: &'a [Free],
-    /// Items by the limited lanes that they use when room is free.
+    /// For each limited lane, the items that use it at zero prices.
     users: BTreeMap<usize, Vec<usize>>,
-    /// Lanes that ever had a price, with the highest price at which they carried too much and the lowest at which they did not.
+    /// Lanes that ever had a price, each with the highest price at which it was overloaded and the lowest at which it was not.
     priced: BTreeMap<usize, (i64, Option<i64>)>,
     active: BTreeMap<usize, Problem<'a>>,
 }
@@ -107,7 +107,7 @@ impl<'a> Pricing<'a> {
         Self { request, free, users, priced: BTreeMap::new(), active: BTreeMap::new() }
     }
 
-    /// The dearest that a gram on a lane can be to its users: their gain from moving, spread over their load.
+    /// Starting price of a lane: a sixteenth of the highest value per gram among the items that use it.
     fn start(&self, lane: usize) -> i64 {
         let items = self.users.get(&lane).map(Vec::as_slice).unwrap_or_default();
         let spread = items.iter().map(|item| {
@@ -167,7 +167,7 @@ impl<'a> Pricing<'a> {
         self.free.iter().enumerate().filter(|(item, _)| !self.active.contains_key(item)).map(|(_, item)| item)
     }
 
-    /// New prices from the loads at the old ones; whether any changed.
+    /// Updates the prices from the loads at the old prices. Returns whether any price changed.
     fn reprice(&mut self, prices: &mut [i64], loads: &[i128]) -> bool {
         let starts: BTreeMap<usize, i64> = self.priced.keys().map(|lane| (*lane, self.start(*lane))).collect();
         let mut changed = false;
@@ -192,8 +192,7 @@ impl<'a> Pricing<'a> {
         changed
     }
 
-    /// Lanes that carry too much get a price, and the items that use them when room is free become part of the search,
-    /// with their moves then.
+    /// Starts pricing the overloaded lanes. Items that use them at zero prices join the search, with their moves at zero prices.
     fn activate(&mut self, loads: &[i128], solved: &mut BTreeMap<usize, Vec<i64>>) -> Result<(), Reject> {
         for lane in overloaded(self.request, loads) {
             if self.priced.contains_key(&lane) {
@@ -233,7 +232,7 @@ impl<'a> Pricing<'a> {
     }
 }
 
-/// Making loads fit.
+/// The pass that makes loads fit.
 struct Fitting<'a, 'b> {
     pricing: &'b Pricing<'a>,
     units: BTreeMap<usize, Vec<i64>>,
@@ -242,7 +241,7 @@ struct Fitting<'a, 'b> {
     loads: Vec<i128>,
 }
 
-/// A change that is weighed: its cost per gram (micro, times 1,024), the item, its lane, the units.
+/// A candidate change: cost per gram (micro, times 1,024), item, lane, units.
 type Change = (i128, usize, usize, i64);
 
 impl<'a, 'b> Fitting<'a, 'b> {
@@ -292,7 +291,7 @@ impl<'a, 'b> Fitting<'a, 'b> {
         self.loads[lane.lane] += i128::from(change) * i128::from(self.pricing.request.items[item].grams_each);
     }
 
-    /// Takes packs off a lane, those first that are worth least per gram, until its truck takes the rest.
+    /// Removes packs from a lane until the rest fits its truck, the lowest value per gram first.
     fn unload(&mut self, lane: usize) {
         let capacity = i128::from(self.pricing.request.lanes[lane].capacity_grams.unwrap_or(0));
         let less = |units: i64, of: &super::item::ItemLane| of.allowed(units - of.pack) - units;
@@ -341,7 +340,7 @@ impl<'a, 'b> Fitting<'a, 'b> {
         Some(self.change(item, at, change)).filter(|(cost, ..)| *cost < 0)
     }
 
-    /// Adds packs while one saves anything, those first that save most per gram.
+    /// Adds packs as long as they save anything, the highest saving per gram first.
     fn fill(&mut self) {
         let mut heap = BinaryHeap::new();
         for (item, problem) in &self.pricing.active {

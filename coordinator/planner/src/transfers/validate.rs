@@ -1,4 +1,4 @@
-//! Checks of a request before anything is computed. Every refusal names its field.
+//! Validates a request before anything is computed. Every refusal names its field.
 
 use std::collections::BTreeSet;
 

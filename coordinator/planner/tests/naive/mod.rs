@@ -96,7 +96,7 @@ pub fn best(request: &Request) -> i128 {
     plans.into_iter().map(|(cost, _)| cost).min().expect("nothing need move")
 }
 
-/// Fails when a plan breaks a rule, or does not cost what it says.
+/// Fails when a plan breaks a rule or misstates its cost.
 pub fn keeps_the_rules(request: &Request, plan: &Plan) {
     let mut loads = vec![0; request.lanes.len()];
     let mut total = 0;
