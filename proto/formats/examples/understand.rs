@@ -1,5 +1,4 @@
-//! `understand FILE…` shows the documents that this package finds in files, or the reason of a refusal. Exit status 1:
-//! a file was refused.
+//! `understand FILE…` prints the documents that this package finds in each file, or why the file is refused. Exit status 1: a file was refused.
 
 use std::process::ExitCode;
 

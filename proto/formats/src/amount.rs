@@ -6,7 +6,7 @@ use stockmesh_types::{Currency, Money};
 /// Minor units of an amount like `336.9`, `-12` or `+3.50`.
 ///
 /// # Errors
-/// It is no number, or has more decimals than the currency.
+/// The text is not a number, or has more decimals than the currency.
 pub(crate) fn minor(text: &str, currency: Currency) -> Result<i64, String> {
     let value = number(text)?;
     let digits = currency.digits();
@@ -19,7 +19,7 @@ pub(crate) fn minor(text: &str, currency: Currency) -> Result<i64, String> {
     whole.ok_or_else(|| format!("{text:?} is beyond any amount"))
 }
 
-/// The same with a comma before its decimals, as in `9,` and `9,50`.
+/// Like [`minor`], with a decimal comma, as in `9,` and `9,50`.
 ///
 /// # Errors
 /// The errors of [`minor`].
@@ -28,7 +28,7 @@ pub(crate) fn minor_with_comma(text: &str, currency: Currency) -> Result<i64, St
     minor(plain.trim_end_matches('.'), currency)
 }
 
-/// A number without the zeros behind it.
+/// Parses a number and drops its trailing zeros.
 ///
 /// # Errors
 /// It is none.
@@ -42,14 +42,14 @@ pub(crate) fn number(text: &str) -> Result<Decimal, String> {
 /// Parts per million of a percentage like `7` or `5.5`.
 ///
 /// # Errors
-/// It is no percentage from 0 to 100.
+/// The text is not a percentage from 0 to 100.
 pub(crate) fn percent(text: &str) -> Result<u32, String> {
     let ppm = number(text)?.checked_mul(Decimal::from(10_000)).unwrap_or(Decimal::MAX).normalize();
     let whole = u32::try_from(ppm).ok().filter(|whole| *whole <= 1_000_000 && ppm.scale() == 0);
     whole.ok_or_else(|| format!("{text:?} is no percentage from 0 to 100"))
 }
 
-/// An amount for people.
+/// Formats an amount for display.
 pub(crate) fn shown(minor: i64, currency: Currency) -> String {
     Money { currency, minor }.to_string()
 }

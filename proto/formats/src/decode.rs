@@ -7,10 +7,10 @@ use stockmesh_tables::Fault;
 use crate::banks::is_mt940;
 use crate::x12::is_x12;
 
-/// Bytes in which a file says what it is.
+/// Leading bytes that are searched for a declared encoding.
 const HEADER: usize = 400;
 
-/// Text, and how it was read where that is not certain.
+/// Decoded text, with a note on the encoding if that is uncertain.
 pub(crate) struct Decoded {
     pub text: String,
     pub note: Option<String>,
@@ -19,7 +19,7 @@ pub(crate) struct Decoded {
 /// Reads the bytes of a file as text.
 ///
 /// # Errors
-/// The file is empty, no text, or in an encoding that it does not name.
+/// The file is empty, is not text, or uses an undeclared encoding.
 pub(crate) fn text(bytes: Vec<u8>) -> Result<Decoded, Fault> {
     let is_utf16 = bytes.starts_with(&[0xff, 0xfe]) || bytes.starts_with(&[0xfe, 0xff]) || bytes.get(1) == Some(&0);
     if is_utf16 || std::str::from_utf8(&bytes).is_ok() {

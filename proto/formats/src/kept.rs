@@ -1,5 +1,4 @@
-//! Choices that people make once and keep in a file: the owner of an account number, the item behind a name, the
-//! meaning of a column.
+//! Import choices that people make once and save in a file: who owns an account number, which item a name means, what a column holds.
 //!
 //! Both programs that read files use the same choices. The choices contain no amounts, and nothing personal.
 
@@ -8,11 +7,11 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use stockmesh_tables::{Columns, Fault};
 
-/// Everything that is kept.
+/// All saved choices.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Kept {
-    /// Text before the number of each order of the shop, when several shops have the same numbers.
+    /// Prefix for the shop's order numbers, for when several shops use the same numbers.
     pub order_prefix: String,
     /// Accounts of banks, by their number as statements write it, without blanks.
     pub accounts: BTreeMap<String, Paid>,
@@ -20,9 +19,9 @@ pub struct Kept {
     pub providers: BTreeMap<String, Paid>,
     /// Suppliers, by their tax number, or by their name.
     pub suppliers: BTreeMap<String, Supplier>,
-    /// Items, by the name, number or barcode that others write.
+    /// Items, by the name, number or barcode that other systems use.
     pub items: BTreeMap<String, String>,
-    /// Tables of banks, by a name for people.
+    /// Layouts of banks' tables, by display name.
     pub tables: BTreeMap<String, BankTable>,
 }
 
@@ -43,22 +42,22 @@ pub struct Paid {
 pub struct Supplier {
     /// Reference, as purchase orders have it.
     pub supplier: String,
-    /// Legal entity that it bills; empty: said each time.
+    /// Legal entity that the supplier bills; empty: given with each import.
     #[serde(default)]
     pub entity: String,
-    /// Account of lines that are on no purchase order; empty: said each time.
+    /// Account for lines that are on no purchase order; empty: given with each import.
     #[serde(default)]
     pub account: String,
 }
 
-/// Columns of a bank's table, as its heading names them. Empty: it has none.
+/// Columns of a bank's table, by their names in its heading. An empty name means that the table has no such column.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct BankTable {
     /// Day of booking.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub date: String,
-    /// Amount: what went out is negative.
+    /// Amount; negative for outgoing money.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub amount: String,
     /// Outgoing amount, where it has a column of its own.
@@ -67,7 +66,7 @@ pub struct BankTable {
     /// Incoming amount, likewise.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub credit: String,
-    /// Balance behind the row.
+    /// Balance after the row.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub balance: String,
     /// Currency.
@@ -95,7 +94,7 @@ impl Kept {
         stockmesh_tables::document(bytes)
     }
 
-    /// The item that one of some names means; the first that is known.
+    /// Returns the item of the first known name in `names`.
     #[must_use]
     pub fn item<'a>(&'a self, names: &[&str]) -> Option<&'a str> {
         names.iter().find_map(|name| self.items.get(name.trim())).map(String::as_str)
@@ -109,7 +108,7 @@ impl Kept {
 }
 
 impl BankTable {
-    /// From pairs of a field and a column, as a command line has them.
+    /// Builds a layout from (field, column) pairs, as given on a command line.
     ///
     /// # Errors
     /// A field is not known, or date or amount is missing.
@@ -143,7 +142,7 @@ impl BankTable {
         Ok(table)
     }
 
-    /// Its columns, all of which a file must have.
+    /// Calls `work` with the layout's columns, all of which are required.
     pub(crate) fn with_columns<T>(&self, work: impl FnOnce(&Columns<'_>) -> T) -> T {
         let Self { date, amount, debit, credit, balance, currency, account, reference, state, text } = self;
         fn named<'a>(columns: &[&'a String]) -> Vec<&'a str> {

@@ -10,8 +10,8 @@
 //!
 //! Documents of warehouses ([`x12`]) are read and written for partners who exchange files.
 //!
-//! A file is read by the rules of its format, whatever its name. Totals that it states are compared with its rows. The result is either the
-//! same as for a clean file of the same content, or a refusal that names line and cause.
+//! A file is read by the rules of its format, whatever its name. Its stated totals are checked against its rows. A file either gives the same result
+//! as a clean file with the same content, or is refused with line and cause.
 //!
 //! Must not know: files, services, the books, what people decide about a document.
 
@@ -54,11 +54,11 @@ pub enum Content {
 /// A file that was read.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Understood {
-    /// Name of the format, for people.
+    /// Display name of the format.
     pub format: String,
     /// Documents.
     pub content: Content,
-    /// Parts of the file that are no document, and why: for people.
+    /// Notes for the user on parts of the file that are not documents, with the reason.
     pub notes: Vec<String>,
 }
 
@@ -76,19 +76,19 @@ impl Understood {
     }
 }
 
-/// Characters in which a file says what it is.
+/// Leading characters that are used to recognise a file's format.
 const HEADER: usize = 1_000;
 
-/// Formats that are known, for people whose file is none of them.
+/// List of the known formats, for the message about an unknown format.
 const KNOWN: &str = "known are orders of Shopify and in X12 850; payouts of Shopify Payments, Stripe, PayPal, Adyen and Amazon; \
                      bank statements in CAMT.053, MT940 and OFX, and tables of some banks; invoices in UBL, CII and Factur-X";
 
-/// Reason for which a file gives nothing.
+/// Why a file could not be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unread {
-    /// It is of no known format.
+    /// The format is unknown.
     Unknown(Fault),
-    /// Something is wrong with it: all of it at once, with lines.
+    /// The file has faults. All are listed, with their lines.
     Wrong(Faults),
 }
 
@@ -104,10 +104,10 @@ impl From<Fault> for Unread {
     }
 }
 
-/// Reads a file. `currency` is that of files that name none.
+/// Reads a file. `currency` is the default for files that name none.
 ///
 /// # Errors
-/// It is of no known format, or something is wrong with it: all of it at once, with lines.
+/// The format is unknown, or the file has faults. All are listed, with their lines.
 pub fn understand(bytes: Vec<u8>, kept: &Kept, currency: Option<Currency>) -> Result<Understood, Faults> {
     read(bytes, kept, currency).map_err(|unread| match unread {
         Unread::Unknown(fault) => fault.into(),
@@ -115,7 +115,7 @@ pub fn understand(bytes: Vec<u8>, kept: &Kept, currency: Option<Currency>) -> Re
     })
 }
 
-/// The same, and tells a file of no known format from a faulty one.
+/// Like [`understand`], but distinguishes an unknown format from a faulty file.
 ///
 /// # Errors
 /// See [`Unread`].
@@ -144,7 +144,7 @@ pub fn read(bytes: Vec<u8>, kept: &Kept, currency: Option<Currency>) -> Result<U
     Ok(understood)
 }
 
-/// Reads a table by the columns that it has.
+/// Reads a table in the format that its columns identify.
 fn table(opened: Opened, kept: &Kept, currency: Option<Currency>) -> Result<Understood, Unread> {
     if let Some((name, layout)) = banks::layout_of(&opened, kept) {
         return Ok(banks::table(opened, &name, &layout, currency)?);

@@ -7,7 +7,7 @@ use stockmesh_types::Currency;
 use crate::kept::Kept;
 use crate::{Content, understand};
 
-/// The documents of a file, without the lines on which they stand.
+/// The documents of a file, without their line numbers.
 fn read(bytes: Vec<u8>) -> Result<Content, String> {
     let read = understand(bytes, &Kept::default(), Currency::new("EUR").ok()).map_err(|faults| faults.to_string())?;
     let mut content = read.content;

@@ -1,4 +1,4 @@
-//! Elements of an XML document by their local names, with their lines; and the formats that are XML.
+//! Finds XML elements by local name, with their line numbers, and dispatches to the XML formats.
 
 use std::cell::RefCell;
 
@@ -8,15 +8,15 @@ use stockmesh_types::{BusinessDate, Currency};
 
 use crate::{Understood, amount, banks, invoices};
 
-/// A document, and everything that is wrong with it.
+/// A document, and the faults found in it.
 pub(crate) struct Xml<'a> {
-    /// Where lines begin.
+    /// Offset of each line.
     lines: Vec<usize>,
     faults: RefCell<Vec<Fault>>,
     pub root: Node<'a, 'a>,
 }
 
-/// Children on a path of local names, `/` between them, in the order of the document.
+/// Finds the elements at a `/`-separated path of local names, in document order.
 pub(crate) fn all<'a>(node: Node<'a, 'a>, path: &str) -> Vec<Node<'a, 'a>> {
     let of = |nodes: Vec<Node<'a, 'a>>, name: &str| {
         let children = nodes.into_iter().flat_map(|node| node.children());
@@ -25,7 +25,7 @@ pub(crate) fn all<'a>(node: Node<'a, 'a>, path: &str) -> Vec<Node<'a, 'a>> {
     path.split('/').fold(vec![node], of)
 }
 
-/// The first of them.
+/// Finds the first element at a path.
 pub(crate) fn find<'a>(node: Node<'a, 'a>, path: &str) -> Option<Node<'a, 'a>> {
     all(node, path).into_iter().next()
 }
@@ -40,7 +40,7 @@ pub(crate) fn text<'a>(node: Node<'a, 'a>, path: &str) -> String {
     find(node, path).map(words).unwrap_or_default()
 }
 
-/// The same of the first path that has any.
+/// Text at the first of `paths` that has any.
 pub(crate) fn text_of<'a>(node: Node<'a, 'a>, paths: &[&str]) -> String {
     paths.iter().map(|path| text(node, path)).find(|text| !text.is_empty()).unwrap_or_default()
 }
@@ -66,12 +66,12 @@ impl<'a> Xml<'a> {
         self.faults.borrow_mut().push(Fault::line(self.line(node), message));
     }
 
-    /// Whether anything was wrong so far: totals are compared only when nothing was.
+    /// Whether any fault was found so far. Totals are compared only in a document without faults.
     pub fn has_faults(&self) -> bool {
         !self.faults.borrow().is_empty()
     }
 
-    /// An element that must be there; without it, its place is told.
+    /// Finds a required element. A missing element is reported with its position.
     pub fn must(&self, node: Node<'a, 'a>, path: &str) -> Option<Node<'a, 'a>> {
         let found = find(node, path);
         if found.is_none() {
@@ -85,12 +85,12 @@ impl<'a> Xml<'a> {
         read(&words(node)).map_err(|message| self.wrong(node, format!("{name}: {message}"))).ok()
     }
 
-    /// An amount that must be there, minor units; 0 where it is wrong.
+    /// Reads a required amount, in minor units; 0 if the amount is faulty.
     pub fn amount(&self, node: Node<'a, 'a>, path: &str, currency: Currency) -> i64 {
         self.must(node, path).and_then(|node| self.amount_of(node, currency)).unwrap_or(0)
     }
 
-    /// An amount that may be missing: 0.
+    /// Reads an optional amount; 0 if it is missing.
     pub fn amount_or_0(&self, node: Node<'a, 'a>, path: &str, currency: Currency) -> i64 {
         find(node, path).and_then(|node| self.amount_of(node, currency)).unwrap_or(0)
     }
@@ -110,7 +110,7 @@ impl<'a> Xml<'a> {
         Currency::entered(code.trim()).map_err(|reject| self.wrong(node, reject.message)).ok()
     }
 
-    /// A day, as `2026-12-31`, with a time behind it or without, or as `20261231`.
+    /// Parses a day: `2026-12-31`, with or without a time, or `20261231`.
     pub fn day(&self, node: Node<'a, 'a>) -> Option<BusinessDate> {
         self.read(node, |text| {
             let short = text.len() == 8 && text.bytes().all(|byte| byte.is_ascii_digit());
@@ -123,7 +123,7 @@ impl<'a> Xml<'a> {
         })
     }
 
-    /// A value, unless anything was wrong.
+    /// Returns the value, or the faults if there are any.
     pub fn finish<T>(self, value: Option<T>) -> Result<T, Faults> {
         let mut faults = self.faults.into_inner();
         faults.sort();
@@ -135,10 +135,10 @@ impl<'a> Xml<'a> {
     }
 }
 
-/// Reads an XML document by its root. `wrapped_in` names a format in which it stood.
+/// Reads an XML document in the format that its root identifies. `wrapped_in` names the format that contained the document.
 ///
 /// # Errors
-/// It is no XML, of no known format, or something is wrong with it.
+/// The text is not XML, is of no known format, or has faults.
 pub(crate) fn read(text: &str, wrapped_in: &str) -> Result<Understood, Faults> {
     let document = Document::parse(text).map_err(|error| {
         let told = error.to_string();

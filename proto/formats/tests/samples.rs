@@ -1,5 +1,5 @@
-//! Every sample is read right, or refused with the cause. Samples that can't be part of the repository are looked for in `$STOCKMESH_DATA/formats`, or in
-//! `../shared/data/formats`.
+//! Every sample is read correctly, or refused with the cause. Samples that can't be part of the repository are looked for in
+//! `$STOCKMESH_DATA/formats`, or in `../shared/data/formats`.
 
 use std::path::PathBuf;
 
@@ -20,7 +20,7 @@ fn own(name: &str) -> Vec<u8> {
     std::fs::read(format!("{}/samples/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap()
 }
 
-/// A sample that stands beside the repository; none: it does not.
+/// Reads a sample that is kept outside the repository; `None`: the sample is absent.
 fn beside(name: &str) -> Option<Vec<u8>> {
     let shared = || PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../shared/data");
     let folder = std::env::var_os("STOCKMESH_DATA").map_or_else(shared, PathBuf::from);
@@ -53,7 +53,7 @@ fn invoice(name: &str) -> Invoice {
     }
 }
 
-/// Amounts of an account between its balances.
+/// A statement's opening balance, entry amounts and closing balance.
 fn flow(statement: &Statement) -> (Option<i64>, Vec<i64>, Option<i64>) {
     let amounts = statement.entries.iter().map(|entry| entry.amount_minor).collect();
     (statement.opening_minor, amounts, statement.closing_minor())

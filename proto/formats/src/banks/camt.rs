@@ -1,7 +1,7 @@
 //! CAMT.053 (ISO 20022), versions 2 to 13: amounts are unsigned, and `CdtDbtInd` gives the sign. Only booked entries are read.
 //!
-//! Sources disagree whether `RvslInd` inverts the sign again: the closing balance decides. An entry that stands for several payments is
-//! split when they add up to it.
+//! Sources disagree on whether `RvslInd` inverts the sign again, so the closing balance decides. A batch entry is split into its payments if they add
+//! up to its amount.
 
 use roxmltree::Node;
 use stockmesh_tables::Faults;
@@ -11,10 +11,10 @@ use super::{Entry, Statement, joined, sum, unbalanced};
 use crate::xml::{Xml, all, find, is_true, text, text_of, words};
 use crate::{Content, Understood};
 
-/// References that say that there is none.
+/// Placeholders that mean "no reference".
 const NO_REFERENCE: [&str; 3] = ["NOTPROVIDED", "NOT PROVIDED", "NONREF"];
 
-/// Entries that were passed over.
+/// Entries that were skipped.
 #[derive(Default)]
 struct PassedOver {
     not_booked: usize,
@@ -49,7 +49,7 @@ fn sign(xml: &Xml<'_>, node: Node<'_, '_>) -> i64 {
     }
 }
 
-/// The day of an element that has a date or a moment.
+/// The day of an element that holds a date or a timestamp.
 fn day<'a>(xml: &Xml<'a>, node: Node<'a, 'a>, path: &str) -> Option<BusinessDate> {
     let within = find(node, path)?;
     xml.day(find(within, "Dt").or_else(|| find(within, "DtTm"))?)
@@ -124,7 +124,7 @@ fn statement<'a>(xml: &Xml<'a>, node: Node<'a, 'a>, passed: &mut PassedOver) -> 
     Some(Statement { line, account, currency, from, to, opening_minor: Some(opening.minor), entries })
 }
 
-/// The entries that an element stands for: one, or the payments that it adds up. `only_day`: of a statement of one day.
+/// Reads an element as one entry, or as the payments of its batch. `only_day` is the date of a one-day statement.
 fn read_entry<'a>(xml: &Xml<'a>, node: Node<'a, 'a>, currency: Currency, only_day: Option<BusinessDate>) -> Vec<Entry> {
     let amount_minor = sign(xml, node) * xml.amount(node, "Amt", currency);
     let named = day(xml, node, "BookgDt").or_else(|| day(xml, node, "ValDt"));
@@ -147,7 +147,7 @@ fn read_entry<'a>(xml: &Xml<'a>, node: Node<'a, 'a>, currency: Currency, only_da
     }
 }
 
-/// Amount of one payment of an entry, in the account's currency; none: it is not said.
+/// Amount of one payment of an entry, in the account's currency; `None`: not stated.
 fn part_minor<'a>(details: Node<'a, 'a>, of_entry: i64, currency: Currency) -> Option<i64> {
     let mut amounts = ["Amt", "AmtDtls/TxAmt/Amt"].iter().filter_map(|path| find(details, path));
     let amount = amounts.find(|node| node.attribute("Ccy") == Some(currency.code()))?;
@@ -159,7 +159,7 @@ fn part_minor<'a>(details: Node<'a, 'a>, of_entry: i64, currency: Currency) -> O
     })
 }
 
-/// Reference and text of an entry: what was written with the payment, the other party, then the bank's words.
+/// Reference and text of an entry. The text is the remittance information, then the counterparty, then the bank's own description.
 fn said<'a>(entry: Node<'a, 'a>, details: &[Node<'a, 'a>], came_in: bool) -> (String, String) {
     let (mut reference, mut parts) = (String::new(), Vec::<String>::new());
     for one in details {

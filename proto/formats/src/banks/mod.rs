@@ -1,4 +1,4 @@
-//! Statements of banks: CAMT.053, MT940, OFX and banks' own tables, all as one kind of statement.
+//! Reads bank statements (CAMT.053, MT940, OFX and banks' own tables) into one common form.
 //!
 //! The opening balance plus the entries must equal the closing balance. This check also settles ambiguities of a format.
 
@@ -24,7 +24,7 @@ pub struct Entry {
     pub line: u64,
     /// Day of booking.
     pub date: BusinessDate,
-    /// Minor units: positive came in.
+    /// Minor units; positive for incoming money.
     pub amount_minor: i64,
     /// The customer's reference; empty: none.
     pub reference: String,
@@ -35,9 +35,9 @@ pub struct Entry {
 /// Entries of an account over some days.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Statement {
-    /// Line of the file on which it begins.
+    /// Line of the file on which the statement begins.
     pub line: u64,
-    /// Account, as the bank writes it, without blanks; empty: the file does not say it.
+    /// Account number as the bank writes it, without blanks; empty: not stated.
     pub account: String,
     /// Currency.
     pub currency: Currency,
@@ -45,7 +45,7 @@ pub struct Statement {
     pub from: BusinessDate,
     /// Last day.
     pub to: BusinessDate,
-    /// Balance before the first entry, minor units; none: the file does not say it.
+    /// Balance before the first entry, in minor units; `None`: not stated.
     pub opening_minor: Option<i64>,
     /// Entries, the oldest first.
     pub entries: Vec<Entry>,
@@ -58,7 +58,7 @@ impl Statement {
         sum(&self.entries)
     }
 
-    /// Balance behind the last entry, where the file says any.
+    /// Balance after the last entry, if the file states a balance.
     #[must_use]
     pub fn closing_minor(&self) -> Option<i64> {
         self.opening_minor.map(|opening| opening.saturating_add(self.sum_minor()))
@@ -69,7 +69,7 @@ fn sum(entries: &[Entry]) -> i64 {
     entries.iter().fold(0, |sum, entry| sum.saturating_add(entry.amount_minor))
 }
 
-/// The message when opening balance and entries don't give the closing one.
+/// The error for an opening balance and entries that don't add up to the closing balance.
 fn unbalanced(line: u64, (opening, sum, closing): (i64, i64, i64), currency: Currency) -> Fault {
     let [opening_text, sum_text, closing_text, found] =
         [opening, sum, closing, opening.saturating_add(sum)].map(|minor| shown(minor, currency));
@@ -80,10 +80,10 @@ fn unbalanced(line: u64, (opening, sum, closing): (i64, i64, i64), currency: Cur
     Fault::line(line, message)
 }
 
-/// Puts statements of one account together, each of which begins where another ends.
+/// Joins consecutive statements of one account.
 ///
 /// # Errors
-/// One is missing between them.
+/// A statement is missing in between.
 fn joined(statements: Vec<Statement>) -> Result<Vec<Statement>, Faults> {
     let mut accounts: Vec<Vec<Statement>> = Vec::new();
     for statement in statements {
@@ -124,7 +124,7 @@ fn joined(statements: Vec<Statement>) -> Result<Vec<Statement>, Faults> {
     if faults.is_empty() { Ok(all) } else { Err(Faults(faults)) }
 }
 
-/// The first statement that does not begin where the one before it ends.
+/// Finds the first statement that does not begin where its predecessor ends.
 fn gap(statements: &[Statement]) -> Option<Fault> {
     statements.windows(2).find_map(|pair| {
         let [one, next] = pair else { return None };

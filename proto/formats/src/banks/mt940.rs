@@ -1,4 +1,5 @@
-//! MT940 (SWIFT): fields that begin with `:61:`, decimal commas (`D9,`), marks `C`, `D`, `RC` and `RD`, text that is wrapped anywhere.
+//! MT940 (SWIFT). Fields begin with a tag like `:61:`. Amounts have decimal commas (`D9,`) and the marks `C`, `D`, `RC` and `RD`. Text may be wrapped
+//! anywhere.
 
 use stockmesh_tables::{Fault, Faults};
 use stockmesh_types::{BusinessDate, Currency};
@@ -7,13 +8,13 @@ use super::{Entry, Statement, joined, unbalanced};
 use crate::amount::minor_with_comma;
 use crate::{Content, Understood};
 
-/// Length at which banks wrap a line of text: a shorter one ends with its word.
+/// Length at which banks wrap text. A shorter line ends at a word boundary.
 const WRAPPED: usize = 64;
 
-/// References that say that there is none, or that it stands in the text.
+/// Placeholders that mean "no reference" or "see the text".
 const NO_REFERENCE: [&str; 6] = ["NONREF", "EREF", "PREF", "MREF", "NOTPROVIDED", "KREF+"];
 
-/// Fields that may stand behind a text. Any other tag there is text that was wrapped before a colon.
+/// Fields that may follow a text field. Any other apparent tag there is text that was wrapped before a colon.
 const BEHIND_TEXT: [&str; 10] = ["20", "60F", "60M", "61", "62F", "62M", "64", "65", "86", "NS"];
 
 /// A field, with the lines of its text.
@@ -35,15 +36,15 @@ fn has_field(text: &str, tags: &[&str]) -> bool {
     text.lines().any(|line| begins(line.trim()).is_some_and(|(tag, _)| tags.contains(&tag)))
 }
 
-/// Whether a text has the balance that every such statement begins with, or the floor limit of its sibling MT942.
+/// Whether a text has the opening balance of an MT940 statement, or the floor limit of the related MT942.
 pub(crate) fn is_mt940(text: &str) -> bool {
     has_field(text, &["60F", "60M", "34F"])
 }
 
-/// Fields of each message. Lines between messages belong to none.
+/// Splits a text into messages and their fields. Lines between messages are ignored.
 ///
 /// # Errors
-/// A balance or an entry stands there.
+/// A balance or an entry lies outside any message.
 fn messages(text: &str) -> Result<Vec<Vec<Field<'_>>>, Fault> {
     let mut messages: Vec<Vec<Field<'_>>> = Vec::new();
     let (mut is_over, mut is_closed) = (true, false);
@@ -105,7 +106,7 @@ fn day(text: &str) -> Option<BusinessDate> {
     BusinessDate::parse(&format!("20{}-{}-{}", &digits[..2], &digits[2..4], &digits[4..])).ok()
 }
 
-/// Day of value. Banks that count thirty days to each month end February on the thirtieth.
+/// Parses a value date. Banks that count thirty days in every month end February on the thirtieth.
 fn value_day(text: &str) -> Option<BusinessDate> {
     let last = || {
         let year = text.get(..2).filter(|_| matches!(text.get(2..6), Some("0229" | "0230")))?;
@@ -114,7 +115,7 @@ fn value_day(text: &str) -> Option<BusinessDate> {
     day(text).or_else(last)
 }
 
-/// Splits a mark of credit or debit off: its sign, and what follows.
+/// Splits off a credit or debit mark. Returns its sign and the remaining text.
 fn signed(text: &str) -> Option<(i64, &str)> {
     let marks = [("RC", -1), ("RD", 1), ("C", 1), ("D", -1)];
     marks.into_iter().find_map(|(mark, sign)| Some((sign, text.strip_prefix(mark)?)))
@@ -172,7 +173,7 @@ fn statement(fields: &[Field<'_>]) -> Result<Statement, Fault> {
     })
 }
 
-/// `2601310131D9,N192NONREF//17`: day of value, day of booking, mark, amount, kind, references.
+/// `2601310131D9,N192NONREF//17`: value date, booking date, mark, amount, kind, references.
 fn entry(field: &Field<'_>, currency: Currency) -> Result<Entry, Fault> {
     let text = field.text.first().copied().unwrap_or_default();
     let wrong = || Fault::line(field.line, format!("{text:?} is no entry like 2601310131D9,50NTRFNONREF"));
@@ -196,7 +197,7 @@ fn entry(field: &Field<'_>, currency: Currency) -> Result<Entry, Fault> {
     Ok(Entry { line: field.line, date, amount_minor: sign * minor, reference: reference.to_owned(), text })
 }
 
-/// The day of `0131` that is next to another day.
+/// Resolves a month and day like `0131` to the date nearest to `value`.
 fn near(value: BusinessDate, digits: &str) -> Option<BusinessDate> {
     let year = value.civil().0;
     let days = (year - 1..=year + 1)
@@ -204,12 +205,12 @@ fn near(value: BusinessDate, digits: &str) -> Option<BusinessDate> {
     days.min_by_key(|day| (day.days() - value.days()).abs())
 }
 
-/// A subfield that begins with the word for its content: `SVWZ+Invoice 4711`.
+/// Whether a subfield begins with a keyword, as in `SVWZ+Invoice 4711`.
 fn is_named(part: &str) -> bool {
     part.len() > 4 && part.as_bytes()[4] == b'+' && part.as_bytes()[..4].iter().all(u8::is_ascii_uppercase)
 }
 
-/// Text of a field: lines put together as they were parted, and subfields of German banks (`?20…`) as text.
+/// Text of a field, with wrapped lines rejoined and the subfields of German banks (`?20…`) turned into plain text.
 fn told(lines: &[&str]) -> String {
     let mut text = String::new();
     for line in lines {

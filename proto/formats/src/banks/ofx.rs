@@ -12,7 +12,7 @@ use crate::{Content, Understood};
 /// Statements of accounts and of cards.
 const STATEMENTS: [&str; 2] = ["STMTRS", "CCSTMTRS"];
 
-/// An element with the text behind it.
+/// An element and the text that follows it.
 struct Tag<'a> {
     line: u64,
     name: &'a str,
@@ -35,7 +35,7 @@ fn unescaped(value: &str) -> String {
     entities.into_iter().fold(plain, |text, (entity, sign)| text.replace(entity, sign))
 }
 
-/// Text in which sections of plain characters are written like all others.
+/// Rewrites CDATA sections as ordinary text.
 fn without_cdata(text: &str) -> String {
     let mut parts = text.split("<![CDATA[");
     let mut plain = parts.next().unwrap_or_default().to_owned();
@@ -117,7 +117,7 @@ impl Draft {
     }
 }
 
-/// Reads the statements of a file. `currency` is that of statements that name none.
+/// Reads the statements of a file. `currency` is the default for statements that name none.
 pub(crate) fn ofx(text: &str, currency: Option<Currency>) -> Result<Understood, Faults> {
     let text = without_cdata(text);
     let tags: Vec<Tag<'_>> = tags(&text).collect();
@@ -145,7 +145,7 @@ pub(crate) fn ofx(text: &str, currency: Option<Currency>) -> Result<Understood, 
     Ok(understood.note(of_securities, format_args!("left out, statements of securities")))
 }
 
-/// Code and words of the first error that the bank reports.
+/// Code and message of the first error that the bank reports.
 fn error(tags: &[Tag<'_>]) -> Option<String> {
     let is_error = |tag: &Tag<'_>| tag.name == "SEVERITY" && tag.value == "ERROR";
     let status = tags.split(|tag| tag.name == "STATUS").find(|status| status.iter().any(is_error))?;

@@ -10,7 +10,7 @@ use crate::amount::shown;
 use crate::kept::{BankTable, Kept};
 use crate::{Content, Understood};
 
-/// Tables that are known: name, and what each column is.
+/// Built-in layouts: a name, and the meaning of each column.
 const KNOWN: [(&str, &[(&str, &str)]); 7] = [
     (
         "Sparkasse",
@@ -91,7 +91,7 @@ const KNOWN: [(&str, &[(&str, &str)]); 7] = [
 /// Words for an entry that is not booked yet.
 const PENDING: [&str; 5] = ["vorgemerkt", "pending", "en attente", "in behandeling", "pendiente"];
 
-/// The layout whose columns a file has: one that people keep, or one that is known.
+/// Finds the layout that matches a file's columns, among the saved and the built-in layouts.
 pub(crate) fn layout_of(opened: &Opened, kept: &Kept) -> Option<(String, BankTable)> {
     let known = KNOWN.iter().filter_map(|(name, pairs)| {
         let layout = BankTable::of(pairs.iter().copied()).ok()?;
@@ -109,7 +109,7 @@ struct Booked {
     balance_minor: Option<i64>,
 }
 
-/// Reads the entries of a table. `currency` is theirs when no column says it.
+/// Reads the entries of a table. `currency` is the default when no column names a currency.
 pub(crate) fn table(
     opened: Opened,
     name: &str,
@@ -146,7 +146,7 @@ pub(crate) fn table(
     Ok(understood)
 }
 
-/// A row; none: it is not booked yet.
+/// Reads a row; `None`: the entry is not booked yet.
 fn booked(row: &Row<'_>, layout: &BankTable, given: Option<Currency>) -> Option<Booked> {
     let BankTable { date, amount, debit, credit, balance, currency, account, reference, state, text } = layout;
     let words = |column: &String| {

@@ -12,10 +12,10 @@ use crate::Understood;
 use crate::amount::{number, percent};
 use crate::xml::{Xml, all, find, is_true, text, words};
 
-/// Lines that add up others, or tell something: the lines below them have the goods.
+/// Kinds of line that carry no goods: groups, whose goods are on the lines below them, and information.
 const NO_GOODS: [&str; 2] = ["GROUP", "INFORMATION"];
 
-/// Reads an invoice. `syntax` is its name for people.
+/// Reads an invoice. `syntax` is the format's display name.
 pub(crate) fn cii(xml: Xml<'_>, syntax: &str) -> Result<Understood, Faults> {
     let (read, type_code) = (invoice(&xml), text(xml.root, "ExchangedDocument/TypeCode"));
     Ok(understood(xml.finish(read)?, syntax, &type_code))

@@ -24,7 +24,7 @@ const PIECES: [&str; 8] = ["C62", "EA", "H87", "NAR", "PCE", "PCS", "XPP", "XUN"
 /// Types of documents that are credit notes, by EN 16931.
 const CREDIT_NOTES: [&str; 11] = ["81", "83", "261", "262", "296", "308", "381", "396", "420", "458", "532"];
 
-/// The type of an invoice that stands in place of an earlier one.
+/// Document type of an invoice that replaces an earlier invoice.
 const CORRECTION: &str = "384";
 
 /// A party of an invoice.
@@ -64,7 +64,7 @@ pub struct InvoiceLine {
 }
 
 impl InvoiceLine {
-    /// Quantity in single pieces; none: it is measured, or counted by packs.
+    /// Quantity in single pieces; `None`: the goods are measured, or counted in packs.
     #[must_use]
     pub fn pieces(&self) -> Option<i64> {
         let is_whole = self.quantity.normalize().scale() == 0 && PIECES.contains(&self.unit.as_str());
@@ -88,7 +88,7 @@ pub struct InvoiceTax {
     pub category: String,
     /// Rate, parts per million.
     pub rate_ppm: u32,
-    /// Amount that it is on, minor units.
+    /// Taxable amount, minor units.
     pub taxable_minor: i64,
     /// Tax, minor units.
     pub tax_minor: i64,
@@ -97,13 +97,13 @@ pub struct InvoiceTax {
 /// An invoice or credit note.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Invoice {
-    /// The supplier's number of it.
+    /// The supplier's invoice number.
     pub number: String,
-    /// It is a credit note: all amounts are in the buyer's favour.
+    /// Whether this is a credit note, whose amounts are all in the buyer's favour.
     pub is_credit_note: bool,
     /// The supplier's date.
     pub date: BusinessDate,
-    /// Day by which it is to be paid; none: it does not say.
+    /// Due date; `None`: not stated.
     pub due: Option<BusinessDate>,
     /// Currency.
     pub currency: Currency,
@@ -119,12 +119,12 @@ pub struct Invoice {
     pub taxes: Vec<InvoiceTax>,
     /// Total with tax, minor units.
     pub total_minor: i64,
-    /// Paid before, minor units.
+    /// Prepaid amount, minor units.
     pub prepaid_minor: i64,
 }
 
 impl Invoice {
-    /// Authority behind its taxes: the country of the supplier's tax number, or of its address.
+    /// The authority that levies the invoice's taxes: the country of the supplier's tax number, or of the supplier's address.
     #[must_use]
     pub fn levied_by(&self) -> String {
         let Party { tax_id, country, .. } = &self.seller;
@@ -132,7 +132,7 @@ impl Invoice {
         jurisdiction(of_number.unwrap_or(country))
     }
 
-    /// Lines of positive amounts that come to the same sum: what is given on the whole invoice, or on a line of its own, lowers all others in
+    /// Returns positive lines and charges with the same total. Invoice-level allowances and negative lines are spread over the other lines in
     /// proportion.
     #[must_use]
     pub fn billed(&self) -> (Vec<InvoiceLine>, Vec<Adjustment>) {
@@ -153,7 +153,7 @@ impl Invoice {
     }
 }
 
-/// An invoice with its name for people.
+/// Wraps an invoice with the display name of its format.
 fn understood(invoice: Invoice, syntax: &str, type_code: &str) -> Understood {
     let kind = if invoice.is_credit_note { "credit note" } else { "invoice" };
     let mut understood = Understood::new(&format!("{kind} in {syntax}"), Content::Invoice(Box::new(invoice)));
@@ -170,11 +170,11 @@ struct Totals {
     net_minor: i64,
     tax_minor: i64,
     total_minor: i64,
-    /// `None`: the invoice does not say it.
+    /// `None`: not stated.
     due_minor: Option<i64>,
 }
 
-/// Takes up what was rounded on the whole invoice, as an adjustment without tax. Some suppliers have it in their total already.
+/// Adds the invoice's rounding amount as an adjustment without tax. Some suppliers already include it in their total.
 fn round(adjustments: &mut Vec<Adjustment>, totals: &mut Totals, rounded_minor: i64) {
     if rounded_minor == 0 {
         return;
@@ -186,7 +186,7 @@ fn round(adjustments: &mut Vec<Adjustment>, totals: &mut Totals, rounded_minor: 
     adjustments.push(Adjustment { reason: "Rounding".to_owned(), net_minor: rounded_minor });
 }
 
-/// Compares what an invoice states with its parts.
+/// Compares an invoice's stated totals with the sums of its parts.
 fn check_totals<'a>(xml: &Xml<'a>, at: Node<'a, 'a>, invoice: &Invoice, totals: &Totals) {
     let lines: i64 = invoice.lines.iter().map(|line| line.net_minor).sum();
     let net = lines + invoice.adjustments.iter().map(|one| one.net_minor).sum::<i64>();

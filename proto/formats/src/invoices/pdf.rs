@@ -1,4 +1,4 @@
-//! The invoice within a PDF (Factur-X, ZUGFeRD): a file embedded in it, as a stream that is plain or deflated.
+//! Extracts the invoice from a PDF (Factur-X, ZUGFeRD). The invoice is an embedded file, stored as a plain or deflated stream.
 //!
 //! The streams are searched one by one for the invoice. Pages and the object table are ignored.
 
@@ -7,21 +7,21 @@ use std::io::Read;
 use flate2::read::ZlibDecoder;
 use stockmesh_tables::Fault;
 
-/// How a PDF begins, within its first bytes.
+/// Signature of a PDF, found within its first bytes.
 const BEGINS: &[u8] = b"%PDF-";
 const HEADER: usize = 1_024;
-/// The root element of such an invoice, and of the first version, which is refused by its name.
+/// Root elements of an embedded invoice: the current root, and that of the first version, which is refused by name.
 const ROOTS: [&[u8]; 2] = [b"CrossIndustryInvoice", b"CrossIndustryDocument"];
-/// Bytes of a stream in which the root stands: comments may come before it.
+/// Leading bytes of a stream that are searched for the root element. Comments may precede the root.
 const LOOKED_AT: usize = 64 * 1_024;
-/// Bytes of the largest invoice.
+/// Maximum size of an invoice, in bytes.
 const MOST: u64 = 64 << 20;
 
 fn position(bytes: &[u8], wanted: &[u8]) -> Option<usize> {
     bytes.windows(wanted.len()).position(|window| window == wanted)
 }
 
-/// Whether XML begins here whose root is that of an invoice. Descriptions of the PDF (XMP) name it as well.
+/// Whether the bytes begin an XML document with an invoice's root element. The PDF's metadata (XMP) mentions that element too.
 fn is_invoice(begins: &[u8]) -> bool {
     let text = begins.strip_prefix(b"\xef\xbb\xbf").unwrap_or(begins).trim_ascii_start();
     text.starts_with(b"<")
@@ -36,10 +36,10 @@ fn inflated(stream: &[u8], most: u64) -> Vec<u8> {
     plain
 }
 
-/// The invoice in a PDF; none: the file is no PDF.
+/// Extracts the invoice from a PDF; `None`: the file is not a PDF.
 ///
 /// # Errors
-/// It is a PDF without one.
+/// The PDF contains no invoice.
 pub(crate) fn embedded(bytes: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
     if position(&bytes[..bytes.len().min(HEADER)], BEGINS).is_none() {
         return Ok(None);

@@ -1,4 +1,4 @@
-//! Orders of shops, and of retailers ([`x12`]). Shopify writes a row for each line of goods, and the order itself on its first row.
+//! Orders from web shops and from retailers ([`x12`]). Shopify writes one row per order line, with the order's own fields on the first row.
 //!
 //! The total reveals whether prices include tax. An order-level discount is spread over its lines. Totals have to match the lines. An order
 //! whose totals differ is marked with the reason; the other orders are still read.
@@ -16,7 +16,7 @@ use crate::{Content, Understood};
 use prices::priced;
 pub(crate) use x12::x12;
 
-/// Columns by which such a table is known. It needs others as well.
+/// Columns that identify such a table. Reading it needs further columns.
 pub(crate) const KNOWN_BY: Columns<'static> = Columns {
     needed: &["Name", "Financial Status", "Lineitem quantity", "Lineitem name"],
     optional: &[],
@@ -113,20 +113,20 @@ const TAXES: [(&str, &str); 5] = [
 /// State of an order in the shop.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum State {
-    /// It is to be shipped.
+    /// To be shipped.
     Open,
-    /// It is over: cancelled, refunded, shipped.
+    /// Finished: cancelled, refunded or shipped.
     History(&'static str),
-    /// It is not paid yet, and nothing says that it may be sent before.
+    /// Not paid yet, and nothing allows shipping before payment.
     Unpaid,
-    /// It can't be taken as it is: the reason, with its line.
+    /// Can't be imported as it is. Holds the reason and its line.
     Wrong(Fault),
 }
 
 /// When an order is paid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Paid {
-    /// When it was placed.
+    /// When the order was placed.
     Before,
     /// When goods leave.
     OnShipment,
@@ -168,9 +168,9 @@ pub struct ShopLine {
     pub quantity: i64,
     /// Price of all units before discounts, minor units, as the customer saw it.
     pub price_minor: i64,
-    /// Discount on it, minor units.
+    /// Discount on the line, minor units.
     pub discount_minor: i64,
-    /// Whether there is tax on it.
+    /// Whether the line is taxed.
     pub is_taxed: bool,
 }
 
@@ -188,7 +188,7 @@ pub struct ShopTax {
 /// An order of a shop.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShopOrder {
-    /// Line of the file on which it begins.
+    /// Line of the file on which the order begins.
     pub line: u64,
     /// Id in the network.
     pub id: String,
@@ -208,11 +208,11 @@ pub struct ShopOrder {
     pub recipient: Person,
     /// Goods that are still to be sent.
     pub lines: Vec<ShopLine>,
-    /// Goods that were sent before.
+    /// Number of lines that were already shipped in full.
     pub sent: usize,
     /// Delivery, minor units, as the customer saw it.
     pub delivery_minor: i64,
-    /// Prices have their taxes in them.
+    /// Whether prices include tax.
     pub taxes_inside: bool,
     /// Taxes.
     pub taxes: Vec<ShopTax>,
@@ -263,7 +263,8 @@ struct Draft {
 }
 
 impl Draft {
-    /// Whether a row that names the whole order once more adds a line to it, as some programs write them: its lines do not make the subtotal yet.
+    /// Whether a row that repeats the order's fields adds a line to this order, as in some programs' exports. It does while the lines fall short of
+    /// the subtotal.
     fn takes(&self, again: &Head, goods: &Goods) -> bool {
         let of = |head: &Head| (head.placed_ms, head.subtotal, head.total);
         let sum: i64 = self.goods.iter().map(|one| one.line.price_minor).sum();
@@ -271,7 +272,7 @@ impl Draft {
     }
 }
 
-/// Text behind the mark that keeps spreadsheets from taking digits for a number.
+/// Strips the mark that keeps spreadsheets from reading digits as a number.
 fn unmarked(text: &str) -> String {
     text.trim().trim_start_matches('\'').to_owned()
 }

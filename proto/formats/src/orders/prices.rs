@@ -6,7 +6,7 @@ use stockmesh_types::share;
 use super::{Goods, Head, Sent, ShopOrder, ShopTax};
 use crate::amount::shown;
 
-/// Works out prices and taxes, and holds them against the totals.
+/// Computes prices and taxes, and checks them against the totals.
 pub(super) fn priced(head: &Head, mut goods: Vec<Goods>, order: &mut ShopOrder) -> Result<(), Fault> {
     let at = head.line;
     let wrong = |message: String| Err(Fault::line(at, message));
@@ -82,7 +82,7 @@ fn seen(one: &Goods) -> i64 {
     one.line.price_minor - one.line.discount_minor
 }
 
-/// Spreads the discount on goods over lines that don't say their part of it.
+/// Spreads the discount on goods over the lines that don't state their share.
 fn spread(goods: &mut [Goods], given: i64, sum: i64) {
     if goods.iter().map(|one| one.line.discount_minor).sum::<i64>() == given {
         return;
@@ -95,7 +95,7 @@ fn spread(goods: &mut [Goods], given: i64, sum: i64) {
     }
 }
 
-/// Taxes with their rates, which stand in their names.
+/// Reads the taxes. Each rate is parsed from the tax's name.
 fn taxes(head: &Head) -> Result<Vec<ShopTax>, String> {
     let rate = |name: &str| {
         let (before, _) = name.rsplit_once('%')?;

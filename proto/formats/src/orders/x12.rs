@@ -18,12 +18,12 @@ const DAY_MS: i64 = 86_400_000;
 /// Longest reference of a customer.
 const MAX_REFERENCE: usize = 64;
 
-/// Numbers that are the seller's own: of the vendor, and of a stock keeping unit.
+/// Qualifiers of the seller's own item numbers: vendor numbers and SKU.
 const OWN: [&str; 3] = ["VN", "VP", "SK"];
-/// Bases of a price that is for one piece.
+/// Price basis codes that mean "per piece".
 const EACH: [&str; 8] = ["PE", "WE", "CE", "QE", "RE", "TE", "CA", "CT"];
 
-/// Reads the orders of a file. `currency` is that of orders that name none.
+/// Reads the orders of a file. `currency` is the default for orders that name none.
 pub(crate) fn x12(text: &str, kept: &Kept, currency: Option<Currency>) -> Result<Understood, Faults> {
     let segments = segments(text).ok_or_else(|| Fault::line(1, "its first segment (ISA) is cut off"))?;
     let sender = segments.iter().find(|segment| segment.id() == "GS").map_or("", |segment| segment.at(2));
@@ -87,7 +87,7 @@ fn order(segments: &[Segment], sender: &str, kept: &Kept, assumed: Option<Curren
     Ok(order)
 }
 
-/// A party of an order, with what it is to it, and its number.
+/// A party to an order, with its role and its number.
 struct Party {
     role: String,
     number: String,
@@ -124,7 +124,7 @@ impl Party {
     }
 }
 
-/// Goods, parties and total of an order.
+/// Fills in the goods, parties and total of an order.
 fn fill(order: &mut ShopOrder, segments: &[Segment], sender: &str, kept: &Kept) -> Result<(), Fault> {
     let mut parties: Vec<Party> = Vec::new();
     for segment in segments {
@@ -194,7 +194,7 @@ fn fill(order: &mut ShopOrder, segments: &[Segment], sender: &str, kept: &Kept) 
     Ok(())
 }
 
-/// `PO1*1*16*EA*12.34**VN*MUG-1*UP*5901234123457`: line, quantity, unit, price, its basis, then numbers of the goods, each behind its kind.
+/// `PO1*1*16*EA*12.34**VN*MUG-1*UP*5901234123457`: line, quantity, unit, price, price basis, then product ids, each after its qualifier.
 fn goods(segment: &Segment, currency: Currency, kept: &Kept) -> Result<ShopLine, String> {
     let (unit, basis) = (segment.at(3), segment.at(5));
     let quantity: Option<i64> = segment.at(2).parse().ok().filter(|quantity| *quantity > 0);

@@ -1,5 +1,5 @@
-//! Adyen, settlement details: debits and credits in columns of their own, without a sign; a payout is a batch, whose row `MerchantPayout` has
-//! its total. A batch that is carried over to the next one has no such row, and pays nothing.
+//! Adyen's settlement details. Debits and credits are unsigned, in separate columns. A payout is a batch, with its total in the row `MerchantPayout`.
+//! A batch that is carried over to the next batch has no such row, and pays nothing.
 
 use std::collections::BTreeMap;
 

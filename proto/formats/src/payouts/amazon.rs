@@ -1,7 +1,7 @@
-//! Amazon, settlement report, flat file V2: the second row has total, currency and day; all others add up to that total.
+//! Amazon's settlement report (flat file V2). The second row has the total, currency and date. The other rows add up to that total.
 //!
-//! Rows of one order and kind are one line. Tax that the marketplace collects and remits lowers the amount. Amazon adds kinds of rows at
-//! any time: unknown kinds keep their name.
+//! Rows of the same order and kind are merged into one line. Tax that the marketplace collects and remits lowers the amount. Amazon may add kinds of
+//! rows at any time, so unknown kinds keep their name.
 
 use std::collections::BTreeMap;
 
@@ -38,7 +38,7 @@ struct Summary {
     total_minor: i64,
 }
 
-/// Whether a row is a summary, and of which settlement.
+/// Reads a summary row, with the id of its settlement; `None` for other rows.
 fn summary(row: &Row<'_>) -> Option<(String, Summary)> {
     if !row.has("total-amount") {
         return None;
@@ -61,7 +61,7 @@ fn summary(row: &Row<'_>) -> Option<(String, Summary)> {
 struct Part {
     kind: String,
     order: String,
-    /// Of rows that are of no order: each kind by itself.
+    /// Keeps each kind of row separate when the rows belong to no order.
     description: String,
 }
 

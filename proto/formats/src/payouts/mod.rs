@@ -20,7 +20,7 @@ use crate::amount::shown;
 use crate::kept::Kept;
 use crate::{Content, Understood};
 
-/// Reads a table of payouts. The currency is that of a table that names none.
+/// A reader for a table of payouts. The currency is the default for a table that names none.
 type Reads = fn(&Table, &Kept, Option<Currency>) -> Result<Understood, Faults>;
 
 /// Tables of payouts: their columns, and their rules.
@@ -36,7 +36,7 @@ const fn known_by(needed: &'static [&'static str]) -> Columns<'static> {
     Columns { needed, optional: &[], numbers: &[], dates: &[] }
 }
 
-/// Tables that providers offer beside those, and what they lack.
+/// Other exports of the providers, each with a message on the data that it lacks.
 const LACKING: [(Columns<'static>, &str); 9] = [
     (
         known_by(&["Payout Date", "Status", "Charges", "Refunds", "Total"]),
@@ -66,12 +66,12 @@ const LACKING: [(Columns<'static>, &str); 9] = [
 const OTHER_LANGUAGE: &str = "it is PayPal's activity in a language that is not read: download it in English or German";
 const NO_PAYOUTS: &str = "it is a list of Stripe's transactions that names no payouts: export the report \"Payout reconciliation\", itemised";
 
-/// Columns that a provider's table lacks; `None`: the table is no provider's.
+/// Says which columns a provider's table lacks; `None`: the table is not from a known provider.
 pub(crate) fn lacks(opened: &Opened) -> Option<&'static str> {
     LACKING.iter().find(|(columns, _)| columns.fit(opened)).map(|(_, why)| *why)
 }
 
-/// Currency of a row. `assumed`: of a table that has no such column.
+/// Currency of a row. `assumed` is the default for a table without that column.
 fn currency_of(row: &Row<'_>, column: &str, assumed: Option<Currency>) -> Option<Currency> {
     let named = row.currency(column);
     if named.is_none() && assumed.is_none() && !row.has(column) {
@@ -89,15 +89,15 @@ pub enum PayoutKind {
     Refund,
     /// A fee that belongs to no order.
     Fee,
-    /// Taken back because a customer disputes it.
+    /// Taken back because a customer disputes the payment.
     Chargeback,
-    /// Given again: the dispute was won.
+    /// Repaid because the dispute was won.
     ChargebackReversed,
     /// Held back.
     ReserveHeld,
-    /// Paid out of what was held back.
+    /// Paid out of the reserve.
     ReserveReleased,
-    /// Anything else: its order is the provider's name for it.
+    /// Anything else. The line's `order` holds the provider's name for the entry.
     Other,
 }
 
@@ -108,7 +108,7 @@ pub struct PayoutLine {
     pub line: u64,
     /// Kind.
     pub kind: PayoutKind,
-    /// Order; of [`PayoutKind::Other`], a name; empty: none.
+    /// Order id, or the entry's name for [`PayoutKind::Other`]; empty: none.
     pub order: String,
     /// Minor units before fees: positive where the provider pays; never 0.
     pub amount_minor: i64,
@@ -121,9 +121,9 @@ pub struct PayoutLine {
 /// A payout.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Payout {
-    /// Line of the file on which it begins.
+    /// Line of the file on which the payout begins.
     pub line: u64,
-    /// The provider's id of it.
+    /// The provider's id of the payout.
     pub id: String,
     /// Provider: `Stripe`.
     pub provider: String,
@@ -137,14 +137,14 @@ pub struct Payout {
     pub lines: Vec<PayoutLine>,
 }
 
-/// A row before its kind is held against its amounts.
+/// A row whose kind is not yet checked against its amounts.
 #[derive(Clone, Debug)]
 struct Moved {
     line: u64,
     kind: PayoutKind,
     /// Order, as the provider has it.
     order: String,
-    /// The provider's words for it: the name of what has no kind.
+    /// The provider's description, used as the name of a row without a known kind.
     name: String,
     gross_minor: i64,
     fee_minor: i64,
@@ -156,7 +156,7 @@ impl Moved {
         self.gross_minor - self.fee_minor
     }
 
-    /// The line that it is; none: nothing moved.
+    /// Converts the row to a line; `None`: no money moved.
     fn into_line(self) -> Option<PayoutLine> {
         let Self { line, kind, order, name, gross_minor, fee_minor, reference } = self;
         // A fee by itself.
@@ -180,7 +180,7 @@ impl Moved {
     }
 }
 
-/// A text as an id of a document: what ids can't have becomes a dash.
+/// Turns a text into a document id. Characters that ids can't contain become dashes.
 #[must_use]
 pub fn id_of(text: &str) -> String {
     let plain = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-' | '/');
@@ -204,13 +204,13 @@ fn order_in(text: &str) -> String {
     words.find(|word| word.bytes().any(|byte| byte.is_ascii_digit())).unwrap_or_default().to_owned()
 }
 
-/// Puts the rows of each payout together, and compares the total that the file states, where it does.
+/// Groups rows by payout, and checks each payout's total if the file states one.
 struct Payouts {
     provider: &'static str,
     found: BTreeMap<String, Payout>,
     /// Ids in the order of the file.
     order: Vec<String>,
-    /// Rows of no payout yet.
+    /// Rows that belong to no payout yet.
     unpaid: usize,
     /// Payouts that the file states without any of their rows.
     without_rows: usize,
@@ -224,11 +224,11 @@ struct Of {
     date: BusinessDate,
 }
 
-/// A row of a table that has payouts among their own rows.
+/// A row of a table that lists payouts together with their transactions.
 enum Listed {
     /// A row of a payout.
     Paid(Of, Moved),
-    /// A row of no payout yet.
+    /// A row that belongs to no payout yet.
     Unpaid,
     /// The payout itself. Providers differ in the sign of its amount.
     Payout { line: u64, id: String, net_minor: i64 },
@@ -264,7 +264,7 @@ impl Payouts {
         payout.lines.extend(moved.into_line());
     }
 
-    /// Adds the rows, then holds each payout against its own row.
+    /// Adds the rows, then checks each payout against the row that states its total.
     fn add_all(&mut self, rows: impl Iterator<Item = Listed>) {
         let mut stated: BTreeMap<String, (u64, i64)> = BTreeMap::new();
         for row in rows {
@@ -285,7 +285,7 @@ impl Payouts {
         }
     }
 
-    /// Holds a payout against the total that the file states.
+    /// Checks a payout against the total that the file states.
     fn states(&mut self, line: u64, id: &str, stated_minor: i64) {
         let Some(payout) = self.found.get(&id_of(id)) else {
             self.without_rows += 1;

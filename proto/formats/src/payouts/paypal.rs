@@ -1,6 +1,7 @@
-//! PayPal, activity: fees negative, headings in the account's language, only completed rows. Withdrawals are the payouts.
+//! PayPal's activity report. Fees are negative, and headings are in the account's language. Only completed rows are read. Withdrawals are the
+//! payouts.
 //!
-//! Money that a withdrawal leaves on the account is held back in the books, and released with the next one.
+//! Money that a withdrawal leaves on the account is booked as held back, and released with the next withdrawal.
 
 use stockmesh_tables::{Columns, Fault, Faults, Row, Table};
 use stockmesh_types::{BusinessDate, Currency};
@@ -63,7 +64,7 @@ fn kind_of(kind: &str, gross_minor: i64, has_order: bool) -> PayoutKind {
     }
 }
 
-/// A row; none: it did not take effect.
+/// Reads a row; `None`: the row did not take effect.
 fn done(row: &Row<'_>, kept: &Kept) -> Option<Done> {
     // Orders and authorisations are completed too, and move nothing.
     if row.text(IMPACT).eq_ignore_ascii_case("memo") || !COMPLETED.contains(&row.text("Status").to_lowercase().as_str())
@@ -102,7 +103,7 @@ fn done(row: &Row<'_>, kept: &Kept) -> Option<Done> {
     })
 }
 
-/// The first row whose balance is not that of the row before it with its own net.
+/// Finds the first row whose balance is not the previous balance plus the row's net amount.
 fn gap(rows: &[Done]) -> Option<Fault> {
     rows.windows(2).find_map(|pair| {
         let [one, next] = pair else { return None };

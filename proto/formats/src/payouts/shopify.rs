@@ -1,4 +1,4 @@
-//! Shopify Payments: amounts with their sign, fees positive, by `Payout ID`. Older files have no such number, and one payout a day.
+//! Shopify Payments. Amounts are signed, and fees are positive. Rows are grouped by `Payout ID`. Older files lack that id, and have one payout a day.
 
 use stockmesh_tables::{Columns, Faults, Row, Table};
 use stockmesh_types::{BusinessDate, Currency};
@@ -40,7 +40,7 @@ fn kind_of(kind: &str, amount_minor: i64) -> PayoutKind {
     }
 }
 
-/// A row; none: it is wrong, or a payout that is not paid yet.
+/// Reads a row; `None`: the row is faulty, or is a payout that is not paid yet.
 fn listed(row: &Row<'_>, kept: &Kept, assumed: Option<Currency>, is_numbered: bool) -> Option<Listed> {
     let currency = currency_of(row, "Currency", assumed)?;
     let kind = row.text("Type").to_lowercase();

@@ -1,5 +1,5 @@
-//! Stripe, payout reconciliation, itemised: net = gross - fee. Rows without a payout are not paid out yet. The balance history of the
-//! dashboard has the same data under other headings, if it names payouts ("Transfer").
+//! Stripe's itemised payout reconciliation report, in which net = gross - fee. Rows without a payout are not paid out yet. The dashboard's balance
+//! history has the same data under other headings, provided that it names payouts ("Transfer").
 
 use stockmesh_tables::{Columns, Faults, Row, Table};
 use stockmesh_types::{BusinessDate, Currency};
@@ -50,7 +50,7 @@ fn undoes(row: &Row<'_>) -> bool {
     matches!(row.text(CATEGORY).to_lowercase().as_str(), "payout_reversal" | "payout_cancel" | "payout_failure")
 }
 
-/// A row; none: it is wrong, or undoes a payout and is part of no other.
+/// Reads a row; `None`: the row is faulty, or reverses a payout without belonging to another payout.
 fn listed(row: &Row<'_>, kept: &Kept, assumed: Option<Currency>) -> Option<Listed> {
     let category = row.text(CATEGORY).to_lowercase();
     let currency = currency_of(row, "currency", assumed)?;

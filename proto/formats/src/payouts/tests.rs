@@ -41,7 +41,7 @@ fn orders_are_found_in_descriptions() {
 
 type Line = (PayoutKind, String, i64, i64);
 
-/// Ids of payouts, with what reaches the bank and their lines; or why there are none.
+/// Returns each payout's id, total and lines, or the error.
 fn payouts(text: &str) -> Result<Vec<(String, i64, Vec<Line>)>, String> {
     let currency = Currency::new("USD").ok();
     let read = crate::understand(text.as_bytes().to_vec(), &Kept::default(), currency);

@@ -5,19 +5,19 @@ use stockmesh_tables::Fault;
 use super::envelope::{Interchange, Set};
 use super::write::{Document, GROUP};
 
-/// Longest cause of a refusal, characters.
+/// Maximum length of a refusal's cause, in characters.
 const MAX_WHY: usize = 300;
 
 /// A partner's answer to one group of documents.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Acknowledged {
-    /// Line of the file on which it begins.
+    /// Line of the file on which the acknowledgement begins.
     pub line: u64,
     /// Kind of the group: `OW` for shipping orders.
     pub kind: String,
     /// Control number of the group.
     pub group: String,
-    /// Every document of it was taken.
+    /// Whether every document of the group was accepted.
     pub is_accepted: bool,
     /// Cause of a refusal, as the partner wrote it; empty: there is none.
     pub why: String,
@@ -44,7 +44,8 @@ impl Acknowledged {
     }
 }
 
-/// Answers to the groups of an interchange, one each; acknowledgements get none. `is_taken`: a document that could be read is taken.
+/// Builds one acknowledgement for each group of an interchange, except for groups of acknowledgements. `is_taken`: whether readable documents are
+/// accepted.
 #[must_use]
 pub fn acknowledgements(interchange: &Interchange, is_taken: bool) -> Vec<Document> {
     let groups = interchange.groups.iter().filter(|group| group.kind != GROUP);

@@ -12,17 +12,17 @@ const MAX_ID: usize = 15;
 /// A party, as envelopes name it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Address {
-    /// Kind of the name: `ZZ` for one that both agreed on, `01` for a D-U-N-S number, `12` for a phone number.
+    /// Kind of the name: `ZZ` for a mutually agreed name, `01` for a D-U-N-S number, `12` for a phone number.
     pub qualifier: String,
     /// Name.
     pub id: String,
 }
 
 impl Address {
-    /// Reads `ZZ:NORTHPOINT`, or a name alone, which is a `ZZ`.
+    /// Reads `ZZ:NORTHPOINT`, or a bare name, whose qualifier defaults to `ZZ`.
     ///
     /// # Errors
-    /// It fits no envelope.
+    /// The address does not fit in an envelope.
     pub fn parse(text: &str) -> Result<Self, String> {
         let (qualifier, id) = text.split_once(':').unwrap_or(("ZZ", text));
         let is_plain = |text: &str| text.bytes().all(|byte| byte.is_ascii_graphic() && !b"*~>".contains(&byte));
@@ -50,9 +50,9 @@ pub struct Interchange {
     pub receiver: Address,
     /// Control number, as the sender counts its interchanges.
     pub control: String,
-    /// When it was made, by the sender's clock: `202601311534`.
+    /// Creation time, by the sender's clock: `202601311534`.
     pub stamp: String,
-    /// It is marked as a trial.
+    /// Whether the interchange is marked as a test.
     pub is_test: bool,
     /// Groups.
     pub groups: Vec<Group>,
@@ -72,13 +72,13 @@ pub struct Group {
 /// A document.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Set {
-    /// Line on which it begins.
+    /// Line on which the document begins.
     pub line: u64,
     /// Kind: `945`.
     pub kind: String,
     /// Control number.
     pub control: String,
-    /// Set when it is broken.
+    /// Set when the document is malformed.
     pub fault: Option<SetFault>,
     pub(crate) segments: Vec<Segment>,
 }
@@ -138,7 +138,7 @@ fn begin(segment: &Segment) -> Result<Interchange, Fault> {
 /// Reads the envelopes of a file, one or several.
 ///
 /// # Errors
-/// The file is cut off, or misses documents that it announces.
+/// The file is truncated, or lacks documents that it announces.
 pub fn interchanges(text: &str) -> Result<Vec<Interchange>, Fault> {
     let segments = segments(text).ok_or_else(|| Fault::line(1, "its first segment (ISA) is cut off"))?;
     let mut done: Vec<Interchange> = Vec::new();

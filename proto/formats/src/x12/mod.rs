@@ -31,7 +31,7 @@ use stockmesh_tables::Fault;
 
 use crate::decode;
 
-/// Reads the envelopes of a file; `None`: it is no X12.
+/// Reads the envelopes of a file; `None`: the file is not X12.
 ///
 /// # Errors
 /// The file is cut off.

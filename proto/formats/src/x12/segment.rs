@@ -5,7 +5,7 @@ use stockmesh_types::BusinessDate;
 
 use crate::amount::number;
 
-/// Kinds of numbers of goods. Others stand for lots, styles and the like.
+/// Qualifiers of product ids. Other qualifiers stand for lots, styles and the like.
 const KINDS: [&str; 19] =
     ["VN", "VP", "SK", "IN", "BP", "PN", "PI", "MG", "MF", "CB", "ZZ", "SW", "UP", "UK", "UA", "UC", "UI", "EN", "EO"];
 /// Kinds that are barcodes.
@@ -13,7 +13,7 @@ const BARCODES: [&str; 7] = ["UP", "UK", "UA", "UC", "UI", "EN", "EO"];
 /// Units that are single pieces.
 pub(crate) const PIECES: [&str; 3] = ["EA", "PC", "UN"];
 
-/// A number of goods.
+/// A product id.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Code {
     /// Kind, by its X12 qualifier: `VN`, `UP`.
@@ -23,7 +23,7 @@ pub struct Code {
 }
 
 impl Code {
-    /// Whether it is printed as a barcode.
+    /// Whether the id is printed as a barcode.
     #[must_use]
     pub fn is_barcode(&self) -> bool {
         BARCODES.contains(&self.kind.as_str())
@@ -61,7 +61,7 @@ impl Segment {
         whole.map(Some).ok_or_else(|| self.wrong(format!("{text:?} is no number of units")))
     }
 
-    /// Numbers of goods from an element on, each behind its kind. A barcode may stand alone.
+    /// Reads the product ids from element `from` on. Each follows its qualifier, but a barcode may stand alone.
     pub(crate) fn codes(&self, from: usize) -> Vec<Code> {
         let mut found = Vec::new();
         let mut place = from;
@@ -81,7 +81,7 @@ impl Segment {
     }
 }
 
-/// Whether a text begins as every such file does.
+/// Whether a text begins like an X12 file.
 #[must_use]
 pub fn is_x12(text: &str) -> bool {
     text.strip_prefix("ISA").and_then(|rest| rest.chars().next()).is_some_and(|mark| !mark.is_alphanumeric())
@@ -91,7 +91,7 @@ fn breaks(text: &str) -> u64 {
     text.bytes().filter(|byte| *byte == b'\n').count() as u64
 }
 
-/// Segments of a file; none: the first one is cut off.
+/// Splits a file into segments; `None`: the first segment is truncated.
 pub(crate) fn segments(text: &str) -> Option<Vec<Segment>> {
     let mark = text.trim_start().chars().nth(3)?;
     // Its last element is the mark within elements, and the one between segments follows.

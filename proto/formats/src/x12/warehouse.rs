@@ -1,6 +1,6 @@
 //! Warehouse documents: shipments (945), receipts (944), stock on hand (846).
 //!
-//! A 944 counts every unit that came, damaged ones among them; exceptions (W13) say how many were damaged, missing or too many.
+//! A 944 counts every unit that arrived, including damaged units. Exceptions (W13) say how many were damaged, missing or in excess.
 
 use stockmesh_tables::Fault;
 
@@ -13,7 +13,7 @@ const TRACKING: [&str; 3] = ["2I", "CN", "CP"];
 /// A shipment of one order: 945.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShippedOrder {
-    /// Line of the file on which it begins.
+    /// Line of the file on which the document begins.
     pub line: u64,
     /// Number of our shipping order.
     pub order: String,
@@ -30,9 +30,9 @@ pub struct ShippedOrder {
 pub struct ShippedLine {
     /// Line of the file.
     pub line: u64,
-    /// Numbers of the goods.
+    /// Product ids.
     pub codes: Vec<Code>,
-    /// Units that were ordered, as the warehouse has it; `None`: it does not say.
+    /// Units ordered, according to the warehouse; `None`: not stated.
     pub ordered: Option<i64>,
     /// Units that left.
     pub shipped: i64,
@@ -42,16 +42,16 @@ pub struct ShippedLine {
     pub tracking: String,
 }
 
-/// Goods that came: 944.
+/// A receipt of goods: 944.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReceivedGoods {
-    /// Line of the file on which it begins.
+    /// Line of the file on which the document begins.
     pub line: u64,
     /// Number of the receipt at the warehouse.
     pub receipt: String,
     /// Numbers under which the goods may be expected: order, shipment, purchase order.
     pub references: Vec<String>,
-    /// A customer sent them back.
+    /// Whether a customer sent the goods back.
     pub is_return: bool,
     /// Goods.
     pub lines: Vec<ReceivedLine>,
@@ -62,11 +62,11 @@ pub struct ReceivedGoods {
 pub struct ReceivedLine {
     /// Line of the file.
     pub line: u64,
-    /// Numbers of the goods.
+    /// Product ids.
     pub codes: Vec<Code>,
     /// Units that came, in any condition.
     pub received: i64,
-    /// Damaged ones among them.
+    /// Damaged units among those received.
     pub damaged: i64,
     /// Units that were announced and did not come, as the warehouse says.
     pub missing: i64,
@@ -75,9 +75,9 @@ pub struct ReceivedLine {
 /// Stock of a warehouse: 846.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReportedStock {
-    /// Line of the file on which it begins.
+    /// Line of the file on which the document begins.
     pub line: u64,
-    /// As of when, by the sender's clock: `202601311534`; empty: as of its envelope.
+    /// Time of the report, by the sender's clock: `202601311534`; empty: the envelope's time.
     pub stamp: String,
     /// Goods.
     pub lines: Vec<StockLine>,
@@ -88,11 +88,11 @@ pub struct ReportedStock {
 pub struct StockLine {
     /// Line of the file.
     pub line: u64,
-    /// Numbers of the goods.
+    /// Product ids.
     pub codes: Vec<Code>,
-    /// Units that are there; `None`: it does not say.
+    /// Units on hand; `None`: not stated.
     pub on_hand: Option<i64>,
-    /// Units that can be sold; `None`: it does not say.
+    /// Sellable units; `None`: not stated.
     pub available: Option<i64>,
 }
 

@@ -36,7 +36,7 @@ pub struct Envelope {
     pub from: Address,
     /// Receiver.
     pub to: Address,
-    /// Marks it as a trial.
+    /// Marks the interchange as a test.
     pub is_test: bool,
     /// Control number of interchange and group, at most nine digits.
     pub control: u32,
@@ -51,9 +51,9 @@ pub struct Envelope {
 pub enum Purpose {
     /// It is new.
     New,
-    /// It replaces the one of the same number.
+    /// Replaces the order with the same number.
     Change,
-    /// Nothing of it is to be sent any more.
+    /// Cancels the rest of the order.
     Cancel,
 }
 
@@ -68,9 +68,9 @@ pub struct ShippingOrder {
     pub order: String,
     /// Recipient.
     pub to: Person,
-    /// Day on which it is to leave, `20260131`; empty: as soon as possible.
+    /// Ship date, `20260131`; empty: as soon as possible.
     pub ship_date: String,
-    /// Day on which it is to arrive, likewise.
+    /// Delivery date, likewise.
     pub delivery_date: String,
     /// Carrier and service; may be empty.
     pub carrier: String,
@@ -89,7 +89,7 @@ pub struct Goods {
     pub quantity: i64,
 }
 
-/// Plain text without the marks of X12.
+/// Plain text without X12 separators.
 fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for letter in text.nfkd().filter(|letter| !is_combining_mark(*letter)) {
@@ -116,7 +116,7 @@ fn plain(text: &str) -> String {
     plain.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// Parts of a text, each within a length; cut between words where that is possible.
+/// Splits a text into parts of at most `most` in length, between words where possible.
 fn parts(text: &str, most: usize) -> Vec<String> {
     let mut parts: Vec<String> = Vec::new();
     for word in text.split(' ') {
