@@ -18,10 +18,10 @@ use super::{Books, Choices, Document, Fate, Found, ask, decimal_of, gather, part
 
 /// Account of charges beside the goods.
 const CHARGES: &str = "Expenses:Freight";
-/// Categories of taxes that the buyer owes.
+/// Tax categories for which the buyer owes the tax.
 const OWED_BY_BUYER: [&str; 2] = ["AE", "K"];
 
-/// The received goods that a line bills: by the order's line, else by our number of the item.
+/// Finds the received goods that a line bills: by purchase order line, or else by our item number.
 fn received<'a>(line: &InvoiceLine, item: Option<&str>, grni: &'a [wire::GrniItem]) -> Option<&'a wire::GrniItem> {
     let of_order =
         || grni.iter().filter(|one| one.purchase_order == line.purchase_order && !line.purchase_order.is_empty());
@@ -31,10 +31,10 @@ fn received<'a>(line: &InvoiceLine, item: Option<&str>, grni: &'a [wire::GrniIte
     by_number.or_else(|| of_order().find(is_item))
 }
 
-/// Lines as the books have them.
+/// Converts the lines to the form that the books use.
 ///
 /// # Errors
-/// Every line that can't be told from others, for people.
+/// A message for every line that can't be identified.
 fn lines(
     invoice: &Invoice,
     grni: &[wire::GrniItem],
@@ -124,7 +124,7 @@ fn supplier(choices: &Choices, invoice: &Invoice, kept: &Kept) -> Result<Supplie
     Ok(supplier)
 }
 
-/// Taxes, and notes on those that the buyer owes.
+/// Converts the taxes, with notes on taxes that the buyer owes.
 fn taxes(invoice: &Invoice) -> (Vec<SupplierInvoiceTax>, Vec<String>) {
     let jurisdiction = invoice.levied_by();
     let taxes = invoice.taxes.iter().filter(|tax| tax.tax_minor != 0).map(|tax| SupplierInvoiceTax {

@@ -34,20 +34,20 @@ use tonic::{Request, Status};
 #[derive(Clone)]
 pub struct Books {
     cluster: Cluster,
-    /// Caller whom a desk asks for, with the signed token of a person.
+    /// Credentials of the caller for whom a desk acts, with the person's signed token.
     by: Option<(Credentials, String)>,
-    /// Name of the caller, where finance authenticates nobody.
+    /// Name of the caller, for when finance runs without authentication.
     person: String,
 }
 
 impl Books {
-    /// For the holder of the certificate that the cluster dials with.
+    /// Calls finance as the holder of the cluster's client certificate.
     #[must_use]
     pub fn new(cluster: Cluster, person: String) -> Self {
         Self { cluster, by: None, person }
     }
 
-    /// For somebody who asks by way of a desk. `token`: their signed one, or empty.
+    /// Calls finance on behalf of a desk's user. `token` is the user's signed token, or empty.
     #[must_use]
     pub fn asked_by(self, credentials: Credentials, token: String) -> Self {
         Self { by: Some((credentials, token)), ..self }
@@ -89,7 +89,7 @@ macro_rules! ask {
 
 pub(crate) use ask;
 
-/// Choices for what files do not say.
+/// The user's choices for values that files do not state.
 #[derive(Clone, Debug, Default)]
 pub struct Choices {
     /// Legal entity; empty: that of the account, provider or supplier in [`Kept`].
@@ -108,16 +108,16 @@ pub struct Choices {
     pub posting_date: String,
 }
 
-/// Fate of a document.
+/// Import status of a document.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// It is taken, or would be.
+    /// The document can be imported.
     New,
-    /// The books have it.
+    /// The books already have the document.
     There,
-    /// It was taken now.
+    /// The document was imported by this run.
     Taken,
-    /// It can't be taken: why.
+    /// The document can't be imported, for this reason.
     Wrong(String),
 }
 
@@ -132,11 +132,11 @@ enum Document {
 /// A document of a file.
 #[derive(Clone, Debug)]
 pub struct Found {
-    /// Id in the books; may be empty where it can't be taken.
+    /// Id in the books; may be empty if the document can't be imported.
     pub id: String,
     /// Provider, supplier or account.
     pub of: String,
-    /// Its day, or days.
+    /// The document's date, or range of dates.
     pub date: String,
     /// Amount, minor units.
     pub amount_minor: i64,
@@ -148,7 +148,7 @@ pub struct Found {
     pub fate: Fate,
     /// For people.
     pub notes: Vec<String>,
-    /// It differs from the books, or needs an entry beside it: a person should look before it is taken.
+    /// Whether a person should review the document before import, because it differs from the books or needs an additional entry.
     pub differs: bool,
     document: Option<Document>,
 }
@@ -160,13 +160,14 @@ impl Found {
     }
 }
 
-/// `12.34`, for an amount whose currency comes as a code; the minor units as they are when it is none.
+/// Formats an amount as `12.34`, given its currency code. With an invalid code, the minor units are printed unchanged.
 fn decimal_of(minor: i64, currency_code: &str) -> String {
     let amount = |currency| Money { currency, minor }.major().to_string();
     Currency::new(currency_code).map_or_else(|_| minor.to_string(), amount)
 }
 
-/// A refusal of the service is the fate of a document, and so is a fault of its own; any other failure ends the work.
+/// Returns the message of a failure that concerns only one document: a final refusal by the service, or a fault in the document. Any other failure
+/// ends the import.
 fn refusal(failure: Failure) -> Result<String, Failure> {
     match failure {
         Failure::Usage(why) => Ok(why),
@@ -177,7 +178,7 @@ fn refusal(failure: Failure) -> Result<String, Failure> {
     }
 }
 
-/// Legal entity and bank, as they are said, or as they are kept.
+/// Legal entity and bank, from the user's choices or else from the saved choices.
 fn paid(choices: &Choices, kept: Option<&Paid>, whose: &str) -> Result<Paid, String> {
     let kept = kept.cloned().unwrap_or_default();
     let or = |given: &str, kept: String, other: &str| match (given, kept.as_str()) {
@@ -209,10 +210,10 @@ where
     }
 }
 
-/// Holds the documents of a file against the books. Orders are none of finance's.
+/// Compares the documents of a file with the books. Finance does not import orders.
 ///
 /// # Errors
-/// Finance does not answer, or a choice can't be.
+/// Finance does not answer, or a choice is invalid.
 pub async fn look(books: &Books, choices: &Choices, kept: &Kept, content: Content) -> Result<Vec<Found>, Failure> {
     let mut all = match content {
         Content::Statements(all) => statements::found(books, choices, kept, all).await?,
@@ -224,7 +225,7 @@ pub async fn look(books: &Books, choices: &Choices, kept: &Kept, content: Conten
     Ok(all)
 }
 
-/// Notes each legal entity that the books do not know, at its first new document. Only finance knows whether its settings name it.
+/// Adds a note to the first new document of each legal entity that has no books yet. Only finance knows whether its settings name the entity.
 async fn note_unknown_entities(books: &Books, all: &mut [Found]) {
     let mut seen = BTreeSet::new();
     for found in all.iter_mut().filter(|found| found.fate == Fate::New) {
@@ -247,10 +248,10 @@ async fn note_unknown_entities(books: &Books, all: &mut [Found]) {
     }
 }
 
-/// Takes a new document into the books. A refusal is its fate.
+/// Imports a new document into the books. A refusal is recorded as the document's [`Fate`].
 ///
 /// # Errors
-/// Finance does not answer: it may have taken the document, and the next look tells.
+/// Finance does not answer. The document may have been imported; the next [`look`] shows whether it was.
 pub async fn take(books: &Books, found: &mut Found) -> Result<(), Failure> {
     let taken = match found.document.clone().filter(|_| found.fate == Fate::New) {
         Some(Document::Statement(fact)) => statements::take(books, fact).await,

@@ -13,14 +13,15 @@ use stockmesh_proto::feed::v1::{
 use stockmesh_types::BusinessDate;
 use stockmesh_types::limits::{INVOICE_LINES, PAYOUT_LINES, STATEMENT_LINES};
 
-/// Name of a part, from 0; the last one has the document's own.
+/// Name of part `n`, counted from 0. The last part has the document's own name.
 #[must_use]
 pub fn name(document: &str, n: usize, parts: usize) -> String {
     if n + 1 == parts { document.to_owned() } else { format!("{document}-{}", n + 1) }
 }
 
-/// Lines of an invoice. Where there are too many, rows of one order line and item are one line. Rows of an expense account share the lines that are
-/// left: suppliers round taxes by line, and the more lines an invoice has, the further its tax may be off the sum. Landed costs stay as they are.
+/// Fits an invoice's lines into the limit. If there are too many, rows of the same order line and item are merged. Rows of expense accounts are
+/// spread over the remaining lines: suppliers round tax per line, and an invoice with more lines is allowed a larger tax difference. Landed costs are
+/// not merged.
 #[must_use]
 pub fn invoice(lines: Vec<SupplierInvoiceLine>) -> Vec<SupplierInvoiceLine> {
     if lines.len() <= INVOICE_LINES {
@@ -64,11 +65,11 @@ pub fn invoice(lines: Vec<SupplierInvoiceLine>) -> Vec<SupplierInvoiceLine> {
     merged
 }
 
-/// A payout as parts. The bank shows one amount: what comes of the others is held in the provider's reserve until the last, which
-/// has the total.
+/// Splits a payout into parts. The bank shows a single amount, so the earlier parts are held in the provider's reserve and the last part carries the
+/// total.
 ///
 /// # Errors
-/// The lines come to another total.
+/// The lines do not add up to the total.
 pub fn payouts(mut payout: PayoutReceived) -> Result<Vec<PayoutReceived>, String> {
     if payout.lines.len() <= PAYOUT_LINES {
         return Ok(vec![payout]);
@@ -101,7 +102,7 @@ pub fn payouts(mut payout: PayoutReceived) -> Result<Vec<PayoutReceived>, String
     Ok(parts)
 }
 
-/// A bank statement as parts of whole days.
+/// Splits a bank statement into parts of whole days.
 ///
 /// # Errors
 /// Lines and balances disagree, or a single day has too many lines.

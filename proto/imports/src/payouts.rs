@@ -13,11 +13,11 @@ use tonic::Status;
 
 use super::{Books, Choices, Document, Fate, Found, ask, decimal_of, paid, parts, refusal};
 
-/// Exceptions of a payout that are told one by one.
+/// Maximum exceptions of a payout that are listed individually.
 const TOLD: usize = 10;
 
-/// A line as the books have it. Anything of no known kind names itself where an order would stand: it is an exception there, with its name
-/// and amount, until a person says what it is.
+/// Converts a line to the form that the books use. A line of unknown kind carries its name in place of an order. The books keep it as an exception,
+/// with its name and amount, until a person classifies it.
 fn line(line: &PayoutLine) -> feed::PayoutLine {
     let PayoutLine { line: _, kind, order, amount_minor, fee_minor, reference } = line;
     let kind = match kind {
@@ -50,7 +50,7 @@ async fn receive(books: &Books, payout: PayoutReceived, dry_run: bool) -> Result
     Ok(ask!(books, SettlementServiceClient, receive_payout, request)?.payout.unwrap_or_default())
 }
 
-/// Total of a payout in the books, minor units; `None`: they do not have it.
+/// Total of a payout in the books, in minor units; `None`: the payout is not booked.
 async fn known_minor(books: &Books, payout_id: &str) -> Result<Option<i64>, Status> {
     let request = wire::GetPayoutRequest { payout_id: payout_id.to_owned() };
     match ask!(books, SettlementServiceClient, get_payout, request) {
@@ -60,7 +60,7 @@ async fn known_minor(books: &Books, payout_id: &str) -> Result<Option<i64>, Stat
     }
 }
 
-/// Exceptions that a payout would have.
+/// Exceptions that booking a payout would raise.
 async fn would(books: &Books, fact: &PayoutReceived) -> Result<Vec<String>, Failure> {
     let all = parts::payouts(fact.clone()).map_err(Failure::Usage)?;
     let (is_whole, mut told) = (all.len() == 1, Vec::new());
@@ -73,7 +73,7 @@ async fn would(books: &Books, fact: &PayoutReceived) -> Result<Vec<String>, Fail
     Ok(told)
 }
 
-/// Each payout as the books have it, and its parts that would not match.
+/// Converts each payout for the books, and reports the parts that would not match.
 pub(super) async fn found(
     books: &Books,
     choices: &Choices,

@@ -1,5 +1,5 @@
-//! Imports bank statements: only the entries that follow the last statement in the books. Files may overlap, and banks book entries on a
-//! day after its statement was written.
+//! Imports bank statements, keeping only the entries that follow the last statement in the books. Files may overlap. A bank may also add entries to a
+//! day whose statement it has already issued.
 
 use std::collections::BTreeMap;
 
@@ -17,9 +17,9 @@ use super::{Books, Choices, Document, Fate, Found, ask, decimal_of, gather, paid
 
 /// Longest text of a line, characters.
 const MAX_TEXT: usize = 200;
-/// Days after which an entry that came late may stand in the books.
+/// Maximum days between a late entry's own date and its date in the books.
 const LATE_DAYS: i64 = 7;
-/// Statements that are asked for at a time: an answer has room for so many of the longest.
+/// Statements requested per page. A response has room for this many statements of the maximum length.
 const PAGE: i32 = 16;
 
 /// Statements of an account that are in the books.
@@ -31,7 +31,7 @@ struct Known {
     lines: Vec<(BusinessDate, i64)>,
 }
 
-/// Additions of a file to the books.
+/// The part of a file that is new to the books.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Rest {
     from: BusinessDate,
@@ -40,7 +40,7 @@ struct Rest {
     entries: Vec<Entry>,
     /// Entries that the books have.
     there: usize,
-    /// Entries that are entered on a later day than the bank's.
+    /// Entries that are booked on a later day than the bank's date.
     late: usize,
 }
 
@@ -48,7 +48,7 @@ fn after(day: BusinessDate) -> BusinessDate {
     BusinessDate::from_days(day.days() + 1)
 }
 
-/// Whether the books have each of some entries: on its day, or on one of the next, when it came late.
+/// Returns for each entry whether the books have it, either on its own day or, if it came late, within the following days.
 fn matched(entries: &[Entry], known: &Known) -> Vec<bool> {
     let mut left: BTreeMap<(BusinessDate, i64), usize> = BTreeMap::new();
     for line in &known.lines {
@@ -69,7 +69,8 @@ fn matched(entries: &[Entry], known: &Known) -> Vec<bool> {
     found
 }
 
-/// The place in a statement at which the books end, by balances: entries before it are there. `None`: no balance of it is theirs.
+/// Uses the balances to find where in a statement the books end. Earlier entries are already booked. `None`: no balance of the statement matches the
+/// books.
 fn place(statement: &Statement, opening_minor: i64, last: BusinessDate, known: &Known) -> Option<usize> {
     let mut balance_minor = opening_minor;
     let mut places = Vec::new();
@@ -91,10 +92,10 @@ fn place(statement: &Statement, opening_minor: i64, last: BusinessDate, known: &
     places.iter().rev().find(|place| are_there(place)).or(places.first()).copied()
 }
 
-/// Additions of a statement to the books.
+/// Returns the part of a statement that is new to the books.
 ///
 /// # Errors
-/// For people: something is missing between them.
+/// A message for the user: entries are missing between the books and the statement.
 fn rest(statement: &Statement, known: &Known, given: Option<i64>) -> Result<Rest, String> {
     let Statement { currency, from, to, opening_minor, entries, .. } = statement;
     let amount = |minor| decimal_of(minor, currency.code());
@@ -176,7 +177,7 @@ fn id_of(entity: &str, bank: &str, currency_code: &str, last_day: &str) -> Strin
     format!("{entity}.{bank}.{currency_code}.{last_day}")
 }
 
-/// Parts of a long statement, each named by its last day: an import that goes on after some of them repeats no id.
+/// Splits a long statement into parts, each named by its last day. So an import that resumes after some parts repeats no id.
 fn parts_of(statement: BankStatementReceived) -> Result<Vec<BankStatementReceived>, String> {
     let named = |part: BankStatementReceived| {
         let statement_id = id_of(&part.entity, &part.bank, &part.currency_code, &part.to_date);
