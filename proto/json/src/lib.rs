@@ -14,5 +14,5 @@ pub use prost_reflect::{DescriptorPool, DynamicMessage as MessageType, MessageDe
 pub use read::read;
 pub use write::{field_name, word, write, write_part};
 
-/// Largest integer that every JSON reader keeps exactly is 2^53: fields that go beyond it are text.
+/// Fields written as strings because they exceed 2^53, the largest integer that every JSON reader keeps exactly.
 pub const BEYOND_2_53: &[&str] = &["stockmesh.coordinator.v1.SourcingSummary.gap_ppm"];

@@ -1,10 +1,10 @@
-//! Messages by their descriptor, for shells.
+//! Dynamic messages for the services' shells, encoded and decoded by descriptor.
 
 use prost_reflect::prost::Message;
 use prost_reflect::prost_types::FileDescriptorSet;
 use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor, ReflectMessage, Value};
 
-/// The contract of an encoded descriptor set, without its comments; `None`: it is damaged.
+/// Loads the contract from an encoded descriptor set, without its comments; `None`: the set is damaged.
 #[must_use]
 pub fn contract(descriptors: &[u8]) -> Option<DescriptorPool> {
     let mut set = FileDescriptorSet::decode(descriptors).ok()?;
@@ -12,13 +12,13 @@ pub fn contract(descriptors: &[u8]) -> Option<DescriptorPool> {
     DescriptorPool::from_file_descriptor_set(set).ok()
 }
 
-/// A message as it is sent.
+/// Encodes a message for sending.
 #[must_use]
 pub fn encode(message: &DynamicMessage) -> Vec<u8> {
     message.encode_to_vec()
 }
 
-/// Decodes a message; `None`: it is no message of this type.
+/// Decodes a message; `None`: the bytes are not a message of this type.
 #[must_use]
 pub fn decode(message: &MessageDescriptor, bytes: &[u8]) -> Option<DynamicMessage> {
     DynamicMessage::decode(message.clone(), bytes).ok()
@@ -30,7 +30,7 @@ pub fn text_of(message: &DynamicMessage, field: &str) -> Option<String> {
     message.get_field_by_name(field)?.as_str().map(str::to_owned)
 }
 
-/// Puts text into a field that holds text.
+/// Sets a string field.
 pub fn set_text(message: &mut DynamicMessage, field: &str, text: &str) {
     if let Some(field) = message.descriptor().get_field_by_name(field) {
         // One of another type stays as it is.

@@ -1,4 +1,4 @@
-//! JSON into a message. A refusal names the field, and states the values that it accepts.
+//! Parses JSON into a message. A refusal names the field, and states the values that the field accepts.
 
 use base64::alphabet;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig};
@@ -14,7 +14,7 @@ const BYTES: GeneralPurpose = GeneralPurpose::new(
     &alphabet::STANDARD,
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
-/// Field names that a refusal lists at most.
+/// Maximum field names listed in a refusal.
 const LISTED: usize = 20;
 
 /// Reads a message of this type.
@@ -114,7 +114,7 @@ fn whole<T: TryFrom<i128>>(value: &Value, least: i128, most: i128) -> Result<T, 
     fits.ok_or_else(|| wrong(value, &format!("a whole number from {least} to {most}")))
 }
 
-/// A value by its name, short or whole, or by its number.
+/// Reads an enum value by its short name, full name or number.
 fn enumeration(of: &EnumDescriptor, value: &Value) -> Result<i32, Reject> {
     let found = match value {
         Value::String(text) => {

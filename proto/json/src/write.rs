@@ -1,4 +1,4 @@
-//! Messages into JSON. Non-message fields are always written, even when empty. Message fields are written only when set.
+//! Writes messages as JSON. Non-message fields are always written, even when empty. Message fields are written only when set.
 
 use std::fmt::Write as _;
 
@@ -8,7 +8,7 @@ use prost_reflect::{DynamicMessage, EnumDescriptor, FieldDescriptor, Kind, Refle
 
 use super::BEYOND_2_53;
 
-/// Name of a oneof whose members all stand under its own name: they are one thing in several forms.
+/// Name of the oneof whose members are all written under the oneof's name, because they are forms of the same thing.
 const DATA: &str = "data";
 
 /// Name of a field in JSON.
@@ -42,7 +42,7 @@ pub fn write(message: &DynamicMessage) -> String {
     text
 }
 
-/// Writes a part of a message alone, by its path (`story.parcels`): a message as it is, anything else as the only field of an object.
+/// Writes the part of a message at a path (`story.parcels`). A message is written as it is; any other value becomes the only field of an object.
 #[must_use]
 pub fn write_part(message: &DynamicMessage, path: &str) -> String {
     let Some((name, rest)) = path.split_once('.') else {
@@ -125,7 +125,7 @@ fn list(field: &FieldDescriptor, values: &[Value], text: &mut String) {
     text.push(']');
 }
 
-/// A value that this release does not know is its number.
+/// Writes an enum value. A value unknown to this release is written as its number.
 fn enumeration(field: &FieldDescriptor, number: i32) -> String {
     match field.kind() {
         Kind::Enum(of) => match of.get_value(number) {
