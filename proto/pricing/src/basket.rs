@@ -23,7 +23,7 @@ pub struct Wanted<'a> {
 /// A priced line.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Priced<'a> {
-    /// The price of the list.
+    /// The price found in the list.
     pub found: Found<'a>,
     /// Price of a base unit, minor units.
     pub each_minor: i64,
@@ -48,7 +48,7 @@ pub(crate) fn units<'a>(lines: impl Iterator<Item = Wanted<'a>>) -> BTreeMap<&'a
     units
 }
 
-/// Prices a basket. Fields of a refusal begin with `lines`.
+/// Prices a basket. Field paths in a refusal begin with `lines`.
 ///
 /// # Errors
 /// [`Reason::NoPrice`], [`Reason::QuantityNotPositive`], [`Reason::QuantityTooLarge`], [`Reason::AmountTooLarge`].

@@ -1,8 +1,7 @@
 //! Compares orders with the price list, and finds lines on which the customer pays a different price.
 //!
-//! Customers keep a basket for a while, and shops price lines one by one or together. So a line may have the price of
-//! its own quantity or that of all units of its item, on the day of the order or the day before. Shops round taxes in
-//! other ways: one minor unit per line is tolerated.
+//! Customers keep a basket for a while, and shops price lines separately or together. So a line may be priced by its own quantity or by its item's
+//! total quantity, and on the day of the order or the day before. Shops round taxes differently, so one minor unit per line is tolerated.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +11,7 @@ use stockmesh_types::{BusinessDate, Charge, Currency, share};
 use crate::basket::{Wanted, units};
 use crate::list::{Market, PriceList};
 
-/// A whole in parts per million.
+/// 100 % in parts per million.
 const WHOLE_PPM: i64 = 1_000_000;
 
 /// Terms of a comparison.
@@ -24,20 +23,20 @@ pub struct Terms<'a> {
     pub currency: Currency,
     /// Day of the order.
     pub day: BusinessDate,
-    /// Part of the price that shops may take off, parts per million.
+    /// Discount that shops may give, in parts per million.
     pub discount_ppm: u32,
 }
 
-/// A line with another price than that of the list.
+/// A line whose price differs from the list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {
     /// Number of the line.
     pub line: u32,
     /// Item.
     pub item: String,
-    /// Amount that the customer owes for the line, minor units; without its taxes where the list has none in its prices.
+    /// Amount that the customer owes for the line, in minor units. Excludes tax if the list's prices do.
     pub told_minor: i64,
-    /// The same by the list; `None`: it has no price for such goods.
+    /// The amount according to the list; `None`: the list has no price for these goods.
     pub listed_minor: Option<i64>,
 }
 
@@ -48,7 +47,7 @@ pub fn seen_minor(price: &wire::LinePrice, with_taxes: bool) -> i64 {
     if with_taxes { charge.owed_minor() } else { charge.owed_minor() - charge.tax_minor() }
 }
 
-/// The item of a line, where the list prices it: used goods have no price of their own.
+/// The item of a line, if the list can price it. Used goods have no list price.
 pub(crate) fn listed_item(line: &wire::OrderLine) -> Option<&str> {
     let key = line.stock_key.as_ref()?;
     (key.grade() != wire::Grade::Refurbished).then_some(key.item.as_str())

@@ -1,4 +1,4 @@
-//! Prices of goods, worked out alike at the desk, in shops and at tills: values in, values out, without clock, random numbers or I/O.
+//! Computes prices of goods identically at the desk, in shops and at tills. All functions are pure: no clock, random numbers or I/O.
 //!
 //! ```text
 //!   price list ── market (channel, currency, day) ──▶ the price that counts, and why ──▶ basket ──▶ prices of lines, to the minor unit

@@ -1,8 +1,8 @@
 //! The price list, and the precedence of several prices for the same goods.
 //!
-//! 1. A price of the channel itself comes before one for all channels.
-//! 2. Among these, the one with the shortest period: a day's offer before a month's, and that before a price without an end.
-//! 3. Among equally long ones, the one that began last.
+//! 1. A price for the channel itself comes before a price for all channels.
+//! 2. Next, the shortest period wins: a day's offer before a month's, and a month's before an open-ended price.
+//! 3. Among equally long periods, the latest start wins.
 //!
 //! Must not know: quantities.
 
@@ -25,12 +25,12 @@ pub struct Market<'a> {
     pub day: BusinessDate,
 }
 
-/// Why a price counts, and not the next one.
+/// Why a price wins over the runner-up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Why {
-    /// There is no other.
+    /// There is no other price.
     Only,
-    /// It is the channel's own.
+    /// The price is the channel's own.
     OwnChannel,
     /// Its period is shorter.
     ShorterPeriod,
@@ -49,7 +49,7 @@ impl fmt::Display for Why {
     }
 }
 
-/// The price that counts.
+/// The price that applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Found<'a> {
     /// Price.
@@ -70,7 +70,7 @@ impl FromIterator<Price> for PriceList {
     }
 }
 
-/// The first of two prices for the same market, and the rule that decides.
+/// Orders two prices for the same market by precedence, and returns the deciding rule.
 fn compare(one: &Price, other: &Price) -> (Ordering, Why) {
     let rules = [
         (other.channel.is_empty().cmp(&one.channel.is_empty()), Why::OwnChannel),
@@ -81,7 +81,7 @@ fn compare(one: &Price, other: &Price) -> (Ordering, Why) {
 }
 
 impl PriceList {
-    /// Sets a price, in place of the one for the same item, channel, currency and days. Gives that one.
+    /// Sets a price. Returns the price that it replaces, which has the same item, channel, currency and days.
     pub fn set(&mut self, price: Price) -> Option<Price> {
         let prices = self.0.entry(price.item.clone()).or_default();
         match prices.iter_mut().find(|known| known.is_same(&price)) {
@@ -93,7 +93,7 @@ impl PriceList {
         }
     }
 
-    /// Takes a price out of the list; its amounts don't count.
+    /// Removes a price from the list. The amounts of `price` are ignored.
     pub fn withdraw(&mut self, price: &Price) -> Option<Price> {
         let prices = self.0.get_mut(&price.item)?;
         let at = prices.iter().position(|known| known.is_same(price))?;
@@ -121,7 +121,7 @@ impl PriceList {
         self.0.is_empty()
     }
 
-    /// The price of an item that counts in a market; `None`: there is none.
+    /// Finds the price of an item that applies in a market, if any.
     #[must_use]
     pub fn find(&self, item: &str, market: &Market<'_>) -> Option<Found<'_>> {
         let fits = |price: &&Price| {

@@ -6,30 +6,30 @@ use stockmesh_proto::convert::MAX_AMOUNT_MINOR;
 use stockmesh_proto::desk::v1 as wire;
 use stockmesh_types::{BusinessDate, Currency, ItemId, MAX_QUANTITY, Reason, Reject};
 
-/// Amounts by quantity, at most.
+/// Maximum quantity breaks of a price.
 pub const MAX_STEPS: usize = 20;
-/// Characters of a channel's name.
+/// Maximum length of a channel's name, in characters.
 const MAX_CHANNEL: usize = 32;
-/// A whole in parts per million.
+/// 100 % in parts per million.
 const WHOLE_PPM: u32 = 1_000_000;
 
-/// Days on which a price counts.
+/// Days on which a price applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Period {
     /// First day.
     pub from: BusinessDate,
-    /// Last day; `None`: it has none.
+    /// Last day; `None`: open-ended.
     pub until: Option<BusinessDate>,
 }
 
 impl Period {
-    /// Whether a day is one of these.
+    /// Whether the period contains a day.
     #[must_use]
     pub fn has(&self, day: BusinessDate) -> bool {
         self.from <= day && self.until.is_none_or(|until| day <= until)
     }
 
-    /// Number of days; without a last one the highest number.
+    /// Number of days; the largest possible number for an open-ended period.
     #[must_use]
     pub fn length(&self) -> i64 {
         self.until.map_or(i64::MAX, |until| until.days() - self.from.days() + 1)
@@ -45,7 +45,7 @@ pub struct Step {
     pub each_minor: i64,
 }
 
-/// A price. Item, channel, currency and period tell one from another.
+/// A price, identified by item, channel, currency and period.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Price {
     /// Item.
@@ -56,11 +56,11 @@ pub struct Price {
     pub currency: Currency,
     /// Days.
     pub period: Period,
-    /// Customers see it with its taxes in it.
+    /// Whether customers see the price with tax included.
     pub taxes_inside: bool,
     /// Amounts by quantity, the first from 1 unit on.
     pub steps: Vec<Step>,
-    /// Rate of the tax that counters take, parts per million; `None`: that of their settings.
+    /// Tax rate that counters charge, in parts per million; `None`: the rate in their settings.
     pub tax_ppm: Option<u32>,
 }
 
@@ -119,10 +119,10 @@ fn steps(steps: &[wire::PriceStep]) -> Result<Vec<Step>, Reject> {
 }
 
 impl Price {
-    /// Reads a price. One without a first day begins `today`.
+    /// Reads a price. A price without a first day begins `today`.
     ///
     /// # Errors
-    /// Its fault, with the field.
+    /// The price is invalid; the reject names the field.
     pub fn read(price: &wire::Price, today: BusinessDate) -> Result<Self, Reject> {
         let read = Self::read_terms(price, today)?;
         if let Some(ppm) = price.tax_ppm.filter(|ppm| *ppm > WHOLE_PPM) {
@@ -131,10 +131,10 @@ impl Price {
         Ok(Self { steps: steps(&price.steps)?, ..read })
     }
 
-    /// Reads what tells a price from others; its amounts don't count.
+    /// Reads the fields that identify a price, and ignores its amounts.
     ///
     /// # Errors
-    /// Its fault, with the field.
+    /// The price is invalid; the reject names the field.
     pub fn read_terms(price: &wire::Price, today: BusinessDate) -> Result<Self, Reject> {
         let wire::Price { item, channel, currency_code, from_date, until_date, taxes_inside, steps: _, tax_ppm } =
             price;
@@ -164,13 +164,13 @@ impl Price {
             == (&other.item, &other.channel, other.currency, other.period)
     }
 
-    /// Whether two prices ask the same of customers.
+    /// Whether two prices charge customers the same.
     #[must_use]
     pub fn costs_the_same(&self, other: &Self) -> bool {
         (self.taxes_inside, &self.steps, self.tax_ppm) == (other.taxes_inside, &other.steps, other.tax_ppm)
     }
 
-    /// Price of a base unit when so many are bought.
+    /// Price of a base unit when `quantity` units are bought.
     #[must_use]
     pub fn each_minor(&self, quantity: i64) -> i64 {
         let reached = self.steps.iter().take_while(|step| step.from_quantity <= quantity).last();

@@ -1,4 +1,4 @@
-//! The signed bytes of the prices of an order's lines, and the text that carries the signature.
+//! Price signatures: the bytes that are signed for an order's lines, and the signature's text form.
 //!
 //! Items, quantities and the amounts that the customer owes are signed: taxes may be added later, and the order of lines does not matter.
 //!
@@ -12,20 +12,20 @@ use stockmesh_proto::common::v1::OrderLine;
 
 use crate::compare::{listed_item, seen_minor};
 
-/// Version of what is signed, and of the text.
+/// Version of the signed bytes and of the text form.
 const VERSION: &str = "1";
 
-/// A signature and its end.
+/// A signature and its expiry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Signature {
-    /// When it ends, milliseconds since 1970-01-01T00:00:00Z.
+    /// Expiry, in milliseconds since 1970-01-01T00:00:00Z.
     pub until_ms: i64,
     /// Ed25519 over [`signed`].
     pub bytes: Vec<u8>,
 }
 
 impl Signature {
-    /// Reads the text; `None`: it is no signature.
+    /// Parses the text form; `None`: the text is not a signature.
     #[must_use]
     pub fn read(text: &str) -> Option<Self> {
         let mut parts = text.split('.');

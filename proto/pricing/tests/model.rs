@@ -1,4 +1,4 @@
-//! Prices against a model that looks at everything: each pair of prices, each unit.
+//! Compares pricing with a brute-force model that checks each pair of prices and each unit.
 
 use proptest::prelude::*;
 use stockmesh_pricing::{Market, Period, Price, PriceList, Step, Terms, Wanted, differences, price_basket};
@@ -38,7 +38,7 @@ fn price() -> impl Strategy<Value = Price> {
     )
 }
 
-/// Whether `one` is taken before `other`, rule by rule.
+/// Whether `one` takes precedence over `other`, rule by rule.
 fn beats(one: &Price, other: &Price) -> bool {
     if one.channel != other.channel {
         return !one.channel.is_empty();
