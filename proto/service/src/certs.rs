@@ -1,9 +1,9 @@
 //! The development CA: certificates that name their principal.
 //!
-//! For development, demos and tests. A company's CA issues the same shape: an X.509 certificate with a URI `stockmesh://<kind>/<id>` for
-//! each principal among its subject alternative names, beside the host names, and `stockmesh://role/<role>` or
-//! `stockmesh://role/<role>@<node>` for the roles of a person or system. The certificate is the grant of its roles, even at nodes without a
-//! link. A revoked role lasts until the certificate expires, so give people short-lived certificates.
+//! For development, demos and tests. A company's CA issues X.509 certificates of the same shape. Besides host names, the subject alternative names
+//! hold a URI `stockmesh://<kind>/<id>` for each principal. They also hold `stockmesh://role/<role>` or `stockmesh://role/<role>@<node>` for each
+//! role of a person or system. The certificate itself grants its roles, even at nodes without a link. A revoked role lasts until the certificate
+//! expires, so give people short-lived certificates.
 
 mod known;
 
@@ -67,7 +67,7 @@ pub struct Issued {
     pub principals: Vec<Principal>,
     /// Their roles.
     pub roles: Vec<RoleGrant>,
-    /// Last second, RFC 3339.
+    /// Last second of validity, RFC 3339.
     pub valid_until: String,
 }
 
@@ -77,10 +77,10 @@ pub struct DevCa {
 }
 
 impl DevCa {
-    /// Makes a CA in `dir`, which is made when it is missing.
+    /// Creates a CA in `dir`, and creates the folder if it is missing.
     ///
     /// # Errors
-    /// [`CertsError::Exists`] when one is there; [`CertsError::File`].
+    /// [`CertsError::Exists`] when the folder already has a CA; [`CertsError::File`].
     pub fn init(dir: &Path) -> Result<Self, CertsError> {
         std::fs::create_dir_all(dir).map_err(|error| CertsError::File { path: dir.to_owned(), error })?;
         let ca = Self { dir: dir.to_owned() };
@@ -96,7 +96,7 @@ impl DevCa {
         Ok(ca)
     }
 
-    /// The CA that is in `dir`.
+    /// Opens the CA in `dir`.
     ///
     /// # Errors
     /// [`CertsError::NoCa`].
@@ -118,7 +118,7 @@ impl DevCa {
         self.issue_for_days(name, principals, hosts, LEAF_DAYS)
     }
 
-    /// As [`Self::issue`], valid for `days` from now. With a negative number it is over already, to try what happens then.
+    /// Like [`Self::issue`], valid for `days` from now. A negative number gives an expired certificate, for testing.
     ///
     /// # Errors
     /// As [`Self::issue`].
@@ -202,20 +202,20 @@ impl DevCa {
     }
 }
 
-/// Roles of people and systems by default: development wants no obstacles.
+/// Default roles of people and systems: all roles, so that nothing blocks development.
 fn every_role(principals: &[Principal]) -> Vec<RoleGrant> {
     let judged = |principal: &Principal| matches!(principal.kind, PrincipalKind::User | PrincipalKind::System);
     let roles = if principals.iter().any(judged) { &Role::ALL[..] } else { &[] };
     roles.iter().map(|role| RoleGrant { role: *role, node: None }).collect()
 }
 
-/// Moment `days` from now, to the second. With a negative number it lies in the past.
+/// The time `days` from now, to the second. A negative number gives a time in the past.
 fn in_days(days: i64) -> Timestamp {
     let second = Timestamp::from_second(Timestamp::now().as_second()).unwrap_or(Timestamp::MAX);
     second.saturating_add(SignedDuration::from_hours(days.saturating_mul(24))).unwrap_or(Timestamp::MAX)
 }
 
-/// Valid from a day ago, or a day before its end: clocks differ.
+/// Backdates the start of validity to allow for clock skew: to a day ago, or to a day before `end`.
 fn dated(end: Timestamp) -> CertificateParams {
     let moment = |moment: Timestamp| {
         let civil = moment.to_zoned(TimeZone::UTC).datetime();
@@ -268,7 +268,7 @@ enum CertsCommand {
         #[arg(long = "host", value_name = "HOST")]
         hosts: Vec<String>,
     },
-    /// Issue one certificate for one or several principals (a process that hosts many nodes), from a CA made before
+    /// Issue one certificate from an existing CA, for one principal or several (a process that hosts many nodes)
     ///
     /// Example: certs issue --dir certs --name stores --node store-1 --node store-2
     ///
@@ -285,7 +285,7 @@ enum CertsCommand {
         /// Another host name or address that the certificate is for
         #[arg(long = "host", value_name = "HOST")]
         hosts: Vec<String>,
-        /// Days that it is valid
+        /// Days that the certificate is valid
         #[arg(long, default_value_t = LEAF_DAYS, value_parser = clap::value_parser!(i64).range(1..=CA_DAYS))]
         days: i64,
     },
@@ -328,7 +328,7 @@ fn parse_role(text: &str) -> Result<RoleGrant, String> {
 }
 
 impl PrincipalArgs {
-    /// Their roles; every one when none was named.
+    /// Roles for these principals; every role if none was named.
     fn roles_of(&self, principals: &[Principal]) -> Vec<RoleGrant> {
         let every = every_role(principals);
         if every.is_empty() || self.roles.is_empty() { every } else { self.roles.clone() }
@@ -351,7 +351,7 @@ impl PrincipalArgs {
 }
 
 impl CertsArgs {
-    /// Does it, and says on `out` what it made.
+    /// Runs the command, and reports on `out` what it created.
     ///
     /// # Errors
     /// [`CertsError`].

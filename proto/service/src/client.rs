@@ -1,4 +1,4 @@
-//! Outgoing connections: to one address, and to a group of replicas of which one leads.
+//! Outgoing connections, to a single address or to a group of replicas with a leader.
 //!
 //! A call is repeated with the same request until a deadline: requests carry ids, so a repeat takes effect once. Must
 //! not know: the meaning of a call.
@@ -19,13 +19,13 @@ use crate::{MAX_FRAME_BYTES, MAX_MESSAGE_BYTES};
 
 /// Longest time to connect.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// Pings on a silent connection, and how long one may stay unanswered before the connection ends.
+/// Ping interval on an idle connection, and how long a ping may stay unanswered before the connection is closed.
 const KEEPALIVE: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(5));
-/// Channels that are kept: addresses that were given, and leaders that they named.
+/// Maximum cached channels, for the given addresses and the leaders that they named.
 const MAX_CHANNELS: usize = 32;
-/// Bounds of one attempt: a replica that accepts and stays silent must not use up the whole deadline.
+/// Bounds on one attempt's timeout. A replica that accepts and stays silent must not use up the whole deadline.
 const ATTEMPT: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(5));
-/// Longest answer that a command line takes: reports come as one message.
+/// Largest response that a command line accepts. Reports arrive as a single message.
 pub const MAX_ANSWER_BYTES: usize = 64 * 1024 * 1024;
 /// Bounds of the delay between attempts.
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(500));
@@ -46,23 +46,22 @@ pub struct Dialer {
 }
 
 impl Dialer {
-    /// With this security.
+    /// Creates a dialer with this security.
     #[must_use]
     pub fn new(security: Security) -> Self {
         Self { security, keepalive: KEEPALIVE }
     }
 
-    /// With pings every `interval`, whose answers may take `timeout`: they decide how soon a network that swallows
-    /// packets is noticed.
+    /// Sets the ping `interval` and `timeout`. They decide how soon a network that silently drops packets is noticed.
     #[must_use]
     pub fn with_keepalive(self, interval: Duration, timeout: Duration) -> Self {
         Self { keepalive: (interval, timeout), ..self }
     }
 
-    /// A channel to `host:port`. It connects when it is used, and again when the connection is lost.
+    /// Creates a channel to `host:port`. It connects on first use, and reconnects after a lost connection.
     ///
     /// # Errors
-    /// [`DialError`] when the address is none.
+    /// [`DialError`] when the address is invalid.
     pub fn channel(&self, address: &str) -> Result<Channel, DialError> {
         let wrong = |error| DialError { address: address.to_owned(), error };
         let endpoint = Endpoint::from_shared(format!("http://{address}"))
@@ -84,8 +83,8 @@ impl Dialer {
     }
 }
 
-/// Channels that are kept, by address. When the own certificate is renewed all are made anew, so that no call goes out with one that
-/// ends; calls under way finish on the old ones.
+/// Cache of channels, by address. All channels are recreated when this process's certificate is renewed, so that no call uses an expiring
+/// certificate. Calls in flight finish on the old channels.
 pub struct Channels {
     dialer: Dialer,
     kept: Mutex<Kept>,
@@ -93,7 +92,7 @@ pub struct Channels {
 
 #[derive(Clone, Default)]
 struct Kept {
-    /// That they were made with.
+    /// The certificates that the channels were created with.
     certificates: Option<Arc<Certificates>>,
     channels: BTreeMap<String, Channel>,
 }
@@ -108,7 +107,7 @@ impl Channels {
     /// The channel to `host:port`.
     ///
     /// # Errors
-    /// [`DialError`] when the address is none.
+    /// [`DialError`] when the address is invalid.
     pub fn get(&self, address: &str) -> Result<Channel, DialError> {
         let certificates = match &self.dialer.security {
             Security::Mtls(identity) => Some(identity.for_dialling()),
@@ -143,12 +142,12 @@ impl fmt::Debug for Channels {
     }
 }
 
-/// A random part of `delay`, half of it at least: clients that lost the same server don't come back as one.
+/// Returns a random delay between half of `delay` and all of it, so that clients that lost the same server don't all reconnect at once.
 pub(crate) fn jittered(delay: Duration) -> Duration {
     delay.mul_f64(rand::random_range(0.5..=1.0))
 }
 
-/// Doubles from `bounds.0` to `bounds.1`.
+/// A delay that doubles from `bounds.0` up to `bounds.1`.
 #[derive(Debug)]
 pub(crate) struct Backoff {
     bounds: (Duration, Duration),
@@ -182,12 +181,12 @@ struct Inner {
     channels: Channels,
     addresses: Vec<String>,
     deadline: Duration,
-    /// Where the last answer came from, or the leader that somebody named.
+    /// The address that answered last, or the leader that a replica named.
     preferred: Mutex<Option<String>>,
 }
 
 impl Cluster {
-    /// Of the replicas at `addresses`; every call ends within `deadline`.
+    /// Creates a client of the replicas at `addresses`. Every call ends within `deadline`.
     #[must_use]
     pub fn new(dialer: Dialer, addresses: Vec<String>, deadline: Duration) -> Self {
         Self {
@@ -219,8 +218,8 @@ impl Cluster {
     /// Calls until somebody gives a final answer. `f` sends the same request, with the same id, each time.
     ///
     /// # Errors
-    /// The final refusal; or, when the deadline passes, the most telling failure, with the addresses that were tried: a
-    /// reason of the group tells more than a replica that is down.
+    /// The final refusal. If the deadline passes first, the most informative failure, with the addresses that were tried. A reason given by the group
+    /// counts as more informative than an unreachable replica.
     pub async fn call<R, F, Fut>(&self, f: F) -> Result<R, Status>
     where
         F: Fn(Channel) -> Fut,
@@ -272,14 +271,14 @@ impl Cluster {
     }
 }
 
-/// The tries of one call. Compiled once, where [`Cluster::call`] is compiled for each method.
+/// The attempts of one call. This code is compiled once, whereas [`Cluster::call`] is compiled for each method.
 struct Tries<'a> {
     cluster: &'a Cluster,
     end: Instant,
     backoff: Backoff,
     address: String,
     turns: usize,
-    /// The most telling failure.
+    /// The most informative failure so far.
     telling: Option<Status>,
 }
 
@@ -290,14 +289,14 @@ impl<'a> Tries<'a> {
         Ok(Self { cluster, end, backoff: Backoff::new(BACKOFF), address, turns: 0, telling: None })
     }
 
-    /// To the replica that is tried next.
+    /// Returns the channel to the next replica to try.
     fn channel(&mut self) -> Result<Channel, Status> {
         self.turns += 1;
         let dialled = self.cluster.inner.channels.get(&self.address);
         dialled.map_err(|error| Status::invalid_argument(error.to_string()))
     }
 
-    /// Longest time of the next try.
+    /// Timeout of the next attempt.
     fn limit(&self) -> Duration {
         let attempt = (self.cluster.inner.deadline / 3).clamp(ATTEMPT.0, ATTEMPT.1);
         attempt.min(self.end.saturating_duration_since(Instant::now()))
@@ -307,7 +306,7 @@ impl<'a> Tries<'a> {
         self.cluster.prefer(Some(self.address.clone()));
     }
 
-    /// Takes a failure (`None`: no answer within `limit`), and waits until the next try; refuses when the failure is final.
+    /// Records a failure (`None`: no answer within `limit`), and waits until the next attempt. Returns an error if the failure is final.
     async fn failed(&mut self, failure: Option<Status>, limit: Duration) -> Result<(), Status> {
         let failure = match failure {
             Some(status) if !is_retryable(&status) => {
@@ -339,8 +338,7 @@ impl<'a> Tries<'a> {
     }
 }
 
-/// Rank of a failure by how telling it is: a reason of the group, that a replica does not lead, or nothing but that
-/// nobody answered.
+/// Ranks a failure by how informative it is. From the highest: a reason given by the group, "not the leader", no answer at all.
 fn tells(failure: &Status) -> u8 {
     match reason_of(failure).as_deref() {
         Some("NOT_LEADER") => 1,
@@ -349,7 +347,7 @@ fn tells(failure: &Status) -> u8 {
     }
 }
 
-/// Refuses a request that is larger than servers take, before it is sent: the connection would break, as if a replica were down.
+/// Refuses an oversized request before it is sent. Sending it would break the connection, as if a replica were down.
 ///
 /// # Errors
 /// `OUT_OF_RANGE`.
@@ -363,8 +361,8 @@ pub fn sendable(request: &impl prost::Message) -> Result<(), Status> {
     )))
 }
 
-/// Sends a request of a command line, and waits for its final answer: `ask!(cluster, OrderServiceClient, get_order, request)`. Gives the
-/// answer, or the status of the refusal.
+/// Sends a command line's request, and waits for the final answer: `ask!(cluster, OrderServiceClient, get_order, request)`. Returns the answer, or
+/// the status of the refusal.
 #[macro_export]
 macro_rules! ask {
     ($cluster:expr, $($client:ident)::+, $method:ident, $request:expr) => {{

@@ -14,7 +14,7 @@ pub fn now_ms() -> i64 {
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// Tells the seconds since 1970-01-01T00:00:00Z. Cheap to clone.
+/// A source of seconds since 1970-01-01T00:00:00Z. Cheap to clone.
 #[derive(Clone)]
 pub struct Clock(Arc<dyn Fn() -> i64 + Send + Sync>);
 
@@ -26,7 +26,7 @@ impl Clock {
         Self(Arc::new(move || since().as_secs().cast_signed()))
     }
 
-    /// A clock that `now` sets.
+    /// A clock that gets its time from `now`.
     #[must_use]
     pub fn new(now: impl Fn() -> i64 + Send + Sync + 'static) -> Self {
         Self(Arc::new(now))

@@ -1,4 +1,4 @@
-//! Config files: TOML, read whole, refused with the line at fault.
+//! Loads TOML config files. A refusal names the faulty line.
 
 use std::path::{Path, PathBuf};
 
@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 /// Why a config file is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
-    /// It can't be read.
+    /// The file can't be read.
     #[error("can't read the config file {path}: {error}")]
     Read {
         /// File.
@@ -15,7 +15,7 @@ pub enum ConfigError {
         /// System error.
         error: std::io::Error,
     },
-    /// It is not what it should be: no TOML, an unknown or missing key, a value of another type.
+    /// The content is invalid: not TOML, an unknown or missing key, or a value of the wrong type.
     #[error("the config file {path} is wrong: {error}")]
     Parse {
         /// File.
@@ -25,7 +25,7 @@ pub enum ConfigError {
     },
 }
 
-/// Reads a TOML file. Give `T` `#[serde(deny_unknown_fields)]`: a misspelled key must not be silently without effect.
+/// Reads a TOML file. Mark `T` with `#[serde(deny_unknown_fields)]`, so that a misspelled key is not silently ignored.
 ///
 /// # Errors
 /// [`ConfigError`], with the file, and the line where the content is at fault.

@@ -5,12 +5,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// How long a lock that another process holds is asked for again.
+/// How long to retry a lock that another process holds.
 const PATIENCE: Duration = Duration::from_millis(500);
 
 /// A data folder that no other process uses while this value lives.
 ///
-/// A folder that was made for it, and in which nothing was stored, goes with it: a mistyped `data_dir` leaves nothing behind.
+/// Dropping the value removes the folder if it was newly created and is still unused. So a mistyped `data_dir` leaves nothing behind.
 #[derive(Debug)]
 pub struct DataFolder {
     lock: PathBuf,
@@ -22,7 +22,7 @@ pub struct DataFolder {
 /// Why a data folder can't be used.
 #[derive(Debug, thiserror::Error)]
 pub enum DataFolderError {
-    /// Another process uses it.
+    /// Another process uses the folder.
     #[error("another process uses {0}: stop it, or give another data_dir")]
     InUse(PathBuf),
     /// I/O.
@@ -36,7 +36,7 @@ pub enum DataFolderError {
 }
 
 impl DataFolder {
-    /// Makes the folder if it is not there, and locks it with a file of this name in it.
+    /// Creates the folder if it is missing, and locks it with the lock file `file_name`.
     ///
     /// # Errors
     /// See [`DataFolderError`].

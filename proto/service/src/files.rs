@@ -9,19 +9,19 @@ use stockmesh_tables::{Columns, Documents, Faults, Opened, Row, Table};
 
 use crate::hint;
 
-/// Why a file gives nothing.
+/// Why a file could not be used.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
-    /// The system can't read it.
+    /// The system can't read the file.
     #[error("{0}")]
     Unreadable(String),
-    /// Its content is wrong: everything that is, with lines and columns.
+    /// The content is faulty. All faults are listed, with lines and columns.
     #[error("{0}")]
     Wrong(String),
 }
 
 impl FileError {
-    /// Names the file of some faults.
+    /// Adds the file's name to its faults.
     pub fn wrong(path: &Path, faults: impl std::fmt::Display) -> Self {
         Self::Wrong(format!("{}: {faults}", path.display()))
     }
@@ -39,7 +39,7 @@ pub fn opened(path: &Path) -> Result<Opened, FileError> {
     Opened::read(bytes(path)?).map_err(|fault| FileError::wrong(path, fault))
 }
 
-/// Reads a table, and tells what was passed over. Faults of single rows come with them.
+/// Reads a table, and reports the rows that were skipped. Faults of single rows surface when the rows are read.
 ///
 /// # Errors
 /// The file can't be read, or holds no such table.
@@ -47,7 +47,7 @@ pub fn table(path: &Path, columns: &Columns) -> Result<Table, FileError> {
     noted(path, columns.read(bytes(path)?))
 }
 
-/// Tells what was passed over in a table that was read.
+/// Reports the rows that were skipped when a table was read.
 ///
 /// # Errors
 /// The file holds no such table.
@@ -78,7 +78,7 @@ pub fn document<T: DeserializeOwned>(path: &Path) -> Result<T, FileError> {
 /// Finds the documents of a file in JSON: one a line, or an array.
 ///
 /// # Errors
-/// The file can't be read, or is no JSON.
+/// The file can't be read, or is not JSON.
 pub fn documents(path: &Path) -> Result<Documents, FileError> {
     stockmesh_tables::documents(bytes(path)?).map_err(|faults: Faults| FileError::wrong(path, faults))
 }

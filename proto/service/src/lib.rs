@@ -1,4 +1,4 @@
-//! Shared by the shells of the services: secure connections, callers, statuses, feed links, command lines.
+//! Code shared by the services' shells (the I/O around their pure cores): secure connections, callers, statuses, feed links, command lines.
 //!
 //! Services never import each other, so that each can be upgraded alone. Their common parts are here. This crate knows the contract
 //! (`stockmesh-proto`) and the transport, and nothing of stock, orders or books. It decides nothing about business: a
@@ -50,10 +50,10 @@ pub use data_folder::{DataFolder, DataFolderError};
 pub use principal::Caller;
 pub use tls::{Identity, Security, TlsError, TlsFiles};
 
-/// Largest message that a server or client of ours takes or sends. Give it to every generated client and server:
+/// Largest message that our servers and clients accept or send. Pass it to every generated client and server:
 /// `.max_decoding_message_size(MAX_MESSAGE_BYTES).max_encoding_message_size(MAX_MESSAGE_BYTES)`.
 pub const MAX_MESSAGE_BYTES: usize = 4 * 1024 * 1024;
 
-/// Largest HTTP/2 frame that servers and clients take. Each frame costs its sender a write and its receiver two reads, and a log entry with
-/// some hundred orders has more than 100 KiB: seven frames of the usual 16 KiB.
+/// Largest HTTP/2 frame that servers and clients accept. Each frame costs its sender a write and its receiver two reads. A log entry with a few
+/// hundred orders exceeds 100 KiB, which is seven frames of the usual 16 KiB.
 const MAX_FRAME_BYTES: u32 = 256 * 1024;

@@ -14,7 +14,7 @@ use tracing_subscriber::fmt::format::debug_fn;
 
 use crate::text;
 
-/// Events of libraries that are left out. Whoever uses SSH tells of its failures.
+/// Default filter, which suppresses the events of libraries. Code that uses SSH logs SSH failures itself.
 const FILTER: &str = "info,h2=warn,hyper=warn,tonic=warn,sled=warn,raft=warn,raft_engine=warn,russh=off,russh_sftp=off";
 
 /// Form of log lines (`--log-format`).
@@ -39,7 +39,7 @@ pub fn init(json: bool) {
     };
 }
 
-/// The message and `name=value`, with nothing in them that begins a line or acts on a terminal.
+/// Formats the message and `name=value` fields, without line breaks or terminal control characters.
 fn fields() -> impl for<'writer> FormatFields<'writer> + Send + Sync + 'static {
     let field = debug_fn(|writer, field, value| {
         let value = format!("{value:?}");

@@ -1,7 +1,7 @@
-//! Figures for monitoring: `GET /metrics` in the OpenMetrics text format, which Prometheus reads, on a port of its own.
+//! Serves `GET /metrics` on a separate port, in the OpenMetrics text format that Prometheus reads.
 //!
-//! Plain HTTP, read only, without names of customers or goods: bind it to an address that only your monitoring can reach. Must not know:
-//! its service, which gives its own figures by [`Observed`].
+//! The endpoint is plain, read-only HTTP, and names no customers or goods. Bind it to an address that only your monitoring can reach. Must not know:
+//! its service, which supplies its own metrics through [`Observed`].
 
 use std::fmt;
 use std::future::Future;
@@ -27,14 +27,14 @@ use tokio::sync::Semaphore;
 use crate::tls::Security;
 use crate::traffic::Traffic;
 
-/// Readers at a time; the next ones wait.
+/// Maximum concurrent readers; further readers wait.
 const READERS: usize = 4;
-/// How long one may take to ask and to read.
+/// Time that a reader has to send its request and read the response.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// The format as `Content-Type` names it.
 const FORMAT: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// One figure as it stands now.
+/// The current value of one metric.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Figure {
     /// `stockmesh_<service>_<what>`, with the unit at its end.
@@ -62,19 +62,19 @@ impl Figure {
     }
 }
 
-/// Figures, once they are read.
+/// A future that yields the metrics.
 pub type Reading<'a> = Pin<Box<dyn Future<Output = Vec<Figure>> + Send + 'a>>;
 
-/// A service that tells how it is.
+/// A service that reports metrics.
 pub trait Observed: Send + Sync + 'static {
-    /// Its figures now.
+    /// Returns the current metrics.
     fn figures(&self) -> Reading<'_>;
 }
 
 /// Address and service of monitoring.
 #[derive(Clone)]
 pub struct Monitoring {
-    /// Where it listens.
+    /// Address to listen on.
     pub listen: SocketAddr,
     /// The service that gives the figures.
     pub observed: Arc<dyn Observed>,
@@ -86,7 +86,7 @@ impl fmt::Debug for Monitoring {
     }
 }
 
-/// Figures of one name after another: a format wants them together.
+/// Metrics grouped by name, as the format requires.
 #[derive(Debug)]
 struct Read(Vec<Figure>);
 
@@ -107,7 +107,7 @@ impl Collector for Read {
     }
 }
 
-/// Answers until it is dropped.
+/// Serves requests until the future is dropped.
 pub(crate) async fn serve(listener: TcpListener, observed: Arc<dyn Observed>, traffic: Traffic, security: Security) {
     let readers = Arc::new(Semaphore::new(READERS));
     loop {

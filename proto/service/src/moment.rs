@@ -2,14 +2,14 @@
 
 use jiff::Timestamp;
 
-/// For the help of an option that takes a moment.
+/// Placeholder in the help of an option that takes a point in time.
 pub const FORMS: &str = "TIME";
 
-/// Milliseconds since 1970-01-01T00:00:00Z, of RFC 3339 text with its offset from UTC (`2026-11-22T17:30:00Z`,
-/// `2026-11-22T18:30+01:00`) or of the milliseconds themselves.
+/// Parses a time into milliseconds since 1970-01-01T00:00:00Z. Accepts RFC 3339 with a UTC offset (`2026-11-22T17:30:00Z`, `2026-11-22T18:30+01:00`),
+/// or the milliseconds themselves.
 ///
 /// # Errors
-/// A message for people; also when the offset is missing, which would leave the time zone open.
+/// A message for the user. A missing offset is an error too, because the time zone would be ambiguous.
 pub fn parse_ms(text: &str) -> Result<i64, String> {
     if let Ok(ms) = text.parse() {
         return Ok(ms);
@@ -20,7 +20,7 @@ pub fn parse_ms(text: &str) -> Result<i64, String> {
     })
 }
 
-/// The moment as people read it, in UTC: `2026-11-22T17:30:00Z`.
+/// Formats a time in UTC: `2026-11-22T17:30:00Z`.
 #[must_use]
 pub fn text(ms: i64) -> String {
     Timestamp::from_millisecond(ms).map_or_else(|_| ms.to_string(), |moment| moment.to_string())

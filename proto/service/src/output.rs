@@ -22,7 +22,7 @@ pub enum OutputFormat {
     Table,
     /// For programs.
     Json,
-    /// For spreadsheets: the table's rows. Text that they would compute has a ' before it, which imports take off.
+    /// The table's rows, for spreadsheets. Text that looks like a formula gets a leading ', which imports remove.
     Csv,
 }
 
@@ -32,7 +32,7 @@ pub const EXIT_OK: u8 = 0;
 pub const EXIT_REFUSED: u8 = 1;
 /// Exit code: the command line or a config file is wrong.
 pub const EXIT_USAGE: u8 = 2;
-/// Exit code: no service answered, or it could not at the moment.
+/// Exit code: no service answered, or the service is temporarily unavailable.
 pub const EXIT_UNAVAILABLE: u8 = 3;
 
 /// One line a row: easy to scan, for people and for `grep`.
@@ -41,7 +41,7 @@ const STYLE: TableStyle = TableStyle::new()
     .header_separator(LineStyle::none().fill('-').junction('+'))
     .content_lines(ContentLineStyle::none().junction('|'));
 
-/// Rows under headings; amounts and quantities stand to the right.
+/// Rows under headings; amounts and quantities are right-aligned.
 pub struct Table {
     shown: comfy_table::Table,
     rows: Vec<Vec<String>>,
@@ -75,7 +75,7 @@ impl Table {
         }));
     }
 
-    /// Headings and rows as CSV (RFC 4180), each field as the text or number that it is ([`text::csv_field`]).
+    /// Formats headings and rows as CSV (RFC 4180). Spreadsheets read each field as plain text or a number ([`text::csv_field`]).
     #[must_use]
     pub fn csv(&self) -> String {
         let mut lines = String::new();
@@ -109,8 +109,8 @@ pub fn print_json(json: &str) {
     write("\n");
 }
 
-/// Prints a page of records: its table, or JSON with the records under their name. Their JSON is made one after the other, since that of a
-/// long document takes many times its size.
+/// Prints a page of records, as a table or as JSON with the records under their name. Records are converted to JSON one at a time, because the JSON
+/// of a long document takes many times the document's size.
 pub fn print_page<T>(
     format: OutputFormat,
     table: &Table,
@@ -142,7 +142,7 @@ fn page_json<T>(
     write(if records.is_empty() { "]\n}\n" } else { "\n  ]\n}\n" });
 }
 
-/// Prints a document as it is to a file or another program, and to a terminal with nothing that acts on it.
+/// Prints a document. A file or pipe gets it unchanged; a terminal gets it with control characters made harmless.
 pub fn print_document(document: &str) {
     if std::io::stdout().is_terminal() {
         write(&text::lines(&document.replace("\r\n", "\n")));
@@ -151,7 +151,7 @@ pub fn print_document(document: &str) {
     }
 }
 
-/// Writes to standard output. A reader that has seen enough, like `head`, ends nothing: the command goes on, and the rest is dropped.
+/// Writes to standard output. If the reader closes the pipe, like `head`, the command continues and its remaining output is dropped.
 pub fn write(text: &str) {
     let mut out = std::io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
@@ -163,7 +163,7 @@ pub fn write(text: &str) {
     }
 }
 
-/// A line as [`say!`](crate::say) prints it: line feeds before it are layout, and within it somebody's text.
+/// Formats a line for [`say!`](crate::say). Leading line feeds are kept as layout; later line feeds are treated as user-supplied text.
 #[must_use]
 pub fn plain_line(words: std::fmt::Arguments<'_>) -> String {
     let words = words.to_string();
@@ -171,7 +171,7 @@ pub fn plain_line(words: std::fmt::Arguments<'_>) -> String {
     format!("{}{}", &words[..words.len() - line.len()], text::line(line))
 }
 
-/// Prints a line to standard output, with nothing that acts on a terminal.
+/// Prints a line to standard output, with terminal control characters escaped.
 #[macro_export]
 macro_rules! say {
     ($($words:tt)*) => { $crate::output::write(&format!("{}\n", $crate::output::plain_line(format_args!($($words)*)))) };
@@ -235,13 +235,13 @@ pub fn exit_code(status: &Status) -> u8 {
     }
 }
 
-/// Words on how to repeat a request whose outcome is unknown; `drawn`: options that state ids which were not given.
+/// Advice on repeating a request whose outcome is unknown. `drawn` holds the options that pass the generated ids.
 fn how_to_repeat(status: &Status, drawn: &str) -> Option<String> {
     let unknown = exit_code(status) == EXIT_UNAVAILABLE && !drawn.is_empty();
     unknown.then(|| format!("to repeat it safely, give the same command with {drawn}"))
 }
 
-/// Prints an error to standard error, in the form that was asked for (one line of JSON for programs), and says how to exit.
+/// Prints an error to standard error in the requested format (one line of JSON for programs), and returns the exit code.
 pub fn print_error_as(format: OutputFormat, status: &Status) -> ExitCode {
     let how = how_to_repeat(status, &drawn_options());
     match format {
@@ -256,7 +256,7 @@ pub fn print_error_as(format: OutputFormat, status: &Status) -> ExitCode {
     ExitCode::from(exit_code(status))
 }
 
-/// Prints in the form that was asked for why something could not be done here, and says how to exit.
+/// Prints a local failure in the requested format, and returns the exit code.
 pub fn print_failure(format: OutputFormat, message: &str, code: u8) -> ExitCode {
     match format {
         OutputFormat::Json => {

@@ -1,6 +1,6 @@
-//! Pages of lists: opaque tokens that say after which key the next page begins, and page sizes.
+//! Pagination: page sizes, and opaque tokens that hold the key after which the next page begins.
 //!
-//! A token names the kind of list that gave it, so that one list's token is refused by another.
+//! A token names the kind of list that issued it, so that other lists refuse it.
 
 use std::fmt::Display;
 use std::fmt::Write as _;
@@ -13,7 +13,7 @@ pub const DEFAULT_PAGE_SIZE: usize = 100;
 /// Largest page size.
 pub const MAX_PAGE_SIZE: usize = 1000;
 
-/// Separates the kind of list from the key; no kind holds it.
+/// Separates the kind of list from the key. No kind contains this character.
 const SEPARATOR: char = '\u{1f}';
 
 /// The token of the page after `after`.
@@ -29,7 +29,7 @@ pub fn encode_token(kind: &str, after: impl Display) -> String {
 /// Key after which the page begins; `None` for the empty token, which is the first page.
 ///
 /// # Errors
-/// [`Reason::InvalidPageToken`] for anything that this kind of list did not give.
+/// [`Reason::InvalidPageToken`] for a token that this kind of list did not issue.
 pub fn decode_token<T: FromStr>(kind: &str, token: &str) -> Result<Option<T>, Reject> {
     if token.is_empty() {
         return Ok(None);
@@ -57,7 +57,7 @@ fn decode_text(token: &str) -> Option<String> {
     String::from_utf8(bytes?).ok()
 }
 
-/// The page size that a request means: 0 is [`DEFAULT_PAGE_SIZE`], more than [`MAX_PAGE_SIZE`] is that.
+/// Resolves a requested page size. 0 means [`DEFAULT_PAGE_SIZE`]; larger sizes are capped at [`MAX_PAGE_SIZE`].
 ///
 /// # Errors
 /// [`Reason::InvalidValue`] when it is negative.

@@ -1,8 +1,8 @@
 //! Principals of a caller, proven by the client certificate.
 //!
-//! A certificate names them as URIs in its subject alternative names, `stockmesh://<kind>/<id>`: one process may speak for several (a host
-//! of many nodes). Roles of a person or system stand beside them, as `stockmesh://role/<role>` or `stockmesh://role/<role>@<node>`.
-//! [`crate::access`] has the methods that they may call.
+//! A certificate names its principals as URIs in its subject alternative names: `stockmesh://<kind>/<id>`. One process may have several principals (a
+//! host of many nodes). Roles of a person or system are listed there too, as `stockmesh://role/<role>` or `stockmesh://role/<role>@<node>`.
+//! [`crate::access`] says which methods each role may call.
 
 use std::sync::Arc;
 
@@ -78,14 +78,14 @@ pub struct Credentials {
 }
 
 impl Credentials {
-    /// Everyone on loopback, when a server runs without certificates.
+    /// Credentials of any loopback caller when a server runs without certificates.
     #[must_use]
     pub fn insecure() -> Self {
         let roles = Role::ALL.into_iter().map(|role| RoleGrant { role, node: None }).collect();
         Self { caller: Arc::new(Caller { principals: vec![Principal::insecure()] }), roles }
     }
 
-    /// Of the caller of a request, as [`crate::access`] read them, or else from the connection that it came on.
+    /// Returns the credentials of a request's caller, as [`crate::access`] read them, or else from the request's connection.
     ///
     /// # Errors
     /// [`Reason::Unauthenticated`] when its certificate names no principal.
@@ -112,7 +112,7 @@ impl Credentials {
     }
 }
 
-/// The authenticated caller of one request. Holds one principal at least.
+/// The authenticated caller of one request. Holds at least one principal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Caller {
     /// Principals that the connection proved.
@@ -120,7 +120,7 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// Of the request, as [`crate::access`] read it, or else from the connection that it came on.
+    /// Returns a request's caller, as [`crate::access`] read it, or else from the request's connection.
     ///
     /// # Errors
     /// [`Reason::Unauthenticated`] when its certificate names no principal.
@@ -149,16 +149,16 @@ impl Caller {
         Ok(Self { principals })
     }
 
-    /// The first principal: the one that records name.
+    /// The first principal, which is the one named in records.
     ///
     /// # Panics
-    /// Never for a caller made by [`Self::of`], which has one at least.
+    /// Never for a caller made by [`Self::of`], which has at least one principal.
     #[must_use]
     pub fn principal(&self) -> &Principal {
         self.principals.first().expect("a caller has one principal at least")
     }
 
-    /// Whether the caller is this one. An unauthenticated caller on loopback is everyone.
+    /// Whether the caller is this principal. An unauthenticated caller on loopback matches every principal.
     #[must_use]
     pub fn is(&self, kind: PrincipalKind, id: &str) -> bool {
         self.principals.iter().any(|principal| {
@@ -177,7 +177,7 @@ impl Caller {
     /// Refuses a caller of none of these kinds.
     ///
     /// # Errors
-    /// [`Reason::NotAllowed`], naming the caller and who may.
+    /// [`Reason::NotAllowed`], naming the caller and the permitted kinds.
     pub fn require(&self, kinds: &[PrincipalKind]) -> Result<(), Reject> {
         if self.has_kind(kinds) {
             return Ok(());

@@ -1,4 +1,4 @@
-//! The programs of services: common flags, the way a service runs, the way a verb calls one, and errors.
+//! Code shared by the services' programs: common flags, running a service, calling a service from a verb (subcommand), and errors.
 //!
 //! ```text
 //!   parse ──> serve: settings, certificates, the service until a signal ──┐
@@ -81,7 +81,7 @@ impl Failure {
     }
 }
 
-/// Reads a command line, the program's name first. Help, the version and wrong usage end it: their text is printed, and the exit code given.
+/// Parses a command line, starting with the program's name. For help, the version or a usage error, prints the text and returns the exit code.
 ///
 /// # Errors
 /// The exit code.
@@ -93,7 +93,7 @@ pub fn parse<C: clap::Parser>(args: impl IntoIterator<Item = OsString>) -> Resul
     })
 }
 
-/// Exit code of a program whose work is done or failed; the failure is printed.
+/// Returns the exit code of a finished program, and prints its failure, if any.
 #[must_use]
 pub fn exit(done: Result<(), Failure>, format: OutputFormat) -> ExitCode {
     done.map_or_else(|failure| failure.report(format), |()| ExitCode::SUCCESS)
@@ -102,7 +102,7 @@ pub fn exit(done: Result<(), Failure>, format: OutputFormat) -> ExitCode {
 /// Flags of verbs that call a service.
 #[derive(clap::Args, Clone, Debug)]
 pub struct CallFlags {
-    /// Form of what is printed
+    /// Output format
     #[arg(long, global = true, value_enum, default_value_t, value_name = "FORMAT")]
     pub output: OutputFormat,
     /// Longest time to wait for an answer, over all addresses
@@ -118,7 +118,7 @@ pub struct CallFlags {
 }
 
 impl CallFlags {
-    /// Dials with the certificates of the command line.
+    /// Creates a dialer with the certificates given on the command line.
     ///
     /// # Errors
     /// [`Failure::Usage`]: no certificates, or wrong ones.
@@ -126,7 +126,7 @@ impl CallFlags {
         Security::load(&self.tls, self.insecure_dev).map(Dialer::new).map_err(Failure::usage)
     }
 
-    /// The service at these addresses.
+    /// Creates a client of the service at these addresses.
     ///
     /// # Errors
     /// See [`Self::dialer`].
@@ -166,7 +166,7 @@ pub struct Replaced {
     /// Listen here instead
     #[arg(long, value_name = "IP:PORT")]
     pub listen: Option<SocketAddr>,
-    /// Answer monitoring's GET /metrics here, plain HTTP
+    /// Serve GET /metrics for monitoring at this address, over plain HTTP
     #[arg(long, value_name = "IP:PORT")]
     pub metrics_listen: Option<SocketAddr>,
     /// Keep all data in this folder instead
@@ -211,7 +211,7 @@ pub struct Places<'a> {
 
 /// Settings of a service, as its config file has them.
 pub trait Settings: DeserializeOwned {
-    /// `--insecure-dev` goes before certificates in the file. Otherwise both together are refused.
+    /// Whether `--insecure-dev` overrides certificates in the file. If not, giving both is refused.
     const INSECURE_FIRST: bool = false;
 
     /// Settings that flags may replace.
@@ -223,11 +223,11 @@ pub trait Settings: DeserializeOwned {
     /// Certificate and key.
     fn tls(&self) -> &TlsFiles;
 
-    /// The service as its certificate must name it.
+    /// Principals that the service's certificate must name.
     fn principals(&self) -> Vec<Principal>;
 }
 
-/// Reads a config file, with the flags over it, and checks the settings.
+/// Reads a config file, applies the flags on top, and checks the settings.
 ///
 /// # Errors
 /// [`Failure::Usage`], with the file.
@@ -241,7 +241,7 @@ pub fn settings<S: Settings>(file: &Path, replaced: Replaced) -> Result<S, Failu
 }
 
 impl Replaced {
-    /// Puts the flags over the settings.
+    /// Overrides the settings with the flags.
     pub fn replace(self, settings: &mut impl Settings) {
         let Self { listen, metrics_listen, data_dir } = self;
         let places = settings.places();

@@ -1,4 +1,4 @@
-//! Reasons of returns and refunds: one list for counters, for goods of orders and for refunds, whichever service is asked.
+//! Reasons for returns and refunds. All services use one list, for returns at the counter, returns of ordered goods, and refunds.
 //!
 //! `[[return_reasons]]` in the settings of a service adds reasons to the list, and changes the terms of existing reasons. A restocking fee
 //! is such a term: it is deducted from a full refund of returned goods.
@@ -35,13 +35,13 @@ pub enum ReasonGoods {
 pub struct ReturnReasonRow {
     /// Code: a new one, or one of the list.
     pub code: String,
-    /// Words for people; a new reason needs them.
+    /// Display text; required for a new reason.
     #[serde(default)]
     pub text: Option<String>,
-    /// Goods that it is for; a new reason is for both.
+    /// Goods that the reason applies to; a new reason defaults to both kinds.
     #[serde(default)]
     pub goods: Option<ReasonGoods>,
-    /// Part of the price of returned goods that is kept, 0 to 99.
+    /// Percentage of the price of returned goods that is not refunded, 0 to 99.
     #[serde(default)]
     pub restocking_fee_percent: Option<u32>,
 }
@@ -81,7 +81,7 @@ fn reason(code: &str, text: &str, goods: ReasonGoods) -> ReturnReason {
 }
 
 impl ReturnReasons {
-    /// The list with rows of the settings over it.
+    /// The built-in list, overridden by rows from the settings.
     ///
     /// # Errors
     /// [`Reason::InvalidValue`], naming the row.
@@ -128,7 +128,7 @@ impl ReturnReasons {
         &self.0
     }
 
-    /// The reason with a code, for goods that come back or that the customer keeps. An empty code is no reason, and has no fee.
+    /// Looks up a reason by code, for returned or kept goods. An empty code means no reason and no fee.
     ///
     /// # Errors
     /// [`Reason::UnknownReturnReason`], [`Reason::ReasonOfOtherGoods`].
@@ -184,7 +184,7 @@ fn is_code(code: &str) -> bool {
         && code.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-')
 }
 
-/// The reason of a refund as releases before the list name it.
+/// Maps a code to the refund reason used by releases that predate this list.
 #[must_use]
 pub fn refund_reason(code: &str, with_return: bool) -> RefundReason {
     match code {

@@ -1,8 +1,8 @@
-//! Request ids for clients: UUIDv7, so that a service can tell how old one is. Arguments of verbs that change something.
+//! Request ids for clients, and the arguments of verbs that change something. Ids are UUIDv7, so that a service can tell their age.
 
 use std::sync::{Mutex, PoisonError};
 
-/// Ids that this process drew for a person, as the options that say them.
+/// Ids that this process generated, written as the command-line options that pass them.
 static DRAWN: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 /// A fresh id. Keep it for as long as the request is repeated: the id is what makes repeats safe.
@@ -11,8 +11,8 @@ pub fn new_request_id() -> String {
     uuid::Uuid::now_v7().to_string()
 }
 
-/// A fresh id for a command line that leaves `option` out. It is kept for the error that says how to repeat the command: whoever
-/// can't name the id can only ask for the same thing twice.
+/// Generates an id for a command line that omits `option`. The id is kept for the error message that explains how to repeat the command: without the
+/// id, a repeat would be a second request.
 #[must_use]
 pub fn drawn_for(option: &str) -> String {
     let id = new_request_id();
@@ -61,7 +61,7 @@ pub struct Rejection {
     pub once: Once,
 }
 
-/// The options with which this command line is repeated as the same request; empty: it drew no id.
+/// Returns the options that repeat this command line as the same request; empty: no id was generated.
 #[must_use]
 pub fn drawn_options() -> String {
     DRAWN.lock().unwrap_or_else(PoisonError::into_inner).join(" ")

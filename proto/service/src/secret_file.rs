@@ -1,4 +1,4 @@
-//! Files that hold a secret, for the service's own user alone.
+//! Writes files that hold a secret. Only the service's own user can read them.
 //!
 //! A power cut leaves the whole file or none: the file gets its name only after the content is durable.
 //!
@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 /// Writes a new file.
 ///
 /// # Errors
-/// The system's; [`io::ErrorKind::AlreadyExists`] when the file is there.
+/// The system's error; [`io::ErrorKind::AlreadyExists`] when the file exists.
 pub fn write_new(path: &Path, content: &[u8]) -> io::Result<()> {
     if path.exists() {
         return Err(io::ErrorKind::AlreadyExists.into());

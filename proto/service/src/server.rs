@@ -28,14 +28,14 @@ use crate::traffic::Traffic;
 /// Limits of a server.
 #[derive(Clone, Debug)]
 pub struct Limits {
-    /// Longest time until a handler answers. A stream counts until its first response head, so feed links, which answer at
-    /// once and live long, are not cut by it.
+    /// Time limit for a handler to answer. For a stream, the limit covers only the response headers. Feed links send those at once, so the limit does
+    /// not cut them off.
     pub request_timeout: Duration,
     /// Requests of one connection that are handled at a time; more are refused with `RESOURCE_EXHAUSTED`.
     pub concurrency_per_connection: usize,
     /// HTTP/2 streams that one connection may open.
     pub max_concurrent_streams: u32,
-    /// Pings on a silent connection.
+    /// Ping interval on an idle connection.
     pub keepalive_interval: Duration,
     /// A ping unanswered for this long ends the connection.
     pub keepalive_timeout: Duration,
@@ -43,7 +43,7 @@ pub struct Limits {
     pub max_connection_age: Duration,
     /// Longest TLS handshake.
     pub handshake_timeout: Duration,
-    /// How often certificates are looked at: the own files for a renewal, and those of callers whose streams stay open for their end.
+    /// How often certificates are checked: the server's own files for a renewal, and the certificates of open streams for expiry.
     pub certificate_interval: Duration,
     /// How long requests in flight may take to finish when the service goes down. Then they are cut off.
     pub shutdown_limit: Duration,
@@ -68,20 +68,20 @@ impl Default for Limits {
 /// How a server runs.
 #[derive(Clone, Debug)]
 pub struct ServerOptions {
-    /// Where it listens.
+    /// Address to listen on.
     pub listen: SocketAddr,
     /// How connections are secured.
     pub security: Security,
     /// Limits.
     pub limits: Limits,
-    /// Where monitoring reads; `None`: nowhere.
+    /// The metrics endpoint; `None`: disabled.
     pub monitoring: Option<Monitoring>,
-    /// Checks the tokens of people who come by way of a desk; `None`: the desk's word is enough.
+    /// Checks the tokens of people who call through a desk; `None`: the desk is trusted.
     pub tokens: Option<Arc<TokenCheck>>,
 }
 
 impl ServerOptions {
-    /// With the limits that suit most.
+    /// Creates options with the default limits.
     #[must_use]
     pub fn new(listen: SocketAddr, security: Security) -> Self {
         Self { listen, security, limits: Limits::default(), monitoring: None, tokens: None }
@@ -113,7 +113,7 @@ pub enum ServerError {
     Reflection(#[from] tonic_reflection::server::Error),
 }
 
-/// Binds the address, so that a service can say that it is up before it serves, and port 0 works.
+/// Binds the address separately from serving. So a service can announce that it is up before it serves, and port 0 works.
 ///
 /// # Errors
 /// [`ServerError::InsecureBeyondLoopback`], [`ServerError::Bind`].
@@ -136,7 +136,7 @@ async fn listen_on(address: SocketAddr) -> Result<TcpListener, ServerError> {
 
 /// Serves until `shutdown`, then lets requests in flight finish within the limit.
 ///
-/// `service_names` are what health reports beside the whole: `stockmesh.node.v1.NodeService`.
+/// The health service reports on each of `service_names` (`stockmesh.node.v1.NodeService`), and on the server as a whole.
 ///
 /// # Errors
 /// [`ServerError::Transport`], [`ServerError::Bind`] of monitoring's address.

@@ -1,7 +1,7 @@
 //! Statuses: how a reject crosses gRPC, and how a client reads it back.
 //!
-//! The code follows from the reject's kind, without a wildcard arm; the reason travels as `google.rpc.ErrorInfo`, the field
-//! at fault as `BadRequest`, and when to try again as `RetryInfo`.
+//! The code follows from the reject's kind, in a match without a wildcard arm. The reason travels as `google.rpc.ErrorInfo`, the faulty field as
+//! `BadRequest`, and the retry delay as `RetryInfo`.
 
 use std::collections::HashMap;
 use std::error::Error;
@@ -16,9 +16,9 @@ pub const DOMAIN: &str = "stockmesh";
 /// Key of the leader's address in the metadata of `NOT_LEADER`.
 pub const LEADER_ADDRESS: &str = "leader_address";
 
-/// Delay that a full queue asks for.
+/// Retry delay suggested when a queue is full.
 const OVERLOAD_DELAY: Duration = Duration::from_millis(250);
-/// Delay that a replica without leader, or one going down, asks for.
+/// Retry delay suggested by a replica that has no leader or is shutting down.
 const UNAVAILABLE_DELAY: Duration = Duration::from_millis(50);
 
 /// The status for a reject.
@@ -40,7 +40,7 @@ pub fn not_leader(leader_address: Option<&str>) -> Status {
     build(&reject, leader_address.map(|address| (LEADER_ADDRESS.to_owned(), address.to_owned())).into_iter().collect())
 }
 
-/// When the same request may be tried again; `None`: it can't succeed as it is.
+/// Delay before the same request may be retried; `None`: the request can't succeed unchanged.
 #[must_use]
 pub fn retry_delay(reason: Reason) -> Option<Duration> {
     match reason.kind() {
@@ -87,13 +87,13 @@ pub fn internal(error: &dyn std::fmt::Display) -> Status {
     )
 }
 
-/// The reason's code, of a status that carries one of ours.
+/// Returns the reason code of a status, if it carries a Stockmesh reason.
 #[must_use]
 pub fn reason_of(status: &Status) -> Option<String> {
     status.get_details_error_info().filter(|info| info.domain == DOMAIN).map(|info| info.reason)
 }
 
-/// The reason, of a status that carries one that this build knows.
+/// Returns the reason of a status, if this build knows that reason.
 #[must_use]
 pub fn known_reason(status: &Status) -> Option<Reason> {
     let code = reason_of(status)?;
@@ -122,7 +122,7 @@ pub fn leader_of(status: &Status) -> Option<String> {
     info.metadata.get(LEADER_ADDRESS).cloned()
 }
 
-/// Message of a status with what lies beneath it: tonic says only "transport error" for a refused connection.
+/// Message of a status, with its underlying causes. tonic says only "transport error" for a refused connection.
 #[must_use]
 pub fn explain(status: &Status) -> String {
     let mut text = if status.message().is_empty() { status.code().to_string() } else { status.message().to_owned() };

@@ -6,13 +6,13 @@ use std::borrow::Cow;
 
 pub use stockmesh_tables::{csv_field, from_csv};
 
-/// Whether a terminal does something else with it than showing it, or a reader is led to read another order than the one stored.
+/// Whether a character counts as a control character here: it controls a terminal, or makes text appear in another order than the stored one.
 fn acts(character: char) -> bool {
     character.is_control()
         || matches!(character, '\u{2028}' | '\u{2029}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// For one line of a terminal or log: characters that act are written as escapes (`\n`, `\u{1b}`).
+/// Escapes control characters (`\n`, `\u{1b}`) for one line of a terminal or log.
 #[must_use]
 pub fn line(text: &str) -> Cow<'_, str> {
     if !text.chars().any(acts) {
@@ -34,13 +34,13 @@ pub fn lines(text: &str) -> Cow<'_, str> {
     Cow::Owned(text.split('\n').map(line).collect::<Vec<_>>().join("\n"))
 }
 
-/// For documents that have no escapes (XML, ledgers of other tools, paper): characters that act become blanks.
+/// Replaces control characters with blanks, for documents that have no escapes (XML, ledgers of other tools, paper).
 #[must_use]
 pub fn blanked(text: &str) -> String {
     text.chars().map(|character| if acts(character) { ' ' } else { character }).collect()
 }
 
-/// For JSON that may be read in a terminal: the same value, with every character that acts written as `\uXXXX`.
+/// Writes control characters as `\uXXXX`, for JSON that may be read in a terminal. The JSON value is unchanged.
 #[must_use]
 pub fn json(text: &str) -> Cow<'_, str> {
     let acts = |character: char| character != '\n' && acts(character);
@@ -59,7 +59,7 @@ pub fn json(text: &str) -> Cow<'_, str> {
     Cow::Owned(shown)
 }
 
-/// A message as a sentence that stands by itself. Names with a digit, such as `dc-1`, stay as they are.
+/// Turns a message into a standalone sentence. Names with a digit, such as `dc-1`, stay as they are.
 #[must_use]
 pub fn sentence(message: &str) -> String {
     let first = message.split(' ').next().unwrap_or_default();

@@ -1,15 +1,15 @@
-//! Offsets of time zones, from the IANA database that is part of the program: cores get them as data.
+//! Time zone offsets, from the IANA database built into the program. The services' cores receive them as data.
 
 use jiff::Timestamp;
 use jiff::tz::TimeZoneDatabase;
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
-/// Days before now from which on changes are known, and days after it.
+/// Days before now (and, in `AFTER`, after now) for which offset changes are listed.
 const BEFORE: i64 = 400;
 const AFTER: i64 = 3_660;
 
-/// Offsets from UTC in seconds, each with the moment from which it holds, milliseconds since 1970-01-01T00:00:00Z, in their order; `None`:
-/// there is no such time zone.
+/// Returns a time zone's UTC offsets in seconds, in chronological order. Each comes with its start time, in milliseconds since 1970-01-01T00:00:00Z.
+/// `None`: there is no such time zone.
 #[must_use]
 pub fn offsets(time_zone: &str, now_ms: i64) -> Option<Vec<(i64, i32)>> {
     let zone = TimeZoneDatabase::bundled().get(time_zone).ok().filter(|_| !time_zone.is_empty())?;
@@ -23,8 +23,8 @@ pub fn offsets(time_zone: &str, now_ms: i64) -> Option<Vec<(i64, i32)>> {
     Some(changes)
 }
 
-/// The moment at which a clock with these offsets shows a time, given as if it were UTC. Of two such moments it is the
-/// later one. Without offsets the clock shows UTC.
+/// Converts a local time, given as if it were UTC, to the actual time under these offsets. An ambiguous local time resolves to the later time.
+/// Without offsets, local time is UTC.
 #[must_use]
 pub fn moment_of(shown_ms: i64, offsets: &[(i64, i32)]) -> i64 {
     let moment = |seconds: i32| shown_ms - i64::from(seconds) * 1_000;

@@ -1,4 +1,4 @@
-//! Every call that comes in: counted and timed for monitoring, and refused when its connection has too many under way.
+//! Counts and times incoming calls for monitoring. Refuses a call when its connection has too many calls in flight.
 //!
 //! Must not know: callers, the effect of a call.
 
@@ -25,7 +25,7 @@ use tower_service::Service;
 use crate::access::known_path;
 use crate::status::to_status;
 
-/// Paths that the contract does not have share one name, so that nobody fills the memory with inventions.
+/// Shared name for all paths outside the contract, so that made-up paths can't fill memory.
 const UNKNOWN: &str = "unknown";
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -47,13 +47,13 @@ pub struct Traffic(Arc<Counts>);
 struct Counts {
     calls: Family<Outcome, Counter>,
     seconds: Family<Method, Histogram>,
-    /// Calls under way by the caller's end of the connection.
+    /// Calls in flight, by the caller's socket address.
     under_way: Mutex<HashMap<SocketAddr, usize>>,
     most: usize,
 }
 
 impl Traffic {
-    /// For a server whose connections may have `most` calls under way each.
+    /// Creates the counters for a server that allows `most` calls in flight per connection.
     #[must_use]
     pub fn new(most: usize) -> Self {
         // 0.5 ms to 16 s: what a call within one site takes, up to where callers have given up.
@@ -73,7 +73,7 @@ impl Traffic {
         registry.register_with_unit("stockmesh_grpc_call_duration", help, Unit::Seconds, seconds);
     }
 
-    /// Takes a call on, if its connection may have one more.
+    /// Admits a call, unless its connection is at the limit.
     fn begin(&self, path: &str, caller: Option<SocketAddr>) -> Result<Call, Reject> {
         let method = known_path(path).unwrap_or(UNKNOWN);
         let mut call = Call { counts: Arc::clone(&self.0), method, caller: None, begun: Instant::now(), code: "OK" };
@@ -99,7 +99,7 @@ impl Traffic {
 struct Call {
     counts: Arc<Counts>,
     method: &'static str,
-    /// Caller whose place it takes.
+    /// Connection whose limit the call counts against.
     caller: Option<SocketAddr>,
     begun: Instant,
     code: &'static str,
@@ -179,7 +179,7 @@ fn caller<B>(request: &Request<B>) -> Option<SocketAddr> {
     tls.or_else(|| extensions.get::<TcpConnectInfo>()).and_then(TcpConnectInfo::remote_addr)
 }
 
-/// The code as gRPC's documents write it.
+/// Name of a code, as gRPC's documentation writes it.
 fn name(code: Code) -> &'static str {
     match code {
         Code::Ok => "OK",

@@ -1,10 +1,10 @@
-//! Running a verb of a command line: one future, on this thread, until it is done.
+//! Runs a verb (subcommand) of a command line to completion, as one future on this thread.
 
 use std::io;
 use std::pin::Pin;
 
-/// Ends the process without a word when nobody reads on what it prints (`… | head -1`), as other programs do. The standard library
-/// panics there, and only the words of it tell that from a fault.
+/// Exits silently when the output pipe is closed (`… | head -1`), as other programs do. The standard library panics in that case, and only the
+/// panic's message distinguishes it from a real fault.
 fn end_quietly_when_unread() {
     let before = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
@@ -19,8 +19,8 @@ fn is_unread(words: &str) -> bool {
     words.starts_with("failed printing to std") && words.contains("Broken pipe")
 }
 
-/// Waits for a verb. Boxed: a runtime's `block_on` is made anew for each type of future, three times over, and those of
-/// command lines are the largest there are; they were a good part of what a build of a service took.
+/// Runs a verb to completion. The future is boxed to cut build time: a runtime's `block_on` is instantiated three times for each future type, and
+/// command lines have the largest futures. Unboxed, they took a large part of a service's build.
 ///
 /// # Errors
 /// The runtime could not be made.

@@ -54,7 +54,7 @@ impl SiteService for Sites {
     }
 }
 
-/// A channel to a server of its own.
+/// Starts a server, and returns a channel to it.
 async fn channel() -> Channel {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = format!("http://{}", listener.local_addr().unwrap());

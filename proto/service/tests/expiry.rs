@@ -1,4 +1,4 @@
-//! Callers whose certificate ends: at the next call, on open streams, and on links.
+//! Effect of a caller's certificate expiring: on the next call, on open streams, and on links.
 
 mod common;
 

@@ -68,7 +68,7 @@ fn fail_every(books: &Books, n: usize) {
 
 const FREE: &str = "127.0.0.1:0";
 
-/// An address that stays this test's while its server is down.
+/// An address that stays reserved for this test while its server is down.
 fn kept_address() -> String {
     format!("127.0.0.1:{}", ports::free(1).unwrap()[0])
 }
@@ -242,7 +242,7 @@ async fn a_slow_consumer_bounds_what_is_under_way() {
     link.stopped().await;
 }
 
-/// Applies entries of an earlier session while this one waits: the consumer is at `head` at once.
+/// Applies an earlier session's entries while the current session waits, so that the consumer jumps to `head`.
 fn overtake(books: &Books, feed: &FeedId, head: Head, effects: std::ops::RangeInclusive<i64>) {
     {
         let mut state = books.state.lock().unwrap();

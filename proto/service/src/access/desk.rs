@@ -1,9 +1,9 @@
 //! Access rules for calls that come through a desk.
 //!
-//! A desk calls on behalf of people and systems that signed in there. It names them and their roles beside the request,
-//! and the call is judged and recorded as theirs. The caller options say which methods a desk may not pass on, and
-//! which it may call by itself. A service that knows the company's identity provider reads the person's name and roles
-//! from their signed token, and does not trust the desk's claim.
+//! A desk calls on behalf of the people and systems that signed in there. It sends the user's name and roles as request metadata, and the call is
+//! authorised and recorded as the user's. Each method's caller options say whether a desk may forward it, and whether a desk may call it in its own
+//! name. A service that knows the company's identity provider does not trust the desk's claim: it reads the person's name and roles from their signed
+//! token.
 //!
 //! Must not know: how people sign in.
 
@@ -19,18 +19,17 @@ use super::table::{Access, access_of, by_desk};
 use crate::clock::now_ms;
 use crate::principal::{Caller, Credentials, from_uri, uri_of};
 
-/// The person or system that a desk asks for, as in a certificate.
+/// Metadata key for the person or system on whose behalf a desk calls, written as in a certificate.
 const ON_BEHALF_OF: &str = "stockmesh-on-behalf-of";
-/// Beside it: their roles, with commas between them.
+/// Metadata key for that caller's roles, separated by commas.
 const ROLES: &str = "stockmesh-roles";
-/// Beside it: the signed token of the company's identity provider.
+/// Metadata key for the signed token from the company's identity provider.
 const TOKEN: &str = "stockmesh-token";
 
-/// Makes of a desk's request one of the person or system that it is for.
+/// Attributes a desk's request to the person or system on whose behalf it was sent.
 ///
 /// # Errors
-/// [`Reason::NotAllowed`] for a method that is not offered this way, [`Reason::Unauthenticated`] for a name that is none; with `tokens`, see
-/// [`vouched`].
+/// [`Reason::NotAllowed`] for a method that a desk may not forward, [`Reason::Unauthenticated`] for an invalid name; with `tokens`, see [`vouched`].
 pub(super) fn asked_for(
     headers: &mut HeaderMap,
     path: &str,
@@ -73,10 +72,10 @@ pub(super) fn asked_for(
     Ok(Arc::new(Credentials { caller: Arc::new(Caller { principals: vec![principal] }), roles }))
 }
 
-/// Roles of a person in their own token, as it counts at `now_ms`, milliseconds since 1970-01-01T00:00:00Z.
+/// Reads a person's roles from their own token, checked at `now_ms` (milliseconds since 1970-01-01T00:00:00Z).
 ///
 /// # Errors
-/// [`Reason::TokenMissing`], [`Reason::SignInRefused`] for a token of somebody else, and what [`TokenCheck::person`] refuses.
+/// [`Reason::TokenMissing`], [`Reason::SignInRefused`] for another person's token, and the errors of [`TokenCheck::person`].
 pub fn vouched(tokens: &TokenCheck, person: &Principal, token: &str, now_ms: i64) -> Result<Vec<RoleGrant>, Reject> {
     if token.is_empty() {
         let message = format!(
@@ -94,7 +93,7 @@ pub fn vouched(tokens: &TokenCheck, person: &Principal, token: &str, now_ms: i64
 /// Sends the person's signed token along with a desk's request.
 ///
 /// # Errors
-/// [`Reason::SignInRefused`] for a text that is no token.
+/// [`Reason::SignInRefused`] for a text that is not a token.
 pub fn carry_token<T>(request: &mut tonic::Request<T>, token: &str) -> Result<(), Reject> {
     let value = MetadataValue::try_from(token);
     let value = value.map_err(|_| Reject::new(Reason::SignInRefused, "a token that can't be passed on"))?;
@@ -102,7 +101,7 @@ pub fn carry_token<T>(request: &mut tonic::Request<T>, token: &str) -> Result<()
     Ok(())
 }
 
-/// Says beside a request whom a desk asks for.
+/// Adds the caller on whose behalf a desk acts to a request's metadata.
 ///
 /// # Errors
 /// [`Reason::InvalidId`] for a name that no certificate could have.

@@ -1,12 +1,12 @@
 //! Access: one table of all methods and their callers, derived from the contract, and the layer that checks every request against it.
 //!
-//! People and systems need a role that the method's row names. Roles are in their certificate, so that a node judges them even with its
-//! link cut. A revoked role lasts until the certificate expires, so give people short-lived certificates. Services (nodes, coordinators,
-//! finance) pass, except to the desk's methods for people; each method checks their requests itself. A desk calls on behalf of the people
-//! who signed in there ([`desk`]).
+//! People and systems need a role that the method's row names. Roles are in the caller's certificate, so a node can check them even with its link
+//! cut. A revoked role lasts until the certificate expires, so give people short-lived certificates. Services (nodes, coordinators, finance) pass
+//! this layer, except to the desk's methods for people; each method checks requests from services itself. A desk calls on behalf of the people who
+//! signed in there ([`desk`]).
 //!
-//! Must not know: requests. Where a role counts at one node only, [`Site`] goes along to the method's handler, which compares it with the
-//! node of the request.
+//! Must not know: requests. If a role applies at one node only, the method's handler receives a [`Site`] and compares it with the node of the
+//! request.
 
 mod desk;
 pub mod provider;
@@ -41,10 +41,10 @@ pub use table::{Access, Reach, access_of, is_offered_by_desk, known_path, method
 
 /// Package of the desk's methods.
 const DESK: &str = "stockmesh.desk.";
-/// Certificates that are remembered as read; when there are more, all are read anew.
+/// Maximum parsed certificates in the cache. Beyond that, all are parsed again.
 const MAX_READ: usize = 4096;
 
-/// Where a caller's role counts for the method that they call.
+/// The nodes at which a caller's role applies to the called method.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Site {
     /// At every node.
@@ -54,13 +54,13 @@ pub enum Site {
 }
 
 impl Site {
-    /// Of a request, as the layer judged it; everywhere for a request that did not come through it.
+    /// Returns the site that the layer attached to a request. A request that did not pass through the layer may act everywhere.
     #[must_use]
     pub fn of<T>(request: &tonic::Request<T>) -> Self {
         request.extensions().get().cloned().unwrap_or(Self::Everywhere)
     }
 
-    /// Refuses a caller whose role does not count at this node.
+    /// Refuses a caller whose role does not apply at this node.
     ///
     /// # Errors
     /// [`Reason::NotAllowed`].
@@ -71,7 +71,7 @@ impl Site {
         }
     }
 
-    /// Refuses a caller whose role counts at single nodes, for `what` belongs to none of them.
+    /// Refuses a caller whose role is limited to certain nodes, because `what` belongs to no node.
     ///
     /// # Errors
     /// [`Reason::NotAllowed`].
@@ -83,10 +83,10 @@ impl Site {
     }
 }
 
-/// Roles that close any exception of the coordinator, whomever it names.
+/// Roles that may close any exception of the coordinator, whichever role owns it.
 pub const CLOSE_ANY: &[Role] = &[Role::Planner, Role::CustomerService, Role::LossPrevention, Role::Operator];
 
-/// Refuses to have an exception closed by somebody whom it does not name, but for those who close any. A service has no roles.
+/// Refuses a caller who has neither the exception's owner role nor a role in `closes_any`. Services have no roles, and pass.
 ///
 /// # Errors
 /// [`Reason::NotAllowed`].
@@ -103,10 +103,10 @@ fn only_at(nodes: &[NodeId], why: &str) -> Reject {
     Reject::new(Reason::NotAllowed, format!("your role counts at {} only, {why}", nodes.join(", ")))
 }
 
-/// Judges a call of the method at `path` (`package.Service/Method`): where the caller may make it.
+/// Authorises a call of the method at `path` (`package.Service/Method`). Returns the sites at which the caller may make it.
 ///
 /// # Errors
-/// [`Reason::NotAllowed`], with the roles that may.
+/// [`Reason::NotAllowed`], naming the permitted roles.
 pub fn judge(path: &str, credentials: &Credentials) -> Result<Site, Reject> {
     let Credentials { caller, roles } = credentials;
     let services = [PrincipalKind::Node, PrincipalKind::Coordinator, PrincipalKind::Finance, PrincipalKind::Desk];
@@ -140,30 +140,30 @@ pub fn judge(path: &str, credentials: &Credentials) -> Result<Site, Reject> {
     Ok(nodes.map_or(Site::Everywhere, |nodes| Site::Nodes(nodes.into_iter().collect())))
 }
 
-/// Certificates that were read, by connection. An entry holds its certificate, so that the address is nobody else's.
+/// Cache of parsed certificates, by connection. An entry keeps its certificate alive, so that the memory address used as its key is not reused.
 type Read = HashMap<usize, (Arc<Vec<CertificateDer<'static>>>, Known)>;
 
-/// Credentials of a certificate, and its end; `None`: there is no certificate.
+/// A certificate's credentials and validity; `None`: there is no certificate.
 type Known = (Arc<Credentials>, Option<Validity>);
 
 /// Puts [`AccessService`] before a server's methods.
 #[derive(Clone)]
 pub struct AccessLayer {
     security: Security,
-    /// Between two looks at the certificate of a caller whose stream stays open.
+    /// Interval between certificate checks on an open stream.
     interval: Duration,
     read: Arc<Mutex<Read>>,
     tokens: Option<Arc<TokenCheck>>,
 }
 
 impl AccessLayer {
-    /// For a server with this security, which looks every `interval` whether the callers of open streams still have a certificate.
+    /// Creates the layer for a server. Every `interval`, it checks that the callers of open streams still have a valid certificate.
     #[must_use]
     pub fn new(security: Security, interval: Duration) -> Self {
         Self { security, interval, read: Arc::default(), tokens: None }
     }
 
-    /// Takes people by way of a desk only with their token of the company's identity provider; `None`: the desk's word is enough.
+    /// Requires a token from the company's identity provider for people who call through a desk; `None`: the desk is trusted.
     #[must_use]
     pub fn with_tokens(self, tokens: Option<Arc<TokenCheck>>) -> Self {
         Self { tokens, ..self }
@@ -191,7 +191,7 @@ impl AccessLayer {
         Ok(known)
     }
 
-    /// Lets the request through, for as long as its caller's certificate lasts.
+    /// Admits the request for as long as its caller's certificate is valid.
     fn admit<B>(&self, request: &mut Request<B>) -> Result<Option<Admission>, Reject> {
         let (credentials, validity) = self.credentials(request)?;
         let admission = match (&self.security, validity) {
@@ -220,7 +220,7 @@ impl<S> Layer<S> for AccessLayer {
     }
 }
 
-/// Lets a request through to its method, or answers that its caller may not call it.
+/// Passes a request on to its method, or refuses the caller.
 #[derive(Clone)]
 pub struct AccessService<S> {
     inner: S,

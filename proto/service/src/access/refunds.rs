@@ -3,7 +3,7 @@
 //! The table is a part of each service's settings, so that a node can apply it with its link cut. A change of the table is reviewed like
 //! any other change of settings. The defaults hold for every currency by its minor units: 50.00 GBP, 5,000 JPY.
 //!
-//! Must not know: refunds. Cores add them up.
+//! Must not know: refunds. The services' cores sum them.
 
 use std::collections::BTreeMap;
 
@@ -24,9 +24,9 @@ pub struct RefundLimitRow {
     /// ISO 4217 code; none: every currency without a row of its own.
     #[serde(default)]
     pub currency: Option<Currency>,
-    /// Minor units of one order for goods that the customer keeps.
+    /// Limit per order for goods that the customer keeps, in minor units.
     pub kept_minor: i64,
-    /// Minor units of one order for goods that came back.
+    /// Limit per order for returned goods, in minor units.
     pub returned_minor: i64,
 }
 
@@ -42,8 +42,8 @@ impl Limits {
     }
 }
 
-/// Limits by role and currency; no currency: all others. A controller without a row has no limit, every other role without one
-/// refunds nothing.
+/// Limits by role and currency. An entry without a currency covers all other currencies. A controller without a row has no limit; any other role
+/// without a row may refund nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RefundLimits(BTreeMap<(Role, Option<Currency>), Limits>);
 
@@ -63,7 +63,7 @@ impl Default for RefundLimits {
 }
 
 impl RefundLimits {
-    /// The defaults with rows of the settings over them.
+    /// The defaults, overridden by rows from the settings.
     ///
     /// # Errors
     /// [`Reason::InvalidValue`], naming the row.
@@ -87,7 +87,7 @@ impl RefundLimits {
         Ok(limits)
     }
 
-    /// The limit of somebody with these roles: the highest of them. None: no limit.
+    /// The highest limit among these roles; `None`: no limit.
     #[must_use]
     pub fn of(&self, roles: &[Role], with_return: bool) -> Option<common::RefundLimit> {
         if roles.iter().any(|role| self.is_unlimited(*role)) {
@@ -114,7 +114,7 @@ impl RefundLimits {
         limits.map_or(0, |limits| limits.minor(with_return))
     }
 
-    /// Roles that may be the second person of a refund, minor units, in words.
+    /// Names the roles that may approve a refund of `minor` minor units as its second person.
     #[must_use]
     pub fn approvers(&self, minor: i64, currency_code: &str, with_return: bool) -> String {
         let currency = Currency::new(currency_code).ok();
@@ -157,7 +157,7 @@ pub struct LargeRefund<'a> {
     pub before_minor: i64,
     /// The goods came back.
     pub with_return: bool,
-    /// It is kept until somebody decides.
+    /// Whether the refund is kept until somebody decides on it.
     pub waits: bool,
 }
 

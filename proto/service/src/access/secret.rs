@@ -20,7 +20,7 @@ pub struct Costs {
 impl Costs {
     /// As OWASP recommends them: some 20 ms, and 19 MiB.
     pub const USUAL: Self = Self { memory_kib: 19_456, passes: 2 };
-    /// Highest costs that a service accepts from another one.
+    /// Highest costs that a service accepts from another service.
     const HIGHEST: Self = Self { memory_kib: 131_072, passes: 10 };
 }
 
@@ -45,7 +45,7 @@ pub fn hash(secret: &str, salt: &[u8], costs: Costs) -> Result<[u8; HASH_BYTES],
     Ok(hash)
 }
 
-/// Compares in a time that does not tell where the two differ.
+/// Compares in constant time, so that timing does not reveal where the inputs differ.
 #[must_use]
 pub fn same(one: &[u8], other: &[u8]) -> bool {
     one.len() == other.len() && one.iter().zip(other).fold(0, |differs, (a, b)| differs | (a ^ b)) == 0
@@ -57,7 +57,7 @@ pub fn plain_code(code: &str) -> String {
     code.chars().filter(|letter| !letter.is_whitespace() && *letter != '-').flat_map(char::to_uppercase).collect()
 }
 
-/// Hash by which a badge is found. Without the key, codes can't be tried out.
+/// Keyed hash for looking up a badge. Without the key, codes can't be brute-forced.
 #[must_use]
 pub fn code_hash(key: &[u8], code: &str) -> Vec<u8> {
     hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), plain_code(code).as_bytes()).as_ref().to_vec()

@@ -17,19 +17,19 @@ use crate::principal::Caller;
 use crate::status::to_status;
 use crate::tls::Validity;
 
-/// How long a caller's certificate lets it in.
+/// The period for which a caller's certificate admits the caller.
 #[derive(Clone)]
 pub(super) struct Admission {
     pub(super) caller: std::sync::Arc<Caller>,
     pub(super) validity: Validity,
     pub(super) clock: Clock,
-    /// Between two looks at a stream that is open.
+    /// Interval between checks of an open stream.
     pub(super) interval: Duration,
 }
 
 impl Admission {
-    /// Refuses a caller whose certificate has ended. A TLS session that is resumed brings the old certificate along unchecked, and a
-    /// connection may be older than the end.
+    /// Refuses a caller whose certificate has expired. A resumed TLS session reuses the old certificate unchecked, and a connection may outlive its
+    /// certificate.
     ///
     /// # Errors
     /// [`Reason::Unauthenticated`].
@@ -43,7 +43,7 @@ impl Admission {
         Err(Reject::new(Reason::Unauthenticated, message))
     }
 
-    /// The answer, which ends when the certificate has.
+    /// Wraps a response body so that it ends when the certificate expires.
     pub(super) fn bound(self, answer: Body) -> Body {
         Body::new(Bounded { answer, admission: self, looks: None })
     }
@@ -52,12 +52,12 @@ impl Admission {
 struct Bounded {
     answer: Body,
     admission: Admission,
-    /// Begins when the answer makes its reader wait: one that is there at once is never cut off.
+    /// Timer for the checks. It starts when the response first makes its reader wait, so an immediate response is never cut off.
     looks: Option<Interval>,
 }
 
 impl Bounded {
-    /// Completes when the certificate has ended.
+    /// Completes when the certificate has expired.
     fn poll_end(&mut self, context: &mut Context<'_>) -> Poll<Status> {
         let interval = self.admission.interval;
         let looks = self.looks.get_or_insert_with(|| {

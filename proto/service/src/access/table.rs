@@ -1,8 +1,8 @@
-//! The table of access: each method of the contract with the roles that may call it, and the scope of site roles.
+//! The access table: each method of the contract, the roles that may call it, and the scope of site roles.
 //!
-//! The table is built from the options of each method in its `.proto` file (`proto/stockmesh/common/v1/access.proto`). A role of a site
-//! (`store-manager@store-1`) counts at that site: the method's handler compares it with the node of the request. Methods in which such a
-//! role counts for all nodes say so.
+//! The table is built from the options of each method in its `.proto` file (`proto/stockmesh/common/v1/access.proto`). A site role
+//! (`store-manager@store-1`) applies at that site only: the method's handler compares the site with the node of the request. A method's options may
+//! extend such a role to all nodes.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -23,18 +23,18 @@ pub enum Access {
     Services,
 }
 
-/// Where a role of a site counts.
+/// Scope of a site role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reach {
-    /// At its site: a request about another one is refused.
+    /// Only the role's own site. A request about another site is refused.
     OwnSite,
     /// Everywhere: requests name no site.
     NoSite,
-    /// Everywhere, though requests name a site: stock is one pool that all may look at, and orders belong to no site.
+    /// Everywhere, although requests name a site. Stock is one pool that everyone may view, and orders belong to no site.
     EverySite,
 }
 
-/// Services that every server has beside its own: their methods are for everyone.
+/// Standard services that every server has besides its own. Everyone may call their methods.
 const OF_ALL_SERVERS: [(&str, &str); 5] = [
     ("grpc.health.v1.Health", "Check"),
     ("grpc.health.v1.Health", "List"),
@@ -111,7 +111,7 @@ struct Row {
     by_desk: ByDesk,
 }
 
-/// Nobody may call a method whose options say nothing that is known.
+/// Builds the rows. Nobody may call a method that has no recognised access options.
 fn rows() -> Vec<Row> {
     let described::Files { files } = described::Files::decode(FILE_DESCRIPTOR_SET).unwrap_or_default();
     let values = files.iter().flat_map(|file| &file.enums).flat_map(|of| &of.values);
@@ -179,25 +179,25 @@ static BY_PATH: LazyLock<HashMap<String, (Access, ByDesk)>> = LazyLock::new(|| {
     TABLE.iter().map(|row| (format!("{}/{}", row.service, row.method), (row.access, row.by_desk))).collect()
 });
 
-/// Callers that a method admits, by its path `package.Service/Method`; `None`: it is in no row.
+/// Callers that a method admits, by its path `package.Service/Method`; `None`: the method is not in the table.
 #[must_use]
 pub fn access_of(path: &str) -> Option<Access> {
     BY_PATH.get(path).map(|(access, _)| *access)
 }
 
-/// Whether people and systems may call a method by way of a desk, as far as their roles allow it.
+/// Whether people and systems may call a method through a desk, subject to their roles.
 #[must_use]
 pub fn is_offered_by_desk(path: &str) -> bool {
     let for_people = matches!(access_of(path), Some(Access::Everyone | Access::Roles(..)));
     for_people && by_desk(path) != ByDesk::Never
 }
 
-/// Whether a method is offered by way of a desk.
+/// Whether a method is offered through a desk.
 pub(super) fn by_desk(path: &str) -> ByDesk {
     BY_PATH.get(path).map_or(ByDesk::Never, |(_, by_desk)| *by_desk)
 }
 
-/// The path of a method that stands in the table, as the table has it.
+/// Returns the table's own copy of a method's path, if the method is in the table.
 #[must_use]
 pub fn known_path(path: &str) -> Option<&'static str> {
     BY_PATH.get_key_value(path).map(|(known, _)| known.as_str())

@@ -8,8 +8,8 @@ use x509_parser::pem::parse_x509_pem;
 
 use crate::principal::principals_of;
 
-/// People of these principals whom certificates in `dir` name in another way, as `(given, known)`. Files that are no certificates
-/// are passed over.
+/// Finds people among `principals` whose names are spelled differently in certificates in `dir`, as `(given, known)`. Files that are not certificates
+/// are skipped.
 pub(super) fn other_spellings(dir: &Path, principals: &[Principal]) -> BTreeSet<(String, String)> {
     let files = std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
     let certificates = files.filter(|path| {

@@ -5,16 +5,16 @@ use super::LinkState;
 use super::redial::LinkName;
 use crate::clock::now_ms;
 
-/// How far clocks may be apart: more than a welcome may take on its way.
+/// Tolerated clock skew. It exceeds the time that a welcome message may spend in transit.
 const TOLERANCE_MS: i64 = 60_000;
 
-/// By how much a clock is ahead of another, seconds; none: they agree, or the other side does not say.
+/// Seconds by which our clock is ahead of the peer's; `None`: the clocks agree, or the peer sent no time.
 fn ahead_s(ours_ms: i64, theirs_ms: i64) -> Option<i64> {
     let ahead_ms = ours_ms.saturating_sub(theirs_ms);
     (theirs_ms != 0 && ahead_ms.abs() > TOLERANCE_MS).then_some(ahead_ms / 1_000)
 }
 
-/// Tells when the clocks begin to differ, and when they agree again.
+/// Logs when the clocks begin to differ, and when they agree again.
 pub(super) fn compare(name: &LinkName, state: &LinkState, theirs_ms: i64) {
     let peer = &name.peer;
     match ahead_s(now_ms(), theirs_ms) {

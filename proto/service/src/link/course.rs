@@ -11,62 +11,62 @@ use crate::client::{Backoff, jittered};
 
 /// Bounds of the delay between dials.
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(2));
-/// An outage that lasts this long is for somebody to look at.
+/// Duration after which an outage is reported as needing attention.
 const TELL_AFTER: Duration = Duration::from_secs(10);
-/// Leaders followed in a row without a good dial: then slow down.
+/// Leader hints followed in a row without a good dial, before backing off.
 const MAX_HINTS: u32 = 3;
-/// Rest between two rounds over the addresses while none has the entries that come next.
+/// Pause between two rounds over the addresses while none has the next entries.
 const LACKING_REST: Duration = Duration::from_secs(60);
 
 /// Side that lacks the next entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Lacking {
-    /// This side's own feed: no other address changes that.
+    /// This side's own feed lacks the entries, so trying another address does not help.
     Here,
-    /// The other side: another replica may have them.
+    /// The peer lacks the entries; another replica may have them.
     There,
 }
 
 /// How a dial ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Dialled {
-    /// Entries got over the link, or the connection stood for a while.
+    /// Entries were transferred, or the connection stayed up for a while.
     Good,
-    /// Nothing of the kind.
+    /// The dial transferred nothing, and the connection did not last.
     Vain {
-        /// Because the entries that come next are not there.
+        /// Set if the dial failed because the next entries are missing.
         lacking: Option<Lacking>,
     },
 }
 
-/// Messages about an outage, each given once; the second may follow the first.
+/// Reports about an outage. Each is given once, and `LacksEntries` may follow `Down`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum News {
-    /// Nothing gets over the link.
+    /// The link transfers nothing.
     Down,
-    /// No address has the entries that come next.
+    /// No address has the next entries.
     LacksEntries,
 }
 
 /// Next step of a link that is down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Next {
-    /// Before the next dial.
+    /// Delay before the next dial.
     pub delay: Duration,
     /// To be told now.
     pub news: Option<News>,
-    /// No address has the entries that come next, and that lasts.
+    /// The next entries are persistently missing at every address.
     pub lacks_entries: bool,
 }
 
 struct Outage {
     since: Instant,
-    /// Dials in a row that ended because the entries that come next are not there.
+    /// Consecutive dials that failed because the next entries are missing.
     lacking: usize,
     told: Option<News>,
 }
 
-/// The course of one link over its addresses.
+/// Redial state of one link across its addresses.
 pub(super) struct Course {
     addresses: usize,
     turn: usize,
@@ -76,7 +76,7 @@ pub(super) struct Course {
 }
 
 impl Course {
-    /// Over so many addresses, one at least.
+    /// Creates the state for a link with `addresses` addresses, at least one.
     pub(super) fn new(addresses: usize) -> Self {
         Self { addresses, turn: 0, hints: 0, backoff: Backoff::new(BACKOFF), outage: None }
     }
@@ -86,7 +86,7 @@ impl Course {
         self.turn % self.addresses
     }
 
-    /// After a dial that ended at `now`. `leader`: the other side named one, which is asked next.
+    /// Decides the next step after a dial that ended at `now`. `leader`: the peer named a leader, which is dialled next.
     pub(super) fn after(&mut self, now: Instant, dialled: Dialled, leader: bool) -> Next {
         let lacking = match dialled {
             Dialled::Good => {
@@ -127,7 +127,7 @@ impl Course {
 mod tests {
     use super::*;
 
-    /// Dials for some time, each of which ends at once; gives their number and what people were told.
+    /// Dials for `seconds`, with each dial ending at once. Returns the number of dials and the reports.
     fn dial(course: &mut Course, seconds: u64, ends: impl Fn(usize) -> Dialled) -> (usize, Vec<News>, bool) {
         let mut now = Instant::now();
         let end = now + Duration::from_secs(seconds);

@@ -1,4 +1,4 @@
-//! Feed links: entries from a writer to a consumer, in order, resumed from the consumer's cursor, over gRPC.
+//! Feed links carry entries in order from a writer to a consumer over gRPC, and resume from the consumer's cursor.
 //!
 //! A link must not know the content of entries. It may send an entry twice, but must never skip one. The consumer applies each entry once,
 //! by storing its cursor in the same write as the effect.
@@ -10,9 +10,9 @@
 //!                            ◀─ ack ──  (cumulative)                                    ── ack ──▶
 //! ```
 //!
-//! Memory: at most [`MAX_UNACKNOWLEDGED`] batches of about [`MAX_BATCH_BYTES`] are under way on a link. A fork (`FEED_FORKED`) or an ended
-//! epoch (`STALE_EPOCH`) halts the link with an ERROR. A group restored from a backup ends the link (`INCARNATION_OVER`), and the consumer
-//! reports before it follows the new feed. All other failures are retried, with growing delays until the link transfers data.
+//! At most [`MAX_UNACKNOWLEDGED`] batches of about [`MAX_BATCH_BYTES`] are in flight on a link, which bounds its memory. A fork (`FEED_FORKED`) or an
+//! ended epoch (`STALE_EPOCH`) halts the link with an ERROR. A group restored from a backup ends the link (`INCARNATION_OVER`); the consumer reports
+//! its state to the group before it follows the new feed. All other failures are retried, with growing delays until the link transfers data.
 
 mod clocks;
 mod course;
@@ -36,9 +36,9 @@ pub use redial::LinkEnd;
 pub use serve::{serve_pull, serve_push};
 pub use state::{LinkSnapshot, LinkState};
 
-/// Batches that may be under way without acknowledgement.
+/// Maximum unacknowledged batches in flight.
 pub const MAX_UNACKNOWLEDGED: usize = 8;
-/// Bytes of entries in one batch, about: a single larger entry still goes, alone.
+/// Approximate size limit of a batch, in bytes. A larger entry is sent alone.
 pub const MAX_BATCH_BYTES: usize = 256 * 1024;
 /// Bytes of entries that a consumer takes in one go, so that a backlog is made durable in few writes.
 const MAX_APPLY_BYTES: usize = 1024 * 1024;
@@ -46,7 +46,7 @@ const MAX_APPLY_BYTES: usize = 1024 * 1024;
 /// Why a source can't serve its feed.
 #[derive(Debug, thiserror::Error)]
 pub enum LinkError {
-    /// A business answer: the feed has forked, the entries are gone, the feed is not for this peer.
+    /// A business reject: the feed has forked, the entries are gone, or the feed is not for this peer.
     #[error("{0}")]
     Rejected(#[from] Reject),
     /// I/O or corruption.
@@ -65,25 +65,25 @@ pub trait FeedSource: Send + Sync + 'static {
     /// Follows the sequence number of [`Self::head`]. An entry is readable before its number shows here.
     fn watch(&self) -> watch::Receiver<u64>;
 
-    /// Durable entries after `after`, without gaps, about `max_bytes` together, one at least when there is one.
+    /// Reads consecutive durable entries after `after`, about `max_bytes` in total. Returns at least one entry if any exists.
     fn read(&self, after: u64, max_bytes: usize) -> impl Future<Output = Result<Vec<FeedEntry>, LinkError>> + Send;
 
-    /// `peer` has everything up to `cursor`, durably. Also called with the cursor that a peer begins with.
-    /// A cursor whose hash is not the feed's own at that number is a fork: refuse it with `FEED_FORKED`.
+    /// Records that `peer` durably has everything up to `cursor`. Also called with a peer's initial cursor. A cursor whose hash differs from the
+    /// feed's hash at that number is a fork: refuse it with `FEED_FORKED`.
     fn acknowledged(&self, peer: &str, cursor: Head) -> impl Future<Output = Result<(), LinkError>> + Send;
 }
 
 /// The consumer's end of feeds.
 pub trait FeedSink: Send + Sync + 'static {
-    /// How far this consumer has the feed, durably; [`Head::START`] for one that it has nothing of.
+    /// The consumer's durable position in the feed; [`Head::START`] if it has no entries of that feed.
     fn cursor(&self, feed: &FeedId) -> impl Future<Output = Result<Head, Reject>> + Send;
 
-    /// Takes entries in order, passes over those it has, and answers with its cursor once the effects are durable, in one
-    /// write with the cursor. Checks the chain ([`Head::accept`]): `FEED_GAP`, `FEED_FORKED`.
+    /// Applies entries in order, and skips entries already applied. Stores the effects and the cursor in one write, and returns the cursor once that
+    /// write is durable. Checks the chain ([`Head::accept`]): `FEED_GAP`, `FEED_FORKED`.
     fn apply(&self, feed: &FeedId, entries: Vec<FeedEntry>) -> impl Future<Output = Result<Head, Reject>> + Send;
 
-    /// A feed of an epoch that is over came up, and ends at `head`; it is refused. For those who must know that facts
-    /// surfaced which have no effect.
+    /// Called when a feed of an ended epoch appears and is refused. The feed ends at `head`. For consumers that must know about facts that surfaced
+    /// without taking effect.
     fn surfaced(&self, _feed: &FeedId, _head: Head) -> impl Future<Output = Result<(), Reject>> + Send {
         std::future::ready(Ok(()))
     }

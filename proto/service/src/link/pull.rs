@@ -22,8 +22,8 @@ use super::{FeedSink, HelloInfo, LinkState, MAX_APPLY_BYTES, MAX_UNACKNOWLEDGED}
 use crate::MAX_MESSAGE_BYTES;
 use crate::client::Dialer;
 
-/// Pulls `feed` from the writer at one of `addresses` into `sink` until `shutdown` is true (or its sender gone), the feed is
-/// found forked, or its writer goes on in another life. `peer` is the writer's name: `coordinator/1`.
+/// Pulls `feed` from the writer at one of `addresses` into `sink`. Ends when `shutdown` is true (or its sender is dropped), the feed has forked, or
+/// the writer starts a new incarnation. `peer` is the writer's name: `coordinator/1`.
 #[allow(clippy::too_many_arguments)]
 pub async fn run_pull(
     sink: Arc<impl FeedSink>,
@@ -130,7 +130,7 @@ impl<S: FeedSink> Session<'_, S> {
         Ok(responses)
     }
 
-    /// The entries of a response, and of those that have come meanwhile: a backlog is made durable in few writes.
+    /// Collects the entries of a response and of any responses that arrived meanwhile, so that a backlog is made durable in few writes.
     fn take(
         &self,
         first: Option<PullResponse>,

@@ -20,7 +20,7 @@ use super::{FeedSource, HelloInfo, LinkState, MAX_UNACKNOWLEDGED};
 use crate::MAX_MESSAGE_BYTES;
 use crate::client::Dialer;
 
-/// A consumer that has batches and acknowledges nothing for this long is dialled anew.
+/// Time after which a consumer that acknowledges none of its batches is redialled.
 const ACK_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Pushes `source` to the consumer at one of `addresses` until `shutdown` is true (or its sender gone), or the feed is found
@@ -162,7 +162,7 @@ fn expect_ack(response: Option<PushResponse>) -> Result<PushAck, End> {
     }
 }
 
-/// Bytes of the entries of a batch, about.
+/// Approximate size of a batch's entries, in bytes.
 pub(super) fn bytes_of(batch: &EntryBatch) -> usize {
     batch.entries.iter().map(|entry| entry.body.len() + entry.hash.len() + 8).sum()
 }

@@ -13,7 +13,7 @@ use super::course::{Course, Dialled, Lacking, News, Next};
 use super::{LinkError, LinkState};
 use crate::status::{explain, leader_of, reject_of};
 
-/// A connection that stood this long was a good one, even if nothing was to be sent.
+/// A connection that stays up this long counts as good, even if there was nothing to send.
 const STOOD: Duration = Duration::from_secs(5);
 /// Longest wait for a hello or a welcome.
 pub(super) const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
@@ -29,22 +29,22 @@ pub(super) struct LinkName {
 /// How one connection ended.
 #[derive(Debug)]
 pub(super) enum End {
-    /// This process goes down.
+    /// This process is shutting down.
     Shutdown,
     /// Try again.
     Again(Trouble),
-    /// Never again: the feed has forked, or its life is over.
+    /// The link must not be retried: the feed has forked, or its epoch is over.
     Halted(Reject),
-    /// The feed's writer goes on in another life, by another feed.
+    /// The feed's writer continues in a new incarnation, with a new feed.
     Over(Reject),
 }
 
 /// Why a link ended for good.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkEnd {
-    /// This process goes down.
+    /// This process is shutting down.
     Shutdown,
-    /// A person must look: the feed has forked, its life is over, or there is no address.
+    /// A person must intervene: the feed has forked, its epoch is over, or there is no address.
     Halted,
     /// The coordinator group goes on in a higher incarnation: report to it, then follow its new feed.
     IncarnationOver,
@@ -103,13 +103,13 @@ impl From<Status> for End {
     }
 }
 
-/// Completes when the process goes down, or the sender is gone.
+/// Completes when the process shuts down, or the sender is dropped.
 pub(super) async fn down(shutdown: &mut watch::Receiver<bool>) {
     // An error means that nobody can say it any more: the process is going down.
     let _ = shutdown.wait_for(|down| *down).await;
 }
 
-/// Runs `once` against one address after the other until the process goes down or the link is halted.
+/// Runs `once` against each address in turn, until the process shuts down or the link is halted.
 pub(super) async fn redial<F, Fut>(
     name: &LinkName,
     addresses: &[String],
@@ -181,7 +181,7 @@ where
     }
 }
 
-/// Tells people of an outage.
+/// Logs an outage.
 fn tell(LinkName { direction, feed, peer }: &LinkName, address: &str, error: &str, news: News) {
     match news {
         News::Down => {
@@ -201,7 +201,7 @@ fn tell(LinkName { direction, feed, peer }: &LinkName, address: &str, error: &st
     }
 }
 
-/// Notes that entries got over the link.
+/// Records that the link transferred entries.
 pub(super) fn moved(name: &LinkName, state: &LinkState) {
     if state.set_fruitless(false) {
         let LinkName { direction, feed, peer } = name;

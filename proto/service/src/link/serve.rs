@@ -1,7 +1,7 @@
-//! Both kinds of link, the serving side.
+//! The serving side of push and pull links.
 //!
-//! A session ends with the status that says why: a reject of the sink or source, or `SHUTTING_DOWN`. The dialling side comes
-//! back and resumes from the cursor.
+//! A session ends with a status that gives the cause: a reject from the sink or source, or `SHUTTING_DOWN`. The dialling side reconnects and resumes
+//! from the cursor.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -78,8 +78,8 @@ fn no_hello(detail: &dyn Display) -> Ended {
     Reject::new(Reason::MissingField, format!("a link begins with a hello: {detail}")).field("hello").into()
 }
 
-/// Serves one push: takes the caller's feed into `sink`. `authorize` says whether this caller may write that feed; `welcome`
-/// is what this side says about itself. The session ends when `shutdown` turns true.
+/// Serves one push, applying the caller's feed to `sink`. `authorize` decides whether the caller may write that feed. `welcome` describes this side.
+/// The session ends when `shutdown` turns true.
 pub fn serve_push<S: FeedSink>(
     sink: Arc<S>,
     requests: Streaming<PushRequest>,
@@ -162,7 +162,7 @@ fn check_group(group: u32, incarnation: u32, ours: HelloInfo) -> Result<(), Reje
     Ok(())
 }
 
-/// A writer that has less than this consumer, or another hash at the same place, has lost its history.
+/// Refuses a writer that has lost its history: its head is behind this consumer's cursor, or has another hash at the same position.
 fn check_head(feed: &FeedId, head: Head, cursor: Head) -> Result<(), LinkError> {
     if head.seq < cursor.seq {
         return Err(forked(feed, format!("it ends at {} there, and entry {} is here", head.seq, cursor.seq)));
@@ -173,7 +173,7 @@ fn check_head(feed: &FeedId, head: Head, cursor: Head) -> Result<(), LinkError> 
     Ok(())
 }
 
-/// The entries of a request, and of those that have come meanwhile: a backlog is made durable in few writes.
+/// Collects the entries of a request and of any requests that arrived meanwhile, so that a backlog is made durable in few writes.
 fn gather(first: PushRequest, requests: &mut Streaming<PushRequest>) -> Result<Vec<FeedEntry>, Ended> {
     let (mut entries, mut bytes) = (Vec::new(), 0);
     let mut request = first;
@@ -197,8 +197,8 @@ fn gather(first: PushRequest, requests: &mut Streaming<PushRequest>) -> Result<V
     }
 }
 
-/// Serves one pull: sends the feed that the caller asks for. `open` says whether it may have that feed, and gives it;
-/// acknowledgements are noted under the feed's destination. The session ends when `shutdown` turns true.
+/// Serves one pull, sending the feed that the caller asks for. `open` authorises the caller and returns the feed. Acknowledgements are recorded under
+/// the feed's destination. The session ends when `shutdown` turns true.
 pub fn serve_pull<S: FeedSource>(
     open: impl FnOnce(&FeedId) -> Result<Arc<S>, Reject> + Send + 'static,
     requests: Streaming<PullRequest>,

@@ -26,7 +26,7 @@ pub struct LinkSnapshot {
 }
 
 impl LinkSnapshot {
-    /// Nothing gets over the link until a person has acted.
+    /// Whether the link is stuck until a person acts.
     #[must_use]
     pub fn needs_person(&self) -> bool {
         self.halted || self.lacks_entries
@@ -37,9 +37,9 @@ impl LinkSnapshot {
 #[derive(Debug)]
 pub struct LinkState {
     snapshot: watch::Sender<LinkSnapshot>,
-    /// An entry got over the link since it was last asked.
+    /// Whether an entry was transferred since the last [`Self::take_moved`].
     moved: AtomicBool,
-    /// Connections come up and carry nothing: their log lines are of no more use.
+    /// Whether connections come up but transfer nothing. Logging further connections is then of no use.
     fruitless: AtomicBool,
     /// This machine's clock differs from the other side's.
     clock_differs: AtomicBool,
@@ -72,7 +72,7 @@ impl LinkState {
         self.snapshot.subscribe()
     }
 
-    /// Notes whether the clocks differ, and says whether they did.
+    /// Records whether the clocks differ, and returns the previous value.
     pub(super) fn clock_differs(&self, differs: bool) -> bool {
         self.clock_differs.swap(differs, Ordering::Relaxed)
     }
@@ -101,7 +101,7 @@ impl LinkState {
         self.snapshot.borrow().last_error.clone()
     }
 
-    /// The connection to this address is up.
+    /// Records that the connection to `address` is up.
     pub fn up(&self, address: &str) {
         self.snapshot.send_modify(|now| {
             now.connected = true;
@@ -111,7 +111,7 @@ impl LinkState {
         });
     }
 
-    /// The link is down, and why.
+    /// Records that the link is down, with the error.
     pub fn down(&self, error: &str) {
         self.snapshot.send_modify(|now| {
             now.connected = false;
@@ -125,17 +125,17 @@ impl LinkState {
         self.snapshot.send_modify(|now| now.halted = true);
     }
 
-    /// No address has the entries that come next.
+    /// Records that no address has the next entries.
     pub(super) fn lacks_entries(&self) {
         self.snapshot.send_modify(|now| now.lacks_entries = true);
     }
 
-    /// True when entries got over the link.
+    /// Records the acknowledged cursor. Returns whether entries were transferred.
     pub(super) fn acknowledged(&self, cursor: Head) -> bool {
         self.note(cursor, |now| &mut now.acknowledged_seq)
     }
 
-    /// True when entries got over the link.
+    /// Records the applied cursor. Returns whether entries were transferred.
     pub(super) fn applied(&self, cursor: Head) -> bool {
         self.note(cursor, |now| &mut now.applied_seq)
     }
@@ -154,7 +154,7 @@ impl LinkState {
         moved
     }
 
-    /// Whether an entry got over the link since this was last asked.
+    /// Whether an entry was transferred since the last call.
     pub(super) fn take_moved(&self) -> bool {
         self.moved.swap(false, Ordering::Relaxed)
     }
@@ -163,7 +163,7 @@ impl LinkState {
         self.fruitless.load(Ordering::Relaxed)
     }
 
-    /// Gives what it was.
+    /// Sets the flag, and returns its previous value.
     pub(super) fn set_fruitless(&self, fruitless: bool) -> bool {
         self.fruitless.swap(fruitless, Ordering::Relaxed)
     }

@@ -10,12 +10,12 @@ use tokio::sync::watch;
 
 use super::{FeedSource, LinkError, MAX_BATCH_BYTES, MAX_UNACKNOWLEDGED};
 
-/// Meaning of entries that a peer has and this source lacks.
+/// How to interpret a peer that has entries which this source lacks.
 #[derive(Clone, Copy)]
 pub(super) enum Beyond {
-    /// Only the writer makes entries: the peer remembers a life that this store has lost.
+    /// The source is the writer, so the peer holds history that this store has lost.
     Fork,
-    /// A replica may lag: another one has them, or this one will.
+    /// The source is a replica that may lag. Another replica has the entries, or this replica will get them.
     Lag,
 }
 
@@ -27,14 +27,14 @@ pub(super) struct Window<S> {
     heads: watch::Receiver<u64>,
     beyond: Beyond,
     acknowledged: Head,
-    /// The peer has everything up to here, or it is under way.
+    /// Last entry that is acknowledged or in flight.
     sent_seq: u64,
-    /// End of each batch under way.
+    /// End of each batch in flight.
     under_way: VecDeque<Head>,
 }
 
 impl<S: FeedSource> Window<S> {
-    /// From the cursor that the peer begins with.
+    /// Opens the window at the peer's initial cursor.
     pub(super) async fn open(source: Arc<S>, peer: &str, cursor: Head, beyond: Beyond) -> Result<Self, LinkError> {
         let (feed, heads) = (source.feed(), source.watch());
         let window = Self {
@@ -51,7 +51,7 @@ impl<S: FeedSource> Window<S> {
         Ok(window)
     }
 
-    /// Tells the source, which knows the hashes of its entries, the peer's cursor.
+    /// Passes the peer's cursor to the source, which knows the hashes of its entries.
     async fn note(&self, cursor: Head) -> Result<(), LinkError> {
         let head = self.source.head();
         if cursor.seq <= head.seq {
@@ -73,7 +73,7 @@ impl<S: FeedSource> Window<S> {
         self.under_way.is_empty()
     }
 
-    /// The next batch, when there is one and room for it.
+    /// Returns the next batch, if there are entries to send and the window has room.
     pub(super) async fn next_batch(&mut self) -> Result<Option<EntryBatch>, LinkError> {
         let head_seq = *self.heads.borrow_and_update();
         if self.is_full() || head_seq <= self.sent_seq {
@@ -93,8 +93,8 @@ impl<S: FeedSource> Window<S> {
         Ok(Some(EntryBatch { entries }))
     }
 
-    /// The peer has everything up to `cursor`. That may be more than this session sent: what an earlier one had under way
-    /// can take effect after this one began.
+    /// Records that the peer has everything up to `cursor`. That may be more than this session sent: an earlier session's batches can take effect
+    /// after this session began.
     pub(super) async fn acknowledge(&mut self, cursor: Option<&FeedPosition>) -> Result<Head, LinkError> {
         let cursor = position(cursor, "cursor")?;
         if cursor.seq < self.acknowledged.seq {
@@ -125,7 +125,7 @@ pub(super) fn forked(feed: &FeedId, what: String) -> LinkError {
     Reject::new(Reason::FeedForked, format!("{feed} has two histories: {what}")).into()
 }
 
-/// A position as it came.
+/// Parses a received position.
 pub(super) fn position(position: Option<&FeedPosition>, field: &str) -> Result<Head, Reject> {
     let position =
         position.ok_or_else(|| Reject::new(Reason::MissingField, format!("{field} is missing")).field(field))?;

@@ -21,7 +21,7 @@ use super::identity::H2;
 /// Handshakes at a time; further connections wait to be accepted.
 const MAX_HANDSHAKES: usize = 1024;
 
-/// Proves each connection that comes in. One that fails or takes longer than `patience` is dropped.
+/// Runs the handshake on each incoming connection. Drops a connection whose handshake fails or takes longer than `patience`.
 pub(crate) fn accept(
     identity: Identity,
     incoming: TcpIncoming,

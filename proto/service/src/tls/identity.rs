@@ -1,4 +1,4 @@
-//! The certificates of this process. Their files are read again while it runs; a change is taken whole or not at all.
+//! The certificates of this process. Their files are reloaded while the process runs. A change is applied completely or not at all.
 //!
 //! The holders of an [`Identity`] (the server, every dialer) use a renewed certificate from the next connection on; open connections keep
 //! the old one.
@@ -19,14 +19,14 @@ use super::{TlsError, names};
 use crate::clock::Clock;
 use crate::principal::principals_of;
 
-/// HTTP/2, as TLS names it: gRPC speaks nothing else.
+/// ALPN name of HTTP/2, the only protocol that gRPC uses.
 pub(super) const H2: &[u8] = b"h2";
 
 const CA: &str = "the CA (--tls-ca)";
 const CERT: &str = "the certificate (--tls-cert)";
 const KEY: &str = "the key (--tls-key)";
 
-/// Where certificates and key are.
+/// Paths of the certificates and the key.
 #[derive(Clone, Debug)]
 pub(super) struct Paths {
     pub ca: PathBuf,
@@ -55,15 +55,15 @@ impl Paths {
     }
 }
 
-/// One set of files, checked, and what connections need of it.
+/// One validated set of files, and the data that connections need from it.
 pub(crate) struct Certificates {
     pem: Pem,
     principals: Vec<Principal>,
-    /// Of the own certificate.
+    /// Validity of this process's certificate.
     leaf: Validity,
-    /// Of the own chain: the first to end decides.
+    /// Validity of this process's chain. The certificate that expires first decides.
     pub(crate) own: Validity,
-    /// Of several CAs the last to end decides.
+    /// Validity of the CA. Of several CAs, the CA that expires last decides.
     pub(crate) ca: Validity,
     pub(super) server: Arc<ServerConfig>,
     pub(super) client: Arc<ClientConfig>,
@@ -114,7 +114,7 @@ impl Certificates {
         Ok(Self { pem, principals, leaf, own, ca, server: Arc::new(server), client: Arc::new(client) })
     }
 
-    /// Whether they name everyone of `service`.
+    /// Checks that the certificate names every principal in `service`.
     fn check_names(&self, service: &[Principal]) -> Result<(), TlsError> {
         if service.iter().all(|principal| self.principals.contains(principal)) {
             return Ok(());
@@ -134,7 +134,7 @@ fn malformed(what: &str, wanted: &'static str, detail: &dyn fmt::Display) -> Tls
     TlsError::Malformed { what: what.to_owned(), wanted, detail: detail.to_string() }
 }
 
-/// All certificates of a PEM file, one at least.
+/// Parses all certificates of a PEM file. There must be at least one.
 fn certificates(pem: &[u8], what: &'static str) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
     let all = all.map_err(|error| malformed(what, "PEM file", &error))?;
@@ -164,7 +164,7 @@ impl fmt::Debug for Identity {
 }
 
 impl Identity {
-    /// From PEM bytes. Does not look at the clock: an expired certificate is for the other side to refuse.
+    /// Creates an identity from PEM bytes. Expiry is not checked: the peer refuses an expired certificate.
     ///
     /// # Errors
     /// [`TlsError::Malformed`], [`TlsError::Unmatched`].
@@ -174,7 +174,7 @@ impl Identity {
         Ok(Self::new(None, clock, certificates))
     }
 
-    /// From files, which are read again by [`Self::renew`].
+    /// Loads an identity from files, which [`Self::renew`] reloads.
     pub(super) fn open(paths: Paths, clock: Clock) -> Result<Self, TlsError> {
         let certificates = Certificates::new(paths.read()?, &clock)?;
         certificates.check_end(&paths.cert, clock.now())?;
@@ -201,8 +201,8 @@ impl Identity {
         Arc::clone(&self.0.current.read().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// The certificates for a connection that is about to be made. A command line that stays open has nobody who looks for renewed
-    /// files, so that it looks itself once its own certificate has ended.
+    /// Returns the certificates for a new connection. A long-running command line has no task that watches for renewed files, so this method checks
+    /// for them once the certificate has expired.
     pub(crate) fn for_dialling(&self) -> Arc<Certificates> {
         if self.current().leaf.has_ended(self.0.clock.now())
             && let Err(error) = self.renew()
@@ -212,18 +212,17 @@ impl Identity {
         self.current()
     }
 
-    /// Refuses a certificate that does not name everyone of `service`, now and at each renewal.
+    /// Requires the certificate to name every principal in `service`, now and at each renewal.
     pub(super) fn require(&self, service: &[Principal]) -> Result<(), TlsError> {
         self.current().check_names(service)?;
         *self.0.service.write().unwrap_or_else(PoisonError::into_inner) = service.to_vec();
         Ok(())
     }
 
-    /// Reads the files again, and takes what they say when it is whole, valid and names the same service. Says whether there was
-    /// anything new.
+    /// Reloads the files, and adopts them if they are complete, valid and name the same service. Returns whether anything changed.
     ///
     /// # Errors
-    /// Why the new files are refused: the certificates before them stay.
+    /// The new files are refused. The previous certificates stay in use.
     pub fn renew(&self) -> Result<bool, TlsError> {
         let Shared { paths, clock, current, service } = &*self.0;
         let Some(paths) = paths else { return Ok(false) };

@@ -1,6 +1,6 @@
-//! Security of connections: mutual TLS from files, or none at all, on loopback and on explicit request.
+//! Connection security: mutual TLS from files. Plain text is allowed only on loopback, and only on explicit request.
 //!
-//! Must not know: rights of callers. It proves identities, [`crate::principal`] reads them, services judge them.
+//! Must not know: rights of callers. This module proves identities, [`crate::principal`] reads them, and services authorise them.
 
 mod connections;
 mod identity;
@@ -22,25 +22,24 @@ pub use identity::Identity;
 pub(crate) use renewal::follow;
 pub use validity::Validity;
 
-/// Where certificate and key are: flags, environment, or the `[tls]` table of a config file.
+/// Paths of certificate and key, from flags, the environment, or the `[tls]` table of a config file.
 #[derive(clap::Args, Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default, deny_unknown_fields)]
 pub struct TlsFiles {
     /// CA certificate that the other side's certificate must come from (PEM)
     #[arg(id = "tls_ca", long = "tls-ca", env = "STOCKMESH_TLS_CA", value_name = "FILE", global = true)]
     pub ca: Option<PathBuf>,
-    /// Own certificate (PEM); its stockmesh:// names say who this is. `serve` takes `[tls]` of its config file before what the
-    /// environment says
+    /// Own certificate (PEM); its stockmesh:// names identify the holder. For `serve`, `[tls]` in the config file overrides the environment
     #[arg(id = "tls_cert", long = "tls-cert", env = "STOCKMESH_TLS_CERT", value_name = "FILE", global = true)]
     pub cert: Option<PathBuf>,
-    /// Private key of the own certificate (PEM)
+    /// Private key of that certificate (PEM)
     #[arg(id = "tls_key", long = "tls-key", env = "STOCKMESH_TLS_KEY", value_name = "FILE", global = true)]
     pub key: Option<PathBuf>,
 }
 
 impl TlsFiles {
-    /// For a service: its command line goes first, then its config file, then the environment. A shell's environment
-    /// names the person who works there, and a service that took their certificate would be nobody to the others.
+    /// Merges the paths for a service. The command line wins, then the config file, then the environment. A shell's environment names the certificate
+    /// of the person using the shell, and other services would not recognise a service that used it.
     #[must_use]
     pub fn for_service(self, file: Self) -> Self {
         let words: Vec<OsString> = std::env::args_os().collect();
@@ -82,14 +81,14 @@ pub enum TlsError {
     /// A file can't be read.
     #[error("can't read {flag} {path}: {error}")]
     Read {
-        /// The flag that names it.
+        /// The flag that names the file.
         flag: &'static str,
         /// The file.
         path: PathBuf,
         /// System error.
         error: std::io::Error,
     },
-    /// A file is not what it should be.
+    /// A file does not have the expected content.
     #[error("{what} is no {wanted}: {detail}")]
     Malformed {
         /// Input.
@@ -99,7 +98,7 @@ pub enum TlsError {
         /// Cause.
         detail: String,
     },
-    /// The own certificate is somebody else's.
+    /// This process's certificate names other principals.
     #[error(
         "this service is {expected}, and its certificate says {found}: the others would not take it for what it is. Give \
          the service's own certificate under [tls] of its config file, or as --tls-cert and --tls-key"
@@ -110,22 +109,22 @@ pub enum TlsError {
         /// Principals that the certificate names.
         found: String,
     },
-    /// The key is another certificate's.
+    /// The key belongs to another certificate.
     #[error(
         "the key (--tls-key) does not belong to the certificate (--tls-cert): give the two that were issued together"
     )]
     Unmatched,
-    /// The own certificate has ended.
+    /// This process's certificate has expired.
     #[error("the certificate {what} ended at {end}: issue a new one (`certs issue`)")]
     Expired {
         /// File.
         what: String,
-        /// Last second, RFC 3339.
+        /// Last second of validity, RFC 3339.
         end: String,
     },
 }
 
-/// How connections are secured, both those that come in and those that go out.
+/// How incoming and outgoing connections are secured.
 #[derive(Clone, Debug)]
 pub enum Security {
     /// Mutual TLS: both sides prove who they are.
@@ -143,7 +142,8 @@ impl Security {
         Self::load_at(files, insecure_dev, Clock::system())
     }
 
-    /// As [`Self::load`], by another clock: it judges the own certificate and all others, in handshakes and calls.
+    /// Like [`Self::load`], with a custom clock. All certificates are checked against that clock, including this process's own, in handshakes and
+    /// calls.
     ///
     /// # Errors
     /// As [`Self::load`].
@@ -165,7 +165,7 @@ impl Security {
         }
     }
 
-    /// Refuses a certificate that does not name everyone whom this service speaks for, now and whenever it is renewed.
+    /// Requires the certificate to name every principal of this service, now and at each renewal.
     ///
     /// # Errors
     /// [`TlsError::Identity`].
@@ -176,7 +176,7 @@ impl Security {
         }
     }
 
-    /// Begin and end of the own certificate and of its CA, for monitoring.
+    /// Validity periods of this process's certificate and of its CA, for monitoring.
     pub(crate) fn figures(&self) -> Vec<Figure> {
         let Self::Mtls(identity) = self else { return Vec::new() };
         let now = identity.current();

@@ -7,8 +7,8 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::validity::{Reminder, Urgency};
 use super::{Identity, Security, TlsError};
 
-/// Looks at the files every `every` and on SIGHUP, until it is dropped. Without certificates SIGHUP ends the process, as it does when
-/// a terminal is closed.
+/// Checks the files at the interval `every` and on SIGHUP, until the future is dropped. Without certificates, SIGHUP ends the process, as when a
+/// terminal is closed.
 pub(crate) async fn follow(security: Security, every: Duration) {
     let Security::Mtls(identity) = security else { return };
     let mut hangup = match signal(SignalKind::hangup()) {
@@ -37,7 +37,7 @@ pub(crate) async fn follow(security: Security, every: Duration) {
     }
 }
 
-/// Why files were refused at the last look.
+/// Why the files were refused at the last check.
 #[derive(Default)]
 struct Refusal {
     error: Option<String>,
@@ -45,8 +45,8 @@ struct Refusal {
 }
 
 impl Refusal {
-    /// The refusal to tell of. Certificate and key are written one after the other: a look between the two is no trouble, so that only
-    /// a second look in a row tells, and only once. A person who asked is told at once.
+    /// Returns the refusal to report, if any. Certificate and key are written one after the other, and a check between the two writes fails
+    /// harmlessly. So a refusal is reported only on the second check in a row, and only once. A check that a person asked for reports at once.
     fn due(&mut self, read: Result<bool, TlsError>, asked: bool) -> Option<String> {
         let Some(error) = read.err().map(|error| error.to_string()) else {
             *self = Self::default();

@@ -14,19 +14,19 @@ pub struct Validity {
     pub end: i64,
 }
 
-/// How near the end is.
+/// How close the expiry is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Urgency {
     /// Time to renew: within 30 days, or the last quarter of a shorter life.
     Renew,
-    /// A quarter of that time is left.
+    /// A quarter of the renewal period is left.
     Soon,
     /// It has ended.
     Ended,
 }
 
 impl Validity {
-    /// Of a DER certificate; `None` when it can't be parsed.
+    /// Reads the validity of a DER certificate; `None` when it can't be parsed.
     #[must_use]
     pub fn of(der: &[u8]) -> Option<Self> {
         let (_, certificate) = X509Certificate::from_der(der).ok()?;
@@ -34,20 +34,20 @@ impl Validity {
         Some(Self { begin: validity.not_before.timestamp(), end: validity.not_after.timestamp() })
     }
 
-    /// Whether it has ended at `now`. An end is checked on every call, a beginning in the handshake only: it can't come to lie in the
-    /// future again.
+    /// Whether the certificate has expired at `now`. Expiry is checked on every call. The start is checked only in the handshake, because once passed
+    /// it stays in the past.
     #[must_use]
     pub fn has_ended(self, now: i64) -> bool {
         now > self.end
     }
 
-    /// The end as people read it, in UTC.
+    /// Formats the expiry in UTC.
     #[must_use]
     pub fn end_text(self) -> String {
         Timestamp::from_second(self.end).map_or_else(|_| self.end.to_string(), |end| end.to_string())
     }
 
-    /// `None`: the end is far.
+    /// `None`: the expiry is far off.
     pub(crate) fn urgency(self, now: i64) -> Option<Urgency> {
         // Certificates that are renewed by machines live for days, and are renewed at two thirds of their life.
         let ahead = (30 * DAY).min((self.end - self.begin) / 4);
@@ -61,14 +61,14 @@ impl Validity {
     }
 }
 
-/// When a person is reminded of an end: at once when it becomes more urgent, then once a day, and once an hour after the end.
+/// Schedules expiry reminders: at once when the urgency rises, then daily, and hourly after the expiry.
 #[derive(Debug, Default)]
 pub(crate) struct Reminder {
     told: Option<(Validity, Urgency, i64)>,
 }
 
 impl Reminder {
-    /// The urgency to tell of now.
+    /// Returns the urgency to report now, if a reminder is due.
     pub(crate) fn due(&mut self, validity: Validity, now: i64) -> Option<Urgency> {
         let urgency = validity.urgency(now)?;
         let pause = if urgency == Urgency::Ended { DAY / 24 } else { DAY };

@@ -1,9 +1,9 @@
-//! Text of addresses, forms and cookies.
+//! Encodes and decodes the text of URLs, forms and cookies.
 
 use hyper::HeaderMap;
 use hyper::header::COOKIE;
 
-/// Reads text as it stands in addresses and forms.
+/// Decodes the percent-encoded text of URLs and forms.
 #[must_use]
 pub fn decoded(text: &str) -> String {
     let mut bytes = Vec::with_capacity(text.len());
@@ -24,7 +24,7 @@ pub fn decoded(text: &str) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// Writes text for an address: everything but letters, digits and `-._~` becomes its bytes.
+/// Percent-encodes text for a URL. Only letters, digits and `-._~` are left as they are.
 #[must_use]
 pub fn encoded(text: &str) -> String {
     let of = |byte: u8| match byte {
@@ -34,7 +34,7 @@ pub fn encoded(text: &str) -> String {
     text.bytes().map(of).collect()
 }
 
-/// Names and values of a form, or of what stands behind the question mark, in their order.
+/// Names and values of a form or query string, in order.
 pub fn pairs(text: &str) -> impl Iterator<Item = (String, String)> {
     text.split('&').filter(|pair| !pair.is_empty()).map(|pair| {
         let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
@@ -50,7 +50,7 @@ pub fn cookie(headers: &HeaderMap, wanted: &str) -> Option<String> {
     pairs.find(|(name, _)| *name == wanted).map(|(_, value)| value.to_owned())
 }
 
-/// Whether a form comes from a page of the same host, as browsers say.
+/// Whether a form comes from a page of the same host, according to the browser's headers.
 #[must_use]
 pub fn is_ours(headers: &HeaderMap) -> bool {
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());

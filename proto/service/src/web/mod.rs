@@ -1,6 +1,6 @@
-//! Pages for people, over HTTP/1.1 on a port of their own: connections, the certificate, forms.
+//! Serves web pages over HTTP/1.1 on a separate port. Handles connections, the certificate and forms.
 //!
-//! A service hands in the function that answers requests, mostly an `axum` router, and the headers of its answers.
+//! A service supplies the request handler, usually an `axum` router, and the headers of its responses.
 //!
 //! Must not know: the content of pages, sessions.
 
@@ -29,14 +29,14 @@ use tower_service::Service;
 
 pub use tls::{PageTls, PageTlsError};
 
-/// Style sheet with the parts of every page. The sheet of a service stands behind it.
+/// Style sheet shared by all pages. A service's own sheet follows it.
 pub const PARTS: &str = include_str!("parts.css");
 
 /// Connections at a time; more wait to be accepted.
 const CONNECTIONS: usize = 1_024;
 /// How long a browser may take for a handshake, or to send the head of a request.
 const PATIENCE: Duration = Duration::from_secs(15);
-/// How long a request may take from its head to its answer: a handheld that left the Wi-Fi does not end its body.
+/// Time limit from a request's headers to its response. A handheld that left the Wi-Fi never finishes its request body.
 const REQUEST: Duration = Duration::from_secs(120);
 /// Tells browsers to come by HTTPS only.
 const ONLY_HTTPS: (&str, &str) = ("strict-transport-security", "max-age=31536000");
@@ -45,7 +45,7 @@ const ONLY_HTTPS: (&str, &str) = ("strict-transport-security", "max-age=31536000
 #[derive(Clone, Copy, Debug)]
 pub struct Peer(pub IpAddr);
 
-/// Headers that every answer has, unless it says otherwise.
+/// Default headers of every response.
 pub type Headers = &'static [(&'static str, &'static str)];
 
 /// Serves until `stopping` says so.

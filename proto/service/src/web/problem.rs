@@ -40,7 +40,7 @@ pub fn details(status: StatusCode, reason: &str, detail: &str, field: &str) -> S
     problem.to_string()
 }
 
-/// A problem that passes by itself: the answer says when to ask again.
+/// Whether a status is a temporary problem, whose response says when to retry.
 #[must_use]
 pub fn passes(status: StatusCode) -> bool {
     matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT)

@@ -1,4 +1,4 @@
-//! The certificate of pages: one that browsers trust. It is read again when its file changes.
+//! The certificate for web pages, which browsers must trust. It is reloaded when its file changes.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
@@ -30,7 +30,7 @@ struct Inner {
     cert: PathBuf,
     key: PathBuf,
     config: RwLock<Arc<ServerConfig>>,
-    /// Time of the last check, and when the certificate had been written then.
+    /// Time of the last check, and the certificate file's modification time at that check.
     checked: Mutex<(Instant, Option<SystemTime>)>,
 }
 
@@ -54,7 +54,7 @@ fn load(cert: &Path, key: &Path) -> Result<Arc<ServerConfig>, PageTlsError> {
 }
 
 impl PageTls {
-    /// Of a certificate and its key, PEM files.
+    /// Loads a certificate and its key from PEM files.
     ///
     /// # Errors
     /// [`PageTlsError`].
@@ -89,7 +89,7 @@ impl PageTls {
     /// Secures a connection.
     ///
     /// # Errors
-    /// When the other side does not go on.
+    /// The peer does not complete the handshake.
     pub async fn accept(&self, stream: TcpStream) -> std::io::Result<TlsStream<TcpStream>> {
         self.renew();
         let config = Arc::clone(&self.0.config.read().unwrap_or_else(PoisonError::into_inner));

@@ -1,4 +1,4 @@
-//! Every method has its row, and roles decide.
+//! Every method has a row in the access table, and roles decide who may call it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -62,7 +62,7 @@ fn messages(described: &FileDescriptorSet) -> BTreeMap<String, &DescriptorProto>
     all.map(|(package, message)| (format!("{package}.{}", message.name()), message)).collect()
 }
 
-/// The first field of a message, or of one in it, that names a node.
+/// Finds the first field that names a node, in a message or its nested messages.
 fn names_node(
     messages: &BTreeMap<String, &DescriptorProto>,
     message: &str,

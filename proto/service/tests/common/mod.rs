@@ -1,4 +1,4 @@
-//! A feed service over a source and a sink in memory, in processes that can be killed: a runtime of their own, dropped at once.
+//! A feed service over an in-memory source and sink. Each server has its own runtime, which a test drops to simulate a killed process.
 #![allow(dead_code)]
 
 pub mod office;
@@ -289,7 +289,7 @@ impl Drop for Server {
     }
 }
 
-/// Binds from a test that may itself be async.
+/// Binds an address, even when the calling test is async.
 fn block_on_thread(handle: &tokio::runtime::Handle, listen: SocketAddr, security: Security) -> TcpListener {
     let deadline = Instant::now() + Duration::from_secs(10);
     std::thread::scope(|scope| {

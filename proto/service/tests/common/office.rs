@@ -42,7 +42,7 @@ impl Office {
         Security::load_at(files, false, Clock::new(move || now() + ahead.load(Ordering::SeqCst))).unwrap()
     }
 
-    /// A server of finance's, and its files.
+    /// Starts a server with finance's identity, and returns it with its certificate files.
     pub fn server(&self, limits: Limits) -> (Server, Arc<Books>, TlsFiles) {
         let files = self.issue("finance", PrincipalKind::Finance, "main", 30);
         let (books, log) = (Arc::new(Books::default()), Log::new(node_feed()));
@@ -55,7 +55,7 @@ pub fn often() -> Limits {
     Limits { certificate_interval: Duration::from_millis(5), ..Limits::default() }
 }
 
-/// Puts certificate and key of `from` where those of `to` are, one file after the other, as tools do.
+/// Overwrites the certificate and key of `to` with those of `from`, one file after the other, as renewal tools do.
 pub fn replace(to: &TlsFiles, from: &TlsFiles) {
     for (to, from) in [(&to.cert, &from.cert), (&to.key, &from.key)] {
         put(to.as_ref().unwrap(), &read(from));

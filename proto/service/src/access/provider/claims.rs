@@ -9,7 +9,7 @@ use stockmesh_types::{Principal, PrincipalKind, Reason, Reject, RoleGrant};
 
 use crate::principal::{from_uri, uri_of};
 
-/// Tolerated difference of the provider's clock, seconds.
+/// Tolerated clock skew of the provider, in seconds.
 const SKEW_S: i64 = 60;
 
 /// Values that a token is checked against.
@@ -19,7 +19,7 @@ pub struct Expected<'a> {
     pub issuer: &'a str,
     /// Client id of the desk at the provider.
     pub client_id: &'a str,
-    /// Random text of the sign-in; `None`: the desk has checked it.
+    /// Nonce of the sign-in; `None`: the desk has checked it.
     pub nonce: Option<&'a str>,
     /// Now, seconds since 1970-01-01T00:00:00Z.
     pub now_s: i64,
@@ -48,7 +48,7 @@ fn claim<'a>(value: &'a Value, name: &str) -> Option<&'a Value> {
     })
 }
 
-/// Texts of a claim that has one or several.
+/// Values of a claim that is a string or a list of strings.
 fn texts(value: Option<&Value>) -> Vec<&str> {
     match value {
         Some(Value::String(text)) => vec![text],
@@ -62,7 +62,7 @@ fn time(claims: &Value, name: &str) -> Option<i64> {
     claims.get(name).and_then(Value::as_f64).map(|seconds| seconds as i64)
 }
 
-/// End of a token, seconds since 1970-01-01T00:00:00Z; 0: it names none.
+/// Expiry of a token, in seconds since 1970-01-01T00:00:00Z; 0: not stated.
 #[must_use]
 pub fn end_s(claims: &Value) -> i64 {
     time(claims, "exp").unwrap_or_default()
@@ -133,7 +133,7 @@ pub fn person(claims: &Value, mapping: &Mapping) -> Result<(String, Vec<RoleGran
 /// Reads the table of roles in the settings.
 ///
 /// # Errors
-/// [`Reason::InvalidValue`], with the value whose role is none.
+/// [`Reason::InvalidValue`], naming the value that maps to an invalid role.
 pub fn roles_by_value(table: &BTreeMap<String, Vec<String>>) -> Result<BTreeMap<String, Vec<RoleGrant>>, Reject> {
     let read = |(value, words): (&String, &Vec<String>)| {
         let grant = |word: &String| {

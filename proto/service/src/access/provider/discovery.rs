@@ -17,9 +17,9 @@ pub struct Endpoints {
     pub authorization_endpoint: String,
     /// Where a code is exchanged for a token.
     pub token_endpoint: String,
-    /// Where its keys stand.
+    /// Address of the provider's keys.
     pub jwks_uri: String,
-    /// Ways in which a client may prove itself there; none: the usual one.
+    /// Client authentication methods of the token endpoint; empty: the default method.
     #[serde(default)]
     pub token_endpoint_auth_methods_supported: Vec<String>,
 }
@@ -49,7 +49,7 @@ pub fn read<T: for<'a> Deserialize<'a>>(body: &[u8], what: &str) -> Result<T, Re
 /// Fetches endpoints and keys of a provider.
 ///
 /// # Errors
-/// [`Reason::SignInRefused`], with what is wrong.
+/// [`Reason::SignInRefused`], with the cause.
 pub async fn look(client: &Client, issuer: &str) -> Result<(Endpoints, KeySet), Reject> {
     let address = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
     let description = client.get(&address).await.map_err(|error| unread(&error))?;

@@ -1,5 +1,5 @@
-//! HTTP client for the identity provider alone: HTTPS, or HTTP on loopback, without redirects. Other clients reuse its
-//! exchange of messages and its trusted certificates.
+//! HTTP client that calls only the identity provider: over HTTPS, or HTTP on loopback, without redirects. Other clients reuse its [`exchange`]
+//! function and its trusted certificates.
 //!
 //! Must not know: the meaning of requests.
 
@@ -43,7 +43,7 @@ pub enum FetchError {
     /// Neither HTTPS nor loopback.
     #[error("{0} is no address with https")]
     Address(String),
-    /// No connection, or it broke off.
+    /// The connection failed or broke off.
     #[error("{host} does not answer: {error}")]
     Connection {
         /// Host.
@@ -51,7 +51,7 @@ pub enum FetchError {
         /// Error.
         error: String,
     },
-    /// Another answer than 200.
+    /// The status was not 200.
     #[error("{host} answers {status}")]
     Refused {
         /// Host.
@@ -95,7 +95,7 @@ pub fn is_secured(address: &str) -> bool {
     }
 }
 
-/// Certificates of the CAs that other companies' servers may have theirs from. `file`: of accepted CAs; `None`: those of the system.
+/// Loads the CA certificates that are trusted for other companies' servers, from `file` or else from the system.
 ///
 /// # Errors
 /// See [`TrustError`].
@@ -222,10 +222,10 @@ impl Client {
 /// Error of an exchange that broke off.
 pub type Broken = Box<dyn std::error::Error + Send + Sync>;
 
-/// Sends a request over a connection of its own. `reads`: the answer has its body, of 1 MiB at most; nobody waits for another.
+/// Sends a request over its own connection. With `reads`, the response body is read, up to 1 MiB. Otherwise the call does not wait for the body.
 ///
 /// # Errors
-/// The connection broke off, or the answer is longer.
+/// The connection broke off, or the body exceeds the limit.
 pub async fn exchange(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     request: Request<Vec<u8>>,

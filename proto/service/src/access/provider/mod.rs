@@ -28,9 +28,9 @@ use claims::{Expected, Mapping, check, person, roles_by_value};
 use http::{Client, TrustError, is_secured};
 use token::{KeySet, TokenError, verified};
 
-/// Longest age of keys.
+/// Maximum age of the cached keys.
 const FRESH: Duration = Duration::from_secs(3_600);
-/// Shortest time between two looks at them, after a failure or for a key that is not known.
+/// Minimum time between two reloads of the keys, after a failure or for an unknown key.
 const AGAIN: Duration = Duration::from_secs(10);
 
 /// The provider in a service's settings: `[identity_provider]`.
@@ -39,7 +39,7 @@ const AGAIN: Duration = Duration::from_secs(10);
 pub struct ProviderSettings {
     /// Address of the provider, exactly as its tokens name it.
     pub issuer: String,
-    /// Client id of the desk at the provider: its tokens are made for it.
+    /// The desk's client id at the provider, which is the audience of the tokens.
     pub client_id: String,
     /// Claim with the person's name.
     #[serde(default = "usual_name")]
@@ -49,24 +49,24 @@ pub struct ProviderSettings {
     pub role_claim: String,
     /// Roles by value: `leeds = ["store-manager@store-1"]`.
     pub roles: BTreeMap<String, Vec<String>>,
-    /// File with the provider's keys (JWKS), for a machine that does not reach it. None: they are fetched.
+    /// File with the provider's keys (JWKS), for a machine that can't reach the provider. `None`: the keys are fetched.
     #[serde(default)]
     pub keys: Option<PathBuf>,
-    /// Further hosts that serve its keys. The service dials only these and the host of `issuer`.
+    /// Further hosts that serve the provider's keys. The service dials only these and the host of `issuer`.
     #[serde(default)]
     pub hosts: Vec<String>,
-    /// Accepted CAs of its certificate (PEM). None: those that this machine trusts.
+    /// CAs accepted for the provider's certificate (PEM). `None`: the CAs that this machine trusts.
     #[serde(default)]
     pub ca: Option<PathBuf>,
 }
 
-/// Usual claim with the name.
+/// Default claim for the name.
 #[must_use]
 pub fn usual_name() -> String {
     "preferred_username".to_owned()
 }
 
-/// Usual claim whose values give roles.
+/// Default claim whose values give roles.
 #[must_use]
 pub fn usual_groups() -> String {
     "groups".to_owned()
@@ -89,13 +89,13 @@ enum Source {
     Provider(Client),
 }
 
-/// Checks the tokens of people who come by way of a desk.
+/// Checks the tokens of people who call through a desk.
 pub struct TokenCheck {
     issuer: String,
     client_id: String,
     mapping: Mapping,
     source: Source,
-    /// `None`: they were not read yet.
+    /// `None`: not loaded yet.
     keys: Mutex<Option<KeySet>>,
     /// Wakes [`Self::follow`] for a key that is not known.
     wanted: Notify,
@@ -108,7 +108,7 @@ impl fmt::Debug for TokenCheck {
 }
 
 impl TokenCheck {
-    /// Sets up the check. Keys come with [`Self::follow`].
+    /// Sets up the check. [`Self::follow`] loads the keys.
     ///
     /// # Errors
     /// See [`TokenCheckError`].
@@ -139,7 +139,7 @@ impl TokenCheck {
     /// The person whom a token names, with their roles by this service's settings.
     ///
     /// # Errors
-    /// [`Reason::SignInRefused`], with what is wrong; [`Reason::TokenUnchecked`] while the key that signed it is not known.
+    /// [`Reason::SignInRefused`], with the cause; [`Reason::TokenUnchecked`] while the signing key is unknown.
     pub fn person(&self, token: &str, now_s: i64) -> Result<(String, Vec<RoleGrant>), Reject> {
         let keys = self.keys.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let unchecked = || {

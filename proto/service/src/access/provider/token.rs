@@ -1,4 +1,4 @@
-//! Signed tokens (RFC 7515): their signature checked by the keys that the provider publishes (RFC 7517).
+//! Verifies signed tokens (RFC 7515) with the keys that the provider publishes (RFC 7517).
 //!
 //! Only public-key signatures are accepted: any holder of a shared secret could sign tokens.
 //! Must not know: what the claims mean.
@@ -10,16 +10,16 @@ use ring::signature::{
 use serde::Deserialize;
 use serde_json::Value;
 
-/// Why a token is not believed.
+/// Why a token is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
     /// It is none.
     #[error("the provider's token can't be read")]
     Malformed,
-    /// By a way that is not taken.
+    /// Signed with an unsupported algorithm.
     #[error("the provider's token is signed in a way that is not taken here")]
     Algorithm,
-    /// By a key that is not published.
+    /// Signed with an unpublished key.
     #[error("the provider's token is signed by a key that it does not publish")]
     UnknownKey,
     /// By nobody.
@@ -57,7 +57,7 @@ struct Header {
     alg: String,
     #[serde(default)]
     kid: Option<String>,
-    /// Extensions that must be understood: none is.
+    /// Critical extensions. None are supported.
     #[serde(default)]
     crit: Option<Value>,
 }
@@ -118,7 +118,7 @@ impl Algorithm {
     }
 }
 
-/// Bytes of base64url without padding (RFC 4648); `None`: it is none.
+/// Decodes base64url without padding (RFC 4648); `None`: the text is invalid.
 #[must_use]
 pub fn decoded(text: &str) -> Option<Vec<u8>> {
     let mut bytes = Vec::with_capacity(text.len() * 3 / 4);
@@ -163,7 +163,7 @@ pub fn padded(bytes: &[u8]) -> String {
     text
 }
 
-/// Claims of a token whose signature is right.
+/// Verifies a token's signature, and returns its claims.
 ///
 /// # Errors
 /// See [`TokenError`].
