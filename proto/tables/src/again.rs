@@ -1,7 +1,7 @@
-//! Test helper for importers: saves a table again in the ways that spreadsheets, banks and people do.
+//! Test helper for importers: re-saves a table in the many ways that spreadsheets, banks and people do.
 //!
-//! A sample is plain CSV: commas, a point before decimals, dates like 2026-12-31, `true` and `false`. Each way of saving it must give the
-//! same rows. If saving makes a text ambiguous, the result must be a refusal that names both meanings.
+//! A sample is plain CSV: commas, a decimal point, dates like 2026-12-31, `true` and `false`. Every re-saved variant must give the same rows. If
+//! saving makes a text ambiguous, the result must be a refusal that names both meanings.
 
 use std::fmt::Debug;
 
@@ -11,7 +11,7 @@ use crate::heading::plain;
 
 type Rows = Vec<Vec<String>>;
 
-/// A change to one cell of a kind.
+/// A named way to respell a cell.
 type Respell = (&'static str, fn(&str) -> String);
 
 /// A table as it was saved.
@@ -41,10 +41,10 @@ const COMMAS: Form = Form { name: "commas", separator: ',', line_end: "\n", enco
 const SEMICOLONS: Form = Form { name: "semicolons", separator: ';', line_end: "\r\n", encoding: Encoding::Marked };
 const TABS: Form = Form { name: "tabs", separator: '\t', line_end: "\r\n", encoding: Encoding::Utf16 };
 
-/// Saves a sample in some hundred ways, and holds what `read` makes of each against what it makes of the sample. Gives their number.
+/// Saves a sample in about a hundred ways, and compares the result of `read` on each with its result on the sample. Returns the number of ways.
 ///
 /// # Panics
-/// A way gives other rows, or a refusal without a line and both meanings.
+/// A variant gives different rows, or a refusal that does not name a line and both meanings.
 pub fn hold<T: Debug + PartialEq>(
     sample: &str,
     columns: &Columns<'_>,
@@ -79,7 +79,7 @@ fn ways(sample: &str, columns: &Columns<'_>) -> Vec<Way> {
     ways
 }
 
-/// The same rows with others beside them, or in another order.
+/// Variants with extra content around the rows, or in another order.
 fn layouts(rows: &Rows, columns: &Columns<'_>) -> Vec<(&'static str, Rows)> {
     let (heading, body) = rows.split_first().expect("a sample has a heading");
     let width = heading.len();
@@ -117,7 +117,7 @@ fn layouts(rows: &Rows, columns: &Columns<'_>) -> Vec<(&'static str, Rows)> {
     ]
 }
 
-/// The same rows with their numbers, dates or words written otherwise.
+/// Variants with numbers, dates or words spelled differently.
 fn respelled(rows: &Rows, columns: &Columns<'_>, separator: char) -> Vec<(&'static str, Rows)> {
     let numbers: [Respell; 8] = [
         ("12 as 12.0", |text| if text.contains('.') { text.to_owned() } else { format!("{text}.0") }),
@@ -184,7 +184,7 @@ fn date(text: &str, order: fn(&str, &str, &str) -> String) -> String {
     order(year, month, day)
 }
 
-/// A number with thousands parted, and another decimal mark.
+/// Formats a number with a thousands separator and another decimal mark.
 fn grouped(text: &str, thousands: &str, mark: &str) -> String {
     let (whole, part) = text.split_once('.').map_or((text, None), |(whole, part)| (whole, Some(part)));
     let digits = whole.trim_start_matches('-').len();

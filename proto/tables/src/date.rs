@@ -1,6 +1,6 @@
 //! Dates and times as people and spreadsheets write them: `2026-12-31`, `31.12.2026`, `12/31/2026 9:15`, `31 Dec 2026`.
 //!
-//! `03/12/2026` is a day of December or of March. Such a text keeps both readings until the other dates of its file decide.
+//! `03/12/2026` may be in December or in March. Such a text keeps both readings until the other dates of its file decide.
 
 use std::ops::RangeInclusive;
 
@@ -15,16 +15,16 @@ pub enum DateOrder {
     MonthFirst,
 }
 
-/// The meanings of a text.
+/// The possible meanings of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reading {
-    /// One meaning, and the order that it shows.
+    /// One meaning, and the date order that the text reveals.
     Sure(BusinessDate, Option<DateOrder>),
-    /// Both are days of the calendar.
+    /// Both readings are valid dates.
     Either { day_first: BusinessDate, month_first: BusinessDate },
 }
 
-/// Beginnings of the months' names in English, German, French, Spanish, Italian, Dutch and Portuguese.
+/// Prefixes of month names in English, German, French, Spanish, Italian, Dutch and Portuguese.
 const MONTHS: [&str; 12] = [
     "jan jän ene gen",
     "feb fév fev",
@@ -55,7 +55,7 @@ fn day(year: u32, month: u32, day: u32) -> Option<BusinessDate> {
     (1900..=2999).contains(&year).then(|| BusinessDate::parse(&format!("{year:04}-{month:02}-{day:02}")).ok()).flatten()
 }
 
-/// Reads a date; `None`: it is none.
+/// Parses a date; `None`: the text is not a date.
 pub(crate) fn read(text: &str) -> Option<Reading> {
     let text = text.trim();
     let sure = |date: Option<BusinessDate>| date.map(|date| Reading::Sure(date, None));
@@ -92,7 +92,7 @@ pub(crate) fn read(text: &str) -> Option<Reading> {
     }
 }
 
-/// Parts a date from the time behind it, in milliseconds of the day; 0 without one. `None`: what follows the date is no time.
+/// Splits a text into its date and its time of day, in milliseconds (0 without a time). `None`: the text after the date is not a time.
 pub(crate) fn timed(text: &str) -> Option<(&str, i64)> {
     let text = text.trim();
     let Some(colon) = text.find(':') else { return Some((text, 0)) };
@@ -141,7 +141,7 @@ impl Reading {
     /// The date in a file whose dates have this order.
     ///
     /// # Errors
-    /// Both meanings where nothing decides.
+    /// The date is ambiguous; the message names both meanings.
     pub fn resolve(self, order: Option<DateOrder>) -> Result<BusinessDate, String> {
         match (self, order) {
             (Self::Sure(date, _), _) => Ok(date),
@@ -153,7 +153,7 @@ impl Reading {
         }
     }
 
-    /// The order that the text shows, where every date is one of these `days`.
+    /// The date order that the text reveals, given that every date lies within `days`.
     fn order(self, days: Option<&RangeInclusive<BusinessDate>>) -> Option<DateOrder> {
         match self {
             Self::Sure(_, order) => order,

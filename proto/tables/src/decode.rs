@@ -1,4 +1,4 @@
-//! Bytes of a file as text. A byte order mark or zero bytes reveal the encoding.
+//! Decodes the bytes of a file as text. A byte order mark or zero bytes reveal the encoding.
 //!
 //! Text in an old code page is refused: a wrong guess would change its letters.
 
@@ -6,7 +6,7 @@ use unicode_normalization::UnicodeNormalization;
 
 use crate::fault::Fault;
 
-/// Beginnings of files that are no text, and the way out.
+/// Signatures of binary files, each with advice for the user.
 const NO_TEXT: [(&[u8], &str); 4] = [
     (b"%PDF", "it is a PDF document: export the table that it was made from"),
     (b"\x1f\x8b", "it is compressed: unpack it first"),
@@ -17,7 +17,7 @@ const NO_TEXT: [(&[u8], &str); 4] = [
 /// The text of a file, without its byte-order mark.
 ///
 /// # Errors
-/// The file is empty, no text, or in an encoding that it does not name.
+/// The file is empty, is not text, or uses an undeclared encoding.
 pub fn text(bytes: Vec<u8>) -> Result<String, Fault> {
     if let Some((_, why)) = NO_TEXT.iter().find(|(begins, _)| bytes.starts_with(begins)) {
         return Err(Fault::file(*why));

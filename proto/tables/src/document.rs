@@ -1,4 +1,4 @@
-//! Documents as people save them: one in JSON or TOML, or many in JSON, line by line or as an array.
+//! Reads documents as people save them: a single JSON or TOML document, or many JSON documents, one per line or in an array.
 
 use std::fmt;
 use std::ops::Range;
@@ -15,11 +15,11 @@ use crate::typed;
 #[derive(Clone, Debug)]
 pub struct Documents {
     text: String,
-    /// Line on which each begins, and where it stands.
+    /// First line and byte range of each document.
     parts: Vec<(u64, Range<usize>)>,
 }
 
-/// Reads the one document of a file: JSON, perhaps in an array of its own, or TOML.
+/// Reads a file's single document: TOML, or JSON, which may be wrapped in an array.
 ///
 /// # Errors
 /// The fault with its line.
@@ -43,12 +43,12 @@ pub fn document<T: DeserializeOwned>(bytes: Vec<u8>) -> Result<T, Fault> {
 /// Finds the documents of a file in JSON.
 ///
 /// # Errors
-/// Everything that is no JSON, with its line.
+/// Every JSON syntax error, with its line.
 pub fn documents(bytes: Vec<u8>) -> Result<Documents, Faults> {
     Documents::split(decode::text(bytes)?)
 }
 
-/// A table of TOML begins with `[` as well, and never with `[{`.
+/// Whether a text is JSON. A TOML table also begins with `[`, but never with `[{`.
 fn is_json(text: &str) -> bool {
     let text = text.trim_start();
     let array = text.strip_prefix('[').map(str::trim_start);
@@ -59,7 +59,7 @@ fn lines(text: &str) -> u64 {
     text.bytes().filter(|byte| *byte == b'\n').count() as u64
 }
 
-/// An error of JSON on its line, in a document that begins on this one.
+/// Converts a JSON error to a fault on the file's line, for a document that starts on line `begins`.
 fn fault(error: &serde_json::Error, begins: u64) -> Fault {
     let told = error.to_string();
     let told = told.rsplit_once(" at line ").map_or(told.as_str(), |(told, _)| told);
@@ -121,7 +121,7 @@ impl Documents {
         self.parts.len()
     }
 
-    /// Whether there is none.
+    /// Whether there are no documents.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.parts.is_empty()
@@ -133,7 +133,7 @@ impl Documents {
         self.parts[at].0
     }
 
-    /// Reads the document at a place, counted from 0.
+    /// Reads the document at index `at`.
     ///
     /// # Errors
     /// The fault with its line.
@@ -163,7 +163,7 @@ fn without_nulls(value: Value) -> Value {
 /// Reads a whole number, which some programs write as `2.0` or `"2"`: for `#[serde(deserialize_with)]`.
 ///
 /// # Errors
-/// It is none, or beyond what the field holds.
+/// The value is not a whole number, or is out of the field's range.
 pub fn whole<'de, D: Deserializer<'de>, T: TryFrom<i64>>(deserializer: D) -> Result<T, D::Error> {
     struct Written;
     impl Visitor<'_> for Written {
@@ -193,7 +193,7 @@ pub fn whole<'de, D: Deserializer<'de>, T: TryFrom<i64>>(deserializer: D) -> Res
     T::try_from(value).map_err(|_| D::Error::custom(format!("{value} is below 0 or too large")))
 }
 
-/// A day in a document: text in quotes, or a date of TOML without them.
+/// A date in a document: a quoted string, or an unquoted TOML date.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Day(String);
 
@@ -222,7 +222,7 @@ impl<'de> Deserialize<'de> for Day {
                 typed::day(text).map(|day| Day(day.to_string())).map_err(E::custom)
             }
 
-            /// TOML hands its own dates over as a map with one text.
+            /// TOML passes its native dates as a map with one string.
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Day, A::Error> {
                 match map.next_entry::<String, String>()? {
                     Some((_, text)) => self.visit_str(&text),
@@ -235,7 +235,7 @@ impl<'de> Deserialize<'de> for Day {
     }
 }
 
-/// The code of a country in a document, which may call it by any of its names.
+/// A country code, which a document may give as any name of the country.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
 pub struct CountryCode(String);

@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-/// Faults that are written out; the others are counted.
+/// Maximum faults that are printed; the rest are only counted.
 const SHOWN: usize = 1_000;
 
-/// Something wrong.
+/// One error in a file.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Fault {
     /// Line as an editor counts, or row of a sheet; 0: the file as a whole.
@@ -22,7 +22,7 @@ impl Fault {
         Self { line, column: String::new(), message: message.into() }
     }
 
-    /// Of a whole file.
+    /// Creates a fault that concerns the whole file.
     pub fn file(message: impl Into<String>) -> Self {
         Self::line(0, message)
     }

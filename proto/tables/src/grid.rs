@@ -1,15 +1,15 @@
 //! Cells of a file, row by row, as separators and quotes delimit them. Rows without any text are left out.
 //!
-//! A quote that is never closed spoils the line where it opens, and no other.
+//! An unclosed quote spoils only the line on which it opens.
 //!
 //! Must not know: headings, what cells mean.
 
 use crate::fault::Fault;
 
-/// More than a cell of a spreadsheet can hold, in bytes: a quoted text of this length was never closed.
+/// A size in bytes that no spreadsheet cell can reach. A quoted text of this length is taken as unclosed.
 const MAX_CELL_BYTES: usize = 4 * 32_768;
 
-/// Bytes of a file that can be read at once: places are kept in 32 bits.
+/// Maximum file size in bytes, because offsets are stored in 32 bits.
 const MAX_BYTES: usize = 2 << 30;
 
 #[derive(Clone, Copy, Debug)]
@@ -50,7 +50,7 @@ fn number(place: usize) -> u32 {
 }
 
 impl Grid {
-    /// Parts a text from a place on, whose line has this number.
+    /// Splits a text into cells, starting at offset `from`, which is on line `line`.
     ///
     /// # Errors
     /// The text is too large.
@@ -124,14 +124,14 @@ impl Grid {
         self.rows.push(Start { line: u32::try_from(line).unwrap_or(u32::MAX), cell: number(self.cells.len()) });
     }
 
-    /// Adds a cell to the last row; `is_exact`: a program wrote the number in it.
+    /// Adds a cell to the last row. `is_exact`: the cell holds a number written by a program.
     pub fn push(&mut self, text: &str, is_exact: bool) {
         let from = number(self.text.len());
         self.text.push_str(text);
         self.cells.push(Cell { from, to: number(self.text.len()), is_exact });
     }
 
-    /// Whether another cell of this length would be too much.
+    /// Whether another cell of this length would exceed the size limit.
     pub fn is_full(&self, more: usize) -> bool {
         self.text.len() + more > MAX_BYTES
     }
@@ -155,14 +155,14 @@ impl Grid {
         self.range(row).len()
     }
 
-    /// Text of a cell without the blanks around it, nor the zeros that fill fields of a fixed width; empty where the row has none.
+    /// Text of a cell, without surrounding blanks or the NUL bytes that pad fixed-width fields. Empty if the row has no such cell.
     pub fn cell(&self, row: usize, column: usize) -> &str {
         let cell = self.cells[self.range(row)].get(column);
         let fills = |character: char| character.is_whitespace() || character == '\0';
         cell.map_or("", |cell| self.text[cell.from as usize..cell.to as usize].trim_matches(fills))
     }
 
-    /// A program wrote the number in this cell.
+    /// Whether a program wrote the number in this cell.
     pub fn is_exact(&self, row: usize, column: usize) -> bool {
         self.cells[self.range(row)].get(column).is_some_and(|cell| cell.is_exact)
     }
@@ -173,12 +173,12 @@ impl Grid {
     }
 }
 
-/// Bytes before the first of some; all when there is none.
+/// Number of bytes before the first byte in `ends`; the whole length if there is none.
 fn until(bytes: &[u8], ends: &[u8]) -> usize {
     bytes.iter().position(|byte| ends.contains(byte)).unwrap_or(bytes.len())
 }
 
-/// The quoted cell that opens at a place; `None`: it is not closed as it should be.
+/// Parses the quoted cell that starts at offset `opens`; `None`: the cell is not closed properly.
 fn quoted(bytes: &[u8], opens: usize, separator: u8, end: u8) -> Option<Quoted> {
     let (mut at, mut is_doubled) = (opens + 1, false);
     let to = loop {

@@ -4,13 +4,13 @@ use crate::Columns;
 use crate::fault::{Fault, Faults};
 use crate::grid::Grid;
 
-/// Rows in which the heading is looked for: titles and details of an export may stand above it.
+/// Leading rows that are searched for the heading. An export may put titles and details above the heading.
 const LOOKED_AT: usize = 50;
 
 /// Bytes of a text in which separators are tried out.
 const TRIED: usize = 64 << 10;
 
-/// Where the columns of a table stand.
+/// Positions of a table's columns.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Heading {
     pub row: usize,
@@ -18,12 +18,12 @@ pub(crate) struct Heading {
     pub places: Vec<Option<usize>>,
 }
 
-/// A name as it is compared: letters and digits alone, small.
+/// Normalises a name for comparison: only letters and digits, in lower case.
 pub(crate) fn plain(name: &str) -> String {
     name.chars().filter(|character| character.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
-/// A known column: its name, and how it may be called.
+/// A known column, with its name and aliases.
 struct Known<'a> {
     name: &'a str,
     plain: Vec<String>,
@@ -40,7 +40,7 @@ fn names_of(grid: &Grid, row: usize) -> Vec<String> {
 }
 
 impl<'a> Columns<'a> {
-    /// All columns: those that must be there first.
+    /// All columns, the required columns first.
     pub(crate) fn names(&self) -> impl Iterator<Item = &'a str> {
         self.needed.iter().chain(self.optional).copied()
     }
@@ -49,7 +49,7 @@ impl<'a> Columns<'a> {
         self.names().map(|name| Known { name, plain: name.split('|').map(plain).collect() }).collect()
     }
 
-    /// The row that names every needed column, and most of the others.
+    /// Finds the row that names every required column and the most optional columns.
     fn heading_row(&self, grid: &Grid) -> Option<usize> {
         let known = self.known();
         let rows = (0..grid.len().min(LOOKED_AT)).filter_map(|row| {
@@ -66,10 +66,10 @@ impl<'a> Columns<'a> {
         self.heading_row(grid).is_some()
     }
 
-    /// The separator with which the heading has most columns.
+    /// Finds the separator that gives the heading the most columns.
     ///
     /// # Errors
-    /// There is no heading, whatever separates its columns.
+    /// No separator yields a heading.
     pub(crate) fn separator(&self, text: &str) -> Result<u8, Faults> {
         let mut to = text.len().min(TRIED);
         while !text.is_char_boundary(to) {
@@ -92,7 +92,7 @@ impl<'a> Columns<'a> {
         }
     }
 
-    /// Finds the heading, and says everything that is wrong with it. Other columns are taken for a mistake unless they are expected.
+    /// Finds the heading, and reports all its faults. Unknown columns are faults unless `among_others` is set.
     pub(crate) fn heading(&self, grid: &Grid, among_others: bool) -> Result<Heading, Vec<Fault>> {
         let known = self.known();
         let Some(row) = self.heading_row(grid) else { return Err(self.missing(grid)) };

@@ -1,8 +1,8 @@
-//! Tables and documents as people save them, read alike by every importer.
+//! Reads tables and documents as people save them, in the same way for every importer.
 //!
-//! Spreadsheets, banks and people write the same table in many ways: encodings, separators, titles above the heading, totals below it,
-//! `1.200,50` or `1,200.50`. All variants are read alike, or refused with line and column. An ambiguous text that its file does not settle
-//! is refused, with both meanings.
+//! Spreadsheets, banks and people write the same table in many ways: encodings, separators, titles above the heading, totals below it, `1.200,50` or
+//! `1,200.50`. Every variant gives the same result, or is refused with line and column. An ambiguous text is refused, naming both meanings, unless
+//! the rest of its file settles it.
 //!
 //! ```text
 //!   bytes -- decode --> text -- grid --> cells -- heading, table --> Table -- row --> typed values

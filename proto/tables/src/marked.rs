@@ -1,9 +1,9 @@
 //! Escapes exported text that spreadsheets would treat as a formula, and restores the text on import.
 
-/// Marks a CSV field as text for spreadsheets, which would compute it otherwise.
+/// Marks a CSV field as text, so that spreadsheets don't evaluate it.
 const MARK: char = '\'';
 
-/// Whether a spreadsheet computes it: it begins, perhaps after blanks, with what begins a formula there, and is no number.
+/// Whether a spreadsheet would evaluate a text: it begins like a formula, perhaps after blanks, and is not a number.
 fn is_computed(text: &str) -> bool {
     let begins = text.trim_start().chars().next();
     let formula = matches!(begins, Some('=' | '+' | '-' | '@' | '\u{ff1d}' | '\u{ff0b}' | '\u{ff0d}' | '\u{ff20}'));
@@ -12,8 +12,8 @@ fn is_computed(text: &str) -> bool {
     (formula && !number) || text.starts_with(['\t', '\r', '\n'])
 }
 
-/// A CSV field (RFC 4180) that spreadsheets take as the text that it is. Formulas get a `'` before them, and so does a text that
-/// has one already; numbers stay numbers. [`from_csv`] gives back the text.
+/// Writes a CSV field (RFC 4180) that spreadsheets read literally. Formulas get a leading `'`, and so does a text that already has one. Numbers stay
+/// numbers. [`from_csv`] restores the text.
 #[must_use]
 pub fn csv_field(text: &str) -> String {
     let marked = if is_computed(text.trim_start_matches(MARK)) { format!("{MARK}{text}") } else { text.to_owned() };

@@ -1,10 +1,11 @@
 //! Numbers as people and spreadsheets write them: `1,234.56`, `1.234,56`, `1 234,56`, `(9.90)`, `£12`, `350.0`.
 //!
-//! `1.200` can mean 1200 or 1.2. Such a text keeps both readings until the style of its file decides, and is refused where nothing does.
+//! `1.200` can mean 1200 or 1.2. Such a text keeps both readings until the number style of its file decides. If the style does not decide, the text
+//! is refused.
 
 use rust_decimal::Decimal;
 
-/// The character between a number and its decimals.
+/// The decimal mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mark {
     /// `1.5`
@@ -29,20 +30,20 @@ impl Mark {
 /// How the numbers of a file are written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NumberStyle {
-    /// `None`: nothing tells, or its rows disagree.
+    /// `None`: no number reveals the mark, or the rows disagree.
     pub decimal: Option<Mark>,
-    /// Most decimals that a number of the file has beyond doubt.
+    /// The most decimals in any unambiguous number of the file.
     pub decimals: u32,
 }
 
-/// The meanings of a text.
+/// The possible meanings of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reading {
-    /// One meaning; the decimal mark and the decimals are those that it shows.
+    /// One meaning, with the decimal mark and the number of decimals that the text shows.
     Sure { value: Decimal, decimal: Option<Mark>, decimals: u32 },
-    /// Three digits behind a single mark: decimals, or thousands.
+    /// Three digits after a single mark, which may separate decimals or thousands.
     Either { mark: Mark, parted: Decimal, whole: Decimal },
-    /// `1.22E+03`: a spreadsheet shows so many decimals of it, below 0 when whole digits are missing.
+    /// A number that a spreadsheet shortened, like `1.22E+03`. `known` counts the decimals shown; it is negative when whole digits are missing.
     Short { value: Decimal, known: i64 },
 }
 
@@ -56,9 +57,9 @@ pub(crate) struct Typed {
 /// How many decimals a value may have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Digits {
-    /// Money of a currency with so many.
+    /// Money in a currency with this many decimals.
     Money(u32),
-    /// A measure with up to so many; 0 for whole numbers.
+    /// A measure with up to this many decimals; 0 for whole numbers.
     Measure(u32),
 }
 
@@ -70,7 +71,7 @@ impl Digits {
     }
 }
 
-/// Other forms of digits, signs and blanks as the plain ones.
+/// Maps variant forms of digits, signs and blanks to the plain forms.
 fn plain(character: char) -> char {
     match character {
         '\u{ff10}'..='\u{ff19}' => char::from(b'0' + u8::try_from(u32::from(character) - 0xff10).unwrap_or(0)),
@@ -83,7 +84,7 @@ fn plain(character: char) -> char {
     }
 }
 
-/// Reads a number; `None`: it is none.
+/// Parses a number; `None`: the text is not a number.
 pub(crate) fn read(text: &str) -> Option<Typed> {
     let text: String = text.chars().map(plain).collect();
     let text = text.trim();
@@ -158,7 +159,7 @@ fn amount(text: &str) -> Option<Reading> {
     }
 }
 
-/// The text before the last mark, the mark, and the text behind it.
+/// Splits a text at its last mark: the text before, the mark, and the text after.
 fn parted(text: &str) -> (&str, Option<Mark>, &str) {
     match text.rfind(['.', ',']) {
         Some(at) => (&text[..at], text[at..].chars().next().map(Mark::of), &text[at + 1..]),
@@ -181,7 +182,7 @@ fn decimal(whole: &str, part: &str) -> Option<Decimal> {
     Decimal::from_str_exact(&text).ok()
 }
 
-/// Digits without what parts them: groups of three, or of two before the last as in India.
+/// Removes the separators between digit groups. Groups have three digits, or, as in India, two digits before the last group.
 fn grouped(text: &str, separator: char) -> Option<String> {
     let groups: Vec<&str> = text.split(separator).collect();
     let fits = |(at, group): (usize, &&str)| match group.len() {
@@ -223,7 +224,7 @@ impl Reading {
     /// The value in a file of this style.
     ///
     /// # Errors
-    /// Both meanings where the style does not decide.
+    /// The style does not decide; the message names both meanings.
     pub fn resolve(self, style: NumberStyle, digits: Digits) -> Result<Decimal, String> {
         let (mark, parted, whole) = match self {
             Self::Sure { value, .. } => return Ok(value),
@@ -250,7 +251,7 @@ impl Reading {
     }
 }
 
-/// The style that numbers show, where the separator of the file's fields suggests `assumed`.
+/// Infers the style from a file's numbers. `assumed` is the decimal mark that the field separator suggests.
 pub(crate) fn style_of(numbers: impl Iterator<Item = Reading>, assumed: Option<Mark>) -> NumberStyle {
     let (mut seen, mut most, mut disagree) = (None, 0, false);
     for reading in numbers {

@@ -1,5 +1,5 @@
-//! Typed cells of a row. A cell that can't be read is noted with its line and column, and the row goes on: all faults
-//! of a file are reported at once.
+//! Typed cells of a row. An unreadable cell is recorded with its line and column, and reading continues, so that all faults of a file are reported at
+//! once.
 
 use std::cell::RefCell;
 
@@ -29,7 +29,7 @@ pub struct Row<'a> {
     pub(crate) faults: &'a RefCell<Vec<Fault>>,
 }
 
-/// The text in `="00451"`, as programs write it that keep spreadsheets from taking it for a number.
+/// Unwraps `="00451"`, which some programs write to keep spreadsheets from reading a text as a number.
 fn unwrapped(text: &str) -> &str {
     let inner = text.strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"'));
     inner.filter(|inner| !inner.contains('"')).unwrap_or(text)
@@ -48,7 +48,7 @@ impl Row<'_> {
         self.faults.borrow_mut().push(fault);
     }
 
-    /// The cell's text; empty where the file lacks the column. An error of a spreadsheet is a fault.
+    /// The cell's text; empty if the file lacks the column. A spreadsheet error value is a fault.
     fn cell(&self, column: &str) -> &str {
         let Some(at) = self.table.place(column) else { return "" };
         let text = unwrapped(self.table.grid().cell(self.row, at));
@@ -63,7 +63,7 @@ impl Row<'_> {
         ""
     }
 
-    /// Whether a cell says anything. An empty cell changes nothing.
+    /// Whether a cell has content. An empty cell changes nothing.
     #[must_use]
     pub fn has(&self, column: &str) -> bool {
         let at = self.table.place(column);
@@ -104,7 +104,7 @@ impl Row<'_> {
         text
     }
 
-    /// A code, digit by digit: an item, an order, a reference.
+    /// Reads a code verbatim: an item, an order, a reference.
     #[must_use]
     pub fn code(&self, column: &str) -> Option<String> {
         let is_exact = self.table.place(column).is_some_and(|at| self.table.grid().is_exact(self.row, at));
@@ -118,7 +118,7 @@ impl Row<'_> {
         })
     }
 
-    /// Codes that blanks, commas or semicolons part.
+    /// Reads codes separated by blanks, commas or semicolons.
     #[must_use]
     pub fn codes(&self, column: &str) -> Option<Vec<String>> {
         let text = self.code(column)?;
@@ -140,7 +140,7 @@ impl Row<'_> {
         self.decimal(column, 0)
     }
 
-    /// A whole number from 0 on.
+    /// A non-negative whole number.
     #[must_use]
     pub fn count<T: TryFrom<i64>>(&self, column: &str) -> Option<T> {
         let count = T::try_from(self.whole(column)?).ok();
@@ -150,7 +150,7 @@ impl Row<'_> {
         count
     }
 
-    /// A number with up to so many decimals, as a whole number of the smallest of them.
+    /// Reads a number with up to `decimals` decimals, scaled to an integer in units of the last decimal.
     #[must_use]
     pub fn decimal(&self, column: &str, decimals: u32) -> Option<i64> {
         let style = self.table.number_style();
@@ -164,14 +164,14 @@ impl Row<'_> {
         self.number(column, |text, typed| typed::exact_of(text, typed, style))
     }
 
-    /// An amount in major units with all of its decimals: the price of a unit may have more than money has.
+    /// Reads an amount in major units with all its decimals. A unit price may have more decimals than the currency.
     #[must_use]
     pub fn price(&self, column: &str, currency: Currency) -> Option<Decimal> {
         let style = self.table.number_style();
         self.number(column, |text, typed| typed::price_of(text, typed, style, currency))
     }
 
-    /// Minor units of an amount in major ones.
+    /// Reads an amount in major units, and returns minor units.
     #[must_use]
     pub fn amount(&self, column: &str, currency: Currency) -> Option<i64> {
         let style = self.table.number_style();
@@ -185,7 +185,7 @@ impl Row<'_> {
         self.number(column, |text, typed| typed::percent_of(text, typed, style))
     }
 
-    /// Grams or cubic centimetres; a number alone counts `each` of them.
+    /// Reads a measure in grams or cubic centimetres. A number without a unit is multiplied by `each`.
     #[must_use]
     pub fn measure(&self, column: &str, measure: Measure, each: i64) -> Option<i64> {
         let style = self.table.number_style();
@@ -214,7 +214,7 @@ impl Row<'_> {
         self.read(column, typed::yes)
     }
 
-    /// One of some words.
+    /// Reads one of `words`, and returns its value.
     #[must_use]
     pub fn word<T: Copy>(&self, column: &str, words: &[(&str, T)]) -> Option<T> {
         self.read(column, |text| typed::word(text, words))
@@ -226,7 +226,7 @@ impl Row<'_> {
         self.read(column, |text| Country::entered(text).map_err(|reject| reject.message))
     }
 
-    /// The currency of a code in either case.
+    /// Reads a currency code, in upper or lower case.
     #[must_use]
     pub fn currency(&self, column: &str) -> Option<Currency> {
         self.read(column, |text| Currency::entered(&text.to_uppercase()).map_err(|reject| reject.message))

@@ -14,20 +14,20 @@ use crate::number::{self, Mark, NumberStyle};
 use crate::row::Row;
 use crate::workbook;
 
-/// The columns of a table. Letters and digits of a name count, and not their case; `UnitPrice|Price` is called by either.
+/// The columns of a table. Names are compared by letters and digits only, ignoring case. `UnitPrice|Price` accepts either name.
 #[derive(Clone, Copy, Debug)]
 pub struct Columns<'a> {
     /// Columns that must be there.
     pub needed: &'a [&'a str],
-    /// Columns that may be.
+    /// Optional columns.
     pub optional: &'a [&'a str],
-    /// Columns of numbers, whose rows show together how numbers are written.
+    /// Numeric columns, from which the file's number style is inferred.
     pub numbers: &'a [&'a str],
     /// Columns of dates, likewise.
     pub dates: &'a [&'a str],
 }
 
-/// First words of rows that add up the others, as [`plain`] writes them.
+/// First words of total rows, as [`plain`] writes them.
 const TOTALS: [&str; 22] = [
     "total",
     "totals",
@@ -58,13 +58,13 @@ const TOTALS: [&str; 22] = [
 pub struct Layout {
     /// Separator of fields; none in a workbook.
     pub separator: Option<char>,
-    /// Character before decimals; none: no number shows it.
+    /// Decimal mark; `None`: no number reveals it.
     pub decimal: Option<char>,
-    /// Order of days and months; none: no date shows it.
+    /// Order of day and month; `None`: no date reveals it.
     pub dates: Option<DateOrder>,
     /// Columns that were asked for, and their names in the file.
     pub columns: Vec<(String, String)>,
-    /// Names of all others.
+    /// Names of all other columns.
     pub others: Vec<String>,
 }
 
@@ -86,7 +86,7 @@ pub struct Table {
     notes: Vec<String>,
 }
 
-/// A text file or workbook, before anybody knows which table it holds.
+/// A text file or workbook whose table is not identified yet.
 #[derive(Debug)]
 pub struct Opened(Cells);
 
@@ -100,7 +100,7 @@ impl Opened {
     /// Opens a file.
     ///
     /// # Errors
-    /// It is neither text nor a workbook.
+    /// The file is neither text nor a workbook.
     pub fn read(bytes: Vec<u8>) -> Result<Self, Fault> {
         let is_book = bytes.starts_with(workbook::BEGINS);
         let cells = if is_book { Cells::Book(workbook::sheets(bytes)?) } else { Cells::Text(decode::text(bytes)?) };
@@ -122,34 +122,34 @@ impl Opened {
 }
 
 impl Columns<'_> {
-    /// Reads a text file or workbook. Faults of single rows come with [`Table::rows`].
+    /// Reads a text file or workbook. [`Table::rows`] reports the faults of single rows.
     ///
     /// # Errors
-    /// It holds no such table: everything that is wrong with its heading, columns that are not known included.
+    /// The file holds no such table. All faults of the heading are listed, including unknown columns.
     pub fn read(&self, bytes: Vec<u8>) -> Result<Table, Faults> {
         self.find(bytes, false)
     }
 
-    /// The same, out of a file that was opened before.
+    /// Like [`Self::read`], from a file that is already open.
     ///
     /// # Errors
-    /// It holds no such table.
+    /// The file holds no such table.
     pub fn read_from(&self, opened: Opened) -> Result<Table, Faults> {
         self.find_in(opened, false)
     }
 
-    /// The same, out of a table that has other columns as well.
+    /// Like [`Self::read`], but allows other columns.
     ///
     /// # Errors
-    /// It holds no such table.
+    /// The file holds no such table.
     pub fn pick(&self, bytes: Vec<u8>) -> Result<Table, Faults> {
         self.find(bytes, true)
     }
 
-    /// The same, out of a file that was opened before.
+    /// Like [`Self::pick`], from a file that is already open.
     ///
     /// # Errors
-    /// It holds no such table.
+    /// The file holds no such table.
     pub fn pick_from(&self, opened: Opened) -> Result<Table, Faults> {
         self.find_in(opened, true)
     }
@@ -261,13 +261,13 @@ impl Table {
         self.faults.sort_by_key(|fault| fault.line);
     }
 
-    /// A field with text under a column without a name.
+    /// Finds a non-empty field under an unnamed column.
     fn nameless(&self, row: usize, heading: usize) -> Option<usize> {
         let nameless = |at: &usize| self.grid.cell(heading, *at).is_empty() && !self.grid.cell(row, *at).is_empty();
         (0..self.grid.width(heading)).find(nameless)
     }
 
-    /// How the file writes numbers and dates, which lie within some days where these are known.
+    /// Infers how the file writes numbers and dates. If `days` is given, all dates lie within it.
     fn learn(&mut self, days: Option<&RangeInclusive<BusinessDate>>) {
         // A semicolon parts fields where a comma stands in numbers. It tells nothing of dates.
         let mark = match self.grid.separator {
@@ -287,14 +287,14 @@ impl Table {
         (self.numbers, self.dates) = (numbers, dates);
     }
 
-    /// Says that every date of the table is one of these days, which tells days from months.
+    /// Declares that every date of the table lies within `days`, which helps to tell day from month.
     #[must_use]
     pub fn within(mut self, days: RangeInclusive<BusinessDate>) -> Self {
         self.learn(Some(&days));
         self
     }
 
-    /// Says which number comes first in a date with slashes, where the dates of the table don't tell.
+    /// Sets the default order for dates with slashes, used when the table's dates don't reveal an order.
     #[must_use]
     pub fn usually(mut self, order: DateOrder) -> Self {
         self.dates = self.dates.or(Some(order));
@@ -317,7 +317,7 @@ impl Table {
         }
     }
 
-    /// Rows that were passed over, for people.
+    /// Notes for the user on skipped rows.
     #[must_use]
     pub fn notes(&self) -> &[String] {
         &self.notes
@@ -350,7 +350,7 @@ impl Table {
         if faults.is_empty() { Ok(good.into_iter().map(|(_, row)| row).collect()) } else { Err(Faults(faults)) }
     }
 
-    /// Rows without a fault, each with its line, and everything that is wrong with the others.
+    /// Returns the faultless rows, each with its line, and the faults of the other rows.
     pub fn sorted<T>(&self, read: impl FnMut(&Row<'_>) -> T) -> (Vec<(u64, T)>, Vec<Fault>) {
         let (mut good, mut wrong) = (Vec::with_capacity(self.rows.len()), Vec::new());
         for (line, row) in self.each(read) {
@@ -362,7 +362,7 @@ impl Table {
         (good, wrong)
     }
 
-    /// Rows in the order of the file, each read when it is reached, with its line; or what is wrong with it.
+    /// Reads the rows lazily, in file order. Yields each row with its line, or the row's faults.
     pub fn each<T>(&self, mut read: impl FnMut(&Row<'_>) -> T) -> impl Iterator<Item = (u64, Result<T, Vec<Fault>>)> {
         let mut rows = self.rows.iter().peekable();
         let mut broken = self.faults.iter().peekable();
@@ -378,14 +378,14 @@ impl Table {
         })
     }
 
-    /// Where a column stands in the file.
+    /// Position of a column in the file.
     pub(crate) fn place(&self, column: &str) -> Option<usize> {
         let known = self.places.iter().find(|(name, _)| name == column);
         debug_assert!(known.is_some(), "no column is called {column}");
         known.and_then(|(_, place)| *place)
     }
 
-    /// A column, as the file names it where it may have several names.
+    /// The name that the file uses for a column with several possible names.
     pub(crate) fn named(&self, column: &str) -> String {
         let known = self.places.iter().find(|(name, _)| name == column && name.contains('|'));
         let at = known.and_then(|(_, place)| *place);
@@ -405,7 +405,7 @@ impl Table {
     }
 }
 
-/// A quoted text that holds whole rows was not closed where it should be.
+/// Detects a quoted text that swallowed whole rows because its closing quote is missing.
 fn swallowed(grid: &Grid, row: usize, width: usize) -> Option<String> {
     let separator = char::from(grid.separator?);
     // Shops keep descriptions as HTML, whose lines may have any number of commas.

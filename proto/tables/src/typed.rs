@@ -1,4 +1,4 @@
-//! Parses single texts, such as command-line options. No file shows their style, so an ambiguous text is refused.
+//! Parses single values, such as command-line options. There is no file to reveal their style, so an ambiguous text is refused.
 
 use rust_decimal::Decimal;
 use rust_decimal::prelude::ToPrimitive;
@@ -8,7 +8,7 @@ use crate::date::{self, DateOrder};
 use crate::heading::plain;
 use crate::number::{self, Digits, NumberStyle, Typed};
 
-/// Signs of currencies beside their codes; some stand for several.
+/// Currency signs and their codes. Some signs stand for several currencies.
 const SIGNS: [(&str, &str); 24] = [
     ("£", "GBP EGP FKP GIP SHP LBP"),
     ("€", "EUR"),
@@ -51,7 +51,7 @@ pub enum Measure {
 }
 
 impl Measure {
-    /// How many of the smallest unit one of these is.
+    /// Size of `unit`, in the measure's smallest unit.
     fn factor(self, unit: &str) -> Option<i64> {
         let unit = unit.trim_end_matches('.').to_lowercase();
         match (self, unit.as_str()) {
@@ -82,7 +82,7 @@ pub(crate) fn shown(text: &str) -> String {
     format!("{shown:?}")
 }
 
-/// Whole units of ten to the minus `exponent`.
+/// Scales a value to an integer in units of 10^-`exponent`.
 fn scaled(value: Decimal, exponent: u32) -> Option<i64> {
     let mut value = value.normalize();
     (value.scale() <= exponent).then(|| value.rescale(exponent))?;
@@ -90,7 +90,7 @@ fn scaled(value: Decimal, exponent: u32) -> Option<i64> {
     if value.scale() == exponent { i64::try_from(value.mantissa()).ok() } else { None }
 }
 
-/// An amount in major units, whose sign is the currency's.
+/// Reads an amount in major units. A currency sign or code beside the amount must match `currency`.
 pub(crate) fn price_of(text: &str, typed: Typed, style: NumberStyle, currency: Currency) -> Result<Decimal, String> {
     let Typed { reading, beside } = typed;
     let sign = beside.trim_end_matches('.').to_lowercase();
@@ -105,7 +105,7 @@ pub(crate) fn price_of(text: &str, typed: Typed, style: NumberStyle, currency: C
     value.map(|value| value.normalize()).map_err(|why| format!("{} {why}", shown(text)))
 }
 
-/// Minor units of an amount in major ones.
+/// Reads an amount in major units, and returns minor units.
 pub(crate) fn amount_of(text: &str, typed: Typed, style: NumberStyle, currency: Currency) -> Result<i64, String> {
     let value = price_of(text, typed, style, currency)?;
     let digits = currency.digits();
@@ -115,7 +115,7 @@ pub(crate) fn amount_of(text: &str, typed: Typed, style: NumberStyle, currency: 
     scaled(value, currency.exponent()).ok_or_else(|| format!("{} is beyond any amount", shown(text)))
 }
 
-/// A number of up to `decimals` decimals, as a whole number of the smallest of them.
+/// Reads a number with up to `decimals` decimals, scaled to an integer in units of the last decimal.
 pub(crate) fn decimal_of(text: &str, typed: Typed, style: NumberStyle, decimals: u32) -> Result<i64, String> {
     if !typed.beside.is_empty() {
         return Err(format!("{} is no number alone", shown(text)));
@@ -140,7 +140,7 @@ pub(crate) fn exact_of(text: &str, typed: Typed, style: NumberStyle) -> Result<D
     Ok(value.normalize())
 }
 
-/// A mass or volume in its smallest unit, where a number alone counts `each` of them.
+/// Reads a mass or volume in its smallest unit. A number without a unit is multiplied by `each`.
 pub(crate) fn measure_of(
     text: &str,
     typed: Typed,
@@ -177,10 +177,10 @@ fn no_percentage(text: &str) -> String {
     format!("{} is no percentage from 0 to 100 with up to 4 decimals, like 7.25", shown(text))
 }
 
-/// Minor units of an amount in major ones: `1200.50`, `1,200.50`, `£12`, `-3`.
+/// Parses an amount in major units into minor units: `1200.50`, `1,200.50`, `£12`, `-3`.
 ///
 /// # Errors
-/// It is no amount of this currency, or has two meanings.
+/// The text is not an amount in this currency, or is ambiguous.
 pub fn amount(text: &str, currency: Currency) -> Result<i64, String> {
     let typed = number::read(text)
         .ok_or_else(|| format!("{} is no amount in {currency}: write it like 1200.50", shown(text)))?;
@@ -190,7 +190,7 @@ pub fn amount(text: &str, currency: Currency) -> Result<i64, String> {
 /// A whole number: `1200`, `1,234,567`, `350.0`.
 ///
 /// # Errors
-/// It is none, or has two meanings.
+/// The text is not a whole number, or is ambiguous.
 pub fn whole(text: &str) -> Result<i64, String> {
     let typed = number::read(text).ok_or_else(|| format!("{} is no number", shown(text)))?;
     decimal_of(text, typed, NumberStyle::default(), 0)
@@ -199,7 +199,7 @@ pub fn whole(text: &str) -> Result<i64, String> {
 /// A share in parts per million, from a percentage: `20`, `17.5`, `7.25%`.
 ///
 /// # Errors
-/// It is no percentage from 0 to 100 with up to four decimals.
+/// The text is not a percentage from 0 to 100 with up to four decimals.
 pub fn percent(text: &str) -> Result<u32, String> {
     percent_of(text, number::read(text).ok_or_else(|| no_percentage(text))?, NumberStyle::default())
 }
@@ -207,7 +207,7 @@ pub fn percent(text: &str) -> Result<u32, String> {
 /// A day: `2026-12-31`, `31.12.2026`, `31 Dec 2026`.
 ///
 /// # Errors
-/// It is no day, or may be one of two.
+/// The text is not a date, or is ambiguous.
 pub fn day(text: &str) -> Result<BusinessDate, String> {
     day_of(text, None)
 }
@@ -246,15 +246,15 @@ pub fn yes(text: &str) -> Result<bool, String> {
 /// The code of a country, from any of its names.
 ///
 /// # Errors
-/// It is no country.
+/// The text names no country.
 pub fn country(text: &str) -> Result<String, String> {
     Country::entered(text).map(|country| country.code().to_owned()).map_err(|reject| reject.message)
 }
 
-/// One of some words, whatever its case, blanks and dashes.
+/// Matches one of `words`, ignoring case, blanks and dashes.
 ///
 /// # Errors
-/// It is none of them: all are named.
+/// No word matches; the message lists them all.
 pub fn word<T: Copy>(text: &str, words: &[(&str, T)]) -> Result<T, String> {
     let wanted = plain(text);
     let found = words.iter().find(|(word, _)| plain(word) == wanted);
@@ -264,10 +264,10 @@ pub fn word<T: Copy>(text: &str, words: &[(&str, T)]) -> Result<T, String> {
     })
 }
 
-/// A code as its digits and letters stand: an item, a barcode, a reference.
+/// Reads a code verbatim: an item, a barcode, a reference.
 ///
 /// # Errors
-/// A spreadsheet took it for a number and shortened it.
+/// A spreadsheet treated the code as a number and shortened it.
 pub fn code(text: &str) -> Result<String, String> {
     let text = text.trim();
     // Both keep spreadsheets from taking digits for a number.

@@ -1,7 +1,7 @@
-//! Sheets of a workbook (.xlsx) as the same cells that a text file has.
+//! Reads the sheets of a workbook (.xlsx) into the same cells as a text file.
 //!
-//! Numbers come with all digits that the workbook keeps, whatever the sheet shows; dates as `2026-12-31`, shares as
-//! `20%`, and numbers with leading zeros, where the sheet shows them.
+//! Numbers have all the digits that the workbook stores, whatever the sheet shows. Dates are written as `2026-12-31`, and percentages as `20%`.
+//! Leading zeros are kept where the sheet shows them.
 
 use std::collections::BTreeSet;
 use std::io::Cursor;
@@ -11,10 +11,10 @@ use calamine::{DataRef, Reader, SheetType, SheetVisible, Xlsx, XlsxError};
 use crate::fault::Fault;
 use crate::grid::Grid;
 
-/// How a workbook begins: as a zip archive.
+/// Signature of a workbook, which is a zip archive.
 pub(crate) const BEGINS: &[u8] = b"PK\x03\x04";
 
-/// The cell of a formula whose result the workbook does not have.
+/// Text for a formula cell whose result the workbook does not store.
 pub(crate) const NOT_COMPUTED: &str = "#NOT-COMPUTED!";
 
 /// Kind of a number, by the format of its cell.
@@ -47,7 +47,7 @@ pub(crate) struct Sheet {
 /// The visible sheets of a workbook that have any text.
 ///
 /// # Errors
-/// It can't be read as a workbook.
+/// The bytes can't be read as a workbook.
 pub(crate) fn sheets(bytes: Vec<u8>) -> Result<Vec<Sheet>, Fault> {
     let is_open_document = bytes
         .get(..200)
@@ -127,7 +127,7 @@ fn close(grid: &mut Grid, line: u32, row: &mut Vec<(u32, String, bool)>) {
     row.clear();
 }
 
-/// A value as text, and whether it is a number without a doubt.
+/// Returns a value as text, and whether it is an unambiguous number.
 fn written(value: &DataRef<'_>, shape: Shape) -> (String, bool) {
     match value {
         #[allow(clippy::cast_precision_loss)]

@@ -66,7 +66,7 @@ fn cells_that_say_nothing_change_nothing() {
     assert_eq!(marked, items(b"item,weight_grams\nMUG-1,350\n".to_vec()));
 }
 
-/// Exports of fields with a fixed width fill them with zeros, and some programs colour what they write for a terminal.
+/// Fixed-width exports pad their fields with NUL bytes, and some programs add terminal colour codes to their output.
 #[test]
 fn text_has_no_characters_that_cannot_be_shown() {
     let read = |text: &str| items(format!("item,weight_grams,description\nMUG-1\0,350,{text}\n").into_bytes());
