@@ -1,47 +1,47 @@
 //! The account of an order: the amount to refund to the customer, and the open amount. Coordinator, finance and desk use the same rules.
 //!
-//! Units of a line leave from its bottom, come back from its bottom, and are cancelled from its top. Units that come back are worth their
-//! price, capped at the unrefunded price of all units that left. So a refund for goods that the customer keeps (an *allowance*) lowers the
-//! refund of the units that come back last, and of no others.
+//! The units of a line are numbered. Shipments and returns count up from the first unit, and cancellations count down from the last. A returned unit
+//! is worth its price, capped at the unrefunded price of all shipped units. So an *allowance* (a refund for goods that the customer keeps) lowers
+//! only the refund of the units that are returned last.
 //!
 //! All figures follow from totals of events. They do not depend on the order in which the events became known.
 //!
-//! A charge of an order (delivery, gift wrap) is a line of one unit that leaves with the first goods.
+//! A charge of an order (delivery, gift wrap) is treated as a line of one unit that ships with the first goods.
 //!
 //! Must not know: facts, records, who may give a refund.
 
 use crate::split::{Charge, ChargedTax};
 
-/// An order line, or a charge of an order, as far as its account goes.
+/// The accounting view of an order line, or of a charge of an order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SoldLine {
     /// Charge for all units.
     pub charge: Charge,
     /// Units ordered, 1 or more.
     pub ordered: i64,
-    /// Units that left.
+    /// Units shipped.
     pub shipped: i64,
     /// Units that will not be supplied.
     pub cancelled: i64,
-    /// Units that came back.
+    /// Units returned.
     pub returned: i64,
-    /// Units that came back and whose refund was committed.
+    /// Returned units whose refund was committed.
     pub refunded: i64,
-    /// Sum of these refunds: net and taxes, in the order of the line's.
+    /// Sum of these refunds: net amount and taxes, with taxes in the same order as the line's.
     pub given: Charge,
-    /// Restocking fees: kept of what was due for those units.
+    /// Restocking fees withheld from the refunds of these units.
     pub fees: Charge,
     /// Refunds for goods that the customer keeps.
     pub allowed: Charge,
 }
 
 impl SoldLine {
-    /// Units that left and are known to have come back.
+    /// Shipped units that are known to be returned.
     fn back(&self) -> i64 {
         self.returned.min(self.shipped)
     }
 
-    /// Units that came back and whose refund is not committed.
+    /// Returned units whose refund is not committed.
     fn pending(&self) -> i64 {
         (self.back() - self.refunded).max(0)
     }
@@ -51,13 +51,13 @@ impl SoldLine {
         self.given.plus(&self.fees)
     }
 
-    /// Price of the units that left, as far as it did not go back.
+    /// Price of the shipped units, less the amounts already credited.
     fn left(&self) -> Charge {
         let shipped = self.charge.part(0, self.shipped, self.ordered).net();
         shipped.less(&self.allowed).less(&self.settled())
     }
 
-    /// Refund for the next `units` that come back: their price, as far as that much is left.
+    /// Refund for the next `units` returned units: their price, capped at the amount still refundable.
     #[must_use]
     pub fn refund_of(&self, units: i64) -> Charge {
         let from = self.refunded.min(self.ordered);
@@ -69,13 +69,13 @@ impl SoldLine {
         self.sound(left)
     }
 
-    /// Of the last pennies of a line, taxes may be a minor unit off: no part of an amount is below 0.
+    /// Keeps every part of an amount non-negative. In the last pennies of a line, taxes may be off by a minor unit.
     fn sound(&self, amount: Charge) -> Charge {
         let is_sound = amount.sales_minor >= 0 && amount.taxes.iter().all(|tax| tax.tax_minor >= 0);
         if is_sound { amount } else { self.charge.portion(amount.owed_minor().max(0)) }
     }
 
-    /// Credit for all units that came back, restocking fees included. An amount beyond the price of the units that left has no tax.
+    /// Credit for all returned units, restocking fees included. An amount beyond the price of the shipped units has no tax.
     #[must_use]
     pub fn credited(&self) -> Charge {
         let own = self.charge.part(0, self.back(), self.ordered).net();
@@ -96,8 +96,8 @@ impl SoldLine {
         Charge { sales_minor: credit.owed_minor() - tax_minor, taxes, ..credit }
     }
 
-    /// The most that may be given back for `units` that the customer keeps: their price, as far as that much is left once the units that came
-    /// back are refunded. Taxes are in proportion to what is left.
+    /// Maximum allowance for `units` that the customer keeps: their price, capped at the amount that remains after refunding the returned units.
+    /// Taxes are in proportion to that remainder.
     #[must_use]
     pub fn allowable(&self, units: i64) -> Charge {
         let own_minor = self.charge.part(0, units, self.ordered).owed_minor();
@@ -105,7 +105,7 @@ impl SoldLine {
         left.portion(own_minor.min(left.owed_minor()))
     }
 
-    /// Amount that may still be refunded for the units that left, once all of them are back, minor units.
+    /// Amount that may still be refunded if all shipped units are returned, in minor units.
     #[must_use]
     pub fn refundable_minor(&self) -> i64 {
         self.refund_of((self.shipped - self.refunded).max(0)).owed_minor().max(0)
@@ -121,7 +121,7 @@ impl SoldLine {
 /// When an order is paid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Terms {
-    /// When it is placed.
+    /// When the order is placed.
     Prepaid,
     /// When goods leave.
     OnShipment,
@@ -134,20 +134,20 @@ pub enum Terms {
 pub struct OrderAccount {
     /// Goods and charges, as ordered.
     pub charged_minor: i64,
-    /// Part of it that will not be supplied.
+    /// Part of the charged amount that will not be supplied.
     pub cancelled_minor: i64,
-    /// Given back for goods that the customer keeps, and of charges.
+    /// Refunded for goods that the customer keeps, and for charges.
     pub allowed_minor: i64,
-    /// Goods that came back, at what is refunded for them.
+    /// Returned goods, valued at their refund.
     pub returned_minor: i64,
-    /// Paid, as the terms say.
+    /// Paid, according to the payment terms.
     pub received_minor: i64,
     /// Refunds that were committed.
     pub refunded_minor: i64,
 }
 
 impl OrderAccount {
-    /// Adds up the lines and charges of an order. `refunded_minor` is what was refunded of cancelled ones.
+    /// Adds up the lines and charges of an order. `refunded_minor` is the amount refunded for cancelled lines and charges.
     #[must_use]
     pub fn of<'a>(lines: impl IntoIterator<Item = &'a SoldLine>, terms: Terms, refunded_minor: i64) -> Self {
         let mut sum = Self { refunded_minor, ..Self::default() };
@@ -167,7 +167,7 @@ impl OrderAccount {
         sum
     }
 
-    /// Debt of the customer; below 0: debt to the customer.
+    /// Amount that the customer owes; negative when the customer is owed money.
     #[must_use]
     pub fn open_minor(&self) -> i64 {
         let credited = self.cancelled_minor + self.allowed_minor + self.returned_minor;
@@ -181,7 +181,7 @@ mod tests {
 
     use super::*;
 
-    /// So many units, `net_minor` for all of them, with VAT of 20 %.
+    /// A line of `ordered` units that cost `net_minor` in total, with 20 % VAT.
     fn line(ordered: i64, net_minor: i64) -> SoldLine {
         let taxes = vec![ChargedTax { taxable_minor: net_minor, tax_minor: net_minor / 5 }];
         let charge = Charge { sales_minor: net_minor, taxes, ..Charge::default() };
@@ -192,7 +192,7 @@ mod tests {
         line.allowed = line.allowed.plus(&line.allowable(1).portion(minor));
     }
 
-    /// Refunds one unit that came back, less a fee. Gives the amount.
+    /// Refunds one returned unit, less a fee. Returns the amount.
     fn refund(line: &mut SoldLine, fee_minor: i64) -> i64 {
         let due = line.refund_of(1);
         let given = due.portion(due.owed_minor() - fee_minor);
@@ -202,7 +202,7 @@ mod tests {
         given.owed_minor()
     }
 
-    /// A set of glasses for 72.00: 10.00 back for a broken one, later the whole set returns.
+    /// A set of glasses for 72.00. 10.00 is refunded for a broken glass, and later the whole set is returned.
     #[test]
     fn what_was_given_back_before_is_not_refunded_again() {
         let mut set = SoldLine { shipped: 1, ..line(1, 6_000) };
@@ -213,7 +213,7 @@ mod tests {
         assert_eq!((credit.owed_minor(), credit.tax_minor()), (6_200, 1_033));
     }
 
-    /// Six glasses for 12.00 each, of which one is broken: 10.00 back for it. It is the last one to come back.
+    /// Six glasses at 12.00 each. 10.00 is refunded for a broken glass, which is returned last.
     #[test]
     fn the_units_that_the_customer_kept_come_back_last() {
         let mut glasses = SoldLine { shipped: 6, ..line(6, 6_000) };
@@ -231,7 +231,8 @@ mod tests {
         assert_eq!((first, later), (vec![1_200, 1_200, 200], vec![1_200; 3]));
     }
 
-    /// The first of two glasses came broken: its 12.00 went back, and the customer keeps it. The second one came later, and returns alone.
+    /// The first of two glasses arrived broken: its 12.00 was refunded, and the customer keeps it. The second glass arrived later, and is returned
+    /// alone.
     #[test]
     fn a_unit_that_comes_back_alone_is_worth_its_price() {
         let mut glasses = SoldLine { shipped: 1, ..line(2, 2_000) };
@@ -240,7 +241,8 @@ mod tests {
         assert_eq!((refund(&mut glasses, 0), glasses.refundable_minor()), (1_200, 0));
     }
 
-    /// Of two glasses for 12.00 each, 10.00 went back for one. The other returns, and 5.00 are kept: they are not refunded with the first one.
+    /// Two glasses at 12.00 each, with 10.00 refunded for the first. The second is returned with a fee of 5.00. That fee is not refunded with the
+    /// first glass.
     #[test]
     fn a_fee_that_was_kept_stays_kept() {
         let mut glasses = SoldLine { shipped: 2, ..line(2, 2_000) };
@@ -250,7 +252,7 @@ mod tests {
         assert_eq!((glasses.fees.owed_minor(), glasses.fees.tax_minor(), glasses.refundable_minor()), (500, 83, 0));
     }
 
-    /// Three units for 10.00, less a discount and a coupon of 5.00 each: parts are rounded, and one unit comes to less than nothing.
+    /// Three units for 10.00, less a discount and a coupon of 5.00 each. Rounding the parts makes one unit's price negative.
     #[test]
     fn nothing_goes_back_for_what_cost_nothing() {
         let taxes = vec![ChargedTax::default()];
@@ -261,7 +263,7 @@ mod tests {
         }
     }
 
-    /// Six glasses for 12.00 each: three shipped, 12.00 went back for one, and the other three are cancelled.
+    /// Six glasses at 12.00 each: three shipped, 12.00 refunded for one of them, and the other three cancelled.
     #[test]
     fn no_more_is_refunded_than_was_charged_for_what_left() {
         let mut line = SoldLine { shipped: 3, returned: 3, cancelled: 3, ..line(6, 6_000) };
@@ -280,7 +282,7 @@ mod tests {
     }
 
     proptest! {
-        /// No more goes back than was charged for what left, nothing goes back twice, and the account of a line that is over is even.
+        /// Refunds never exceed the charge for shipped units, nothing is refunded twice, and the account of a finished line balances.
         #[test]
         fn the_account_holds_over_random_histories(
             (ordered, net_minor) in (1i64..8, 0i64..20_000),

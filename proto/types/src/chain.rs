@@ -33,7 +33,7 @@ impl fmt::Debug for ChainHash {
     }
 }
 
-/// Names one feed: its writer, for whom it is, and the life of the writer's history.
+/// Identifies a feed by its writer, its destination, and the writer's epoch.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FeedId {
     /// `node/<id>`, `coordinator/<group>`, `finance/<id>`.

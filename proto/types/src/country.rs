@@ -1,7 +1,7 @@
 //! Countries: one table of their codes and usual names, so that "UK" and GB are the same country.
 //!
-//! Codes are those of ISO 3166-1, and XK as it is used for Kosovo. Each country has the coordinates of one town from
-//! the tz database, its largest or its capital: good enough to rank nodes by distance, and not to rule one out.
+//! Codes are those of ISO 3166-1, plus XK for Kosovo. Each country has the coordinates of one town from the tz database, its largest or its capital.
+//! They are good enough to rank nodes by distance, but not to rule a node out.
 
 use crate::reject::{Reason, Reject};
 
@@ -279,7 +279,7 @@ impl PartialEq for Country {
 impl Eq for Country {}
 
 impl Country {
-    /// Reads a code of two or three letters in either case, or a usual name in English or the languages next door.
+    /// Reads a code of two or three letters in either case, or a usual name in English or a neighbouring language.
     ///
     /// # Errors
     /// [`Reason::InvalidValue`].
@@ -312,7 +312,7 @@ impl Country {
     }
 }
 
-/// The code that stands for the same country in every record: `GB` for `UK`. A code that no country has stays what it is.
+/// Returns the canonical code of a country: `GB` for `UK`. An unknown code is returned unchanged.
 #[must_use]
 pub fn country_code(code: &str) -> &str {
     match code {
@@ -322,9 +322,9 @@ pub fn country_code(code: &str) -> &str {
     }
 }
 
-/// The authority behind a tax by one code: `GB` for `UK` and `gb`, `GB-NIR` for `UK-NIR`. Anything else stays what it is.
+/// Returns the canonical code of a tax authority: `GB` for `UK` and `gb`, `GB-NIR` for `UK-NIR`. Any other text is returned unchanged.
 ///
-/// Books are recomputed by it: what it gives for a text never changes.
+/// The books are recomputed with this function, so its result for a given text must never change.
 #[must_use]
 pub fn levied_by(code: &str) -> String {
     let parts = code.split_at_checked(2);
@@ -337,7 +337,7 @@ pub fn levied_by(code: &str) -> String {
     )
 }
 
-/// A jurisdiction that levies taxes, as it was typed: a country, or a part of one like `US-IL`. Anything else stays what it is.
+/// Normalises a typed tax jurisdiction: a country, or a subdivision like `US-IL`. Any other text is returned unchanged.
 #[must_use]
 pub fn jurisdiction(text: &str) -> String {
     let text = text.trim();
@@ -350,7 +350,7 @@ pub fn jurisdiction(text: &str) -> String {
     }
 }
 
-/// Letters and digits of a name alone, small and without accents.
+/// Reduces a name to its letters and digits, in lower case and without accents.
 fn folded(name: &str) -> String {
     let mut folded = String::with_capacity(name.len());
     for letter in name.chars().flat_map(char::to_lowercase) {

@@ -6,12 +6,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::reject::{Reason, Reject};
 
-/// An ISO 4217 currency code. Stored data may hold a code that no currency has: [`Self::entered`] tells them apart.
+/// An ISO 4217 currency code. Stored data may hold a code that no currency has; [`Self::entered`] refuses such codes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Currency([u8; 3]);
 
-/// Codes of list one whose money has two digits behind the point, as they were in 2026.
+/// Currencies in ISO 4217 list one with two decimal places, as of 2026.
 const HUNDREDTHS: &str = "\
 AED AFN ALL AMD AOA ARS AUD AWG AZN BAM BBD BDT BMD BND BOB BOV BRL BSD BTN BWP BYN BZD CAD CDF CHE CHF CHW CNY COP COU CRC CUP \
 CVE CZK DKK DOP DZD EGP ERN ETB EUR FJD FKP GBP GEL GHS GIP GMD GTQ GYD HKD HNL HTG HUF IDR ILS INR IRR JMD KES KGS KHR KPW KYD \
@@ -22,7 +22,7 @@ UZS VED VES WST XCD XCG YER ZAR ZMW ZWG";
 /// Codes that were withdrawn since 2020: books of their last years are still kept.
 const WITHDRAWN: &str = "ANG BGN CUC HRK SLL ZWL";
 
-/// Currencies whose money has another number of digits: code and digits.
+/// Currencies with another number of decimal places: code and places.
 const DIGITS: [(&str, u32); 26] = [
     ("BHD", 3),
     ("BIF", 0),
@@ -52,7 +52,7 @@ const DIGITS: [(&str, u32); 26] = [
     ("XPF", 0),
 ];
 
-/// Currencies without a minor unit whose amounts are kept in hundredths all the same: earlier releases wrote them so.
+/// Currencies without a minor unit whose amounts are still stored in hundredths, because earlier releases stored them that way.
 const KEPT_IN_HUNDREDTHS: [&str; 2] = ["UYI", "XOF"];
 
 impl Currency {
@@ -74,10 +74,10 @@ impl Currency {
         }
     }
 
-    /// Reads an entered code, which a currency must have. Stored codes are read by [`Self::new`].
+    /// Reads a user-entered code, which must belong to a real currency. Stored codes are read by [`Self::new`].
     ///
     /// # Errors
-    /// [`Reason::InvalidCurrency`], which names the currency that was meant where the letters tell.
+    /// [`Reason::InvalidCurrency`], which suggests the intended currency if the letters reveal it.
     pub fn entered(code: &str) -> Result<Self, Reject> {
         let currency = Self::new(code)?;
         if currency.is_known() {
@@ -109,20 +109,20 @@ impl Currency {
         std::str::from_utf8(&self.0).unwrap_or("XXX")
     }
 
-    /// Digits after the decimal point of its money: 2 for most, 0 for the yen, 3 for the Kuwaiti dinar.
+    /// Decimal places of the currency: 2 for most, 0 for the yen, 3 for the Kuwaiti dinar.
     #[must_use]
     pub fn digits(&self) -> u32 {
         let code = self.code();
         DIGITS.iter().find(|(c, _)| *c == code).map_or(2, |(_, digits)| *digits)
     }
 
-    /// Digits after the decimal point of the minor units that amounts are kept in: [`Self::digits`], but for two currencies.
+    /// Decimal places of the stored minor units. Equals [`Self::digits`], except for two currencies.
     #[must_use]
     pub fn exponent(&self) -> u32 {
         if KEPT_IN_HUNDREDTHS.contains(&self.code()) { 2 } else { self.digits() }
     }
 
-    /// Minor units that the smallest amount of money has: 1, but for currencies that are kept in smaller ones.
+    /// The currency's smallest real amount, in stored minor units. It is 1, except for currencies that are stored in smaller units.
     #[must_use]
     pub fn step_minor(&self) -> i64 {
         10_i64.pow(self.exponent() - self.digits())
@@ -158,7 +158,7 @@ impl fmt::Debug for Currency {
 mod tests {
     use super::*;
 
-    /// ISO 4217, list one: every currency whose money has not two digits.
+    /// ISO 4217, list one: every currency that does not have two decimal places.
     #[test]
     fn digits_are_those_of_iso_4217() {
         for (digits, codes) in [

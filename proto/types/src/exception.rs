@@ -1,6 +1,6 @@
 //! Exceptions: problems that wait for a person, as one numbered list for all services.
 //!
-//! The numbers are those of `stockmesh.common.v1.ExceptionCode`. Extended only here and there, together.
+//! The numbers are those of `stockmesh.common.v1.ExceptionCode`. Always extend this list and that enum together.
 //!
 //! Must not know: the services that raise them.
 
@@ -9,14 +9,14 @@
 pub enum Severity {
     /// To be looked at when there is time.
     Info,
-    /// To be worked off today.
+    /// To be resolved today.
     Warning,
     /// A customer, the books or the network suffers until it is closed.
     Critical,
 }
 
 impl Severity {
-    /// As interfaces write it.
+    /// The severity as interfaces write it.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -52,13 +52,13 @@ macro_rules! exceptions {
                 match self { $(Self::$name => Severity::$severity,)* }
             }
 
-            /// Role that works it off.
+            /// Role that resolves the exception.
             #[must_use]
             pub fn owner_role(self) -> &'static str {
                 match self { $(Self::$name => $owner,)* }
             }
 
-            /// Event or person that closes it.
+            /// Event or person that closes the exception.
             #[must_use]
             pub fn closed_by(self) -> &'static str {
                 match self { $(Self::$name => $closed_by,)* }
@@ -109,7 +109,7 @@ impl ExceptionCode {
         self as u32
     }
 
-    /// The code with a number; `None` for one that this build does not know.
+    /// Looks up a code by number; `None` if this build does not know the number.
     #[must_use]
     pub fn from_number(number: u32) -> Option<Self> {
         Self::ALL.iter().copied().find(|code| code.number() == number)

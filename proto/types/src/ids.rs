@@ -1,4 +1,4 @@
-//! Identities. Each is a type of its own, so that an order id can't stand where an item is meant.
+//! Identifiers. Each has its own type, so that an order id can't be passed where an item id is expected.
 //!
 //! Must not know: where an id comes from. Ids that need randomness or a clock (request ids) are made by shells.
 
@@ -77,7 +77,7 @@ macro_rules! text_id {
         pub struct $name(Arc<str>);
 
         impl $name {
-            /// Checks and takes over a text.
+            /// Validates a text, and creates the id from it.
             ///
             /// # Errors
             /// [`Reason::MissingField`] when it is empty, [`Reason::InvalidId`] when it has the wrong length or characters.
@@ -86,7 +86,7 @@ macro_rules! text_id {
                 Ok(Self(Arc::from(text)))
             }
 
-            /// Checks a text without taking it over.
+            /// Validates a text without creating an id.
             ///
             /// # Errors
             /// As [`Self::new`].
@@ -253,7 +253,7 @@ impl RequestId {
         if id.get_version_num() == 7 { Ok(Self(id)) } else { Err(wrong()) }
     }
 
-    /// Takes over a UUID that a shell drew.
+    /// Wraps a UUID that a shell generated.
     #[must_use]
     pub fn from_uuid(id: uuid::Uuid) -> Self {
         Self(id)
@@ -265,7 +265,7 @@ impl RequestId {
         *self.0.as_bytes()
     }
 
-    /// When it was drawn, milliseconds since 1970-01-01T00:00:00Z, as its maker's clock said.
+    /// Creation time by the creator's clock, in milliseconds since 1970-01-01T00:00:00Z.
     #[must_use]
     pub fn time_ms(&self) -> i64 {
         let bytes = self.0.as_bytes();

@@ -1,7 +1,7 @@
 //! Ids, quantities, money and time of Stockmesh, and the hash chain of its feeds.
 //!
-//! Everything here is a value: no I/O, no clock, no randomness. The three cores speak in these types; the wire's
-//! strings and integers become them once, at the boundary, which names each wrong field.
+//! Everything here is a value: no I/O, no clock, no randomness. The three cores use these types. Strings and integers from the wire are converted
+//! once, at the boundary, and a refusal there names the invalid field.
 //!
 //! ```text
 //!   bytes on the wire --stockmesh-proto::convert--> values of this package --> cores

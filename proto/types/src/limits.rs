@@ -1,4 +1,4 @@
-//! Line limits of finance's documents. Each document is one feed entry and one step of a writer, and both are bounded. Files with more rows
+//! Line limits of finance's documents. Each document is one feed entry and one step of a writer, and both are bounded in size. Files with more rows
 //! are imported in parts.
 
 /// Lines of a manual journal.

@@ -1,4 +1,4 @@
-//! Money: integer minor units of a currency. Never a float, never silently another currency.
+//! Money as integer minor units of a currency. Amounts are never floats, and never change currency silently.
 //!
 //! The system that prices an order computes its tax; the coordinator checks it to the minor unit (`TAX_MISMATCH`). Partial shipments,
 //! cancellations and returns get their [`share`] of each amount of the order line.
@@ -21,7 +21,7 @@ pub struct Money {
 }
 
 impl Money {
-    /// The amount in major units, with the digits that its currency's money has; a fraction that was kept of it all the same is shown.
+    /// The amount in major units, with its currency's decimal places. A smaller fraction is shown too, if one was stored.
     #[must_use]
     pub fn major(&self) -> Decimal {
         let mut amount = Decimal::new(self.minor, self.currency.exponent());
@@ -38,9 +38,8 @@ impl fmt::Display for Money {
     }
 }
 
-/// The part of `total` that belongs to units `from..to` of `whole` units, when the total is spread over them in order:
-/// `round(total * to / whole) - round(total * from / whole)`, half to even. The parts of a whole always add up to the
-/// total, whatever the sizes of the parts: no minor unit is lost or made.
+/// The part of `total` that belongs to units `from..to` of `whole` units, when the total is spread over them in order: `round(total * to / whole) -
+/// round(total * from / whole)`, half to even. Parts of any size always add up to the total: no minor unit is lost or created.
 ///
 /// # Panics
 /// When `whole` is not positive or `from..to` is not within `0..=whole`: a caller's error, checked where quantities enter.

@@ -15,8 +15,8 @@ pub fn same_person(one: &str, other: &str) -> bool {
 
 /// Whether `second` may decide as the second person about what `first` did: a person, and another one than `first`.
 ///
-/// Systems and services never are the second person; they may be the first. [`Principal::insecure`] is anybody: where
-/// nobody is authenticated or named, people can't be told apart.
+/// A system or service may be the first party, but never the second person. [`Principal::insecure`] counts as anybody, because people can't be told
+/// apart when nobody is authenticated or named.
 #[must_use]
 pub fn is_second_person(first: &Principal, second: &Principal) -> bool {
     if *second == Principal::insecure() {
@@ -25,7 +25,7 @@ pub fn is_second_person(first: &Principal, second: &Principal) -> bool {
     is_person(second) && !(is_person(first) && same_person(&first.id, &second.id))
 }
 
-/// Whether a principal is a person. One whom a request names on an unauthenticated connection counts as one.
+/// Whether a principal is a person. A name that a request gives on an unauthenticated connection counts as a person.
 #[must_use]
 pub fn is_person(principal: &Principal) -> bool {
     match principal.kind {

@@ -1,10 +1,10 @@
-//! Hash of the code that a customer brings to fetch an order. Desk and nodes compute it alike, and neither keeps the code.
+//! Hash of the code that a customer shows to pick up an order. Desk and nodes compute the same hash, and neither stores the code.
 //!
 //! Must not know: how the customer learns the code.
 
 use sha2::{Digest, Sha256};
 
-/// Rounds of the hash: few enough to check a code at once, many enough to make a copied store dull work.
+/// Rounds of the hash: few enough to check a code instantly, and enough to make guessing codes from a copied store tedious.
 const ROUNDS: u32 = 2_000;
 
 /// Hashes a code with its salt.

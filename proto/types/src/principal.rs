@@ -36,7 +36,7 @@ impl PrincipalKind {
         }
     }
 
-    /// Reads the word of a certificate. `insecure` is never read: it can't be claimed.
+    /// Parses the word in a certificate. `insecure` is never accepted, so no certificate can claim it.
     #[must_use]
     pub fn from_word(word: &str) -> Option<Self> {
         [Self::User, Self::Node, Self::Coordinator, Self::Finance, Self::System, Self::Desk]

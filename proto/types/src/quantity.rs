@@ -2,7 +2,7 @@
 
 use crate::reject::{Reason, Reject};
 
-/// Base units. Signed, so that differences and shortfalls are ordinary values; bounded where it enters.
+/// Base units. Signed, so that differences and shortfalls are ordinary values. The range is checked on input.
 pub type Quantity = i64;
 
 /// The largest quantity of one line or one cell that any request may name.

@@ -1,22 +1,22 @@
-//! Rejects: business answers that say no, with a reason that a program can act on.
+//! Rejects: business refusals, each with a reason that a program can act on.
 //!
-//! One numbered list for all services, extended only here. A number is never used again: rejects are recorded. Faults (I/O, corruption) are
-//! different: they are errors of the shells, and stop a process.
+//! All services share one numbered list of reasons, extended only here. A number is never reused, because rejects are recorded. Faults (I/O,
+//! corruption) are not rejects: they are errors of the shells, and stop a process.
 
 use std::fmt;
 
 /// Consequence for the caller, independent of the reason: decides the gRPC status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RejectKind {
-    /// The request can never succeed as it is: mend it.
+    /// The request can never succeed unchanged.
     InvalidArgument,
-    /// Something it names does not exist.
+    /// Something that the request names does not exist.
     NotFound,
-    /// Something it makes exists already, and differs.
+    /// Something that the request creates already exists, with different content.
     AlreadyExists,
-    /// The state does not allow it now.
+    /// The current state does not allow the request.
     FailedPrecondition,
-    /// The caller may not do it.
+    /// The caller may not make the request.
     PermissionDenied,
     /// Too much at once: try again after a delay.
     ResourceExhausted,
@@ -57,7 +57,7 @@ macro_rules! reasons {
                 self as u32
             }
 
-            /// The reason with a number; `None` for one that this build does not know.
+            /// Looks up a reason by number; `None` if this build does not know the number.
             #[must_use]
             pub fn from_number(number: u32) -> Option<Self> {
                 Self::ALL.iter().copied().find(|reason| reason.number() == number)
@@ -438,7 +438,7 @@ reasons! {
     2505 PriceChangeOutdated "PRICE_CHANGE_OUTDATED" FailedPrecondition "A price of the change is over, or no longer in the list: reject the change, and ask for it anew.",
 }
 
-/// A business answer that says no.
+/// A business refusal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reject {
     /// Why.
@@ -462,7 +462,7 @@ impl Reject {
         self
     }
 
-    /// Puts the field at fault below another: `quantity` becomes `lines[2].quantity`.
+    /// Nests the faulty field under `outer`: `quantity` becomes `lines[2].quantity`.
     #[must_use]
     pub fn within(mut self, outer: &str) -> Self {
         self.field = if self.field.is_empty() { outer.to_owned() } else { format!("{outer}.{}", self.field) };

@@ -4,12 +4,12 @@ use std::fmt;
 
 use crate::ids::NodeId;
 
-/// Work of a person or a system in the company. No role may do everything.
+/// The job of a person or a system in the company. No role may do everything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Role {
     /// Works at a site: receives, picks, packs, ships, counts, sells.
     Associate,
-    /// Answers for a site: its stock corrections, counts, differences.
+    /// Responsible for a site: its stock corrections, counts, differences.
     StoreManager,
     /// Plans stock: transfers, floors, replenishment.
     Planner,
@@ -23,7 +23,7 @@ pub enum Role {
     ApClerk,
     /// Enters customers' payments, and reminds customers of what they owe.
     ArClerk,
-    /// Answers for the books.
+    /// Responsible for the books.
     Controller,
     /// Reads the basis of taxes.
     Tax,
@@ -87,30 +87,30 @@ impl Role {
         Self::ALL.into_iter().find(|role| role.word() == word)
     }
 
-    /// The role that people name, as its word or as exceptions name who works them off: `store-manager`, `store manager`, `AP clerk`.
+    /// Parses a role from its word, or from the form in which exceptions name their owner: `store-manager`, `store manager`, `AP clerk`.
     #[must_use]
     pub fn named(text: &str) -> Option<Self> {
         Self::from_word(&text.trim().to_lowercase().replace(' ', "-"))
     }
 
-    /// Whether it may be given for single nodes.
+    /// Whether the role can be granted for a single node.
     #[must_use]
     pub fn is_of_a_site(self) -> bool {
         matches!(self, Self::Associate | Self::StoreManager | Self::LossPrevention | Self::PointOfSale)
     }
 }
 
-/// A role that somebody has, at one node or at all. Written as `store-manager` or `store-manager@store-1`.
+/// A role granted at one node or at all nodes. Written as `store-manager` or `store-manager@store-1`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RoleGrant {
     /// Role.
     pub role: Role,
-    /// The node where they have it; none: everywhere.
+    /// The node at which the role applies; `None`: everywhere.
     pub node: Option<NodeId>,
 }
 
 impl RoleGrant {
-    /// Reads `ROLE` or `ROLE@NODE`; the second for roles of a site only.
+    /// Parses `ROLE` or `ROLE@NODE`. The second form is for site roles only.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         match text.split_once('@') {

@@ -1,15 +1,15 @@
 //! Splits the amounts of an order line over its units, alike for charges, refunds and postings.
 //!
-//! Each amount is spread by itself with [`share`], so that the parts of a line add up to the line's own amounts, to the minor unit, however
-//! it is split. The charge for units is the sum of their parts, and not a share of the sum, which could differ by rounding. For
-//! tax-inclusive prices, the sum is spread, and the net amount is the sum less the parts of taxes.
+//! Each amount is spread separately with [`share`]. So however a line is split, its parts add up to the line's own amounts, to the minor unit. The
+//! charge for some units is the sum of their parts of each amount. A share of the line's total could differ from that by rounding. Tax-inclusive
+//! prices are the exception: the total is spread, and the net amount is the total's part less the tax parts.
 
 use crate::money::share;
 
 /// A tax of a charge: minor units.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ChargedTax {
-    /// Amount that it is computed from.
+    /// Amount that the tax is computed from.
     pub taxable_minor: i64,
     /// Tax.
     pub tax_minor: i64,
@@ -26,7 +26,7 @@ pub struct Charge {
     pub coupon_minor: i64,
     /// Each tax.
     pub taxes: Vec<ChargedTax>,
-    /// The customer saw prices with these taxes in them.
+    /// Whether the customer saw prices with these taxes included.
     pub taxes_inside: bool,
 }
 
@@ -61,14 +61,14 @@ impl Charge {
         self.taxes.iter().map(|tax| tax.tax_minor).sum()
     }
 
-    /// The same for the customer, without discounts of its own: net and taxes.
+    /// Folds discount and coupon into the sales value, leaving only net and taxes. The customer owes the same amount.
     #[must_use]
     pub fn net(&self) -> Self {
         let sales_minor = self.owed_minor() - self.tax_minor();
         Self { sales_minor, discount_minor: 0, coupon_minor: 0, ..self.clone() }
     }
 
-    /// So much money of this charge: net, and each tax in proportion. An amount beyond the charge has no tax.
+    /// A part of this charge worth `minor`, with net and each tax in proportion. An amount beyond the charge has no tax.
     #[must_use]
     pub fn portion(&self, minor: i64) -> Self {
         let whole = self.owed_minor();
@@ -83,13 +83,13 @@ impl Charge {
         Self { sales_minor: minor - tax_minor, discount_minor: 0, coupon_minor: 0, taxes, taxes_inside }
     }
 
-    /// Both together. Taxes are those of the same line, in the same order.
+    /// Adds two charges. Both must have the taxes of the same line, in the same order.
     #[must_use]
     pub fn plus(&self, other: &Self) -> Self {
         self.with(other, 1)
     }
 
-    /// The rest without the other.
+    /// Subtracts another charge.
     #[must_use]
     pub fn less(&self, other: &Self) -> Self {
         self.with(other, -1)
@@ -137,7 +137,7 @@ mod tests {
         assert_eq!(units(&line, 3).iter().sum::<i64>(), line.owed_minor());
     }
 
-    /// Two units for 19.98 with 20 % inside: 16.65 + 3.33. Halves of both would be 8.32 + 1.66 = 9.98 for the first unit.
+    /// Two units for 19.98 including 20 % tax: 16.65 + 3.33. Halving both amounts would give 8.32 + 1.66 = 9.98 for the first unit.
     #[test]
     fn units_cost_what_the_customer_saw_when_taxes_are_inside() {
         let line = taxed(1_665, 333, true);

@@ -40,13 +40,13 @@ impl StockKey {
     /// Checks the optional parts.
     ///
     /// # Errors
-    /// [`Reason::InvalidId`] when owner or shelf-life class is longer than 32 characters or has others than A-Z a-z 0-9 -.
+    /// [`Reason::InvalidId`] when owner or shelf-life class is longer than 32 characters or has characters other than A-Z a-z 0-9 -.
     pub fn new(item: ItemId, grade: Grade, owner: String, shelf_life_class: String) -> Result<Self, Reject> {
         Self::check_parts(&owner, &shelf_life_class)?;
         Ok(Self { item, grade, owner, shelf_life_class })
     }
 
-    /// Checks the optional parts without taking them over.
+    /// Checks the optional parts without creating a key.
     ///
     /// # Errors
     /// As [`Self::new`].
