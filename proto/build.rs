@@ -5,7 +5,7 @@ mod services;
 
 use std::path::{Path, PathBuf};
 
-/// Messages of the desk that are its JSON as well.
+/// Messages of the desk that also define its JSON.
 const JSON: &[&str] = &[
     "StoryUnits",
     "StoryLine",

@@ -1,4 +1,4 @@
-//! Clients and servers of the contract's services.
+//! Generates the clients and servers of the contract's services.
 //!
 //! tonic generates generic code, which each package that calls or answers a method compiles again. Most methods are unary. Their code is
 //! generated here, on top of [`rpc.rs`](../src/rpc.rs), and compiled once. Services with streams keep tonic's code.

@@ -8,7 +8,7 @@ fn joined(parts: [&str; 3]) -> String {
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-/// Lines of an address, from the street to the country; parts that are empty have none.
+/// Lines of an address, from the street to the country. Empty parts get no line.
 #[must_use]
 pub fn lines(address: &PostalAddress) -> Vec<String> {
     let PostalAddress { lines, city, postal_code, region, country_code } = address;

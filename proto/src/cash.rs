@@ -1,4 +1,4 @@
-//! Sums of a drawer's count, the same for the node that counts and for finance.
+//! Sums of a cash drawer count, shared by the counting node and finance.
 
 use crate::feed::v1::DrawerCounted;
 
@@ -10,7 +10,7 @@ impl DrawerCounted {
         comes.saturating_sub(self.refunds_minor).saturating_sub(self.paid_out_minor)
     }
 
-    /// Amount that was found less the expected one, minor units: negative when money is missing.
+    /// Counted amount minus expected amount, in minor units; negative when money is missing.
     #[must_use]
     pub fn difference_minor(&self) -> i64 {
         self.counted_minor.saturating_sub(self.expected_minor())

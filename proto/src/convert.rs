@@ -53,7 +53,7 @@ fn grade_of(key: &wire::StockKey) -> Result<Grade, Reject> {
     })
 }
 
-/// Checks a stock key without making one.
+/// Checks a stock key without constructing it.
 ///
 /// # Errors
 /// As [`stock_key`].
@@ -74,7 +74,7 @@ pub fn allocation_id(id: &Option<wire::AllocationId>, field: &str) -> Result<All
     Ok(AllocationId { incarnation: Incarnation(id.incarnation), log_index: id.log_index, n: id.n })
 }
 
-/// A place: a country code of two capital letters, coordinates on the globe.
+/// Checks a place: a country code of two capital letters, and valid coordinates.
 ///
 /// # Errors
 /// [`Reason::MissingField`], [`Reason::InvalidPlace`], [`Reason::TextTooLong`].
@@ -103,8 +103,8 @@ pub fn check_place(place: &Option<wire::Place>, field: &str) -> Result<(), Rejec
     Ok(())
 }
 
-/// A line's price: amounts in range, the discount at most the sales value, each tax what its rate gives on the line's own base. Where the
-/// customer saw prices with taxes in them, a tax may be one minor unit off that.
+/// Checks a line's price. Amounts must be in range, the discount must not exceed the sales value, and each tax must equal its rate applied to the
+/// line's own base. With tax-inclusive prices, a tax may be off by one minor unit.
 ///
 /// # Errors
 /// [`Reason::MissingField`], [`Reason::AmountNegative`], [`Reason::AmountTooLarge`], [`Reason::TaxMismatch`],
@@ -179,7 +179,7 @@ pub fn currency(code: &str, field: &str) -> Result<Currency, Reject> {
     Currency::new(code).map_err(|reject| reject.field(field))
 }
 
-/// A currency code that somebody enters: one that a currency has. Never for what is stored.
+/// Parses a currency code that a user enters, which must belong to a real currency. Never use this for stored codes.
 ///
 /// # Errors
 /// [`Reason::MissingField`], [`Reason::InvalidCurrency`].
@@ -188,7 +188,7 @@ pub fn entered_currency(code: &str, field: &str) -> Result<Currency, Reject> {
     Currency::entered(code).map_err(|reject| reject.field(field))
 }
 
-/// A text of a person that may be empty: at most `longest` characters, none of them a control character.
+/// Checks optional user-entered text: at most `longest` characters, and no control characters.
 ///
 /// # Errors
 /// [`Reason::TextTooLong`], [`Reason::InvalidValue`].
@@ -214,7 +214,7 @@ impl wire::RefundLimit {
 }
 
 impl wire::RefundPeople {
-    /// Refuses whoever is not a second person: a system, the caller who asked for the refund, the cashier.
+    /// Refuses a caller who does not count as a second person: a system, the caller who asked for the refund, or the cashier.
     ///
     /// # Errors
     /// [`Reason::SamePerson`].
@@ -295,7 +295,7 @@ pub fn money_text(minor: i64, currency_code: &str) -> String {
     )
 }
 
-/// A principal for people: a person by name, a system or service with its kind; empty where it is not known.
+/// Formats a principal for display: a person by name, a system or service with its kind. Empty for an unknown principal.
 #[must_use]
 pub fn principal_text(given: Option<&wire::Principal>) -> String {
     given.and_then(principal).map_or_else(

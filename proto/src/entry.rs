@@ -1,4 +1,4 @@
-//! Feed entries: made with their hash, and checked against the chain as they arrive.
+//! Creates feed entries with their hash, and checks arriving entries against the chain.
 
 use bytes::Bytes;
 use prost::Message;
@@ -9,17 +9,17 @@ use crate::feed::v1::{EntryBody, FeedEntry, FeedPosition, FeedRef};
 /// Fault of an arriving entry.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ChainError {
-    /// Entries are missing before it: the link resumes from the cursor.
+    /// Earlier entries are missing. The link resumes from the cursor.
     #[error("entry {got} of {feed} came where {expected} is next")]
     Gap {
         /// Feed.
         feed: FeedId,
-        /// Sequence number that is next.
+        /// Expected sequence number.
         expected: u64,
         /// Sequence number of the entry that arrived.
         got: u64,
     },
-    /// It does not continue the chain: a fork or damage. The feed is halted until a person has looked.
+    /// The entry does not continue the chain, because of a fork or damage. The feed is halted until a person has looked.
     #[error("entry {seq} of {feed} does not continue the hash chain: the feed is halted")]
     Forked {
         /// Feed.
@@ -27,7 +27,7 @@ pub enum ChainError {
         /// Sequence number.
         seq: u64,
     },
-    /// Its body is no EntryBody.
+    /// The entry's body is not an `EntryBody`.
     #[error("entry {seq} of {feed} can't be decoded: {error}")]
     Undecodable {
         /// Feed.
@@ -39,7 +39,7 @@ pub enum ChainError {
     },
 }
 
-/// A place in a chain: the last sequence number, and the hash up to it.
+/// A position in a chain: the last sequence number, and the hash up to that entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Head {
     /// Last sequence number; 0: none yet.
@@ -52,12 +52,12 @@ impl Head {
     /// Before the first entry.
     pub const START: Self = Self { seq: 0, hash: ChainHash::START };
 
-    /// Makes the next entry, and moves on to it.
+    /// Creates the next entry, and advances the head to it.
     pub fn append(&mut self, feed: &FeedId, body: &EntryBody) -> FeedEntry {
         self.append_encoded(feed, Bytes::from(body.encode_to_vec()))
     }
 
-    /// Makes the next entry of an encoded [`EntryBody`], and moves on to it.
+    /// Creates the next entry from an encoded [`EntryBody`], and advances the head to it.
     pub fn append_encoded(&mut self, feed: &FeedId, body: Bytes) -> FeedEntry {
         let seq = self.seq + 1;
         let hash = chain_hash(&self.hash, feed, seq, &body);
@@ -65,7 +65,7 @@ impl Head {
         FeedEntry { seq, body, hash: hash.0.to_vec() }
     }
 
-    /// Checks that `entry` is the next one, and moves on to it. `Ok(None)` for one that is included already.
+    /// Checks that `entry` is next in the chain, and advances the head to it. Returns `Ok(None)` for an entry that the chain already includes.
     ///
     /// # Errors
     /// See [`ChainError`]; the head does not move.
@@ -99,7 +99,7 @@ impl Head {
         FeedPosition { seq: self.seq, hash: self.hash.0.to_vec() }
     }
 
-    /// As received; a position without hash is taken as the start when its seq is 0. `None` when it is malformed.
+    /// Converts a received position. A position with seq 0 and no hash is the start. `None` when the position is malformed.
     #[must_use]
     pub fn from_wire(position: &FeedPosition) -> Option<Self> {
         if position.seq == 0 && position.hash.is_empty() {

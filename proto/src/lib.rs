@@ -92,7 +92,7 @@ pub mod raft {
 /// The encoded `google.protobuf.FileDescriptorSet` of every file here, for server reflection.
 pub const FILE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/stockmesh.fds"));
 
-/// Highest feature level that this build speaks. 1: the first release. 2: everything that came with log commands beyond 20.
-/// 3: reservations. 4: refunds know their people, and wait for a second one;
-/// orders that wait for credit know who placed them. Level 4 may change until a release names it.
+/// Highest feature level that this build supports. 1: the first release. 2: everything that came with log commands beyond 20. 3: reservations. 4:
+/// refunds record the people involved and wait for a second person; orders that wait for credit record who placed them. Level 4 may change until a
+/// release names it.
 pub const FEATURE_LEVEL: u32 = 4;

@@ -1,4 +1,4 @@
-//! Prices of orders and till sales: taxes added to them or taken out of them, and charges beside the goods.
+//! Prices of orders and till sales: adding taxes, extracting included taxes, and charges other than goods.
 //!
 //! The system that prices an order computes its taxes; services check them ([`crate::convert::check_price`]) and never change them. Shops that are
 //! written in other languages follow the same rules.
@@ -13,10 +13,10 @@ use stockmesh_types::{Charge, ChargedTax, OrderAccount, Reason, Reject, Terms, s
 use crate::common::v1 as wire;
 use crate::convert::{check_price, specified};
 
-/// Charges of an order, at most.
+/// Maximum charges of an order.
 pub const MAX_CHARGES: usize = 16;
 
-/// A whole in parts per million.
+/// 100 % in parts per million.
 const WHOLE_PPM: i64 = 1_000_000;
 
 impl From<&wire::LinePrice> for Charge {
@@ -33,10 +33,10 @@ impl From<&wire::LinePrice> for Charge {
     }
 }
 
-/// Taxes a price at these rates, of which only jurisdiction, regime and rate count.
+/// Sets the taxes of a price. Only the jurisdiction, regime and rate of each of `rates` are used.
 ///
-/// Taxes are added to the price, or, with `taxes_inside`, taken out of it: sales value and discount are then what the customer saw until the
-/// first taxes are set, and what the customer saw stays the sum.
+/// Taxes are added to the price, or extracted from it if `taxes_inside` is set. In that case, sales value and discount include tax until taxes are
+/// first set. The total that the customer saw never changes.
 ///
 /// # Errors
 /// [`Reason::AmountTooLarge`].
@@ -66,8 +66,8 @@ pub fn set_taxes(price: &mut wire::LinePrice, rates: &[wire::TaxLine]) -> Result
 /// A tax apart from its amounts.
 type Rate = (String, i32, u32);
 
-/// Taxes a charge like the goods that it comes with: where these have several rates, each takes the part of the charge that its goods have in
-/// the order's net value.
+/// Taxes a charge like the goods that it comes with. If the goods have several rates, the charge is split between the rates in proportion to the
+/// goods' net value.
 ///
 /// # Errors
 /// [`Reason::AmountTooLarge`].
@@ -130,7 +130,7 @@ pub fn order_total_minor(order: &wire::Order) -> i64 {
     prices.map(|price| Charge::from(price).owed_minor()).fold(0, i64::saturating_add)
 }
 
-/// When an order is paid; orders that don't say it are prepaid.
+/// Converts the payment terms. An order that states none is prepaid.
 #[must_use]
 pub fn terms(terms: wire::PaymentTerms) -> Terms {
     match terms {
@@ -173,7 +173,7 @@ pub fn charge_word(kind: wire::ChargeKind) -> &'static str {
     }
 }
 
-/// The kind of such a word.
+/// Parses the result of [`charge_word`].
 #[must_use]
 pub fn charge_kind(word: &str) -> Option<wire::ChargeKind> {
     let kinds = [wire::ChargeKind::Delivery, wire::ChargeKind::GiftWrap, wire::ChargeKind::Service];
@@ -278,7 +278,7 @@ mod tests {
     }
 
     proptest! {
-        /// 34 of the 100 prices in .99 up to 99.99 could not be said before.
+        /// Without `taxes_inside`, 34 of the 100 prices ending in .99 up to 99.99 could not be expressed.
         #[test]
         fn every_price_can_be_seen(sales in 0i64..1_000_000, discount in 0i64..1_000, rate_ppm in 0u32..300_000) {
             let mut price = seen(sales, discount.min(sales));

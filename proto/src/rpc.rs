@@ -1,4 +1,4 @@
-//! Calls of methods with one request and one answer, as bytes.
+//! Unary gRPC calls on encoded bytes.
 //!
 //! Generated clients and servers (`build/services.rs`) encode and decode their messages, and leave the rest of a call to this module. Its code
 //! is compiled once, and not for each method in each package.
@@ -19,7 +19,7 @@ pub use tonic::transport::Channel;
 use tonic::transport::{Endpoint, Error};
 pub use tonic::{IntoRequest, Request, Response, Status};
 
-/// The answer of a call under way.
+/// The future response of a call.
 pub type Answer<'a, M> = Pin<Box<dyn Future<Output = Result<Response<M>, Status>> + Send + 'a>>;
 
 /// A method of a server, for one request.
@@ -116,7 +116,7 @@ fn decoded<M: Message + Default>(message: &[u8]) -> Result<M, Status> {
     M::decode(message).map_err(|error| Status::internal(error.to_string()))
 }
 
-/// Answers a request with a method; without one the service has no method of that name.
+/// Answers a request with a method. `None` means that the service has no method of that name.
 pub(crate) fn answer(
     limits: Limits,
     method: Option<Method>,

@@ -15,9 +15,9 @@ use crate::prices::{set_taxes, tax_like_goods};
 pub struct TaxRate {
     /// Country that goods ship to, ISO 3166-1.
     pub country_code: String,
-    /// Beginning of the postal codes that it is for; empty: the whole country.
+    /// Prefix of the postal codes that the rate applies to; empty: the whole country.
     pub postal_code: String,
-    /// Class of items; empty: each that has no rate of its own.
+    /// Class of items; empty: every class without a rate of its own.
     pub class: String,
     /// First day.
     pub from: BusinessDate,
@@ -52,8 +52,8 @@ impl TaxRates {
         self.0.is_empty()
     }
 
-    /// Taxes of a class of items that ships to a place, without amounts. Each jurisdiction has one rate: of the longest postal code that fits,
-    /// then of the class, then of the latest day.
+    /// Finds the taxes, without amounts, for a class of items that ships to a place. Each jurisdiction gives one rate, chosen by the longest matching
+    /// postal code, then by class, then by the latest date.
     ///
     /// # Errors
     /// [`Reason::InvalidValue`] when no rate fits, or the country has no rate of such a class.
@@ -83,7 +83,7 @@ impl TaxRates {
         Ok(best.into_values().map(|rate| rate.tax.clone()).collect())
     }
 
-    /// Taxes the lines and charges of an order that name no tax; charges like the goods. `class_of` gives the class of an item.
+    /// Taxes those lines and charges of an order that have no tax yet. Charges are taxed like the goods. `class_of` gives the class of an item.
     ///
     /// # Errors
     /// As [`TaxRates::taxes`]; [`Reason::AmountTooLarge`].
@@ -108,8 +108,8 @@ impl TaxRates {
         Ok(())
     }
 
-    /// The first line whose taxes are more than a minor unit off these rates; none: each is as it should be, or there is no rate for it.
-    /// Lines that name no tax are not compared: customers may be exempt.
+    /// Finds the first line whose taxes differ from these rates by more than a minor unit. Lines without a matching rate are skipped. So are lines
+    /// that name no tax, because customers may be exempt.
     pub fn difference<'a>(
         &self,
         order: &wire::Order,
