@@ -11,10 +11,10 @@ pub struct Promise {
     pub work: Work,
     /// Cumulative units asked to be cancelled.
     pub requested: i8,
-    /// Part of what is asked and not answered: the customer's; a broken promise's.
+    /// Units of the unanswered cancellation requests that the customer asked for. `broken` counts the units asked for by a broken promise.
     pub for_customer: i8,
     pub broken: i8,
-    /// Epoch that it counts in.
+    /// Epoch in which the allocation counts.
     pub stamp: i8,
 }
 
@@ -27,7 +27,7 @@ pub struct Line {
     pub exceptions: i8,
 }
 
-/// A shortfall as reported last.
+/// The last reported shortfall.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Shortfall {
     pub number: i8,
@@ -40,7 +40,7 @@ pub struct Shortfall {
 pub struct Coordinator {
     pub incarnation: i8,
     pub epoch: i8,
-    /// Restored from a backup, and the node has not reported: promises nothing.
+    /// Set after a restore from backup, until the node reports. The coordinator promises nothing meanwhile.
     pub awaiting_report: bool,
     pub granted: i8,
     pub returned: i8,
@@ -88,7 +88,7 @@ impl Coordinator {
         self.granted - self.returned - self.shipped - self.open(protocol) - self.held
     }
 
-    /// Units asked back for broken promises, not answered.
+    /// Units in unanswered cancellation requests for broken promises.
     pub fn asked(&self) -> i8 {
         self.promises.values().map(|promise| promise.broken).sum()
     }
@@ -152,7 +152,7 @@ impl Coordinator {
         true
     }
 
-    /// Transition 6, the customer's: all that is left.
+    /// Transition 6, at the customer's request: cancels all remaining units.
     pub fn cancel(&mut self, id: Id, left: &mut Budget, out: &mut Vec<Message>) -> bool {
         let Some(promise) = self.promises.get_mut(&id) else { return false };
         let units = promise.work.left() - promise.for_customer - promise.broken;
@@ -165,7 +165,7 @@ impl Coordinator {
         true
     }
 
-    /// A message of the node. `node` is looked at by a check only.
+    /// Handles a message from the node. Only a check reads `node`.
     pub fn take(
         &mut self,
         protocol: &Protocol,
@@ -246,7 +246,7 @@ impl Coordinator {
         promise.broken = promise.broken.min(open);
     }
 
-    /// A node comes back from a restore: a new epoch, in one entry.
+    /// Starts a new epoch, in one entry, for a node that comes back from a restore.
     fn welcome(&mut self, protocol: &Protocol, recovery: i8, out: &mut Vec<Message>) {
         let held = if protocol.is(Mutant::ReservationForgottenAtRestore) { 0 } else { self.held };
         let granted = self.free(protocol) + self.open(protocol) + held;
@@ -265,7 +265,7 @@ impl Coordinator {
         out.push(Message::Welcome { incarnation, recovery, epoch, granted, work });
     }
 
-    /// After a restore of the group: what the node reports is taken over.
+    /// Adopts the node's report after a restore of the group.
     fn rebuild(&mut self, protocol: &Protocol, node: Node, truth: &mut Truth, out: &mut Vec<Message>) {
         let returned = if node.epoch == self.epoch { self.returned.max(node.returned) } else { node.returned };
         self.epoch = node.epoch;
@@ -366,8 +366,8 @@ impl Coordinator {
         }
     }
 
-    /// Transition 9: what is owed goes to `returned` from what is free, then from reservations, then promises are broken, the
-    /// latest first. The substitute is opened when the node has cancelled.
+    /// Transition 9: moves the owed units to `returned`. Takes free units first, then reservations, then breaks promises, the latest first. The
+    /// substitute is opened once the node has cancelled.
     fn settle(&mut self, protocol: &Protocol, truth: &mut Truth, out: &mut Vec<Message>) {
         let lost =
             if protocol.is(Mutant::DeclinedUnitsThroughFree) { 0 } else { (self.lost - self.shortfall.lost).max(0) };

@@ -1,4 +1,4 @@
-//! Invariants of every state, by the numbers of `promise-rights.md`.
+//! Invariants of every state, numbered as in `promise-rights.md`.
 
 use stateright::{Model, Property};
 
@@ -44,7 +44,7 @@ impl Model for Protocol {
     }
 }
 
-/// Both work, and speak of the same life of the node's store.
+/// Whether both sides are operating, and agree on the node's epoch.
 fn in_step(world: &World) -> bool {
     world.node.open && !world.coordinator.awaiting_report && world.node.epoch == world.coordinator.epoch
 }
@@ -105,7 +105,7 @@ fn losses_are_covered(protocol: &Protocol, world: &World) -> bool {
         || coordinator.returned + coordinator.asked() >= coordinator.aim()
 }
 
-/// Nothing that was sent would change anything: then there is nothing that one side still has to learn.
+/// The two sides must agree once no sent message would change anything, because neither has anything left to learn.
 fn at_rest_they_agree(protocol: &Protocol, world: &World) -> bool {
     let (node, coordinator) = (&world.node, &world.coordinator);
     if !node.open || coordinator.awaiting_report || world.disk.is_some() {

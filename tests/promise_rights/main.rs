@@ -1,5 +1,5 @@
-//! The protocol of promise rights (`coordinator/core/src/rights/promise-rights.md`), searched exhaustively at small size. Each deliberate
-//! bug must be found.
+//! Exhaustive search of a small model of the promise rights protocol (`coordinator/core/src/rights/promise-rights.md`). Each deliberate bug must be
+//! found.
 //!
 //! Longer: `cargo test --release -p stockmesh-promise-rights -- --ignored --nocapture`
 
@@ -30,7 +30,7 @@ const ONE: &[i8] = &[1];
 const TWO: &[i8] = &[1, 1];
 const DOUBLE: &[i8] = &[2];
 
-/// Configurations: name, units at the start, order lines, what may happen.
+/// Configurations: name, initial units, order lines, budget of events.
 fn small() -> Vec<(&'static str, i8, &'static [i8], Budget)> {
     vec![
         ("counter and orders", 2, TWO, Budget { sales: 2, returns: 1, ..NONE }),
@@ -52,7 +52,7 @@ fn small() -> Vec<(&'static str, i8, &'static [i8], Budget)> {
     ]
 }
 
-/// Larger ones, for a command.
+/// Larger configurations, run only on request.
 fn large() -> Vec<(&'static str, i8, &'static [i8], Budget)> {
     vec![
         ("three units", 3, TWO, Budget { sales: 1, returns: 1, cancels: 1, ..NONE }),
@@ -125,7 +125,7 @@ fn every_mutant_is_caught() {
     }
 }
 
-/// Names of the laws that a counterexample was found to.
+/// Names of the laws for which a counterexample was found.
 fn broken_laws(checker: &impl Checker<Protocol>) -> Vec<&'static str> {
     let mut names: Vec<&'static str> = checker.discoveries().into_keys().collect();
     names.retain(|name| *name != "an order line is supplied");

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::world::{Budget, Id, Message, Mutant, Protocol, Truth};
 
-/// An allocation as the node keeps it: for good, so that an id is accepted once.
+/// The node's record of an allocation. It is kept forever, so that an id is accepted only once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Work {
     pub line: usize,
@@ -41,7 +41,7 @@ pub struct Node {
     pub level: i8,
     /// Units that will arrive and were promised ahead.
     pub claimed: i8,
-    /// Units that arrived, were claimed, and not granted: only a mutant has any.
+    /// Claimed units that arrived but were not granted. Only a mutant has any.
     pub claims_due: i8,
 }
 
@@ -111,7 +111,7 @@ impl Node {
         true
     }
 
-    /// Transition 7: all that is left of an allocation.
+    /// Transition 7: declines the rest of an allocation.
     pub fn decline(
         &mut self,
         id: Id,
@@ -138,7 +138,7 @@ impl Node {
         true
     }
 
-    /// Transition 9, its cause.
+    /// Transition 9: a loss, which can cause a shortfall.
     pub fn lose(&mut self, truth: &mut Truth, left: &mut Budget, out: &mut Vec<Message>) -> bool {
         if !self.open || self.on_hand < 1 || truth.on_shelf < 1 {
             return false;
@@ -151,7 +151,7 @@ impl Node {
         true
     }
 
-    /// Transition 9, its cure.
+    /// Transition 9: a find, which can cure a shortfall.
     pub fn find(&mut self, truth: &mut Truth, left: &mut Budget, out: &mut Vec<Message>) -> bool {
         if !self.open {
             return false;
@@ -164,7 +164,7 @@ impl Node {
         true
     }
 
-    /// Transition 12: the receipt grants what was claimed, in the same write.
+    /// Transition 12: the receipt grants the claimed units, in the same write.
     pub fn claimed_arrival(
         &mut self,
         grants: bool,
@@ -197,7 +197,7 @@ impl Node {
         may
     }
 
-    /// A message of the coordinator.
+    /// Handles a message from the coordinator.
     pub fn take(&mut self, protocol: &Protocol, message: Message, truth: &mut Truth, out: &mut Vec<Message>) {
         let incarnation = match &message {
             Message::Open { incarnation, .. }
@@ -243,8 +243,8 @@ impl Node {
         }
     }
 
-    /// The end of a recovery: counters and work as the coordinator knows them, what the manifests show beyond them, a recount,
-    /// the open requests answered; then sales and shipments.
+    /// Ends a recovery. Adopts the coordinator's counters and work, adds further shipments that the manifests show, recounts, and answers the open
+    /// requests. Sales and shipments then resume.
     fn begin(
         &mut self,
         epoch: i8,
@@ -278,7 +278,7 @@ impl Node {
         self.settle(out);
     }
 
-    /// Counts as consumed what left beyond the recorded progress. Gives the allocations concerned.
+    /// Counts units shipped beyond the recorded progress as consumed. Returns the affected allocations.
     fn audit(&mut self, truth: &Truth) -> Vec<Id> {
         let mut beyond = Vec::new();
         for (id, line, shipped) in &truth.manifests {

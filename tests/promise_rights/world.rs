@@ -1,7 +1,7 @@
-//! One node, one cell, one coordinator, and a network that loses, duplicates and reorders: everything ever sent may arrive at any
-//! time, any number of times, or never.
+//! A model of one node, one cell, one coordinator, and a network that loses, duplicates and reorders messages. Any message ever sent may arrive at
+//! any time, any number of times, or never.
 //!
-//! A small version of the specification, written apart from the shipped code, so that the two can be compared.
+//! This is a small version of the specification, written independently of the shipped code, so that the two can be compared.
 
 use std::collections::BTreeSet;
 
@@ -32,12 +32,12 @@ pub enum Mutant {
     ClaimNotGrantedAtReceipt,
 }
 
-/// How often a thing may still happen: what keeps the search finite.
+/// How often each event may still happen. The budget keeps the search finite.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Budget {
     /// Counter sales.
     pub sales: i8,
-    /// Declines by the node, lost or not.
+    /// Declines by the node, with or without lost units.
     pub declines: i8,
     /// Units stolen, and found missing at once.
     pub losses: i8,
@@ -51,7 +51,7 @@ pub struct Budget {
     pub reservations: i8,
     /// Units that arrive and were promised ahead.
     pub claimed_arrivals: i8,
-    /// Crashes of the node before a flush (seen only by a mutant: the protocol sends nothing before).
+    /// Crashes of the node before a flush. Only a mutant is affected, because the protocol sends nothing before a flush.
     pub crashes: i8,
     /// Restores of the node from a backup.
     pub node_restores: i8,
@@ -87,12 +87,12 @@ pub enum Message {
     WantReport { incarnation: i8 },
 }
 
-/// Actual events, apart from all records of them.
+/// Ground truth: the actual events, independent of any record of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Truth {
     /// Units on the shelf.
     pub on_shelf: i8,
-    /// Units that came in, the first ones included, or were found.
+    /// Units received or found, including the initial units.
     pub came: i8,
     pub sold: i8,
     pub lost: i8,
@@ -104,7 +104,7 @@ pub struct Truth {
     pub elsewhere: Vec<i8>,
     /// A claimed unit was sold to a walk-in (I9).
     pub claim_sold: bool,
-    /// *Too late* was concluded of units that the node could still cancel.
+    /// The coordinator concluded *too late* for units that the node could still cancel.
     pub too_late_was_wrong: bool,
 }
 
@@ -126,11 +126,11 @@ impl Truth {
     }
 }
 
-/// A state of the whole.
+/// A state of the whole model.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct World {
     pub node: Node,
-    /// Durable state of the node, where it differs.
+    /// Durable state of the node, if it differs from the state in memory.
     pub disk: Option<Node>,
     pub node_backup: Option<Node>,
     pub coordinator: Coordinator,
@@ -204,7 +204,7 @@ impl Protocol {
         self.mutant == Some(mutant)
     }
 
-    /// Every step that may be possible; those that are not change nothing.
+    /// Lists every candidate step. An impossible step changes nothing.
     pub fn steps(&self, world: &World, steps: &mut Vec<Step>) {
         steps.extend(world.wire.iter().cloned().map(Step::Deliver));
         let left = &world.left;
