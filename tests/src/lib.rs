@@ -1,4 +1,4 @@
-//! Shared by the tests of the whole project: the files of the work tree, and their imports.
+//! Helpers for project-wide tests, which inspect the files of the work tree and their imports.
 //!
 //! Must not know: the inside of a service. Tests here see files, processes and gRPC.
 

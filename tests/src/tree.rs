@@ -6,7 +6,7 @@ use std::process::Command;
 /// The top folder of the work tree.
 ///
 /// # Panics
-/// When this package does not stand one folder below it.
+/// When this package is not directly below the top folder.
 #[must_use]
 pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("tests/ stands in the top folder").to_path_buf()
@@ -15,7 +15,7 @@ pub fn root() -> PathBuf {
 /// Files that git tracks or would track, as paths from the top.
 ///
 /// # Panics
-/// When git can't list them: these tests run in a checkout.
+/// When git can't list the files. These tests must run in a checkout.
 #[must_use]
 pub fn files() -> Vec<String> {
     let output = Command::new("git")
@@ -37,7 +37,7 @@ pub fn rust_files() -> Vec<String> {
 /// Text of a file.
 ///
 /// # Panics
-/// When it can't be read.
+/// When the file can't be read.
 #[must_use]
 pub fn read(path: &str) -> String {
     std::fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
@@ -46,7 +46,7 @@ pub fn read(path: &str) -> String {
 /// Names in a manifest's `[dependencies]`, build and test dependencies left out.
 ///
 /// # Panics
-/// When the manifest is no TOML.
+/// When the manifest is not valid TOML.
 #[must_use]
 pub fn dependencies(manifest: &str) -> Vec<String> {
     let parsed: toml::Table = read(manifest).parse().unwrap_or_else(|error| panic!("{manifest}: {error}"));

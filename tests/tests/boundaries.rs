@@ -17,7 +17,7 @@ const CORES: [&str; 10] = [
     "coordinator/desk/core",
     "finance/core",
 ];
-/// Services by folder, with the beginning of their packages' names. The desk stands in the coordinator's folder, and is one of its own.
+/// Services by folder, with the prefix of their package names. The desk is a separate service, although it is in the coordinator's folder.
 const SERVICES: [(&str, &str); 4] = [
     ("node/", "stockmesh-node"),
     ("coordinator/desk/", "stockmesh-desk"),

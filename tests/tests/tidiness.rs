@@ -1,4 +1,4 @@
-//! Style as a failing test, with a message that says what to do.
+//! Enforces the project's style with tests whose failure messages say what to do.
 
 use std::collections::BTreeSet;
 
@@ -86,7 +86,7 @@ fn alerts_and_dashboard_name_figures_that_there_are() {
     assert!(found > 20, "{found} names");
 }
 
-/// A rate needs two readings, and how often they are taken is Prometheus' setting.
+/// A rate needs two samples, and the scrape interval is a setting of Prometheus.
 #[test]
 fn panels_have_something_to_show_at_any_scrape_interval() {
     let board = read("deploy/monitoring/dashboard.json");
@@ -107,7 +107,7 @@ fn the_top_folder_is_the_owners_layout() {
     assert!(extra.is_empty(), "folders at the top that the layout does not have: {extra:?}");
 }
 
-/// `node/src/{lib,main}.rs` as the two paths it stands for.
+/// Expands `node/src/{lib,main}.rs` into the two paths that it stands for.
 fn expanded(text: &str) -> Vec<String> {
     match text.split_once('{').and_then(|(before, rest)| Some((before, rest.split_once('}')?))) {
         Some((before, (choices, after))) => {

@@ -390,7 +390,7 @@ fn bad_stock(cases: &mut Cases) {
     refuse!(cases, "inspecting no return", "UNKNOWN_RETURN", inspect_return, inspect);
 }
 
-/// Calls that go to a process beside what clients of a network offer.
+/// Refused calls that go directly to a process, because the network's clients don't offer them.
 async fn other_calls(world: &World) {
     let at_dc = world.clients.node("dc-1").unwrap();
     let request = &receipt("nowhere", ITEM, 5, 250);

@@ -42,7 +42,7 @@ impl Doors {
         Dialer::new(Security::load(files, false).unwrap()).channel(&self.address).unwrap()
     }
 
-    /// With a new certificate of this file name.
+    /// Connects with a new certificate, stored under the name `file`.
     fn certified(&self, file: &str, kind: PrincipalKind, name: &str, role: &str) -> Channel {
         let principal = Principal { kind, id: name.to_owned() };
         let roles = [RoleGrant::parse(role).expect(role)];
@@ -119,7 +119,7 @@ async fn resolve(by: &Channel, exception_id: &str, found: i64) -> Result<Resolve
     ExceptionServiceClient::new(by.clone()).resolve_exception(request).await.map(tonic::Response::into_inner)
 }
 
-/// Counts the item, and sees so many units of it; the difference waits for a review.
+/// Counts `seen` units of the item. The difference waits for a review.
 async fn count(by: &Channel, manager: &Channel, seen: i64) -> String {
     let (node, request_id) = (|| STORE.to_owned(), new_request_id);
     let scope = stockmesh_proto::feed::v1::CountScope { stock_keys: vec![key_of(ITEM)], ..Default::default() };

@@ -1,4 +1,4 @@
-//! The desk with real processes: a customer is found by phone and answered from the page, whatever was killed meanwhile.
+//! The desk with real processes: staff find a customer by phone number and answer from the page, whichever process was killed meanwhile.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use crate::world::{World, eventually, shipment, web_order};
 const MUG: &str = "MUG-1";
 const PHONE: &str = "01632 960145";
 
-/// Asks the desk's pages as a browser would; gives status line, headers and body.
+/// Requests a page of the desk as a browser would. Returns status line, headers and body.
 pub async fn ask(world: &World, request: &str, headers: &str, body: &str) -> String {
     let pages = world.network.pages().expect("the network has a desk");
     let host = pages.trim_start_matches("http://").trim_end_matches('/');
@@ -34,7 +34,7 @@ pub async fn ask(world: &World, request: &str, headers: &str, body: &str) -> Str
     String::from_utf8_lossy(&answer).into_owned()
 }
 
-/// Signs in, and gives the cookie.
+/// Signs in, and returns the cookie.
 async fn sign_in(world: &World) -> String {
     let password = open_desk(&world.clients, world.network.dir()).await.unwrap();
     let form = "content-type: application/x-www-form-urlencoded\r\n";

@@ -1,4 +1,4 @@
-//! The command lines of the services, as people type them: each verb a process of its own, its answer read as JSON.
+//! Runs the services' command lines as people type them. Each verb is a separate process, whose answer is read as JSON.
 
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -55,7 +55,7 @@ impl Desk {
         }
     }
 
-    /// The same desk with another caller, who gets a certificate with these roles, parted by blanks.
+    /// The same desk with another caller, who gets a certificate with these blank-separated roles.
     pub fn joined_by(&self, kind: PrincipalKind, id: &str, roles: &str) -> Self {
         let ca = DevCa::open(&self.certificates).expect("the network has a CA");
         let roles: Vec<_> = roles.split(' ').map(|role| RoleGrant::parse(role).expect(role)).collect();
@@ -81,38 +81,38 @@ impl Desk {
         }
     }
 
-    /// A verb of `stockmesh-coordinator`, whatever comes of it.
+    /// Runs a verb of `stockmesh-coordinator` that may fail.
     pub async fn try_coordinator(&self, words: &[&str]) -> Said {
         self.run("coordinator", &self.coordinator, words, None).await
     }
 
-    /// A verb of `stockmesh-coordinator` that succeeds.
+    /// Runs a verb of `stockmesh-coordinator` that must succeed.
     pub async fn coordinator(&self, words: &[&str]) -> Value {
         self.try_coordinator(words).await.expect(words)
     }
 
-    /// A verb of `stockmesh-node`, whatever comes of it.
+    /// Runs a verb of `stockmesh-node` that may fail.
     pub async fn try_node(&self, node: &str, words: &[&str]) -> Said {
         let address = self.nodes.iter().find(|(name, _)| name == node).expect("the network has the node");
         self.run("node", &address.1, words, Some(node)).await
     }
 
-    /// A verb of `stockmesh-node` that succeeds.
+    /// Runs a verb of `stockmesh-node` that must succeed.
     pub async fn node(&self, node: &str, words: &[&str]) -> Value {
         self.try_node(node, words).await.expect(words)
     }
 
-    /// A verb of `stockmesh-desk`, whatever comes of it.
+    /// Runs a verb of `stockmesh-desk` that may fail.
     pub async fn try_office(&self, words: &[&str]) -> Said {
         self.run("desk", &self.office, words, None).await
     }
 
-    /// A verb of `stockmesh-desk` that succeeds.
+    /// Runs a verb of `stockmesh-desk` that must succeed.
     pub async fn office(&self, words: &[&str]) -> Value {
         self.try_office(words).await.expect(words)
     }
 
-    /// A verb of `stockmesh-finance` that succeeds.
+    /// Runs a verb of `stockmesh-finance` that must succeed.
     pub async fn finance(&self, words: &[&str]) -> Value {
         self.run("finance", &self.finance, words, None).await.expect(words)
     }

@@ -1,5 +1,5 @@
-//! Documents from end to end, typed at command lines: items and purchase orders from files, an announced receipt that comes
-//! short and damaged, a transfer, refunds; and the books after all of it.
+//! Documents from end to end, through the command lines: items and purchase orders from files, an announced receipt that arrives short and damaged, a
+//! transfer, and refunds. The books are checked afterwards.
 
 use std::path::PathBuf;
 
@@ -27,7 +27,7 @@ const ORDERS: &str = "purchase_order,supplier,node,expected_date,item,units,cost
 PO-17,S-1,store-1,2030-01-15,MUG-1,24,60.00
 PO-17,S-1,store-1,2030-01-15,TEA-1,24,72.00
 ";
-/// An item that is not in the catalog, a number that is none, a supplier that changes within the order.
+/// An item that is not in the catalog, an invalid number, and a supplier that changes within the order.
 const BAD_ORDERS: &str = "purchase_order,supplier,node,expected_date,item,units,cost
 PO-17,S-1,store-1,2030-01-15,NOBODY,24,60.00
 PO-17,S-1,store-1,2030-01-15,MUG-1,many,1.00
@@ -58,7 +58,7 @@ async fn documents_go_from_files_to_shelves_and_into_the_books() {
     assert!(complaints.is_empty(), "nothing went wrong, and logs complain: {complaints:#?}");
 }
 
-/// The center's till may give up to 10.00 a day back without asking.
+/// The center's till may refund up to 10.00 a day without asking.
 async fn refunds_may_be_paid_offline(world: &mut World) {
     let name = world.network.process_of_node("dc-1").expect("dc-1 is hosted").to_owned();
     let config = world.network.dir().join("config").join(format!("{name}.toml"));
@@ -300,7 +300,7 @@ async fn refunds_are_decided_once(world: &World, desk: &Desk) {
     );
 }
 
-/// `bean-check`, where it is installed.
+/// Runs `bean-check` on the books, if it is installed.
 async fn a_tool_that_is_not_ours_accepts_them(world: &World, desk: &Desk) {
     let path = world.network.dir().join("books.beancount").display().to_string();
     desk.finance(&["export", "--format", "beancount", "--out", &path]).await;
@@ -310,7 +310,7 @@ async fn a_tool_that_is_not_ours_accepts_them(world: &World, desk: &Desk) {
     }
 }
 
-/// A backup is taken while the group runs, holds what was committed, and is refused when a byte of it differs.
+/// A backup taken while the group runs holds all committed work. It is refused if a single byte is changed.
 async fn a_backup_holds_all_of_it(world: &World, desk: &Desk) {
     let path = world.network.dir().join("group.backup");
     let name = path.display().to_string();
@@ -377,7 +377,7 @@ async fn prices_are_checked_before_the_first_is_set(world: &World, desk: &Desk) 
     assert_eq!(desk.coordinator(&["bid-price", "import", &path]).await["prices"], 1);
 }
 
-/// A payout of more lines than a document may have comes to one amount at the bank, and rows of a journal that say the same are added up.
+/// A payout with more lines than a document allows still gives one amount at the bank. Journal rows that say the same are summed.
 async fn long_files_become_documents_of_finance(world: &World, desk: &Desk) {
     let today = BusinessDate::from_days(stockmesh_service::clock::now_ms() / 86_400_000).to_string();
     let entity = world.network.layout().legal_entity.to_string();

@@ -135,7 +135,8 @@ async fn people_do_what_their_roles_say_where_they_say_it() {
     assert_eq!(reason_of(&refused).as_deref(), Some("NOT_ALLOWED"), "{refused:?}");
 }
 
-/// Reads of dc-1 that look at the id of a document before they look at the caller: refused as well, each by its name.
+/// Tries the reads at dc-1 that check a document's id before they check the caller. They must be refused too. Returns each refusal with the read's
+/// name.
 async fn refused_reads(channel: &Channel) -> Vec<(&'static str, Status)> {
     let (node, order_id) = ("dc-1".to_owned(), "O-1".to_owned());
     let mut work = FulfillmentServiceClient::new(channel.clone());

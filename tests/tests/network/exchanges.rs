@@ -1,4 +1,4 @@
-//! Exchanges with real processes: the refund of the old goods pays for the new ones, and the desk takes or pays back the difference.
+//! Exchanges with real processes: the refund for the old goods pays for the new goods, and the desk collects or refunds the difference.
 
 use serde_json::Value;
 use stockmesh_proto::common::v1::{Order, PaymentTerms};
@@ -24,7 +24,7 @@ async fn sold(world: &World, desk: &Desk, id: &str) {
     money(desk, id, [2_400, 0]).await;
 }
 
-/// Waits until so much of an order is captured and refunded, and nothing is owed.
+/// Waits until an order's captured and refunded amounts equal `expected`, and nothing is owed.
 async fn money(desk: &Desk, id: &str, expected: [i64; 2]) {
     eventually(&format!("money of {id}"), || async {
         let said = desk.try_office(&["payment", "show", id]).await;

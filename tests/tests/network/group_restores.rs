@@ -23,7 +23,7 @@ fn config_of(world: &World, replica: u32) -> PathBuf {
     world.network.dir().join("config").join(format!("coordinator-{replica}.toml"))
 }
 
-/// Runs a verb of the coordinator that asks nobody.
+/// Runs a verb of the coordinator that contacts no service.
 fn offline(words: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_stockmesh-services"));
     command.args(["service", "coordinator"]).args(words).output().unwrap()
@@ -41,7 +41,7 @@ async fn ship_all(world: &World, order_id: &str, units: i64) {
     world.wait_until_order(order_id, OrderState::Shipped).await;
 }
 
-/// The same while only the distribution center is there.
+/// Like `ship_all`, while only the distribution center is up.
 async fn ship_from_dc(world: &World, order_id: &str) {
     let task = eventually("the distribution center has the work", || async {
         let tasks = world.clients.all_tasks("dc-1", false).await.expect("tasks are listed");
@@ -91,7 +91,7 @@ async fn lose_the_group(world: &mut World) {
     }
 }
 
-/// Restores the first replica from the backup, and starts it. Gives what the verb said.
+/// Restores the first replica from the backup, and starts it. Returns the verb's output.
 async fn restore_the_group(world: &mut World, backup: &str) -> Value {
     let config = config_of(world, 1);
     let words = ["cluster", "restore", "--file", backup, "--config", config.to_str().unwrap(), "--output", "json"];
@@ -107,7 +107,7 @@ async fn status(desk: &Desk) -> Value {
     desk.coordinator(&["cluster", "restore-status"]).await
 }
 
-/// Waits until the restored group waits for nothing.
+/// Waits until the restored group has nothing left to wait for.
 async fn restored(desk: &Desk) {
     eventually("every report is in", || async {
         let status = status(desk).await;

@@ -9,11 +9,11 @@ use serde_json::Value;
 use crate::site::{FINANCE, NODES, Programs, Site, replica};
 use crate::world::eventually;
 
-/// Releases that there are images of.
+/// Releases that have images.
 const RELEASES: [&str; 1] = ["a2b3cba"];
-/// A replica that never stands for election: it says what its folder holds, and adds nothing to it.
+/// Settings for a replica that never stands for election. It reports its folder's contents, and adds nothing to them.
 const QUIET: &str = "tick_ms = 10000\nelection_ticks = 1000";
-/// Figures that differ at another address, or on another day: dates of shipments that nobody collected, entries that end a day.
+/// Figures that vary with the address or the day: dates of uncollected shipments, and end-of-day entries.
 const CHANGING: [&str; 9] = [
     "address",
     "archived_bytes",
@@ -30,7 +30,7 @@ fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("images")
 }
 
-/// A file of the network that the images are of.
+/// A file of the network from which the images were taken.
 pub fn file(name: &str) -> String {
     std::fs::read_to_string(folder().join(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
@@ -49,7 +49,7 @@ fn unpack(from: &Path, to: &Path) {
     }
 }
 
-/// A network of this build whose folders are those of the image; nothing runs yet.
+/// A network of this build on the image's folders. Nothing runs yet.
 fn unpacked(release: &str) -> Site {
     let site = Site::new(1, Programs::OfToday);
     unpack(&folder().join(release).join("data"), &site.path(""));
@@ -68,7 +68,7 @@ fn answer(release: &str, name: &str) -> Value {
     serde_json::from_str(&file(&format!("{release}/answers/{name}.json"))).unwrap()
 }
 
-/// Finds values that an answer lacks of an earlier one, or states differently; additions are welcome.
+/// Finds values of an earlier answer that are now missing or different. Additions are allowed.
 fn differences(before: &Value, now: &Value, at: &str, found: &mut Vec<String>) {
     match (before, now) {
         (Value::Object(before), Value::Object(now)) => {

@@ -1,11 +1,11 @@
-//! Files of another shop and its payment provider, by the command lines that people use: orders are placed once, and the payout clears them.
+//! Imports the files of another shop and its payment provider through the command lines. Orders are placed once, and the payout clears them.
 
 use serde_json::Value;
 
 use crate::desk::{Desk, rows};
 use crate::world::{World, create_items, eventually};
 
-/// A sample of the package that reads it, some time ago: no order is placed ahead of the clock.
+/// Copies a sample from `proto/formats`, with its dates moved into the past so that no order is ahead of the clock.
 fn sample(world: &World, name: &str) -> String {
     let path = format!("{}/../proto/formats/samples/{name}", env!("CARGO_MANIFEST_DIR"));
     let text = std::fs::read_to_string(path).unwrap().replace("2026-12-", "2025-06-");

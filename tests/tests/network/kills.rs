@@ -16,8 +16,8 @@ use crate::world::{NODES, STORE_RESERVE, World, balance, eventually, place, ship
 const ITEM: &str = "MUG-1";
 /// Units received at the center and the store.
 const RECEIVED: [i64; 2] = [5000, 500];
-/// Orders that must be acknowledged while one process is away, and again after it is back; another number in each round, so that
-/// kills meet other moments.
+/// Orders that must be acknowledged while one process is down, and again after it is back. The number differs by round, so that kills land at
+/// different moments.
 const ORDERS_PER_STEP: [usize; 3] = [8, 3, 1];
 
 /// Orders and shipments that the services acknowledged.
@@ -44,7 +44,7 @@ async fn place_orders(clients: Clients, done: Arc<Acknowledged>) {
     }
 }
 
-/// Ships all work of one node; a request is repeated as it is until it is answered.
+/// Ships all work of one node. Each request is repeated unchanged until it is answered.
 async fn ship_everything(clients: Clients, node: &'static str, done: Arc<Acknowledged>) {
     while !done.everything_shipped.load(Ordering::Relaxed) {
         for task in clients.all_tasks(node, true).await.expect("tasks are listed in the end") {
@@ -86,7 +86,7 @@ impl Work {
         Self { done, placing, shipping }
     }
 
-    /// Ends placing, lets everything ship, and compares what all parts say.
+    /// Stops placing orders, lets everything ship, and compares the records of all services.
     async fn end(self, world: &mut World) {
         let Self { done, placing, shipping } = self;
         done.enough_placed.store(true, Ordering::Relaxed);
@@ -163,7 +163,7 @@ async fn a_leader_that_hangs_is_replaced_and_does_no_harm_when_it_goes_on() {
     work.end(&mut world).await;
 }
 
-/// Every acknowledged order is there once, whole, and ships; no other order is.
+/// Every acknowledged order exists once, is complete, and ships. No other order exists.
 async fn orders_are_shipped(world: &World, done: &Acknowledged) {
     let acknowledged = done.orders.lock().unwrap().clone();
     eventually("every acknowledged order is shipped", || async {

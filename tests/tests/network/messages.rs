@@ -28,7 +28,7 @@ async fn place(world: &World, order: Order, email: &str) -> String {
     world.clients.desk().call(place).await.expect("the desk takes the order").customer_id
 }
 
-/// The mail with a subject, as its reader has it.
+/// The mail with this subject, as its recipient sees it.
 async fn mail(world: &World, subject: &str) -> String {
     let folder = world.network.dir().join(config::MAILS);
     eventually(subject, || async {
@@ -42,7 +42,7 @@ async fn mail(world: &World, subject: &str) -> String {
     .await
 }
 
-/// Text between two others.
+/// The text between `before` and `after`.
 fn between<'a>(text: &'a str, before: &str, after: &str) -> &'a str {
     let rest = text.split_once(before).unwrap_or_else(|| panic!("{before} is not in {text}")).1;
     rest.split(after).next().unwrap().trim()
@@ -127,7 +127,7 @@ async fn a_customer_follows_the_link_of_a_mail_and_starts_a_return() {
     assert!(errors.is_empty(), "{errors:#?}");
 }
 
-/// Sets the goods of an order aside without a code of the store's own; gives the pickup.
+/// Stages the goods of an order without a pickup code from the store. Returns the pickup.
 async fn stage(world: &World, order_id: &str) -> Result<String, Status> {
     let request = &StagePickupRequest {
         node: "store-1".into(),

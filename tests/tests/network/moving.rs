@@ -1,4 +1,5 @@
-//! Moving in with real processes: the sample folder with a mistake, mended, booked by a command whose desk is killed meanwhile, and approved.
+//! Migrating a shop, with real processes. A mistake in the sample folder is fixed, the folder is booked by a command whose desk is killed midway, and
+//! the move is approved.
 
 use std::path::Path;
 
@@ -13,9 +14,9 @@ use stockmesh_types::PrincipalKind;
 use crate::desk::{Desk, rows};
 use crate::world::{STORE_RESERVE, World, balance, eventually};
 
-/// Files of the page that tells people how to move in.
+/// Sample files of the migration guide.
 const SAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/move-in");
-/// Whoever moves a whole shop in.
+/// Roles of a person who migrates a whole shop.
 const ROLES: &str = "merchandiser buyer store-manager customer-service controller";
 /// Rows after which the desk is killed.
 const SOME: u64 = 9;
@@ -27,7 +28,7 @@ async fn booked(world: &World) -> u64 {
     world.clients.desk().call(ask).await.map_or(0, |answer| answer.booked_rows)
 }
 
-/// Totals whose books differ from the files.
+/// Totals that differ between the books and the files.
 fn off(rehearsed: &Value) -> Vec<&Value> {
     let totals = rows(rehearsed, "totals").iter();
     totals.filter(|total| total["books_now"] != "" && total["books_now"] != total["files"]).collect()

@@ -1,4 +1,4 @@
-//! The office reaches the sites: badges for people of a store, and decisions about what waits there for a second person.
+//! The office reaches the sites: it issues badges for a store's staff, and decides on requests that wait there for a second person.
 
 use std::path::Path;
 
@@ -28,7 +28,7 @@ async fn badges(world: &World, caller: &str, node: &str) -> Result<FetchBadgesRe
     desk.call(|channel| async move { SiteServiceClient::new(channel).fetch_badges(request.clone()).await }).await
 }
 
-/// Whether a file of a node's badges has a text.
+/// Whether a node's badge file contains a text.
 fn knows(folder: &Path, node: &str, text: &str) -> bool {
     let files = [format!("{node}.badges"), format!("{node}.badges-wal")].map(|name| std::fs::read(folder.join(name)));
     let mut bytes = files.iter().flatten();

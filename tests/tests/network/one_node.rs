@@ -1,4 +1,4 @@
-//! One node at full speed: killed again and again at work, and a week without its links.
+//! One node at full speed: killed repeatedly under load, and cut off from its links for a week.
 //!
 //! Full runs: `cargo test --release -p stockmesh-tests --test network one_node -- --ignored --nocapture`.
 
@@ -21,7 +21,7 @@ const STORE: &str = "store-1";
 const COST_MINOR: i64 = 250;
 const PRICE_MINOR: i64 = 1_000;
 const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
-/// Tills and people at once.
+/// Concurrent tills and people.
 const CALLERS: usize = 32;
 
 fn line(item: &str, quantity: i64) -> CounterSaleLine {
@@ -73,7 +73,7 @@ async fn sell(
     node.call(|channel| async move { CounterServiceClient::new(channel).sell(request.clone()).await }).await
 }
 
-/// `kill -9` of the node while tills report sales: it opens each time, with everything that it acknowledged, and nothing twice.
+/// `kill -9` of the node while tills report sales. The node reopens each time, with everything that it acknowledged and no duplicates.
 async fn kills(rounds: usize) {
     const ITEM: &str = "MUG-1";
     const RECEIVED: i64 = 10_000_000;
@@ -151,7 +151,7 @@ impl Gone {
     }
 }
 
-/// One till: some sales ask first, others have happened, some of them days ago.
+/// Runs one till. Some sales ask the node first; others are reported after the fact, some of them days late.
 async fn till(clients: Clients, gone: Arc<Gone>, sales: usize) {
     loop {
         let n = gone.next_sale.fetch_add(1, Ordering::Relaxed);
@@ -171,7 +171,7 @@ async fn till(clients: Clients, gone: Arc<Gone>, sales: usize) {
     }
 }
 
-/// The store sells and ships granted work while coordinator and finance are away; then both catch up, each fact once.
+/// The store sells, and ships granted work, while coordinator and finance are down. Both then catch up, and apply each fact once.
 async fn week_offline(sales: usize, orders: usize) {
     let reserve = 2 * sales as i64 / EARLY as i64;
     let mut world = World::start_keeping(reserve).await;

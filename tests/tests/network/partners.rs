@@ -1,5 +1,5 @@
-//! A warehouse that only exchanges files, with real processes: it gets shipping orders, and its files become commands of the node that stands for it. A folder
-//! brings other documents as well.
+//! A warehouse that only exchanges files, with real processes. It receives shipping orders, and its files become commands of the node that represents
+//! it. A partner's folder can deliver other documents as well.
 
 use std::path::{Path, PathBuf};
 
@@ -65,7 +65,7 @@ fn warehouse(world: &World) -> String {
     )
 }
 
-/// Adds to the desk's settings; it starts anew.
+/// Adds to the desk's settings, and restarts the desk.
 async fn add_settings(world: &mut World, settings: &str) {
     let path = world.network.dir().join("config").join("desk.toml");
     let before = std::fs::read_to_string(&path).unwrap();
@@ -79,7 +79,7 @@ async fn change_settings(world: &mut World, text: &str) {
 }
 
 impl Folders {
-    /// Folders of a partner, which are there.
+    /// Creates a partner's folders.
     fn make(world: &World, name: &str) -> Self {
         let folder = world.network.dir().join(name);
         let (from, to) = (folder.join("from"), folder.join("to"));
@@ -89,7 +89,7 @@ impl Folders {
         Self { from, to }
     }
 
-    /// Describes a partner in the desk's settings, which starts anew.
+    /// Adds a partner to the desk's settings, and restarts the desk.
     async fn describe(world: &mut World, name: &str, settings: &str) -> Self {
         let folders = Self::make(world, name);
         let Self { from, to } = &folders;
@@ -103,14 +103,14 @@ impl Folders {
         Self::describe(world, "np", &settings).await
     }
 
-    /// Brings a file, as careful partners do: under another name until it is whole.
+    /// Delivers a file as careful partners do: under a temporary name until the file is complete.
     fn bring(&self, name: &str, text: &str) {
         let partial = self.from.join(format!("{name}.part"));
         std::fs::write(&partial, text).unwrap();
         std::fs::rename(partial, self.from.join(name)).unwrap();
     }
 
-    /// The first file for the partner with a text.
+    /// Returns the first file for the partner that contains `text`.
     async fn gets(&self, text: &str) -> String {
         eventually(&format!("they get {text}"), || async {
             let all = files(&self.to);
@@ -120,7 +120,7 @@ impl Folders {
     }
 }
 
-/// A file that a partner brought, once it is dealt with.
+/// Returns the record of a partner's file, once the file is processed.
 async fn outcome(desk: &Desk, name: &str) -> Value {
     eventually(&format!("{name} is dealt with"), || async {
         let listed = desk.try_office(&["partner", "files", "--limit", "100"]).await;

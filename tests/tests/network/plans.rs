@@ -1,5 +1,5 @@
-//! A plan from end to end, typed at command lines: proposals from what the coordinator knows and two files, approved
-//! once, shipped and received; and a second plan without proposals.
+//! A transfer plan from end to end, through the command lines. Proposals come from the coordinator's data and two files. They are approved once,
+//! shipped and received. A second plan then has no proposals.
 
 use serde_json::{Value, json};
 

@@ -1,5 +1,5 @@
-//! Stock for the counter of a store: the coordinator's policy by kind of node, class of item and stock key holds at the node, and a sale
-//! beyond it calls back units that no order holds.
+//! Stock kept for a store's counter. The node obeys the coordinator's policy, which is set by node kind, item class and stock key. A sale beyond that
+//! stock recalls units that no order holds.
 
 use stockmesh_proto::common::v1::{ItemAttributes, NodeKind, Tender};
 use stockmesh_proto::coordinator::v1::grant_policy_service_client::GrantPolicyServiceClient;
@@ -53,7 +53,7 @@ async fn sell(world: &World, units: i64) -> Result<SellResponse, Status> {
     sold.await
 }
 
-/// The node and the coordinator agree on the rights of an item; `open` units of it are at work.
+/// Waits until the node and the coordinator agree on the rights of an item. `open` units are in open allocations.
 async fn agree(world: &World, item: &str, available: i64, open: i64) {
     world.wait_until_available(item, available).await;
     eventually(&format!("{STORE} knows it of {item}"), || async {

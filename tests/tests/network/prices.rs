@@ -14,7 +14,7 @@ use crate::world::{NODES, STORE_RESERVE, World, eventually, price, web_order};
 
 const MUG: &str = "MUG-1";
 
-/// A network whose price list binds, with a counter in its store.
+/// A network that enforces its price list, with a counter in its store.
 async fn governed() -> World {
     let mut layout = Layout::european();
     layout.nodes.retain(|node| NODES.contains(&node.node.as_str()));
@@ -41,14 +41,14 @@ async fn governed() -> World {
     World { network, clients }
 }
 
-/// An order of two mugs, at so much for each without tax.
+/// An order of two mugs at `net_minor` each, before tax.
 fn mugs(order_id: &str, net_minor: i64) -> Order {
     let mut order = web_order(order_id, &[(MUG, 2)]);
     order.lines[0].price = Some(price(2, net_minor));
     order
 }
 
-/// Imports a price list of these rows, and gives the change.
+/// Imports a price list of these rows, and returns the change.
 async fn import(world: &World, desk: &Desk, rows: &str, more: &[&str]) -> Value {
     let file = world.network.dir().join("prices.csv");
     std::fs::write(&file, format!("item,price,from_quantity,tax_percent\n{rows}")).expect("a file is written");

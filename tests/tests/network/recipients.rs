@@ -80,7 +80,7 @@ async fn waiting(world: &World) -> Vec<String> {
     found.pickups.into_iter().map(|pickup| pickup.recipient_name).collect()
 }
 
-/// Files below a folder that hold a text. Services go on: a folder may be gone again.
+/// Finds the files below a folder that contain a text. The services keep running, so a folder may vanish during the search.
 fn files_with(folder: &Path, text: &str) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {

@@ -1,5 +1,5 @@
-//! A node with an old store, restored from a copy or a backup, or with none after the loss of its disk. Its later work
-//! is taken from finance, a new epoch begins, nothing ships twice, and rights and books agree.
+//! Recovery of a node whose store is old (restored from a copy or a backup) or lost with its disk. The node's later work is taken from finance, and a
+//! new epoch begins. Nothing ships twice, and rights and books agree.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -86,13 +86,13 @@ struct Before {
     books: Vec<AccountBalance>,
 }
 
-/// Records stock and books, once everybody knows everything.
+/// Records stock and books, once all services have caught up.
 async fn before(world: &World, node: &str) -> Before {
     world.settle().await;
     Before { level: world.level(node, ITEM).await, books: world.trial_balance().await }
 }
 
-/// Has a node that waits for it recover, until people are to audit.
+/// Starts the recovery of a waiting node, and runs it up to the manual audit.
 async fn begin(world: &World, node: &str) -> GetRecoveryResponse {
     let waiting = recovery(world, node).await;
     assert_eq!(waiting.stage(), RecoveryStage::Waiting, "{waiting:?}");
@@ -119,7 +119,7 @@ async fn begin(world: &World, node: &str) -> GetRecoveryResponse {
     audited
 }
 
-/// People count what is on the shelf, and open the node; returns by how much the count differed.
+/// Counts the shelf and opens the node, as staff would. Returns the count's difference.
 pub async fn count_and_open(world: &World, node: &str, on_the_shelf: i64) -> i64 {
     let cluster = world.clients.node(node).unwrap().clone();
     let request = AuditStockRequest {
@@ -150,7 +150,7 @@ pub async fn count_and_open(world: &World, node: &str, on_the_shelf: i64) -> i64
     difference
 }
 
-/// A recovery as people do it, from WAITING until the node is open, when finance had heard everything.
+/// Runs a recovery as staff would, from WAITING until the node is open. Finance must have received all of the node's entries.
 async fn recover(world: &World, node: &str, before: &Before) {
     let audited = begin(world, node).await;
     assert_eq!(audited.lost_from_seq, 0);
@@ -161,7 +161,7 @@ async fn recover(world: &World, node: &str, before: &Before) {
     assert_eq!(count_and_open(world, node, before.level.on_hand).await, 0);
 }
 
-/// Open work goes on, each unit leaves once; rights, books and the fold of the feed agree.
+/// Checks that open work continues and each unit ships once. Rights, books and the fold of the feed must agree.
 async fn goes_on(world: &World, node: &str, before: &Before, open: i64) {
     ship_order(world, "OPEN", open).await;
     world.place(&web_order("AFTER", &[(ITEM, 1)])).await.unwrap();

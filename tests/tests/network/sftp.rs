@@ -22,7 +22,7 @@ const USER: &str = "exampleshop";
 /// Entries of a folder in one answer.
 const SOME: usize = 2;
 
-/// The server; it ends with this.
+/// The server, which stops when this value is dropped.
 pub struct Server {
     port: u16,
     host_key: String,
@@ -83,7 +83,7 @@ impl Server {
         &self.host_key
     }
 
-    /// How often somebody wanted to sign in.
+    /// Number of sign-in attempts.
     pub fn asked(&self) -> u32 {
         self.asked.load(Ordering::Relaxed)
     }
@@ -239,7 +239,7 @@ impl russh_sftp::server::Handler for Folder {
         done(id, std::fs::create_dir(self.at(&path)))
     }
 
-    /// Version 3 of the protocol renames over no other file.
+    /// In version 3 of the protocol, a rename never overwrites a file.
     async fn rename(&mut self, id: u32, from: String, to: String) -> Result<Status, StatusCode> {
         let (from, to) = (self.at(&from), self.at(&to));
         if to.exists() { Err(StatusCode::Failure) } else { done(id, std::fs::rename(from, to)) }

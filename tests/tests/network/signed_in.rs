@@ -1,5 +1,4 @@
-//! A store's people get the answer that the access table prescribes from every method, whether they sign in at the desk or use a
-//! certificate.
+//! Every method answers a store's staff as the access table prescribes, whether they sign in at the desk or use a certificate.
 
 use stockmesh_proto::desk::v1::CreateAccountRequest;
 use stockmesh_proto::desk::v1::account_service_client::AccountServiceClient;
@@ -24,7 +23,7 @@ const SERVICES: [(&str, ServiceKind); 3] = [
     ("stockmesh.desk.v1.", ServiceKind::Desk),
 ];
 
-/// Gives a person an account, and signs them in; gives the header with their cookie.
+/// Creates an account for a person, and signs them in. Returns the header with their cookie.
 async fn sign_in(world: &World, name: &str, role: &str) -> String {
     let (roles, password) = (vec![role.to_owned()], PASSWORD.to_owned());
     let request = &CreateAccountRequest { name: name.to_owned(), roles, password, ..Default::default() };

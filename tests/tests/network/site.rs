@@ -1,4 +1,4 @@
-//! A network whose folders and programs a test chooses: images of earlier releases, and their programs beside today's.
+//! A network whose folders and programs a test chooses. It can run images and programs of earlier releases beside this build.
 //!
 //! All requests go through command lines, as people use them.
 
@@ -97,12 +97,12 @@ pub struct Site {
     running: BTreeMap<String, Child>,
     /// Programs from which processes are started next.
     pub programs: Programs,
-    /// Programs that ask them.
+    /// Programs that run the client verbs.
     pub verbs: Programs,
 }
 
 impl Site {
-    /// Writes configuration and certificates for so many replicas, finance and [`NODES`]; nothing runs yet.
+    /// Writes configuration and certificates for `replicas` replicas, finance and [`NODES`]. Nothing runs yet.
     pub fn new(replicas: u64, programs: Programs) -> Self {
         let folder = tempfile::Builder::new().prefix("stockmesh-site-").tempdir().expect("a folder");
         let mut names: Vec<String> = (1..=replicas).map(replica).collect();
@@ -235,7 +235,7 @@ impl Site {
         log.lines().filter(of_level).map(str::to_owned).collect()
     }
 
-    /// A verb that asks a process as a person, whatever comes of it.
+    /// Runs a verb against a process as `person`. The verb may fail.
     pub async fn ask_as(&self, person: &str, name: &str, words: &[&str]) -> Said {
         let certs = self.path("certs");
         let mut command = self.verbs.command(service_of(name));
@@ -255,7 +255,7 @@ impl Site {
         self.ask_as(PEOPLE[0], name, words).await
     }
 
-    /// A verb that succeeds.
+    /// Runs a verb that must succeed.
     pub async fn tell_as(&self, person: &str, name: &str, words: &[&str]) -> Value {
         let said = self.ask_as(person, name, words).await;
         assert!(said.done(), "{name} {words:?} as {person}: {}", said.complaint);
@@ -266,7 +266,7 @@ impl Site {
         self.tell_as(PEOPLE[0], name, words).await
     }
 
-    /// A verb that asks files, and nobody else.
+    /// Runs a verb that works on files, and contacts no service.
     pub async fn offline(&self, service: &str, words: &[&str]) -> Said {
         let mut command = self.verbs.command(service);
         Said::of(&command.args(words).stdin(Stdio::null()).output().await.expect("a verb runs"))

@@ -28,7 +28,7 @@ fn paper(world: &World, name: &str) -> String {
     std::fs::read_to_string(world.network.dir().join(name)).expect("a paper was printed")
 }
 
-/// Opening stock: pots up to the most that a node can have, phones with their numbers, then ten pots more.
+/// Opening stock: pots up to a node's maximum, phones with their serial numbers, then ten more pots.
 fn opening(pots: i64) -> String {
     let mut text = "item,quantity,cost,serials\n".to_owned();
     writeln!(text, "POT-1,{pots},1.00,").expect("text grows");
@@ -216,7 +216,7 @@ async fn a_till_says_what_the_customer_pays(desk: &Desk) {
     }
 }
 
-/// The last of the day: nobody is left who could give units back.
+/// Runs last, because it stops the coordinator: no service is left to give units back.
 async fn a_till_that_sold_nothing_says_so(world: &mut World, desk: &Desk) {
     for (name, kind, ..) in world.network.addresses() {
         if kind == ServiceKind::Coordinator {

@@ -1,4 +1,4 @@
-//! Files of a store's tills: late, overlapping and in any order. The books come out as if each had come at once.
+//! A store's till files arrive late, overlapping and in any order. The books come out as if each file had arrived on time.
 
 use serde_json::json;
 

@@ -1,7 +1,7 @@
-//! A whole network goes from the release before to this build and back, process by process, in the order of `deploy/operations.md`.
-//! Between any two steps it does a day's business, and replicas of both programs hold the same state.
+//! Upgrades a whole network from the previous release to this build and back, process by process, in the order of `deploy/operations.md`. Between any
+//! two steps, the network does a day's business, and replicas of both versions must hold the same state.
 //!
-//! `tests/released_programs.sh` builds the programs, and its head says how they are used.
+//! `tests/released_programs.sh` builds the programs; its header explains how to use them.
 
 use std::path::PathBuf;
 
@@ -150,7 +150,7 @@ impl Upgrade {
         .await;
     }
 
-    /// All replicas hold the same state, stores are whole, and the books know of everything.
+    /// Checks that all replicas hold the same state, the stores are intact, and the books are up to date.
     async fn settled(&self, n: usize) {
         let alike = |status: &Value| {
             let seen: Vec<_> = status

@@ -27,7 +27,7 @@ use tonic::Status;
 pub const NODES: [&str; 2] = ["dc-1", "store-1"];
 /// Units of each stock key that the store keeps for its counter.
 pub const STORE_RESERVE: i64 = 6;
-/// Longest wait for anything: machines of a CI are slow.
+/// Longest wait for anything. CI machines are slow.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A network that is kept, with its logs, when its test fails.
@@ -41,7 +41,7 @@ impl World {
         Self::start_keeping(STORE_RESERVE).await
     }
 
-    /// The store keeps so many units of each item for its counter.
+    /// Starts a network whose store keeps `reserve` units of each item for its counter.
     pub async fn start_keeping(reserve: i64) -> Self {
         Self::start_as(reserve, false, false).await
     }
@@ -51,7 +51,7 @@ impl World {
         Self::start_as(STORE_RESERVE, true, false).await
     }
 
-    /// With a desk that gets labels from a simulated carrier.
+    /// Starts a network with a desk that gets labels from a simulated carrier.
     pub async fn start_with_carrier() -> Self {
         Self::start_as(STORE_RESERVE, true, true).await
     }
@@ -80,13 +80,13 @@ impl World {
         Self { network, clients }
     }
 
-    /// Items in the catalog, both nodes registered, every item ranged at both.
+    /// Adds the items to the catalog, registers both nodes, and ranges every item at both.
     pub async fn master_data(&self, items: &[&str]) {
         self.clients.create_items(create_items(items)).await.expect("items are created");
         self.register(items).await;
     }
 
-    /// Both nodes registered, every item ranged at both.
+    /// Registers both nodes, and ranges every item at both.
     pub async fn register(&self, items: &[&str]) {
         for node in &self.network.layout().nodes {
             let registration = node.registration(&self.network.layout().legal_entity);
@@ -168,13 +168,13 @@ impl World {
         levels.into_iter().find(|level| level.stock_key == Some(key_of(item))).unwrap_or_default()
     }
 
-    /// Waits until every node's feed has reached the coordinator and finance, the coordinator's has reached nodes and finance, and nothing
-    /// is in suspense.
+    /// Waits until all feeds are delivered and nothing is in suspense. Each node's feed must reach the coordinator and finance; the coordinator's
+    /// feed must reach the nodes and finance.
     pub async fn settle(&self) {
         self.settle_within(PATIENCE).await;
     }
 
-    /// The same, with more patience.
+    /// Like `settle`, with a longer timeout.
     pub async fn settle_within(&self, patience: Duration) {
         eventually_within(patience, "every feed has reached everyone", || async {
             let nodes = answered("nodes", || self.clients.all_nodes()).await;
@@ -265,7 +265,7 @@ pub fn balance(balances: &[AccountBalance], account: &str) -> i64 {
     matching.map(|one| one.debit_minor - one.credit_minor).sum()
 }
 
-/// Tries until `attempt` succeeds, with patience; tells the last failure otherwise.
+/// Retries `attempt` until it succeeds. On timeout, reports the last failure.
 pub async fn eventually<T, F, Fut>(what: &str, attempt: F) -> T
 where
     F: FnMut() -> Fut,
@@ -274,7 +274,7 @@ where
     eventually_within(PATIENCE, what, attempt).await
 }
 
-/// The same, with more patience.
+/// Like `eventually`, with a longer timeout.
 pub async fn eventually_within<T, F, Fut>(patience: Duration, what: &str, mut attempt: F) -> T
 where
     F: FnMut() -> Fut,
@@ -290,7 +290,7 @@ where
     }
 }
 
-/// Asks a network that may be busy, and gives its answer.
+/// Asks a network that may be busy, and returns its answer.
 async fn answered<T, F, Fut>(what: &str, ask: F) -> T
 where
     F: Fn() -> Fut,
