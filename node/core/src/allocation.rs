@@ -13,7 +13,7 @@ use stockmesh_proto::feed::v1::ShipmentPlan;
 use stockmesh_proto::node::v1::{Task, TaskState};
 use stockmesh_types::{AllocationId, LogTime, OrderId, Quantity, StockKey};
 
-/// One allocation. Everybody reads its [`Record`]; only the verbs of this module write it.
+/// One allocation. Its [`Record`] is readable everywhere; only this module's methods write it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Allocation(Record);
 
@@ -55,40 +55,40 @@ pub struct Record {
     pub lost: Quantity,
     /// Destination.
     pub ship_to: Option<common::Place>,
-    /// When the node took it on.
+    /// When the node accepted the allocation.
     pub accepted_time: LogTime,
-    /// Its place in the order in which work was taken on, from 1.
+    /// Position in acceptance order, from 1.
     pub number: u64,
     /// Handling.
     pub handling: Handling,
-    /// Units that customers brought back here; those that came before anything had left too.
+    /// Units that customers returned here, including returns that came before anything was shipped.
     pub returned: Quantity,
-    /// Units that left, as far as a lot or a serial number tells them apart.
+    /// Shipped units that have a lot or serial number.
     pub left_units: Vec<common::UnitGroup>,
 }
 
 /// Longest record of the units that left: an allocation must fit into one value of the store.
 const MAX_LEFT_BYTES: usize = 32 * 1024;
 
-/// How an allocation is handled, beside its progress. Written to the store as it is.
+/// Handling instructions of an allocation. Stored as is.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct Handling {
-    /// Transfer that it belongs to; empty: it is for a customer.
+    /// Transfer id; empty: the allocation is for a customer.
     #[prost(string, tag = "1")]
     pub transfer_id: String,
-    /// Node that it goes to; empty: to a customer.
+    /// Destination node; empty: a customer.
     #[prost(string, tag = "2")]
     pub destination_node: String,
     /// The customer takes a substitute.
     #[prost(bool, tag = "3")]
     pub allow_substitution: bool,
-    /// Wave that it is in; 0: none.
+    /// Wave number; 0: none.
     #[prost(uint64, tag = "4")]
     pub wave: u64,
-    /// Pickup that it is set aside for; empty: none.
+    /// Pickup that the units are staged for; empty: none.
     #[prost(string, tag = "5")]
     pub pickup_id: String,
-    /// How it is to leave; `None`: the network data does not say.
+    /// Shipment plan; `None`: the network data has none.
     #[prost(message, optional, tag = "6")]
     pub plan: Option<ShipmentPlan>,
 }
@@ -100,7 +100,7 @@ impl Handling {
         self.transfer_id.is_empty() && self.plan.as_ref().is_some_and(|plan| plan.carrier.is_empty())
     }
 
-    /// When a carrier collects it; work without such a time comes last.
+    /// The carrier's cut-off time. Work without a cut-off sorts last.
     #[must_use]
     pub fn cut_off_ms(&self) -> i64 {
         self.plan.as_ref().map(|plan| plan.cut_off_time_ms).filter(|time| *time > 0).unwrap_or(i64::MAX)
@@ -108,7 +108,7 @@ impl Handling {
 }
 
 impl Allocation {
-    /// Work as it is taken on.
+    /// A newly accepted allocation.
     #[must_use]
     pub fn taken_on(
         order_id: OrderId,
@@ -137,7 +137,7 @@ impl Allocation {
         })
     }
 
-    /// Sets destination and handling, as far as they are not known; waves and pickups are the node's own.
+    /// Sets the handling, and the destination if it is unknown. Keeps the wave and the pickup, which the node assigns.
     pub(crate) fn describe(&mut self, ship_to: Option<common::Place>, handling: Handling) {
         let Handling { wave, pickup_id, .. } = std::mem::take(&mut self.0.handling);
         self.0.handling = Handling { wave, pickup_id, ..handling };
@@ -154,20 +154,20 @@ impl Allocation {
         self.0.packed += units;
     }
 
-    /// Units leave. They were picked and packed, whether that was said before or not.
+    /// Ships units. They count as picked and packed, even if those steps were not reported.
     pub(crate) fn ship(&mut self, units: Quantity) {
         self.0.shipped += units;
         self.0.packed = self.packed.max(self.shipped);
         self.0.picked = self.picked.max(self.packed);
     }
 
-    /// Units will not leave; `lost` of them are not there.
+    /// Cancels units, of which `lost` are missing.
     pub(crate) fn cancel(&mut self, units: Quantity, lost: Quantity) {
         self.0.cancelled += units;
         self.0.lost += lost;
     }
 
-    /// Takes over totals that somebody else knows. Where more units left than that, fewer were cancelled.
+    /// Merges totals known elsewhere. The cancelled total is capped at the unshipped units.
     pub(crate) fn cancel_at_least(&mut self, cancelled: Quantity, lost: Quantity) {
         self.0.cancelled = self.cancelled.max(cancelled).min(self.quantity - self.shipped);
         self.0.lost = self.lost.max(lost).min(self.cancelled);
@@ -178,18 +178,18 @@ impl Allocation {
         self.0.returned += units;
     }
 
-    /// It is picked in a wave.
+    /// Assigns the allocation to a wave.
     pub(crate) fn join_wave(&mut self, number: u64) {
         self.0.handling.wave = number;
     }
 
-    /// It waits for a customer.
+    /// Stages the allocation for a pickup.
     pub(crate) fn set_aside(&mut self, pickup_id: &str) {
         pickup_id.clone_into(&mut self.0.handling.pickup_id);
     }
 
-    /// Notes the units that left, so that other ones are recognised when goods come back. A record beyond the limit is
-    /// dropped: then nothing is compared.
+    /// Records the shipped units, so that a return of different units is recognised. A record over the size limit is dropped, and nothing is
+    /// compared.
     pub(crate) fn note_left(&mut self, units: &[common::UnitGroup]) {
         let told = units.iter().filter(|group| !(group.lot.is_empty() && group.serials.is_empty()));
         let of_any_bin = |group: &common::UnitGroup| common::UnitGroup { bin: String::new(), ..group.clone() };
@@ -230,7 +230,7 @@ impl Allocation {
         }
     }
 
-    /// As answered to callers.
+    /// The API view.
     #[must_use]
     pub fn task(&self, id: AllocationId) -> Task {
         Task {
@@ -294,7 +294,7 @@ struct AllocationValue {
 }
 
 impl Allocation {
-    /// As the store keeps it.
+    /// Encodes the allocation for the store.
     pub(crate) fn encode(&self) -> Vec<u8> {
         value(&self.0).encode_to_vec()
     }

@@ -1,9 +1,9 @@
 //! Records that a node keeps in its store only: documents, remembered requests, closed allocations. A record is read
 //! when a command refers to it.
 //!
-//! A lookup sees every write so far, durable or not: the shell lays its open batch over its store.
+//! A lookup sees every write so far, durable or not: the shell (the I/O code around this core) overlays its open batch on the store.
 //!
-//! Must not know: an engine.
+//! Must not know: the storage engine.
 
 use stockmesh_types::{AllocationId, OrderId, RequestId};
 
@@ -69,7 +69,7 @@ impl<'a> dyn Archive + 'a {
         }
     }
 
-    /// A closed count, as answered to callers.
+    /// The API view of a closed count.
     #[must_use]
     pub fn closed_count(&self, id: CountId) -> Option<stockmesh_proto::node::v1::Count> {
         match self.change(Key::Site(Box::new(SiteKey::ClosedCount(id))))? {
@@ -78,7 +78,7 @@ impl<'a> dyn Archive + 'a {
         }
     }
 
-    /// The body of a remembered request.
+    /// The body hash of a remembered request.
     pub(crate) fn request(&self, id: RequestId) -> Option<BodyHash> {
         match self.change(Key::Request(id))? {
             Change::Request(_, body, _) => Some(body),
@@ -98,7 +98,7 @@ impl<'a> dyn Archive + 'a {
         found
     }
 
-    /// Allocations by the number under which they were taken on, after `after`: all of them, or those of one order.
+    /// Visits allocations in acceptance order, after number `after`: all allocations, or one order's.
     pub(crate) fn tasks(&self, after: u64, order: Option<&OrderId>, visit: &mut dyn FnMut(u64, AllocationId) -> bool) {
         let key = |number| match order {
             Some(order) => Key::TaskOfOrder(order.clone(), number).encode(),

@@ -3,7 +3,7 @@
 //! The counters of rights are cumulative and absolute. The coordinator may promise `outstanding = granted - returned - consumed`. The node
 //! may sell `retained = on_hand - outstanding`.
 //!
-//! Must not know: allocations one by one, requests, feeds.
+//! Must not know: individual allocations, requests, feeds.
 
 use std::ops::Deref;
 
@@ -12,7 +12,7 @@ use stockmesh_types::{Quantity, StockKey};
 
 use crate::condition::Condition;
 
-/// One cell. Everybody reads its [`Counters`]; only the verbs of this module write them.
+/// One cell. Its [`Counters`] are readable everywhere; only this module's methods write them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Cell(Counters);
 
@@ -30,7 +30,7 @@ impl From<Counters> for Cell {
     }
 }
 
-/// Counters of one cell, base units. Written to the store as they are (a protobuf message of the store's own).
+/// Counters of one cell, base units. Stored as is, in a protobuf message private to the store.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct Counters {
     /// Sellable units on hand, picked and packed ones included.
@@ -57,7 +57,7 @@ pub struct Counters {
     /// Units of accepted allocations that are neither shipped nor cancelled.
     #[prost(int64, tag = "8")]
     pub open: Quantity,
-    /// Level of the shortfall that was reported last.
+    /// The last reported shortfall.
     #[prost(int64, tag = "9")]
     pub reported_shortfall: Quantity,
     /// Cumulative units received from suppliers or at migration, in any condition.
@@ -66,7 +66,7 @@ pub struct Counters {
     /// Cumulative units sold at the counter.
     #[prost(int64, tag = "11")]
     pub sold_total: Quantity,
-    /// Units found less units lost: counts, losses, finds, short picks. Damage changes a condition and is not in it.
+    /// Units found less units lost: counts, losses, finds, short picks. Excludes damage, which only changes a condition.
     #[prost(sint64, tag = "12")]
     pub adjusted_total: Quantity,
     /// Cumulative units shipped.
@@ -81,10 +81,10 @@ pub struct Counters {
     /// Arrived, and held until a difference is decided.
     #[prost(int64, tag = "30")]
     pub in_receiving: Quantity,
-    /// When all of its sellable units were counted last, milliseconds since 1970-01-01T00:00:00Z; 0: never.
+    /// Time of the last count of all sellable units, milliseconds since 1970-01-01T00:00:00Z; 0: never.
     #[prost(int64, tag = "31")]
     pub last_counted_ms: i64,
-    /// Units sold before they were booked in: the next that come are theirs.
+    /// Units sold before they were booked in. They are deducted from the next units to arrive.
     #[prost(int64, tag = "50")]
     pub sold_ahead: Quantity,
     /// Returned units set aside to be refurbished, liquidated or sent back to the supplier.
@@ -93,11 +93,11 @@ pub struct Counters {
     /// Cumulative units received by transfer, in any condition.
     #[prost(int64, tag = "52")]
     pub transferred_in_total: Quantity,
-    /// Units that became this stock key less those that became another: kits, components, refurbished goods.
+    /// Net units converted into this stock key: kits, components, refurbished goods.
     #[prost(sint64, tag = "53")]
     pub converted_total: Quantity,
-    /// When the counter asked for units that no order holds, and had no answer yet, milliseconds since 1970-01-01T00:00:00Z; 0: it waits
-    /// for none.
+    /// Time of the counter's unanswered recall, milliseconds since 1970-01-01T00:00:00Z; 0: none is pending. A recall asks for units that no order
+    /// holds.
     #[prost(int64, tag = "54")]
     pub recall_asked_ms: i64,
 }
@@ -121,13 +121,13 @@ impl Cell {
         self.retained().min(self.on_hand).max(0)
     }
 
-    /// Limit of units that the coordinator could give back: those on hand that no order here holds.
+    /// The most units that the coordinator could give back: units on hand that no order here holds.
     #[must_use]
     pub fn recallable(&self) -> Quantity {
         (self.on_hand - self.kept()).min(self.outstanding() - self.open).max(0)
     }
 
-    /// Units that were promised away beyond what is on hand; never negative.
+    /// Units promised beyond the quantity on hand; never negative.
     #[must_use]
     pub fn shortfall(&self) -> Quantity {
         (-self.retained()).max(0)
@@ -151,7 +151,7 @@ impl Cell {
         }
     }
 
-    /// As answered to callers.
+    /// The API view.
     #[must_use]
     pub fn level(&self, key: &StockKey) -> StockLevel {
         StockLevel {
@@ -179,14 +179,14 @@ impl Cell {
         }
     }
 
-    /// The same, with another's figures where the feed of a node is silent: returned rights, times of counts and recalls.
+    /// A copy that takes from `other` the figures that a node's feed lacks: returned rights, times of counts and recalls.
     #[must_use]
     pub fn with_unsaid(&self, other: &Self) -> Self {
         let Counters { returned, last_counted_ms, recall_asked_ms, .. } = other.0;
         Self(Counters { returned, last_counted_ms, recall_asked_ms, ..self.0 })
     }
 
-    /// [`Self::flaw`] while a node recovers: rights wait for the Welcome, and a shortfall to be reported.
+    /// [`Self::flaw`] for a recovering node, whose rights wait for the Welcome and whose shortfall may be unreported.
     #[must_use]
     pub fn flaw_in_recovery(&self) -> Option<String> {
         let rights = Self(Counters { granted: self.returned + self.consumed + self.open, ..self.0 });
@@ -266,8 +266,8 @@ impl Cell {
     }
 }
 
-/// Units that come, move and leave. They are [put](Cell::put) into a condition and [taken](Cell::take) from it; the other verbs say how they
-/// came or left. [`Cell::flaw`] finds one without the other.
+/// Stock movements. Units are [put](Cell::put) into a condition and [taken](Cell::take) from it; the other methods record how they came or left.
+/// [`Cell::flaw`] detects either step without the other.
 impl Cell {
     fn counter(&mut self, condition: Condition) -> &mut Quantity {
         match condition {
@@ -304,12 +304,12 @@ impl Cell {
         self.0.customer_returned_total += units;
     }
 
-    /// Units were found; a negative number: lost.
+    /// Records found units; negative: lost units.
     pub(crate) fn correct(&mut self, difference: Quantity) {
         self.0.adjusted_total += difference;
     }
 
-    /// Units became this stock key; a negative number: another one.
+    /// Records units converted into this stock key; negative: out of it.
     pub(crate) fn convert(&mut self, units: Quantity) {
         self.0.converted_total += units;
     }
@@ -329,13 +329,13 @@ impl Cell {
         self.0.in_disposition += units;
     }
 
-    /// They wait no more.
+    /// Ends the wait of units set aside for a disposition.
     pub(crate) fn end_disposition(&mut self, units: Quantity) {
         self.0.in_disposition -= units;
     }
 
-    /// Units are sold at the counter. Gives those of them that are here, and are still to be [taken](Self::take); the others were sold
-    /// before they were booked in.
+    /// Records a counter sale. Returns the units on hand, which the caller must still [take](Self::take). The rest were sold before they were booked
+    /// in.
     pub(crate) fn sell(&mut self, units: Quantity) -> Quantity {
         let here = units.min(self.on_hand);
         self.0.sold_ahead += units - here;
@@ -343,8 +343,7 @@ impl Cell {
         here
     }
 
-    /// A sale is taken back. Gives the units that are on the shelf again, and are still to be [put](Self::put) there; the others had never
-    /// been booked in.
+    /// Reverses a sale. Returns the units that the caller must still [put](Self::put) back on the shelf. The rest were never booked in.
     pub(crate) fn unsell(&mut self, units: Quantity) -> Quantity {
         let owed = units.min(self.sold_ahead);
         self.0.sold_ahead -= owed;
@@ -352,7 +351,7 @@ impl Cell {
         units - owed
     }
 
-    /// Units that were sold before they were booked in go with the first that come. Gives their number.
+    /// Deducts units sold before they were booked in from the first units to arrive. Returns the quantity deducted.
     pub(crate) fn cover_sold_ahead(&mut self) -> Quantity {
         let owed = self.sold_ahead.min(self.on_hand);
         self.0.sold_ahead -= owed;
@@ -366,14 +365,14 @@ impl Cell {
     }
 }
 
-/// Rights to promise units, and work that rests on them.
+/// Promise rights, and the allocations that use them.
 impl Cell {
-    /// Rights granted in all.
+    /// Records the cumulative rights granted.
     pub(crate) fn grant(&mut self, granted_total: Quantity) {
         self.0.granted = granted_total;
     }
 
-    /// Rights that the coordinator gave back in all.
+    /// Records the cumulative rights that the coordinator gave back.
     pub(crate) fn take_rights_back(&mut self, returned_total: Quantity) {
         self.0.returned = self.returned.max(returned_total);
     }
@@ -383,7 +382,7 @@ impl Cell {
         self.0.recall_asked_ms = now_ms;
     }
 
-    /// The coordinator answered it.
+    /// Records that the coordinator answered the recall.
     pub(crate) fn end_recall(&mut self) {
         self.0.recall_asked_ms = 0;
     }
@@ -393,7 +392,7 @@ impl Cell {
         self.0.reported_shortfall = level;
     }
 
-    /// Work is taken on.
+    /// Adds the units of an accepted allocation.
     pub(crate) fn take_on(&mut self, units: Quantity) {
         self.0.open += units;
     }
@@ -403,13 +402,13 @@ impl Cell {
         self.0.open -= units;
     }
 
-    /// Work is done: its rights are used up, even if other units left in their place.
+    /// Fulfils allocated units. Their rights are consumed, even if a substitute was shipped.
     pub(crate) fn fulfil(&mut self, units: Quantity) {
         self.0.consumed += units;
         self.0.open -= units;
     }
 
-    /// A new epoch begins with these rights, granted and returned, and this work.
+    /// Begins a new epoch with the given granted rights, returned rights and open work.
     pub(crate) fn begin_epoch(
         &mut self,
         (granted, returned): (Quantity, Quantity),

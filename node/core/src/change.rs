@@ -1,4 +1,4 @@
-//! Typed key values: the changes of a command, and the content of a store.
+//! Typed key-value pairs: the changes of a command, and the content of a store.
 //!
 //! [`Change::encode`] and [`Change::decode`] are each other's inverse; a state is rebuilt from the decoded values alone. Values are
 //! protobuf messages private to the store, separate from the API. Fields may be added; field numbers are never reused.
@@ -30,17 +30,17 @@ pub enum Change {
     Cell(StockKey, Cell),
     /// An allocation.
     Allocation(AllocationId, Allocation),
-    /// Where an allocation stands in the order in which work was taken on.
+    /// Index of allocations in acceptance order.
     TaskNumber(u64, AllocationId),
-    /// The same among the work of its order.
+    /// Index of one order's allocations in acceptance order.
     TaskOfOrder(OrderId, u64, AllocationId),
-    /// An allocation has units left to ship; `None`: not any more, and the key is removed.
+    /// Index of allocations with units left to ship; `None` removes the key.
     OpenTask(u64, Option<AllocationId>),
-    /// Cumulative units that a recovering node was asked to cancel, and answers when it opens; `None`: answered.
+    /// Cumulative units that a recovering node was asked to cancel. The node answers when it reopens; `None`: answered.
     OpenCancellation(AllocationId, Option<Quantity>),
     /// A document.
     Document(DocumentKind, OrderId, Document),
-    /// An open thing on the way out; `None`: it is over, and the key is removed.
+    /// An open outbound record; `None` removes the key of a finished record.
     Outbound(OutboundKey, Option<OutboundValue>),
     /// A request had an effect. `answer` is encoded; it stays in the store only.
     Request(RequestId, BodyHash, Vec<u8>),
@@ -52,7 +52,7 @@ pub enum Change {
     Site(SiteChange),
 }
 
-/// A key value that can't be read: the store is damaged, or was written by a later version.
+/// An unreadable key-value pair: the store is damaged, or was written by a later version.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("value of {key:?} can't be read: {why}")]
 pub struct CorruptValue {
@@ -83,7 +83,7 @@ impl Change {
         }
     }
 
-    /// As the store keeps it: the key, and the value; `None` removes the key.
+    /// Encodes the key and the value for the store; a value of `None` removes the key.
     #[must_use]
     pub fn encode(&self) -> (Vec<u8>, Option<Vec<u8>>) {
         (self.key().encode(), self.encode_value())
@@ -110,7 +110,7 @@ impl Change {
         })
     }
 
-    /// Reads a key value. `Ok(None)` for keys that are the shell's.
+    /// Decodes a key-value pair. Returns `Ok(None)` for the shell's keys.
     ///
     /// # Errors
     /// [`CorruptValue`].
@@ -155,7 +155,7 @@ impl Change {
     }
 }
 
-/// Takes the value of a remembered request apart: body hash and encoded answer.
+/// Splits the value of a remembered request into body hash and encoded answer.
 #[must_use]
 pub fn split_request(value: &[u8]) -> Option<(BodyHash, &[u8])> {
     let (hash, answer) = value.split_first_chunk::<16>()?;
@@ -176,7 +176,7 @@ pub fn participant(node: &NodeId) -> String {
     format!("node/{node}")
 }
 
-/// The value of the keys that find an allocation.
+/// The value of an allocation's index keys.
 #[derive(Clone, Copy, PartialEq, prost::Message)]
 pub(crate) struct TaskValue {
     #[prost(uint32, tag = "1")]

@@ -138,7 +138,7 @@ pub enum Answer {
     DrawerCounted(Box<api::CountDrawerResponse>),
     /// SignDrawerCount.
     DrawerSigned(Box<api::SignDrawerCountResponse>),
-    /// HandOverPickup: the code is wrong, and so many more may be tried before it must be replaced.
+    /// HandOverPickup: the code is wrong. Holds the attempts left before the code must be replaced.
     WrongPickupCode(u32),
     /// RecallUnits.
     UnitsRecalled(api::RecallUnitsResponse),
@@ -148,13 +148,12 @@ pub enum Answer {
     StockAudited(api::AuditStockResponse),
     /// EndRecovery.
     RecoveryEnded(api::OpenNodeResponse),
-    /// ReviewGrants: more cells follow after this one; `None`: all were looked at.
+    /// ReviewGrants: the cell after which to continue; `None`: all cells were reviewed.
     GrantsReviewed(Option<stockmesh_types::StockKey>),
 }
 
 impl Answer {
-    /// As the store keeps the answer of a request: a number for its kind, then the message. Empty where no request can ask
-    /// for it again.
+    /// Encodes the answer for the store: a number for its kind, then the message. Empty if no request can ask for the answer again.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let (kind, message) = match self {
@@ -215,7 +214,7 @@ impl Answer {
         [&[kind], message.as_slice()].concat()
     }
 
-    /// Reads what [`Answer::encode`] wrote; `None` when it is damaged.
+    /// Decodes the output of [`Answer::encode`]; `None` if it is damaged.
     #[must_use]
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (kind, message) = bytes.split_first()?;
@@ -278,7 +277,7 @@ impl Answer {
     }
 }
 
-/// The answer of `SellAtCounter`, which only sells, as earlier versions remember it.
+/// Converts the answer that earlier versions stored for `SellAtCounter`, which only sells.
 fn sold_at_counter(answer: api::SellAtCounterResponse) -> api::SellResponse {
     let api::SellAtCounterResponse { sale_id, levels } = answer;
     api::SellResponse { sale_id, outcome: api::SellOutcome::Sold.into(), levels }

@@ -1,9 +1,9 @@
-//! The fold of a node's feed: stock, work and documents from its facts alone.
+//! Rebuilds stock, work and documents by folding the facts of a node's feed.
 //!
 //! Verification folds the facts and compares the result with the state that commands wrote. This reveals facts that misreport an event.
 //! Recovery folds the facts that a restored store has lost, and adopts the result.
 //!
-//! A node's feed does not have the range of items and returned rights (they are in the coordinator's feed), nor the content of bins.
+//! A node's feed lacks the content of bins. It also lacks ranged items and returned rights, which are in the coordinator's feed.
 //!
 //! Must not know: commands, where facts are stored.
 
@@ -35,7 +35,7 @@ pub trait Base {
     fn document(&self, kind: DocumentKind, id: &OrderId) -> Option<Document>;
 }
 
-/// The beginning of a feed: nothing.
+/// The empty state at the beginning of a feed.
 #[derive(Clone, Copy, Debug)]
 pub struct Nothing;
 
@@ -59,10 +59,10 @@ pub enum FoldError {
     /// It is malformed.
     #[error("a fact can't be read: {0}")]
     Malformed(Reject),
-    /// It speaks of work that was never taken on.
+    /// The entry names an allocation that was never accepted.
     #[error("a fact names allocation {0}, which the feed did not take on")]
     UnknownAllocation(AllocationId),
-    /// It is no node's fact, or one of a later version.
+    /// The fact is not a node's, or comes from a later version.
     #[error("an entry holds no fact of a node that this build knows")]
     UnknownFact,
 }
@@ -104,7 +104,7 @@ fn id(allocation: &Option<common::AllocationId>) -> Result<AllocationId, FoldErr
 }
 
 impl<B: Base> Fold<B> {
-    /// Begins with `base`. `accepted`: allocations that were taken on before.
+    /// Starts from `base`. `accepted` is the number of allocations accepted before.
     #[must_use]
     pub fn new(base: B, accepted: u64) -> Self {
         Self {
@@ -124,7 +124,7 @@ impl<B: Base> Fold<B> {
         &self.base
     }
 
-    /// Adds cells and allocations to the outcome, also if no fact names them.
+    /// Adds cells and allocations to the outcome, even if no fact names them.
     pub fn include(&mut self, cells: impl Iterator<Item = StockKey>, work: impl Iterator<Item = AllocationId>) {
         for key in cells {
             self.cell(&key);
@@ -135,13 +135,13 @@ impl<B: Base> Fold<B> {
         }
     }
 
-    /// Cells that facts spoke of.
+    /// Cells that the facts named.
     #[must_use]
     pub fn cells(&self) -> &BTreeMap<StockKey, Cell> {
         &self.cells
     }
 
-    /// Allocations that facts spoke of.
+    /// Allocations that the facts named.
     #[must_use]
     pub fn allocations(&self) -> &BTreeMap<AllocationId, Allocation> {
         &self.allocations
@@ -153,19 +153,19 @@ impl<B: Base> Fold<B> {
         &self.passed_over
     }
 
-    /// Allocations taken on, those before the fold too.
+    /// Number of accepted allocations, including those before the fold.
     #[must_use]
     pub fn accepted(&self) -> u64 {
         self.accepted
     }
 
-    /// Orders whose work was held or went on: why it waits, or `None`.
+    /// Orders that were held or resumed, with the hold's reason; `None`: resumed.
     #[must_use]
     pub fn holds(&self) -> &BTreeMap<OrderId, Option<String>> {
         &self.holds
     }
 
-    /// Forgets allocations with nothing left to ship, and hands them out: no fact changes them again.
+    /// Removes and returns the allocations with nothing left to ship. No fact changes them again.
     pub fn take_closed(&mut self) -> Vec<(AllocationId, Allocation)> {
         self.allocations.extract_if(.., |_, allocation| allocation.left() == 0).collect()
     }
@@ -197,7 +197,7 @@ impl<B: Base> Fold<B> {
         Ok(())
     }
 
-    /// Takes the next entry.
+    /// Folds the next entry.
     ///
     /// # Errors
     /// [`FoldError`].

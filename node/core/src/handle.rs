@@ -16,12 +16,12 @@ use crate::requests::{self, Recall};
 use crate::state::NodeState;
 
 impl NodeState {
-    /// Works a command out, takes its effects over, and returns them. A reject changes nothing.
+    /// Runs a command, applies its effects to the state, and returns them. A reject changes nothing.
     ///
-    /// The state is ahead of the store until the effects are durable: the caller shows nothing of it before.
+    /// The state is ahead of the store until the effects are durable. The caller must not expose it before then.
     ///
     /// # Errors
-    /// The business answer that says no.
+    /// A business rejection.
     pub fn handle(&mut self, context: &Context, command: Command, archive: &dyn Archive) -> Result<Effects, Reject> {
         let time = self.meta().time.max(context.now);
         if let Some(request) = context.request {
@@ -62,7 +62,7 @@ impl NodeState {
     /// The answer that a command would get. Changes nothing, and remembers no request.
     ///
     /// # Errors
-    /// The business answer that says no.
+    /// A business rejection.
     pub fn check(&self, context: &Context, command: Command, archive: &dyn Archive) -> Result<Answer, Reject> {
         self.meta().allows(command.audits())?;
         let mut draft = Draft::new(self, archive, self.meta().time.max(context.now));
@@ -70,7 +70,7 @@ impl NodeState {
         command.execute(context, &mut draft)
     }
 
-    /// Takes changes over, and makes the entries that say why.
+    /// Applies changes to the state, and builds the feed entries that explain them.
     pub(crate) fn take_over(
         &mut self,
         context: &Context,

@@ -19,7 +19,7 @@ pub struct Item {
     /// Version of the item; 0: not numbered.
     #[prost(uint64, tag = "4")]
     pub version: u64,
-    /// The node is a store, and sells it at its counter.
+    /// The node is a store, and sells the item at its counter.
     #[prost(bool, tag = "5")]
     pub sold_at_counter: bool,
 }

@@ -1,4 +1,4 @@
-//! The keys of a node's store, byte by byte. One tree, so that one batch is one atomic commit.
+//! The byte layout of the keys of a node's store. All keys share one tree, so that a batch commits atomically.
 //!
 //! | first byte | rest of the key | value |
 //! |---|---|---|
@@ -48,7 +48,7 @@ pub enum Key {
     Format,
     /// Time, counters and marks of the state itself.
     Meta,
-    /// Head of the own feed.
+    /// Head of this node's feed.
     FeedHead,
     /// A ranged item.
     Item(ItemId),
@@ -66,41 +66,41 @@ pub enum Key {
     Document(DocumentKind, OrderId),
     /// A grant policy that the coordinator set.
     Policy(PolicyScope),
-    /// An open thing on the way out.
+    /// An open outbound record.
     Outbound(OutboundKey),
     /// A remembered request.
     Request(RequestId),
     /// A site's record.
     Site(Box<SiteKey>),
-    /// An entry of the own feed.
+    /// An entry of this node's feed.
     FeedEntry {
         /// Epoch.
         epoch: u64,
         /// Sequence number.
         seq: u64,
     },
-    /// Cursor in another's feed.
+    /// Cursor in another participant's feed.
     Cursor(FeedId),
-    /// A consumer that the own feed waits for.
+    /// A consumer that this node's feed waits for.
     Consumer(String),
-    /// Where the checkpoint stands in the feed.
+    /// The checkpoint's position in the feed.
     Checkpoint,
     /// A cell at the checkpoint.
     CheckpointCell(StockKey),
     /// An allocation that was open at the checkpoint.
     CheckpointWork(AllocationId),
-    /// How far a recovery is.
+    /// Progress of a recovery.
     Recovery,
     /// A cancellation request that waits for the end of a recovery.
     OpenCancellation(AllocationId),
-    /// The entries of a block of the own feed that move units.
+    /// The entries that move units, within one block of this node's feed.
     Moving {
         /// Epoch.
         epoch: u64,
         /// Block.
         block: u64,
     },
-    /// The last step that was taken of a handheld.
+    /// The last accepted step of a handheld.
     Handheld(String),
     /// A refused step of a handheld.
     RefusedStep(u64),

@@ -7,9 +7,9 @@
 //!                       present state         then the answer
 //! ```
 //!
-//! A command is worked out on a [`Draft`](draft) over the present state: a reject leaves nothing behind. Its changes come back as data
-//! ([`Effects`]): typed key values and feed entries that must become durable together, before the answer leaves. [`NodeState::absorb`]
-//! takes the same key values when a store is opened: a restart is a replay of the written values and nothing else.
+//! A command runs on a [`Draft`](draft) over the current state, so a reject leaves nothing behind. Its changes come back as data ([`Effects`]): typed
+//! key-value pairs and feed entries. They must become durable together before the answer is sent. [`NodeState::absorb`] takes the same pairs when a
+//! store is opened, so a restart only replays the written values.
 //!
 //! Must never be here: a clock, randomness, I/O, hash maps, floats. Time and principals are passed in.
 //!
@@ -17,7 +17,7 @@
 //!
 //! 1. Records with their rules: [`item`], [`cell`], [`allocation`], [`policy`], [`site`], [`outbound`], [`documents`], [`meta`].
 //! 2. Their form in the store: [`keys`], [`change`], [`archive`], [`requests`]; and the [`effects`] of a command.
-//! 3. Tables of records: [`state`]; and what a feed says of them: [`fold`], [`movements`].
+//! 3. Tables of records: [`state`]; and records derived from a feed: [`fold`], [`movements`].
 //! 4. A [`draft`], and the [`command`]s that work on it; [`corrections`] judge them.
 //! 5. Commands [take effect](handle); [`recovery`]; [`views`] for people.
 

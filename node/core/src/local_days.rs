@@ -4,11 +4,11 @@
 
 use stockmesh_types::{BusinessDate, LogTime};
 
-/// How local days lie in time. By default they are those of UTC.
+/// Maps times to a site's local days. The default is UTC.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LocalDays {
-    /// Offsets from UTC in seconds, each with the moment from which it holds, milliseconds since 1970-01-01T00:00:00Z, in their order. Before
-    /// the first one holds the first.
+    /// Offsets from UTC in seconds, in time order, each with its start in milliseconds since 1970-01-01T00:00:00Z. The first offset also applies
+    /// before its start.
     pub offsets: Vec<(i64, i32)>,
     /// How long a day goes on after midnight, milliseconds.
     pub ends_after_midnight_ms: i64,

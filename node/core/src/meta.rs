@@ -5,35 +5,35 @@
 use prost::Message;
 use stockmesh_types::{BusinessDate, Incarnation, LogTime, Reason, Reject};
 
-/// The state's knowledge about itself. Written with every batch.
+/// Metadata of the state. Written with every batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Meta {
     /// Latest time that an entry was stamped with: time in a feed never runs backwards.
     pub time: LogTime,
-    /// Highest incarnation of the coordinator group that was met; 0: none. Lower ones are refused.
+    /// Highest incarnation of the coordinator group seen so far; 0: none. Lower incarnations are refused.
     pub incarnation: Incarnation,
-    /// Allocations taken on so far.
+    /// Allocations accepted so far.
     pub accepted: u64,
-    /// No request of this time or before is new; see [`crate::requests`].
+    /// Requests stamped at or before this time are never treated as new; see [`crate::requests`].
     pub forgotten_upto_ms: i64,
     /// Requests that are remembered in the store.
     pub requests: u64,
     /// Numbers given so far to exceptions and counts.
     pub issued: u64,
-    /// How far the audit of a recovery is; `None`: the node is not recovering.
+    /// Progress of a recovery's audit; `None`: the node is not recovering.
     pub audit: Option<Audit>,
-    /// The last business day that the feed says is over; `None`: none yet. No later entry is of that day.
+    /// The last business day that the feed marks as over; `None`: none yet. No later entry belongs to that day.
     pub marked_day: Option<BusinessDate>,
 }
 
-/// How far an audit is.
+/// Progress of an audit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Audit {
     /// Shipments that it added.
     pub shipments: u64,
-    /// Stock keys that were counted, each as often as it was.
+    /// Stock keys counted, repeats included.
     pub counted: u64,
-    /// The new epoch has begun; before it, the old history is taken over.
+    /// The new epoch has begun. Until then the node adopts the old history.
     pub begun: bool,
 }
 
@@ -68,7 +68,7 @@ struct AuditValue {
 }
 
 impl Meta {
-    /// As the store keeps it.
+    /// Encodes the metadata for the store.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let Self { time, incarnation, accepted, forgotten_upto_ms, requests, issued, audit, marked_day } = *self;
         let value = MetaValue {
@@ -101,7 +101,7 @@ impl Meta {
         })
     }
 
-    /// Whether a command may be worked out now.
+    /// Checks that a command may run now.
     pub(crate) fn allows(&self, audits: bool) -> Result<(), Reject> {
         if self.audit.is_none() || audits {
             return Ok(());

@@ -43,7 +43,7 @@ pub fn of_entry(seq: u64, body: &EntryBody) -> Vec<Movement> {
     movements
 }
 
-/// The items that an entry moves; one may come more than once.
+/// The items that an entry moves, possibly with duplicates.
 #[must_use]
 pub fn items(body: &EntryBody) -> Vec<String> {
     let movements = body.fact.as_ref().map(of_fact).unwrap_or_default();

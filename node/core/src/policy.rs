@@ -1,7 +1,7 @@
 //! The grant policy: how much of a cell's stock the node lets the coordinator promise.
 //!
-//! The first existing policy applies, in this order: the coordinator's for the stock key, for the item's segment, and for all items; then
-//! the node's own configuration.
+//! The first policy that exists applies. The coordinator's policies come first: for the stock key, for the item's segment, then for all items. The
+//! node's own configuration comes last.
 //!
 //! Must not know: the reason for a floor's value. Floors are data.
 
@@ -46,7 +46,7 @@ pub struct SetPolicy {
     /// Units for walk-in sales.
     #[prost(int64, tag = "2")]
     pub walk_in_reserve: Quantity,
-    /// Version of the group's policies.
+    /// Version of the coordinator group's policies.
     #[prost(uint64, tag = "3")]
     pub version: u64,
 }
@@ -64,16 +64,16 @@ pub struct Policies {
     pub set: BTreeMap<PolicyScope, SetPolicy>,
     /// Policy of all other items.
     pub configured: GrantPolicy,
-    /// The configuration says nothing: a store keeps a share of each item for its counter.
+    /// No policy is configured, so a store keeps a share of each item for its counter.
     pub keeps_share: bool,
 }
 
-/// One unit of so many stays at the counter of a store without a policy. A single one is offered to everybody: the
-/// counter asks for it when a customer stands there.
+/// A store without a policy keeps one unit in this many for its counter. A single unit is offered to all channels; the counter recalls it when a
+/// customer asks.
 const SHARE: Quantity = 4;
 
 impl Policies {
-    /// The policy of a stock key whose item is of this class.
+    /// The policy of a stock key whose item has this ABC class.
     #[must_use]
     pub fn of(&self, key: &StockKey, abc_class: &str) -> GrantPolicy {
         if self.set.is_empty() {

@@ -1,12 +1,12 @@
-//! The node's side of a recovery. The node replays the missing end of the old history, and begins a new epoch with the coordinator's
-//! welcome. People then audit stock and shipments.
+//! The node's side of a recovery. The node replays the missing end of the old history, and begins a new epoch from the coordinator's [`Welcome`].
+//! People then audit stock and shipments.
 //!
 //! ```text
 //!   replay (facts of the old epoch that others kept) ──> begin_epoch (Welcome) ──> audit: shipments, counts ──> EndRecovery
 //! ```
 //!
-//! During the audit ([`Meta::audit`](crate::Meta::audit)) the node sells, grants and ships nothing, and reports no shortfall, because
-//! counts are still going on. `EndRecovery` answers the open requests to cancel, reports shortfalls, and opens the node.
+//! During the audit ([`Meta::audit`](crate::Meta::audit)) the node sells, grants and ships nothing. It reports no shortfall either, because counts
+//! are still going on. `EndRecovery` answers the open cancellation requests, reports shortfalls, and opens the node.
 //!
 //! Must not know: the services that kept old facts, the transport of a welcome.
 
@@ -43,13 +43,13 @@ pub struct Welcome {
     pub sealed_epoch: Epoch,
     /// Its last entry.
     pub sealed: FeedPosition,
-    /// First entry of the old epoch that nobody holds any more; 0: none.
+    /// First entry of the old epoch that no service holds any more; 0: none.
     pub lost_from_seq: u64,
-    /// Facts that stand: items, policy.
+    /// Facts still in force: items, policy.
     pub standing: Vec<CoordinatorFact>,
     /// Rights.
     pub cells: Vec<WelcomeCell>,
-    /// Work, closed work too.
+    /// Allocations, including closed ones.
     pub work: Vec<WelcomeWork>,
 }
 
@@ -69,7 +69,7 @@ pub struct WelcomeCell {
 /// An allocation with its progress, as the coordinator knows it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WelcomeWork {
-    /// As it was opened, in the new epoch.
+    /// The allocation's opening fact, in the new epoch.
     pub opened: CoordinatorFact,
     /// Id.
     pub id: AllocationId,
@@ -107,12 +107,12 @@ impl Base for Present<'_> {
 pub struct Replayed {
     /// Key values.
     pub changes: Vec<Change>,
-    /// Facts whose effect on stock could not be taken over, by name: the counts of the audit decide.
+    /// Names of facts whose effect on stock could not be applied. The audit's counts decide instead.
     pub passed_over: BTreeSet<&'static str>,
 }
 
 impl NodeState {
-    /// Takes facts of the old history over that others kept. Rights are not corrected: the Welcome states them anew.
+    /// Applies facts of the old history that other services kept. Rights are not corrected, because the Welcome restates them.
     ///
     /// # Errors
     /// [`FoldError`].
@@ -221,7 +221,7 @@ impl NodeState {
     }
 }
 
-/// Takes an allocation over with the progress that either side knows.
+/// Adopts an allocation, with the progress that either side knows.
 fn take_over(draft: &mut Draft<'_>, work: WelcomeWork) -> Result<(), Reject> {
     let WelcomeWork { opened, id, shipped, cancelled, lost, requested } = work;
     if draft.knows_allocation(id) {

@@ -18,6 +18,6 @@ pub struct RequestStamp {
 pub struct BodyHash(pub [u8; 16]);
 
 impl BodyHash {
-    /// Of a request that had an effect before the node lost its store: the facts name it, and nothing else of it is known.
+    /// Placeholder for a request that took effect before the node lost its store. The facts name the request, but nothing else is known of it.
     pub(crate) const LOST: Self = Self([0xff; 16]);
 }

@@ -1,9 +1,9 @@
 //! Request deduplication: a repeat gets the first answer, and is never executed again.
 //!
-//! The store keeps the id, body hash and answer of every request that had an effect. It keeps at most [`CAPACITY`] requests, for 24 hours
-//! from the time in the id. A rejected request has no effect, and may be resent with the same id. Memory holds only the count and the
-//! oldest id. Each eviction raises a durable watermark (`forgotten_upto_ms`). An unknown request that is not newer than the watermark is
-//! refused, never executed. So clocks that jump can make requests expire early, but never make one happen twice.
+//! The store keeps the id, body hash and answer of every request that had an effect. It keeps at most [`CAPACITY`] requests, for 24 hours from the
+//! time in the id. A rejected request has no effect, and may be resent with the same id. Memory holds only the count and the oldest id. Each eviction
+//! raises a durable watermark (`forgotten_upto_ms`). An unknown request that is not newer than the watermark is refused. So a clock jump can make
+//! requests expire early, but can never execute a request twice.
 //!
 //! Must not know: a clock. Each command brings the time.
 
@@ -14,9 +14,9 @@ use crate::request_stamp::{BodyHash, RequestStamp};
 
 /// How long a request is remembered, by the time in its id.
 pub const REMEMBERED_MS: i64 = 24 * 60 * 60 * 1_000;
-/// Requests remembered at most; the oldest go first.
+/// Maximum requests remembered; the oldest are evicted first.
 pub const CAPACITY: usize = 1_000_000;
-/// Requests that one new request may push out: the work stays bounded, and the memory shrinks all the same.
+/// Maximum evictions per new request: the work stays bounded, yet the set can shrink.
 const EVICTED_AT_ONCE: usize = 4;
 
 /// Whether a request is new.
@@ -28,7 +28,7 @@ pub(crate) enum Recall {
     Repeated,
 }
 
-/// Decides whether a request is new or a repeat. `known`: the remembered body of its id.
+/// Decides whether a request is new or a repeat. `known` is the body hash remembered for its id.
 pub(crate) fn recall(
     now: LogTime,
     RequestStamp { id, body }: RequestStamp,
@@ -63,15 +63,15 @@ pub(crate) fn recall(
     }
 }
 
-/// Limit of remembered requests, and the time of the oldest one.
+/// Limit of remembered requests, and the time of the oldest.
 #[derive(Clone, Debug)]
 pub(crate) struct RequestMemory {
     capacity: u64,
-    /// Time of the oldest one remembered, once it was looked up: saves an archive read for each request.
+    /// Cached time of the oldest remembered request. Saves an archive read per request.
     oldest_ms: Option<i64>,
 }
 
-/// Ignores the cached time: it is no part of a state, and a rebuilt state has none yet.
+/// Ignores the cached time, which is not part of the state. A rebuilt state has none yet.
 impl PartialEq for RequestMemory {
     fn eq(&self, other: &Self) -> bool {
         self.capacity == other.capacity
@@ -83,7 +83,7 @@ impl RequestMemory {
         Self { capacity: capacity as u64, oldest_ms: None }
     }
 
-    /// Requests to forget when `id` is remembered beside `remembered` others, oldest first.
+    /// Requests to evict, oldest first, when `id` joins the `remembered` requests.
     pub(crate) fn evictions(
         &mut self,
         now: LogTime,

@@ -7,20 +7,20 @@ use stockmesh_types::{Principal, PrincipalKind, Reason, Reject, Role, is_person,
 /// Authority of a caller over stock at this site.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
-    /// The node's own routine and the coordinator's facts: not judged.
+    /// The node's routine tasks and the coordinator's facts, which are not judged.
     Routine,
-    /// A person who answers for the site's stock.
+    /// A person responsible for the site's stock.
     Manager,
-    /// A person who works with it, or a system that does.
+    /// A person or system that works with the stock.
     Associate,
-    /// A person who answers to suppliers: decides about receipts that differ from their order, and about nothing else.
+    /// A person who deals with suppliers, and decides only about receipts that differ from their order.
     Buyer,
     /// Anybody else: operators, a service's certificate.
     Outsider,
 }
 
 impl Standing {
-    /// Of a caller with these roles at the site. A system never has a manager's standing: nobody could be asked about its decision.
+    /// The standing of a caller with these roles at the site. A system is never a manager, because nobody could be held to account for its decision.
     #[must_use]
     pub fn of(principal: &Principal, roles: &[Role]) -> Self {
         let manages = roles.iter().any(|role| matches!(role, Role::StoreManager | Role::LossPrevention));
@@ -41,13 +41,13 @@ impl Standing {
     }
 }
 
-/// The caller is one of those who gave the first word about something.
+/// Whether the caller is among the people who took the first step.
 pub(crate) fn gave_first_word(first: &[common::Principal], caller: &Principal) -> bool {
     let same = |first: &Principal| first == caller || (is_person(caller) && !is_second_person(first, caller));
     *caller != Principal::insecure() && first.iter().filter_map(convert::principal).any(|first| same(&first))
 }
 
-/// Refuses a decision by the person who made the first one about `what`, and by callers that are no persons.
+/// Refuses a decision about `what` by the person who took the first step, and by callers that are not persons.
 ///
 /// # Errors
 /// [`Reason::ReviewerCounted`].

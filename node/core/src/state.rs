@@ -1,8 +1,7 @@
-//! The state of a node: everything it knows, rebuilt from its key values and changed by commands.
+//! The state of a node, rebuilt from its stored key-value pairs and changed by commands.
 //!
-//! In memory: a cell (about 250 bytes) for each stock key, an allocation (about 350 bytes) for each piece of work with units left to ship.
-//! Everything that is only looked up later (documents, requests, closed allocations) is read from the [`Archive`] when a command names it:
-//! memory is O(stock keys + open work), however old the store is.
+//! Memory holds a cell (about 250 bytes) for each stock key, and each allocation with units left to ship (about 350 bytes). Documents, requests and
+//! closed allocations are read from the [`Archive`] when a command names them. So memory is O(stock keys + open work), however old the store is.
 //!
 //! Must not know: sled, gRPC, actors.
 
@@ -49,7 +48,7 @@ pub struct NodeState {
     cells: BTreeMap<StockKey, Cell>,
     /// Allocations with units left to ship.
     allocations: BTreeMap<AllocationId, Allocation>,
-    /// The same, by number.
+    /// The same allocations, by number.
     open: BTreeMap<u64, AllocationId>,
     /// Holds, waves, pickups, labour: see [`crate::outbound`].
     outbound: Outbound,
@@ -58,7 +57,7 @@ pub struct NodeState {
     requests: RequestMemory,
     site: Site,
     site_policy: SitePolicy,
-    /// Last entry of the own feed in this epoch. Not written: the head of the feed is.
+    /// Last entry of this node's feed in this epoch. Not stored, because the feed's head is.
     position: u64,
 }
 
@@ -69,7 +68,7 @@ impl NodeState {
         Self::with_request_capacity(identity, policy, CAPACITY)
     }
 
-    /// The same with a smaller memory of requests.
+    /// An empty node that remembers fewer requests.
     #[must_use]
     pub fn with_request_capacity(identity: Identity, policy: GrantPolicy, capacity: usize) -> Self {
         let requests = RequestMemory::new(capacity);
@@ -107,7 +106,7 @@ impl NodeState {
         self.requests.evictions(now, id, self.meta.requests, archive)
     }
 
-    /// Takes a key value over, as a command wrote it or as a store holds it.
+    /// Applies a key-value pair that a command wrote or a store holds.
     pub fn absorb(&mut self, change: Change) {
         match change {
             Change::Meta(meta) => self.meta = meta,
@@ -148,7 +147,7 @@ impl NodeState {
         }
     }
 
-    /// Describes the first flaw of a rebuilt state; `None`: intact. Time in proportion to its size, no I/O.
+    /// Describes the first flaw of a rebuilt state; `None`: intact. Takes linear time, and does no I/O.
     #[must_use]
     pub fn flaw(&self) -> Option<String> {
         let mut open: BTreeMap<&StockKey, i64> = BTreeMap::new();
@@ -172,7 +171,7 @@ impl NodeState {
         flaw.or_else(|| self.site.flaw(&self.cells))
     }
 
-    /// Describes stock keys whose serial numbers disagree with their sellable units, unless an open exception asks.
+    /// Describes stock keys whose serial numbers disagree with their sellable units, unless an open exception already asks for the numbers.
     #[must_use]
     pub fn unidentified(&self) -> Vec<String> {
         let tracked = |key: &StockKey| {
@@ -214,17 +213,17 @@ impl NodeState {
         self.days.date(time)
     }
 
-    /// Sets how the site's days lie in time, as the node is configured now.
+    /// Sets the site's local days from the current configuration.
     pub fn set_days(&mut self, days: LocalDays) {
         self.days = days;
     }
 
-    /// The configuration says nothing of floors: a store keeps a share of each item for its counter.
+    /// Makes a store keep a share of each item for its counter. Used when no floors are configured.
     pub fn keep_share(&mut self) {
         self.policies.keeps_share = true;
     }
 
-    /// Open work on the way out.
+    /// Open outbound work.
     #[must_use]
     pub fn outbound(&self) -> &Outbound {
         &self.outbound
@@ -252,18 +251,18 @@ impl NodeState {
         self.site_policy
     }
 
-    /// Takes settings of the site over.
+    /// Sets the site's settings.
     pub fn set_site_policy(&mut self, policy: SitePolicy) {
         self.site_policy = policy;
     }
 
-    /// Last entry of the own feed in this epoch.
+    /// Last entry of this node's feed in this epoch.
     #[must_use]
     pub fn position(&self) -> u64 {
         self.position
     }
 
-    /// Says where the own feed ends: when a store was opened, and after each fact.
+    /// Sets the end of this node's feed. Called when a store is opened, and after each fact.
     pub fn set_position(&mut self, seq: u64) {
         self.position = seq;
     }
@@ -346,7 +345,7 @@ impl NodeState {
         self.allocations.iter().map(|(id, allocation)| (*id, allocation))
     }
 
-    /// Where an allocation is found: by number and order when it is new, and whether it is open when that changes.
+    /// Index changes for an allocation: by number and by order when it is new, and in the open index when it opens or closes.
     pub(crate) fn index_changes(&self, id: AllocationId, allocation: &Allocation) -> Vec<Change> {
         let number = allocation.number;
         let mut changes = Vec::new();

@@ -25,7 +25,7 @@ pub struct AdjustStock {
     pub reason: AdjustReason,
     /// Document or note; may be empty.
     pub reference: String,
-    /// Quantity in packs, without sign: `delta` then gives the direction (1 or -1), or says the same in base units.
+    /// Unsigned quantity in packs. `delta` then gives the direction (1 or -1), or the same change in base units.
     pub entered: Option<common::EnteredQuantity>,
     /// Units; none: any.
     pub units: Vec<UnitGroup>,
@@ -38,7 +38,7 @@ impl AdjustStock {
         Self { adjustment_id, stock_key, delta, reason, reference: String::new(), entered: None, units: Vec::new() }
     }
 
-    /// The quantity without its sign, as it was given.
+    /// The unsigned quantity, as entered.
     pub(crate) fn asked(&self) -> Asked {
         let base = match &self.entered {
             Some(_) if self.delta.abs() == 1 => None,

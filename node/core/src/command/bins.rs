@@ -10,13 +10,13 @@ use crate::draft::Draft;
 use crate::effects::Answer;
 use crate::site::{Bin, Label};
 
-/// Bins that one node may have: they are kept in memory.
+/// Maximum bins per node: they are kept in memory.
 pub const MAX_BINS: usize = 200_000;
 
 /// Sets bins up.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SetBins {
-    /// Bins as they are to be, each name once.
+    /// Bins to create or change, each name once.
     pub set: Vec<(Label, Bin)>,
     /// Bins to take away.
     pub removed: Vec<Label>,

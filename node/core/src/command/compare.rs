@@ -1,4 +1,4 @@
-//! Compares returned units with the units that left, by serial number and lot, if the node has these for every unit that left.
+//! Compares returned units with the shipped units by serial number and lot, if the node recorded those for every shipped unit.
 //!
 //! Mismatched units are accepted too, because the customer can't be sent away with them. An open exception keeps them
 //! from sale until a person decides.
@@ -15,7 +15,7 @@ use crate::documents::OrderLine;
 use crate::draft::Draft;
 use crate::site::{Exception, UnitGroup};
 
-/// Kind of the document that such an exception is about.
+/// Document kind in the exceptions about mismatched units.
 const ABOUT: &str = "return";
 
 /// Work of this node for a line of an order, open or closed.
@@ -28,7 +28,7 @@ pub(super) fn work_of_line(draft: &Draft<'_>, order_id: &OrderId, line: u32) -> 
     work
 }
 
-/// A serial number or lot among those named that no unit of the line had, in words; `None`: nothing speaks against them.
+/// Describes a named serial number or lot that no unit of the line had; `None`: no mismatch is known.
 pub(super) fn stranger(draft: &Draft<'_>, bought_on: &OrderLine, named: &[UnitGroup]) -> Option<String> {
     let work = work_of_line(draft, &OrderId::new(&bought_on.order_id).ok()?, bought_on.line);
     let shipped: Quantity = work.iter().map(|(_, known)| known.shipped).sum();
@@ -46,7 +46,7 @@ pub(super) fn stranger(draft: &Draft<'_>, bought_on: &OrderLine, named: &[UnitGr
     other.next().map(|lot| format!("lot {lot}"))
 }
 
-/// Says that other units came back than had left; returns the exception's number.
+/// Raises an exception because the returned units differ from the shipped units. Returns its number.
 pub(super) fn tell(
     draft: &mut Draft<'_>,
     return_id: &OrderId,
@@ -61,7 +61,7 @@ pub(super) fn tell(
     draft.except(ExceptionCode::ReturnFraudSuspected, Some(stock_key), quantity, ABOUT, return_id.as_str(), words)
 }
 
-/// Units of a return may go on towards another customer.
+/// Checks that the units of a return may be resold.
 ///
 /// # Errors
 /// [`Reason::OtherUnits`].

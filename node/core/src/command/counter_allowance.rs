@@ -20,7 +20,7 @@ pub struct AllowAtCounter {
     pub refund_id: OrderId,
     /// Till document of this node.
     pub sale_id: OrderId,
-    /// Goods that it is for.
+    /// Goods that the refund is for.
     pub lines: Vec<CounterReturnLine>,
     /// Amount, positive.
     pub amount: Money,

@@ -18,13 +18,13 @@ pub struct CounterReturnLine {
     pub stock_key: StockKey,
     /// Base units, positive.
     pub quantity: Quantity,
-    /// Their fate; `None`: they wait for inspection.
+    /// Disposition; `None`: the goods wait for inspection.
     pub disposition: Option<Disposition>,
     /// The units.
     pub units: Vec<common::UnitGroup>,
 }
 
-/// Goods as a document keeps them.
+/// Converts lines to their stored form.
 pub(super) fn kept_lines(lines: Vec<CounterReturnLine>) -> Vec<api::CounterReturnLine> {
     let kept = |CounterReturnLine { stock_key, quantity, disposition, units }| api::CounterReturnLine {
         stock_key: Some((&stock_key).into()),
@@ -46,7 +46,7 @@ pub(super) fn handed_in(line: &api::CounterReturnLine) -> Result<CounterReturnLi
     })
 }
 
-/// Takes all lines back, each as a return of its own. Gives whether the last one was compared with the units that left.
+/// Books each line as a separate return. Returns whether the last line was compared with the units that left.
 pub(super) fn take_all_back(
     draft: &mut Draft<'_>,
     return_id: &OrderId,

@@ -24,20 +24,20 @@ use crate::outbound::views::refund_view;
 /// Longest record of a refund: it must fit into one value of the store.
 const MAX_REFUND_BYTES: usize = 64 * 1024;
 
-/// Reason and people of a refund over the counter. All of it may be left out.
+/// Reason and people of a counter refund. Every field is optional.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CounterTerms {
-    /// Without an amount: pays the sum due for the goods in this way.
+    /// Tender in which to pay the sum due, if no amount is given.
     pub due: Option<common::Tender>,
-    /// Reason of the list.
+    /// Reason code from the list.
     pub reason: String,
     /// Part of the price that is kept as a restocking fee where no amount is given, parts per million.
     pub fee_ppm: u32,
     /// Cashier, as the till named them.
     pub cashier: String,
-    /// A till reports it: it is booked whatever is known of its sale.
+    /// A till reports a finished refund, which is booked whatever is known of its sale.
     pub has_happened: bool,
-    /// Limit of the caller; `None`: no limit. Goods of this node's sales that come back have the price as their limit.
+    /// The caller's limit; `None`: no limit. For returned goods that this node sold, the price is the limit.
     pub limit: Option<common::RefundLimit>,
 }
 
@@ -99,7 +99,7 @@ pub(super) fn give_or_wait(
     Ok(Answer::ReturnedAtCounter(answer))
 }
 
-/// Books the goods and the money of a refund. The caller puts its document away.
+/// Books the goods and the money of a refund. The caller stores the refund's document.
 pub(super) fn carry_out(
     context: &Context,
     draft: &mut Draft<'_>,
@@ -151,7 +151,7 @@ pub(super) fn carry_out(
     Ok(ReturnAtCounterResponse { return_ids, levels, exception_id, ..ReturnAtCounterResponse::default() })
 }
 
-/// Notes a refund for kept goods with their sale.
+/// Records on the sale a refund for goods that the customer keeps.
 fn allow(draft: &mut Draft<'_>, counter: &CounterRefund, amount: Money) -> Result<(), Reject> {
     let sale_id = OrderId::new(&counter.sale_id)?;
     let known = match draft.document(DocumentKind::Sale, &sale_id) {

@@ -1,8 +1,8 @@
 //! ReturnAtCounter: a customer returns goods of a counter sale, and is refunded at once.
 //!
-//! Each line is a return of its own, inspected at once where the condition is plain. For a sale on record at this node, the refund is at
-//! most the price of the returned goods, less earlier refunds. The selling node decides about returns at other nodes (`sale_refund`). If
-//! the sale is unknown, the refund is paid within the limit for refunds without asking, and a person reviews it afterwards.
+//! Each line is a separate return, inspected at once if its condition is clear. For a sale on record at this node, the refund is at most the price of
+//! the returned goods, less earlier refunds. For another node's sale, the selling node decides (`sale_refund`). If the sale is unknown, the refund is
+//! paid within the limit for offline refunds, and a person reviews it afterwards.
 //!
 //! Must not know: how goods are booked; returns do that.
 
@@ -28,7 +28,7 @@ use crate::outbound::views::refund_view;
 /// Takes goods of a counter sale back.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReturnAtCounter {
-    /// Return number; its lines are numbered below it.
+    /// Return number; the lines' numbers derive from it.
     pub return_id: OrderId,
     /// Till document.
     pub sale_id: OrderId,
@@ -36,9 +36,9 @@ pub struct ReturnAtCounter {
     pub sale_node: NodeId,
     /// Lines, 1 or more.
     pub lines: Vec<CounterReturnLine>,
-    /// Amount paid back, positive, and how.
+    /// Amount refunded, positive, and its tender.
     pub refund: Option<(Money, common::Tender)>,
-    /// Reason, people, and the way in which the due amount is paid.
+    /// Reason, people, and the tender for the amount due.
     pub terms: CounterTerms,
 }
 
@@ -138,7 +138,7 @@ fn refundable(draft: &Draft<'_>, sale_id: &OrderId) -> i64 {
     }
 }
 
-/// Amount due for goods that have just come back, and the fee that is kept of it. `None`: they had cost nothing, or were paid back before.
+/// Amount due for the goods just returned, and the fee deducted from it. `None`: the goods were free, or already refunded.
 fn due(
     draft: &Draft<'_>,
     sale_id: &OrderId,
@@ -165,7 +165,7 @@ fn due(
     Ok(Some((Money { currency: Currency::new(&sale.currency_code)?, minor: due_minor - fee_minor }, fee_minor)))
 }
 
-/// Pays for goods of a sale that the node keeps.
+/// Refunds goods of a sale on record at this node.
 fn pay_back(draft: &mut Draft<'_>, sale_id: &OrderId, amount: Money, fee_minor: i64) -> Result<(), Reject> {
     let Some(Document::Sale(mut sale)) = draft.document(DocumentKind::Sale, sale_id) else {
         let message = format!("node {} has no sale {sale_id}", draft.node());

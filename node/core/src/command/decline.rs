@@ -1,9 +1,8 @@
 //! DeclineAllocation: the node will not ship part of an allocation.
 //!
-//! NOT_FOUND takes the units off sellable stock, DAMAGED moves them to damaged; both count as lost to promising. An
-//! earlier shortfall may have left fewer units on hand than are declined. Then only the units on hand are lost; the
-//! rest is cancelled, and counts towards the shortfall. Where the caller may only report losses, units that were not
-//! found are quarantined, and booked as lost once a manager has decided.
+//! NOT_FOUND takes the units off sellable stock, and DAMAGED moves them to damaged. In both cases they can no longer be promised. An earlier
+//! shortfall may have left fewer units on hand than are declined. Then only the units on hand are lost; the rest is cancelled, and counts towards the
+//! shortfall. If the caller may only report losses, units not found are quarantined, and booked as lost once a manager has decided.
 
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{AdjustReason, AllocationDeclined, DeclineReason};
@@ -43,7 +42,7 @@ impl DeclineAllocation {
     }
 }
 
-/// A person may give these reasons, and this one not too late: a customer was promised something since.
+/// Checks that a person may give this reason. The site's own reasons (no capacity, closed) have a deadline, because a customer relies on the promise.
 pub(super) fn check_in_time(draft: &mut Draft<'_>, id: AllocationId, reason: DeclineReason) -> Result<(), Reject> {
     let message = match reason {
         DeclineReason::NotFound | DeclineReason::Damaged => return Ok(()),
@@ -63,7 +62,7 @@ pub(super) fn check_in_time(draft: &mut Draft<'_>, id: AllocationId, reason: Dec
     Err(Reject::new(Reason::InvalidValue, message).field("reason"))
 }
 
-/// Units that were to pick and are missing, more than the caller may book as lost.
+/// Units missing at picking, more than the caller may book as lost.
 #[must_use]
 pub(super) struct Missing {
     allocation: AllocationId,
@@ -72,7 +71,7 @@ pub(super) struct Missing {
 }
 
 impl Missing {
-    /// Has a manager decide about them; returns the exception. `description`: what happened; `None`: in the usual words.
+    /// Raises an exception for a manager's decision, and returns it. `description` says what happened; `None`: the default text.
     pub(super) fn report(self, draft: &mut Draft<'_>, description: Option<String>) -> String {
         let Self { allocation, stock_key, units } = self;
         let quantity = UnitGroup::total(&units);
@@ -92,7 +91,7 @@ impl Missing {
     }
 }
 
-/// Declines units of an allocation that are left; the caller has checked that they are. Returns those that a manager decides about.
+/// Declines remaining units of an allocation; the caller has checked that enough remain. Returns the units that need a manager's decision.
 pub(super) fn decline(
     draft: &mut Draft<'_>,
     id: AllocationId,

@@ -1,7 +1,7 @@
 //! MoveCash, CountDrawer, SignDrawerCount: the drawer of a till, from its float to its count.
 //!
-//! A count is blind: the expected amount is revealed only in the reply. A difference above the limit of the node waits for a second person,
-//! and the drawer may be recounted meanwhile. A count is reported to finance once, when it is final.
+//! A count is blind: the expected amount is revealed only in the reply. A difference above the node's limit waits for a second person, and the drawer
+//! may be recounted meanwhile. A count is reported to finance once, when it is final.
 //!
 //! Must not know: sales and refunds; drawers are updated from their facts ([`crate::documents::drawer`]).
 
@@ -39,11 +39,11 @@ pub struct CountDrawer {
     pub drawer: OrderId,
     /// Money that was found.
     pub counted: Money,
-    /// Coins and notes of it.
+    /// Breakdown into coins and notes.
     pub pieces: Vec<CashPieces>,
 }
 
-/// Signs a count that waits.
+/// Signs a drawer count that waits for a second person.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SignDrawerCount {
     /// Drawer.

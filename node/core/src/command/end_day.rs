@@ -1,5 +1,5 @@
-//! EndBusinessDay: marks in the feed that the business days before today are over. Finance closes a period only after
-//! this mark, so the node writes it by itself, once for each day, even if the next day is quiet.
+//! EndBusinessDay: marks in the feed that the business days before today are over. Finance closes a period only after this mark. So the node writes
+//! it automatically, once for each day, even if the next day has no activity.
 
 use stockmesh_proto::feed::v1::PeriodMarked;
 use stockmesh_proto::feed::v1::entry_body::Fact;

@@ -1,5 +1,5 @@
-//! ResolveException: a person closes an exception that no event closes. Where units moved without their serial numbers,
-//! the person names them; where units were reported lost, the person says how many were found again.
+//! ResolveException: a person closes an exception that no event closes. If units moved without their serial numbers, the person supplies the numbers.
+//! If units were reported lost, the person enters how many were found.
 
 use stockmesh_proto::node::v1::ResolveExceptionResponse;
 use stockmesh_types::{Quantity, Reason, Reject};
@@ -17,9 +17,9 @@ pub struct ResolveException {
     pub exception: ExceptionId,
     /// Action taken, for people.
     pub resolution: String,
-    /// Serial numbers that it asks for.
+    /// Serial numbers that the exception asks for.
     pub serials: Vec<Label>,
-    /// Of units that were reported lost: as many as were found again.
+    /// How many of the units reported lost were found.
     pub found: Option<Quantity>,
 }
 

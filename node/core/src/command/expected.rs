@@ -15,10 +15,10 @@ use crate::site::{Condition, ExceptionId, HeldUnits, Inbound, UnitGroup, key_of}
 
 /// Prefix of the numbers of expected receipts that purchase orders announced.
 pub(super) const PURCHASE_PREFIX: &str = "po/";
-/// Before the number of a transfer in the id under which it is announced.
+/// Prefix of the numbers of expected receipts that transfers announced.
 const TRANSFER_PREFIX: &str = "transfer/";
 
-/// An expected receipt, as it is now.
+/// The current state of an expected receipt.
 ///
 /// # Errors
 /// [`Reason::UnknownInbound`].
@@ -36,7 +36,7 @@ pub(super) fn id_of_transfer(transfer_id: &OrderId) -> String {
     format!("{TRANSFER_PREFIX}{transfer_id}")
 }
 
-/// The transfer that an expected receipt is of.
+/// The transfer behind an expected receipt.
 pub(super) fn transfer_of(inbound_id: &str) -> Option<OrderId> {
     OrderId::new(inbound_id.strip_prefix(TRANSFER_PREFIX)?).ok()
 }
@@ -54,7 +54,7 @@ pub(super) fn about<'a>(code: ExceptionCode, id: &'a str) -> Raise<'a> {
     }
 }
 
-/// Base units of a line of a transfer that are known to have been shipped here; 0 where it is closed, or not announced.
+/// Base units of a transfer line known to have been shipped here; 0 if the transfer is closed or unannounced.
 pub(super) fn shipped_so_far(draft: &Draft<'_>, transfer_id: &OrderId, line: u32, key: &StockKey) -> Quantity {
     let open = announced(draft, transfer_id).filter(|inbound| !inbound.closed);
     open.map_or(0, |inbound| expected_of(&inbound, line, key))
@@ -66,15 +66,15 @@ pub(super) fn announced(draft: &Draft<'_>, transfer_id: &OrderId) -> Option<Inbo
     draft.site.inbounds.get(&id).cloned()
 }
 
-/// Units that are expected on a line, of a stock key.
+/// Units of a stock key that a line expects.
 pub(super) fn expected_of(inbound: &Inbound, line: u32, key: &StockKey) -> Quantity {
     let known = inbound.lines.iter().find(|known| known.line == line);
     known.filter(|known| key_of(&known.stock_key).as_ref() == Some(key)).map_or(0, |known| known.expected)
 }
 
-/// Units of an expected receipt became sellable: those that orders wait for are granted with this entry.
+/// Fills a line's claim from units that became sellable: rights for the units that orders wait for are granted in this entry.
 ///
-/// A revision may have made a line one of other goods since: a claim on those is not filled by these.
+/// A revision may have changed the line to other goods. These units do not fill a claim on the other goods.
 pub(super) fn fill_claim(draft: &mut Draft<'_>, inbound_id: &str, line: u32, key: &StockKey, sellable: Quantity) {
     let Ok(id) = OrderId::new(inbound_id) else { return };
     let Some(mut inbound) = draft.site.inbounds.get(&id).cloned() else { return };
@@ -90,8 +90,7 @@ pub(super) fn fill_claim(draft: &mut Draft<'_>, inbound_id: &str, line: u32, key
     }
 }
 
-/// Units of a transfer came: they count against its announcement, if there was one, and rights are granted for units
-/// that orders wait for.
+/// Counts arrived units against the transfer's announcement, if any, and grants rights for the units that orders wait for.
 pub(super) fn transfer_came(
     draft: &mut Draft<'_>,
     transfer_id: &OrderId,
@@ -110,13 +109,13 @@ pub(super) fn transfer_came(
     fill_claim(draft, &inbound_id, line, key, sellable);
 }
 
-/// Units of one line that came: how many are taken as expected, and how many are held.
+/// Arrived units of one line, split into accepted and held.
 pub(super) struct Came {
-    /// Taken into the condition in which they came.
+    /// Accepted in the condition in which they arrived.
     pub(super) taken: Quantity,
     /// Held in receiving.
     pub(super) held: Quantity,
-    /// Cost of both, when the announcement states one.
+    /// Costs of the accepted and the held units, if the announcement states a cost.
     pub(super) costs: Option<(common::Money, common::Money)>,
 }
 
@@ -163,8 +162,8 @@ pub(super) fn book_against(
     Ok(Came { taken, held: quantity - taken, costs })
 }
 
-/// Goods came by a receipt that names a purchase order, but not the expected receipt that was announced for it: they count against it, as the
-/// coordinator counts them, and nothing of them is held.
+/// Handles a receipt that names a purchase order but not its expected receipt. The goods count against the expected receipt, as they do at the
+/// coordinator, and none are held.
 pub(super) fn came_by_reference(draft: &mut Draft<'_>, reference: &str, booked: &[feed::ReceiptLine]) {
     let Ok(id) = OrderId::new(&format!("{PURCHASE_PREFIX}{reference}")) else { return };
     for came in booked {
@@ -182,14 +181,14 @@ pub(super) fn came_by_reference(draft: &mut Draft<'_>, reference: &str, booked: 
     }
 }
 
-/// Cost of the first `units` of a line whose `expected` units cost `total`: rounded down, so that parts add up; beyond the expected at
-/// the same price.
+/// Cost of the first `units` of a line whose `expected` units cost `total`. Rounded down, so that parts add up. Excess units have the same unit
+/// price.
 fn cost_upto(total: i64, units: Quantity, expected: Quantity) -> i64 {
     let exact = i128::from(total) * i128::from(units) / i128::from(expected.max(1));
     i64::try_from(exact).unwrap_or(i64::MAX)
 }
 
-/// Holds units of a receipt in receiving, by an exception that says why.
+/// Holds units of a receipt in receiving, and raises an exception with the reason.
 pub(super) fn hold(
     draft: &mut Draft<'_>,
     id: &OrderId,

@@ -13,13 +13,13 @@ use crate::effects::{Answer, Context};
 use crate::site::raise::Raise;
 use crate::site::{Condition, Label, TakeRule, UnitGroup};
 
-/// Lots looked at by one command.
+/// Maximum lots examined per command.
 const LOTS_AT_ONCE: usize = 64;
 
 /// Takes expired lots out of sellable stock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExpireLots {
-    /// Movement number of the first; the others have its form with a number behind.
+    /// Number of the first movement. Later movements append a number to it.
     pub movement_id: OrderId,
 }
 

@@ -1,4 +1,4 @@
-//! Fulfillment orders: holds, resumption and return of a node's work for one order, and faults that a picker finds.
+//! Fulfillment orders: holding, resuming and rejecting a node's work for one order, and problems that a picker finds.
 //!
 //! Must not know: waves, pickups; they check the holds themselves.
 
@@ -65,7 +65,7 @@ impl ResumeFulfillmentOrder {
 pub struct RejectFulfillmentOrder {
     /// Order.
     pub order_id: OrderId,
-    /// Why: it decides what happens to the stock figure.
+    /// Reason, which determines the effect on stock.
     pub reason: DeclineReason,
 }
 
@@ -88,7 +88,7 @@ impl RejectFulfillmentOrder {
     }
 }
 
-/// Fewer units were found than were to pick.
+/// Reports a short pick: fewer units were found than requested.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReportShortPick {
     /// Allocation.
@@ -151,10 +151,10 @@ fn pick(draft: &mut Draft<'_>, id: AllocationId, quantity: Quantity) -> Result<(
     Ok(())
 }
 
-/// The rest to pick of a weighed item was put on the scales.
+/// Picks the remainder of a weighed item, at its actual weight.
 ///
-/// A lighter piece within the tolerance: the rest is cancelled on the order. A heavier one: the surplus goes along and is booked out
-/// as given away, of what the node retained.
+/// If the piece is lighter, within the tolerance, the difference is cancelled on the order. If it is heavier, the surplus ships too, and is booked
+/// out of retained stock as given away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PickWeighed {
     /// Allocation.

@@ -8,10 +8,10 @@ use stockmesh_types::StockKey;
 use crate::draft::Draft;
 use crate::effects::Answer;
 
-/// Cells looked at by one command.
+/// Maximum cells examined per command.
 pub(super) const CELLS_AT_ONCE: usize = 256;
 
-/// Grants what a changed policy allows.
+/// Grants the rights that a changed policy allows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReviewGrants {
     /// Begin after this cell; `None`: with the first.

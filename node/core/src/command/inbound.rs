@@ -31,7 +31,7 @@ const KNOWN_AFTER_CLOSE_MS: i64 = 30 * 86_400_000;
 /// Longest record of an expected receipt: it must fit into one value of the store.
 const MAX_RECORD_BYTES: usize = 64 * 1024;
 
-/// Takes an announcement over: it replaces a lower revision, and keeps the received units.
+/// Applies an announcement. It replaces a lower revision, and keeps the received units.
 pub(super) fn announce(draft: &mut Draft<'_>, announced: InboundAnnounced) -> Result<(), Reject> {
     let id = inbound_id(&announced.inbound_id)?;
     forget_old(draft);
@@ -112,7 +112,7 @@ pub(super) fn announce(draft: &mut Draft<'_>, announced: InboundAnnounced) -> Re
     transfer_id.map_or(Ok(()), |id| take_in_announced(draft, &id))
 }
 
-/// Takes the coordinator's close over. Missing units become an exception, unless the receipt was called off.
+/// Applies the coordinator's close. Missing units raise an exception, unless the receipt was cancelled.
 pub(super) fn closed_by_coordinator(draft: &mut Draft<'_>, closed: &InboundClosed) -> Result<(), Reject> {
     let id = inbound_id(&closed.inbound_id)?;
     let Some(mut known) = draft.site.inbounds.get(&id).cloned() else { return Ok(()) };
@@ -127,7 +127,7 @@ pub(super) fn closed_by_coordinator(draft: &mut Draft<'_>, closed: &InboundClose
     Ok(())
 }
 
-/// Takes a line's claim over.
+/// Applies a line's claim.
 pub(super) fn claimed(draft: &mut Draft<'_>, claimed: &InboundClaimed) -> Result<(), Reject> {
     let id = inbound_id(&claimed.inbound_id)?;
     let Some(mut known) = draft.site.inbounds.get(&id).cloned() else { return Ok(()) };
@@ -142,7 +142,7 @@ fn inbound_id(text: &str) -> Result<OrderId, Reject> {
     OrderId::new(text).map_err(|reject| reject.field("inbound_id"))
 }
 
-/// Forgets a few receipts that were closed long ago; each announcement does so.
+/// Prunes a few receipts that were closed long ago. Runs with each announcement.
 fn forget_old(draft: &mut Draft<'_>) {
     let before = draft.meta.time.0 - KNOWN_AFTER_CLOSE_MS;
     for id in draft.state().site().inbounds_closed_before(before, 16) {
@@ -187,7 +187,7 @@ fn close(draft: &mut Draft<'_>, id: &OrderId, mut inbound: Inbound, missing_matt
     raised
 }
 
-/// Says that no more comes.
+/// Closes an expected receipt: no more goods will come.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CloseInbound {
     /// Expected receipt.
@@ -212,11 +212,11 @@ impl CloseInbound {
 /// Decides about units that are held in receiving.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ResolveReceiptDifference {
-    /// The exception that holds them.
+    /// The exception that holds the units.
     pub exception: ExceptionId,
     /// How many; `None`: all that are still held.
     pub quantity: Option<Quantity>,
-    /// They stay, or go back.
+    /// Whether the units stay or go back.
     pub decision: ReceiptDecision,
     /// Reference; may be empty.
     pub reference: String,
@@ -232,7 +232,7 @@ impl ResolveReceiptDifference {
     }
 }
 
-/// Carries a decision about held units out; returns their stock key, and how many are still held.
+/// Applies a decision about held units. Returns their stock key and the quantity still held.
 fn decide(
     draft: &mut Draft<'_>,
     id: ExceptionId,
@@ -307,9 +307,8 @@ fn decide(
     Ok((key, left))
 }
 
-/// Fits held units to the stock after a replay of facts: exceptions of a restored store may hold units that were
-/// decided about since, and facts name these by stock key only. Units no longer in receiving are taken from the oldest
-/// exceptions first.
+/// Reconciles held units with the stock after a replay of facts. Exceptions in a restored store may hold units that have been decided since, and
+/// facts name those units by stock key only. Units no longer in receiving are deducted from the oldest exceptions first.
 pub(crate) fn fit_held(draft: &mut Draft<'_>) {
     let mut left: BTreeMap<StockKey, Quantity> = BTreeMap::new();
     let open = draft.site.exceptions.range(Bound::Unbounded, |_| true);
@@ -335,7 +334,7 @@ pub(crate) fn fit_held(draft: &mut Draft<'_>) {
     }
 }
 
-/// Goods of a transfer came before its announcement did, or more of them than it had said: those that it covers now are taken in.
+/// Accepts held transfer goods that an announcement now covers. They had arrived before the announcement, or in excess of it.
 fn take_in_announced(draft: &mut Draft<'_>, transfer_id: &OrderId) -> Result<(), Reject> {
     let announced = id_of_transfer(transfer_id);
     let waits = |open: &Exception| open.held.as_ref().is_some_and(|held| held.inbound_id == announced && !held.damaged);

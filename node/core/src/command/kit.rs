@@ -28,9 +28,9 @@ pub struct AssembleKits {
     pub kit: StockKey,
     /// Kits, positive.
     pub kits: Quantity,
-    /// Codes that were scanned, each as often as it was read; empty: not confirmed by scans.
+    /// Scanned codes, one entry per scan; empty: not confirmed by scans.
     pub scans: Vec<String>,
-    /// When too few components are kept here, ask the coordinator for those that no order holds.
+    /// If too few components are retained, ask the coordinator for units that no order holds.
     pub recall: bool,
 }
 
@@ -139,7 +139,7 @@ fn say(draft: &mut Draft<'_>, id: &OrderId, kit: &StockKey, kits: Quantity, comp
     }));
 }
 
-/// Scans, where there are any, must be of exactly the components: a code counts for the base units of its pack.
+/// Checks that the scans, if any, match the components exactly. A code counts as the base units of its pack.
 fn check_scans(draft: &Draft<'_>, components: &[(StockKey, Quantity)], scans: &[String]) -> Result<(), Reject> {
     if scans.is_empty() {
         return Ok(());
@@ -163,7 +163,7 @@ fn check_scans(draft: &Draft<'_>, components: &[(StockKey, Quantity)], scans: &[
     Ok(())
 }
 
-/// Base units that a code of an item, as it is looked up, stands for.
+/// Base units that an item's code stands for. The code is in its lookup form.
 fn units_of(draft: &Draft<'_>, item: &ItemId, code: &str) -> Option<Quantity> {
     let known = draft.ranged(item).ok()?;
     let codes = known.attributes.iter().flat_map(|attributes| &attributes.scan_codes);

@@ -38,7 +38,7 @@ pub(crate) struct SetAside<'a> {
 }
 
 impl SetAside<'_> {
-    /// Moves them; returns the units taken.
+    /// Sets the units aside, and returns the units taken.
     ///
     /// # Errors
     /// As [`Draft::take_units`].
@@ -62,7 +62,7 @@ pub(crate) enum BookedAs {
     WrittenOff(MoveReason),
 }
 
-/// The exception about units of the shelf; `what` they are said to be, for people.
+/// The exception about shelf units. `what` describes their reported state, for people.
 pub(crate) fn of_shelf<'a>(stock_key: &'a StockKey, quantity: Quantity, what: &str) -> Raise<'a> {
     Raise {
         code: ExceptionCode::LossReported,
@@ -105,10 +105,10 @@ pub(crate) fn report(
     id
 }
 
-/// Ends the wait: `found` units are sellable again, the others are booked as lost. Where they were put meanwhile makes no difference.
+/// Applies the decision: `found` units are sellable again, and the rest are booked as lost. Their current bins do not matter.
 ///
 /// # Errors
-/// [`Reason::NothingHeld`] when more were found than wait.
+/// [`Reason::NothingHeld`] when `found` exceeds the waiting units.
 pub(crate) fn decide(
     draft: &mut Draft<'_>,
     id: ExceptionId,
@@ -198,7 +198,7 @@ fn book(
     Ok(())
 }
 
-/// Units that wait for a decision are not moved by hand.
+/// Refuses manual moves of units that wait for a decision.
 ///
 /// # Errors
 /// [`Reason::ExceptionHolds`].

@@ -1,6 +1,6 @@
 //! Commands, one short file each, with its input, its cases and its reply.
 //!
-//! The boundary has checked each field by itself (ids, ranges, enumerations). Commands check fields against the state.
+//! The API boundary has validated each field in isolation (ids, ranges, enumerations). Commands check fields against the state.
 //!
 //! Must not know: request deduplication, which comes before; durability, which comes after.
 
@@ -118,7 +118,7 @@ pub enum Command {
     AdjustStock(AdjustStock),
     /// Takes a customer's goods back.
     ReceiveReturn(ReceiveReturn),
-    /// Decides what happens to them.
+    /// Decides the disposition of returned goods.
     InspectReturn(InspectReturn),
     /// Changes the condition of units.
     MoveStock(MoveStock),
@@ -128,7 +128,7 @@ pub enum Command {
     SetBins(SetBins),
     /// Takes expired lots out of sellable stock.
     ExpireLots(ExpireLots),
-    /// Says that the days before today are over.
+    /// Marks the days before today as over.
     EndBusinessDay(EndBusinessDay),
     /// Closes an exception.
     ResolveException(ResolveException),
@@ -138,25 +138,25 @@ pub enum Command {
     StartCount(StartCount),
     /// Enters figures of a count.
     RecordCount(RecordCount),
-    /// Says that every line of a count has a figure.
+    /// Finishes a count once every line has a counted quantity.
     FinishCount(FinishCount),
     /// Decides about a count in review.
     ReviewCount(ReviewCount),
-    /// Gives a count up.
+    /// Cancels a count.
     CancelCount(CancelCount),
-    /// Says that no more comes of an expected receipt.
+    /// Closes an expected receipt.
     CloseInbound(CloseInbound),
     /// Decides about units that are held in receiving.
     ResolveReceiptDifference(ResolveReceiptDifference),
-    /// Takes a receipt back.
+    /// Reverses a receipt.
     ReverseReceipt(ReverseReceipt),
-    /// Asks for units back that no order holds.
+    /// Recalls units that no order holds.
     RecallUnits(RecallUnits),
     /// Sells retained units, or asks for rights back.
     Sell(Sell),
     /// Books a sale that has happened.
     RecordSale(RecordSale),
-    /// Takes a sale back.
+    /// Voids a sale.
     VoidSale(VoidSale),
     /// Takes goods of a counter sale back, and pays.
     ReturnAtCounter(ReturnAtCounter),
@@ -164,21 +164,21 @@ pub enum Command {
     ReturnWithoutReceipt(ReturnWithoutReceipt),
     /// Pays for goods of a counter sale that the customer keeps.
     AllowAtCounter(AllowAtCounter),
-    /// Asks the node of a sale whether goods of it may be paid back here.
+    /// Asks the selling node whether its goods may be refunded here.
     AskSaleRefund(AskSaleRefund),
     /// Books goods of a transfer in.
     ReceiveTransfer(ReceiveTransfer),
-    /// Has the work for an order wait.
+    /// Holds the work for an order.
     HoldFulfillmentOrder(HoldFulfillmentOrder),
     /// Has it go on.
     ResumeFulfillmentOrder(ResumeFulfillmentOrder),
     /// Gives it back.
     RejectFulfillmentOrder(RejectFulfillmentOrder),
-    /// Fewer units were found than were to pick.
+    /// Reports a short pick.
     ReportShortPick(ReportShortPick),
     /// Picks a weighed item.
     PickWeighed(PickWeighed),
-    /// Puts work together for one walk.
+    /// Groups work for one picking walk.
     CreateWave(CreateWave),
     /// Sets the picking capacity of a day.
     SetCapacity(SetCapacity),
@@ -188,17 +188,17 @@ pub enum Command {
     ReplacePickupCode(ReplacePickupCode),
     /// Hands goods over.
     HandOverPickup(HandOverPickup),
-    /// Ends pickups whose time is over.
+    /// Ends expired pickups.
     ExpirePickups(ExpirePickups),
-    /// Puts kits together.
+    /// Assembles kits.
     AssembleKits(AssembleKits),
-    /// Takes kits apart.
+    /// Disassembles kits.
     DisassembleKits(DisassembleKits),
     /// Carries it out.
     FinishDisposition(FinishDisposition),
     /// Asks for a refund, or pays one.
     RequestRefund(RequestRefund),
-    /// Gives a refund that waits for a second person.
+    /// Approves a refund that waits for a second person.
     ApproveRefund(ApproveRefund),
     /// Ends one.
     RejectRefund(RejectRefund),
@@ -208,11 +208,11 @@ pub enum Command {
     CountDrawer(CountDrawer),
     /// Signs a count that waits for a second person.
     SignDrawerCount(SignDrawerCount),
-    /// A fact of the coordinator's feed to this node takes effect.
+    /// Applies a fact of the coordinator's feed to this node.
     FollowCoordinator(CoordinatorFact),
-    /// The group goes on from a backup in a higher incarnation: lower ones are refused from here on.
+    /// The coordinator group resumed from a backup in a higher incarnation. Lower incarnations are refused from now on.
     MeetIncarnation(Incarnation),
-    /// Grants what a changed policy allows.
+    /// Grants the rights that a changed policy allows.
     ReviewGrants(ReviewGrants),
     /// Records a shipment that a manifest shows, after a restore.
     AuditShipment(AuditShipment),
@@ -223,12 +223,12 @@ pub enum Command {
 }
 
 impl Command {
-    /// It may be worked out while a recovery is audited.
+    /// Whether the command may run during a recovery's audit.
     pub(crate) fn audits(&self) -> bool {
         matches!(self, Self::AuditShipment(_) | Self::AuditStock(_) | Self::EndRecovery(_)) || self.meets()
     }
 
-    /// It changes neither stock nor rights, and may be worked out while the node recovers.
+    /// Whether the command changes neither stock nor rights, and so may run while the node recovers.
     #[must_use]
     pub fn meets(&self) -> bool {
         matches!(self, Self::MeetIncarnation(_))

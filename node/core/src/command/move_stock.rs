@@ -1,7 +1,7 @@
 //! MoveStock: units change condition, or leave as written off. Every change is one movement. It records the person, time, reason, reference
 //! (a document or note), and the quantity as it was entered.
 //!
-//! Units that are returned or in receiving move by their own commands: a return's disposition, a receipt's decision.
+//! Returned units and units in receiving move by other commands: the disposition of a return, and the decision on a receipt.
 
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{MoveReason, StockWrittenOff};
@@ -84,7 +84,7 @@ impl MoveStock {
     }
 }
 
-/// The caller may not write so many off: a manager decides.
+/// Reports a write-off above the caller's limit, for a manager to decide.
 fn report_write_off(draft: &mut Draft<'_>, aside: SetAside<'_>, reason: MoveReason) -> Result<Answer, Reject> {
     let (movement_id, stock_key, quantity) = (aside.movement_id, aside.stock_key, aside.quantity);
     let reference = aside.reference.clone();
@@ -101,7 +101,7 @@ fn report_write_off(draft: &mut Draft<'_>, aside: SetAside<'_>, reason: MoveReas
     }))
 }
 
-/// Whether a reason leads from one condition to the other.
+/// Checks that the reason allows a move between the two conditions.
 fn check_way(reason: MoveReason, from: Condition, to: Option<Condition>) -> Result<(), Reject> {
     use Condition::{Damaged, Quarantined, Sellable};
     let held = |condition| matches!(condition, Sellable | Quarantined | Damaged);

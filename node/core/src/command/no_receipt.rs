@@ -21,13 +21,13 @@ use crate::effects::{Answer, Context};
 /// Takes goods back without a receipt.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReturnWithoutReceipt {
-    /// Return number; its lines are numbered below it.
+    /// Return number; the lines' numbers derive from it.
     pub return_id: OrderId,
     /// Lines, 1 or more.
     pub lines: Vec<CounterReturnLine>,
-    /// Amount paid back, positive, and how.
+    /// Amount refunded, positive, and its tender.
     pub refund: Option<(Money, common::Tender)>,
-    /// Reason, people, and the way in which the due amount is paid.
+    /// Reason, people, and the tender for the amount due.
     pub terms: CounterTerms,
 }
 
@@ -67,7 +67,7 @@ impl ReturnWithoutReceipt {
     }
 }
 
-/// Goods are taken, and nothing is paid for them.
+/// Takes the goods back without a refund.
 fn take_only(
     draft: &mut Draft<'_>,
     return_id: &OrderId,

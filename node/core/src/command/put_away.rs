@@ -20,9 +20,9 @@ pub struct PutAwayStock {
     pub quantity: Asked,
     /// Their condition.
     pub condition: Condition,
-    /// Where they are; none: in no bin.
+    /// The units and their current bins; none: units in no bin.
     pub units: Vec<UnitGroup>,
-    /// Where they go; none: out of bins.
+    /// Destination bin; none: out of bins.
     pub to_bin: Label,
 }
 

@@ -42,7 +42,7 @@ impl RecallUnits {
     }
 }
 
-/// Asks for the wanted units that are not kept here, if all of them could come; says whether it asked.
+/// Recalls the wanted units that are not retained, if all of them could come back. Returns whether it asked.
 pub(super) fn recall_lacking(draft: &mut Draft<'_>, reference: &OrderId, wanted: &[(StockKey, Quantity)]) -> bool {
     let mut lacking = Vec::new();
     for (key, quantity) in wanted {

@@ -130,7 +130,7 @@ impl ReceiveStock {
         Ok(Answer::StockReceived(ReceiveStockResponse { receipt_id, levels, exception_ids, repeated: false }))
     }
 
-    /// Hashes the request as it was asked: a repeat under the same number must have the same hash.
+    /// Hashes the request as it was sent. A repeat under the same number must have the same hash.
     fn content(&self) -> Vec<u8> {
         let line = |line: &ReceiptLine| WireLine {
             stock_key: Some((&line.stock_key).into()),
@@ -156,12 +156,12 @@ impl ReceiveStock {
     }
 }
 
-/// A field of the whole receipt stays one, whichever line found it wrong.
+/// Attributes a reject to line `n`, unless it names a field of the whole receipt.
 fn within_line(reject: Reject, n: usize) -> Reject {
     if reject.field == "inbound_id" { reject } else { reject.within(&format!("lines[{n}]")) }
 }
 
-/// Costs may come from the request or from the announcement: all of one receipt are in one currency.
+/// Checks that all costs of a receipt are in one currency. Costs come from the request or from the announcement.
 fn check_currencies(lines: &[WireLine]) -> Result<(), Reject> {
     let code = |line: &WireLine| line.cost.as_ref().map(|cost| cost.currency_code.clone()).unwrap_or_default();
     let first = lines.first().map(code).unwrap_or_default();

@@ -28,7 +28,7 @@ pub struct RequestRefund {
     pub order_id: OrderId,
     /// Line of that order.
     pub line: u32,
-    /// Base units that it is for, positive.
+    /// Base units refunded, positive.
     pub quantity: Quantity,
     /// Why.
     pub reason: RefundReason,
@@ -42,7 +42,7 @@ pub struct RequestRefund {
     pub limit: Option<common::RefundLimit>,
     /// Cashier, as the till named them; may be empty.
     pub cashier: String,
-    /// Reason of the list; may be empty.
+    /// Reason code from the list; may be empty.
     pub reason_code: String,
     /// Part of the whole share that is kept as a restocking fee, parts per million.
     pub fee_ppm: u32,
@@ -93,7 +93,7 @@ impl RequestRefund {
         Ok(Answer::RefundRequested(RequestRefundResponse { refund }))
     }
 
-    /// A refund for goods that came back names their return, which covers it.
+    /// Checks that a refund for returned goods names a return that covers it.
     fn check_return(&self, draft: &Draft<'_>) -> Result<(), Reject> {
         let Some(return_id) = &self.return_id else {
             if self.reason == RefundReason::Return {
@@ -111,7 +111,7 @@ impl RequestRefund {
     }
 }
 
-/// Pays a refund, or asks the coordinator for it. `limit`: of the second person, else of the caller.
+/// Pays a refund, or asks the coordinator for it. `limit` is the approver's limit, or else the caller's.
 pub(super) fn give(
     context: &Context,
     draft: &mut Draft<'_>,
@@ -175,7 +175,7 @@ pub(super) fn give(
 /// Reason with which a group below feature level 4 refuses a request whose limit it can't count.
 const LIMIT_NOT_COUNTED: &str = "QUANTITY_NOT_POSITIVE";
 
-/// The coordinator's answer. One for a refund that is not known here, or is decided, changes nothing.
+/// Applies the coordinator's answer. An answer for an unknown or decided refund changes nothing.
 pub(super) fn decided(draft: &mut Draft<'_>, fact: &RefundDecided) -> Result<(), Reject> {
     let refund_id = OrderId::new(&fact.refund_id)?;
     let Some(Document::Refund(mut refund)) = draft.document(DocumentKind::Refund, &refund_id) else { return Ok(()) };

@@ -1,6 +1,7 @@
 //! ApproveRefund, RejectRefund: a second person decides on a refund above its caller's limit.
 //!
-//! Works with the link cut: the node adds up its own refunds of an order. The coordinator adds refunds made elsewhere when it is asked.
+//! Approval works with the link cut, because the node adds up its own refunds of an order. When the coordinator is asked, it adds the refunds made
+//! elsewhere.
 //!
 //! Must not know: roles. The limit of each caller comes with the command.
 
@@ -18,18 +19,18 @@ use crate::effects::{Answer, Context};
 use crate::outbound::OutboundKey;
 use crate::outbound::views::refund_view;
 
-/// Gives a refund that waits.
+/// Approves a pending refund.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ApproveRefund {
     /// Refund.
     pub refund_id: OrderId,
     /// Limit of the second person for goods that customers keep; `None`: no limit.
     pub kept_limit: Option<common::RefundLimit>,
-    /// The same for goods that came back.
+    /// Limit of the second person for returned goods; `None`: no limit.
     pub returned_limit: Option<common::RefundLimit>,
 }
 
-/// Ends a refund that waits.
+/// Rejects a pending refund.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RejectRefund {
     /// Refund.
@@ -95,7 +96,7 @@ impl RejectRefund {
     }
 }
 
-/// A refund that waits; or one of another node's sale that was asked for, and not paid.
+/// Looks up a refund that can be rejected: a pending refund, or a requested but unpaid refund of another node's sale.
 fn rejectable(draft: &Draft<'_>, refund_id: &OrderId) -> Result<RefundDocument, Reject> {
     match draft.document(DocumentKind::Refund, refund_id) {
         Some(Document::Refund(refund))

@@ -1,5 +1,5 @@
-//! Refund limits: the daily amount payable without asking, the amount that a caller may refund per order, and the
-//! number of pending refunds.
+//! Refund limits: the daily amount payable without asking the coordinator, the amount that a caller may refund per order, and the number of pending
+//! refunds.
 //!
 //! Must not know: the grounds for a refund.
 
@@ -11,10 +11,10 @@ use crate::draft::Draft;
 use crate::effects::Context;
 use crate::outbound::{OutboundKey, OutboundValue, RefundsPaid};
 
-/// Refunds that wait at one node at most.
+/// Maximum pending refunds per node.
 pub const MAX_WAITING_REFUNDS: usize = 1_000;
 
-/// Takes an amount out of what may be paid on the business date without asking.
+/// Deducts an amount from the business date's allowance for offline refunds.
 pub(super) fn spend(context: &Context, draft: &mut Draft<'_>, amount: Option<Money>) -> Result<(), Reject> {
     let Some((currency, limit)) = draft.state().rules().refund_offline else {
         let message = format!("node {} may not pay refunds without asking the coordinator", draft.node());
@@ -78,7 +78,7 @@ pub(super) fn refunded_before(draft: &Draft<'_>, asked: &AskedRefund) -> i64 {
     order_refunds(draft, &asked.order_id).map_or(0, |(_, mut refunds)| *refunds.of(!asked.return_id.is_empty()))
 }
 
-/// Counts a refund that is given; a negative amount: not any more.
+/// Adds a refund to the order's total; a negative amount takes it off again.
 pub(super) fn add_refund(draft: &mut Draft<'_>, asked: &AskedRefund, minor: i64) {
     let Some((order_id, mut refunds)) = order_refunds(draft, &asked.order_id) else { return };
     let sum = refunds.of(!asked.return_id.is_empty());

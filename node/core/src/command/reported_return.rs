@@ -30,7 +30,7 @@ use crate::site::ExceptionId;
 
 /// Kind of a return in its exceptions.
 const RETURN: &str = "return";
-/// Longest record of returns that came before one sale: it must fit into one value of the store.
+/// Longest record of the returns that precede one sale: it must fit into one value of the store.
 const MAX_EARLY_BYTES: usize = 64 * 1024;
 
 /// The return, as its till reports it.
@@ -45,11 +45,11 @@ pub(super) struct ReportedReturn {
 
 /// How a return compares with its sale.
 enum Fit {
-    /// It is of a sale of this node, which is changed by it. A text: more was paid back than the goods had cost.
+    /// The return matches a sale of this node; holds the updated sale. A text means that the refund exceeded the price.
     Fits(Box<SaleDocument>, Option<String>),
     /// Nobody has reported the sale yet.
     Early,
-    /// It can't be of that sale: why.
+    /// The return can't belong to that sale; holds the reason.
     Wrong(String),
     /// This node has nothing to compare it with.
     Elsewhere,
@@ -104,7 +104,7 @@ impl ReportedReturn {
         self.lines.iter().map(units).collect()
     }
 
-    /// Compares it with its sale.
+    /// Compares the return with its sale.
     fn fit(&self, draft: &Draft<'_>) -> Fit {
         let Some((sale_id, _)) = self.sale.as_ref().filter(|(_, node)| node == draft.node()) else {
             return Fit::Elsewhere;
@@ -214,12 +214,12 @@ impl ReportedReturn {
     }
 }
 
-/// The till asked for a refund over the counter, and the node has not given it: it waits, or was refused.
+/// Whether the till asked for a counter refund that is still pending or was refused.
 fn was_only_asked(refund: &RefundDocument) -> bool {
     refund.counter.is_some() && !matches!(refund.state(), RefundState::Paid | RefundState::PaidOffline)
 }
 
-/// Raises an exception for what a person has to look at; empty: nothing.
+/// Raises an exception for a mismatch that a person must review; empty: no mismatch.
 fn tell(draft: &mut Draft<'_>, (sale_id, node): (&OrderId, &NodeId), fit: &Fit) -> String {
     let code = ExceptionCode::ReturnFraudSuspected;
     match fit {
@@ -232,7 +232,7 @@ fn tell(draft: &mut Draft<'_>, (sale_id, node): (&OrderId, &NodeId), fit: &Fit) 
     }
 }
 
-/// Another content came under a number. One exception that nobody has looked at is enough.
+/// Raises an exception for different content under a used number. One unreviewed exception is enough.
 fn conflict(draft: &mut Draft<'_>, return_id: &OrderId) -> String {
     let open = draft.site.exceptions.range(Bound::Unbounded, |_| true);
     let known = open.into_iter().find(|(_, open)| {
@@ -265,7 +265,7 @@ fn note_early(draft: &mut Draft<'_>, sale_id: &OrderId, back: EarlyReturn) {
     }
 }
 
-/// A sale is reported: goods of it that came back before count against it. Where they fit, nobody has to look at them any more.
+/// Counts earlier returns against a newly reported sale. Returns that match the sale need no more review.
 pub(super) fn settle_early(draft: &mut Draft<'_>, sale_id: &OrderId, mut sale: SaleDocument, sold_time_ms: i64) {
     let early = early(draft, sale_id);
     if early.returns.is_empty() {

@@ -1,11 +1,11 @@
 //! ReceiveReturn and InspectReturn: a customer's goods are received, wait for inspection, and get a disposition.
 //!
-//! Goods of any order are accepted. For a known sale or shipment, no more units may come back than left. Other goods are accepted because
-//! they are already here, and the fact marks them as not yet compared. Units that differ from the units that left are flagged
+//! Goods of any order are accepted. For a known sale or shipment, the returned units may not exceed the units that left. Other goods are accepted
+//! because they are already here, and the fact marks them as not yet compared. Units that differ from the units that left are flagged
 //! ([`super::compare`]).
 //!
-//! Units that go back to sale have their lot and serial number, and are granted by policy like all others. Units to be refurbished,
-//! liquidated or sent back to the supplier are set aside until [`super::disposition`] enters their outcome.
+//! Units that go back on sale need their lot and serial number, and the policy grants rights for them as for any units. Units to be refurbished,
+//! liquidated or sent back to the supplier are set aside until [`super::disposition`] records their outcome.
 //!
 //! Must not know: the customer's right to return goods; finance and the coordinator judge that.
 
@@ -54,7 +54,7 @@ pub enum BoughtOn {
         /// Node of the till.
         node: NodeId,
     },
-    /// A counter sale, by the word of a till: the goods are not compared with it.
+    /// A counter sale that a till claims. The goods are not compared with the sale.
     Said {
         /// Till document.
         sale_id: OrderId,
@@ -76,7 +76,7 @@ pub struct Origin {
     pub shipment_node: String,
     /// Units by lot and serial number, where known.
     pub units: Vec<common::UnitGroup>,
-    /// Reason of the list; may be empty.
+    /// Reason code from the list; may be empty.
     pub reason_code: String,
     /// Currency of the refund for goods without a receipt; empty: no refund.
     pub currency_code: String,
@@ -173,8 +173,8 @@ pub(super) fn receive(draft: &mut Draft<'_>, command: ReceiveReturn) -> Result<(
     Ok((bought_here, exception_id))
 }
 
-/// Goods of a sale come back: no more of them than were sold, where this node keeps the sale. From now on it can't be voided; a voided
-/// one has no goods to give back.
+/// Counts returned goods against a sale. If the sale is on record here, they may not exceed the units sold. The sale can no longer be voided, and a
+/// voided sale has no goods to return.
 fn returned_of_sale(
     draft: &mut Draft<'_>,
     sale_id: &OrderId,
@@ -201,8 +201,8 @@ fn returned_of_sale(
     Ok(if is_known { BoughtHere::Compared } else { BoughtHere::Unknown })
 }
 
-/// Goods of an order's line come back: at most the units that this node shipped, and the same goods or a permitted
-/// substitute. Gives the allocation with which they left; `None`: another node shipped them.
+/// Counts returned goods against an order line. They must be the same goods or a permitted substitute, and at most the units that this node shipped.
+/// Returns the allocation that shipped them; `None`: another node shipped them.
 fn returned_of_order(
     draft: &Draft<'_>,
     order_id: &OrderId,
@@ -239,7 +239,7 @@ fn returned_of_order(
     Ok(Some(of_work.filter(|(_, here)| *here > 0).collect()))
 }
 
-/// Decides what happens to returned goods.
+/// Decides the disposition of returned goods.
 #[derive(Clone, Debug, PartialEq)]
 pub struct InspectReturn {
     /// Number of the inspection, unique at the node.
@@ -276,7 +276,7 @@ pub(super) fn known_return(draft: &Draft<'_>, return_id: &OrderId) -> Result<Ret
     }
 }
 
-/// Inspects returned goods; gives the inspected units.
+/// Inspects returned goods, and returns the inspected units.
 pub(super) fn inspect(draft: &mut Draft<'_>, command: InspectReturn) -> Result<StockKey, Reject> {
     let InspectReturn { inspection_id, return_id, quantity, disposition, units } = command;
     draft.new_document(DocumentKind::Inspection, &inspection_id, Document::Taken, "inspection_id")?;
@@ -324,7 +324,7 @@ pub(super) fn inspect(draft: &mut Draft<'_>, command: InspectReturn) -> Result<S
     Ok(stock_key)
 }
 
-/// Units as they were named, or as many plain ones: customers don't know lots.
+/// The named units, or else `quantity` plain units, because customers don't know lots.
 ///
 /// # Errors
 /// A reject for an invalid group, and [`Reason::UnitsMismatch`].

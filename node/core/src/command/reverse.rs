@@ -20,7 +20,7 @@ use crate::effects::Answer;
 use crate::site::{Asked, Condition, TakeRule, UnitGroup, key_of};
 use crate::state::NodeState;
 
-/// Takes a receipt back.
+/// Reverses a receipt.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReverseReceipt {
     /// Number of the reversal: the request's id.
@@ -33,7 +33,7 @@ pub struct ReverseReceipt {
     pub lines: Vec<ReversedLine>,
     /// Document or note; may be empty.
     pub reference: String,
-    /// The supplier sends others for the goods that go back.
+    /// The supplier replaces the returned goods.
     pub replaced: bool,
 }
 
@@ -42,16 +42,16 @@ pub struct ReverseReceipt {
 pub struct ReversedLine {
     /// Stock key.
     pub stock_key: StockKey,
-    /// How many; `None`: all that the receipt has left of them.
+    /// Quantity; `None`: all that remains on the receipt.
     pub quantity: Option<Asked>,
-    /// Condition that they are in now; `None`: the one that the receipt put them in.
+    /// Current condition of the units; `None`: the condition in which they were received.
     pub condition: Option<Condition>,
     /// Named units; none: all that the receipt names.
     pub units: Vec<UnitGroup>,
 }
 
 impl ReverseReceipt {
-    /// Units that are meant, line by line of the receipt, and the receipt without them.
+    /// The units to reverse, by receipt line, and the receipt without them.
     pub(crate) fn parts(&self, draft: &Draft<'_>) -> Result<(ReceiptDocument, Vec<TakenBack>), Reject> {
         let Self { receipt_id, lines, .. } = self;
         let mut receipt = known(draft, receipt_id)?;
@@ -72,7 +72,7 @@ impl ReverseReceipt {
         Ok((receipt, parts))
     }
 
-    /// Sellable units that it takes, by stock key; none where it would be refused.
+    /// Sellable units that the reversal takes, by stock key; none if it would be refused.
     #[must_use]
     pub fn sellable(&self, state: &NodeState, archive: &dyn Archive) -> BTreeMap<StockKey, Quantity> {
         let draft = Draft::new(state, archive, state.meta().time);
@@ -165,7 +165,7 @@ fn by_goods(parts: &[TakenBack], condition: Condition) -> BTreeMap<StockKey, Qua
     goods
 }
 
-/// Units that orders hold, or that the coordinator may still promise, are not taken back.
+/// Refuses to reverse units that orders hold, or that the coordinator may still promise.
 fn free_of_promises(draft: &mut Draft<'_>, stock_key: &StockKey, quantity: Quantity) -> Result<(), Reject> {
     let cell = draft.cell(stock_key);
     let (on_hand, free) = (cell.on_hand, cell.kept());
@@ -184,7 +184,7 @@ fn free_of_promises(draft: &mut Draft<'_>, stock_key: &StockKey, quantity: Quant
     Err(reject.field("quantity"))
 }
 
-/// Units that never came, or come anew, are expected again.
+/// Expects units again that never arrived or will be replaced.
 fn not_come(draft: &mut Draft<'_>, receipt: &ReceiptDocument, line: u32, stock_key: &StockKey, quantity: Quantity) {
     let id = match receipt.inbound_id.as_str() {
         "" => format!("{PURCHASE_PREFIX}{}", receipt.reference),

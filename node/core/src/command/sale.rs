@@ -1,10 +1,10 @@
 //! RecordSale, VoidSale: sales that a till reports, and voids of sales.
 //!
-//! A reported sale has happened, so it is booked whatever the stock is. Units sold beyond the retained quantity were promised to orders,
-//! and cause a shortfall. Units sold beyond the quantity on hand were not booked in yet, and are deducted from the next units that arrive
+//! A reported sale has happened, so it is booked whatever the stock is. Units sold beyond the retained quantity were promised to orders, and cause a
+//! shortfall. Units sold beyond the quantity on hand have not been booked in yet. They are deducted from the next units that arrive
 //! ([`crate::cell::Counters::sold_ahead`]).
 //!
-//! A till document takes effect once. A repeat gets the same answer. Different content under the same number raises an exception. So do
+//! A till document takes effect once, and a repeat gets the same answer. An exception is raised for different content under the same number, and for
 //! serialised units whose numbers the till omits.
 //!
 //! Must not know: the value of a sale or void; prices are only passed on.
@@ -32,7 +32,7 @@ pub struct CounterSale {
     pub lines: Vec<SaleLine>,
     /// Tender.
     pub tender: common::Tender,
-    /// When it takes place, milliseconds since 1970-01-01T00:00:00Z; `None`: now.
+    /// Time of the sale, milliseconds since 1970-01-01T00:00:00Z; `None`: now.
     pub sold_time_ms: Option<i64>,
 }
 
@@ -50,7 +50,7 @@ pub struct SaleLine {
 }
 
 impl CounterSale {
-    /// The sale as facts tell it.
+    /// The sale as a feed fact.
     pub(super) fn fact(&self, sold_time_ms: i64) -> SoldAtCounter {
         let wire_line = |line: &SaleLine| CounterSaleLine {
             stock_key: Some((&line.stock_key).into()),
@@ -147,7 +147,7 @@ impl RecordSale {
     }
 }
 
-/// A till document that came before with another content. Told once for each content.
+/// Raises an exception for a till document whose number was used with different content, once per content.
 fn conflict(draft: &mut Draft<'_>, sale_id: &OrderId, known: Document, content: Vec<u8>) -> String {
     let mut known = match known {
         Document::Sale(known) => known,
@@ -182,7 +182,7 @@ fn beyond(draft: &mut Draft<'_>, stock_key: &StockKey, quantity: Quantity) -> Re
     }))
 }
 
-/// Takes the units of a line, which have left already, as the till names them.
+/// Books out the units of a line as the till names them. They have already left.
 fn book(draft: &mut Draft<'_>, line: &SaleLine, said: &mut CounterSaleLine) -> Result<(), Reject> {
     let SaleLine { stock_key, quantity, price: _, units } = line;
     let here = draft.cell(stock_key).sell(*quantity);
@@ -194,7 +194,7 @@ fn book(draft: &mut Draft<'_>, line: &SaleLine, said: &mut CounterSaleLine) -> R
     Ok(())
 }
 
-/// Takes a sale back.
+/// Voids a sale.
 #[derive(Clone, Debug, PartialEq)]
 pub struct VoidSale {
     /// Business id of the void.
@@ -250,7 +250,7 @@ impl VoidSale {
     }
 }
 
-/// Units of a sale as they come back: with their lots and serial numbers. Bins are the site's to choose anew.
+/// The units that a void puts back, with their lots and serial numbers. The site chooses their bins anew.
 fn units_back(draft: &Draft<'_>, sale: &SaleDocument, key: &StockKey, quantity: Quantity) -> Vec<UnitGroup> {
     let wire = Some(key.into());
     let of_key = sale.lines.iter().filter(|line| line.stock_key == wire);

@@ -19,7 +19,7 @@ use crate::effects::Answer;
 use crate::outbound::OutboundKey;
 use crate::site::ExceptionId;
 
-/// Refusals by the node of a sale, or for want of such a node. After any other one nobody has judged the refund.
+/// Refusals that come from the selling node, or mean that no such node exists. After any other refusal the refund is still unjudged.
 const JUDGED: [Reason; 6] = [
     Reason::UnknownNode,
     Reason::UnknownSale,
@@ -29,10 +29,10 @@ const JUDGED: [Reason; 6] = [
     Reason::TooManyDocuments,
 ];
 
-/// Asks the node of a sale whether goods of it may be paid back here.
+/// Asks the selling node whether its goods may be refunded here.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AskSaleRefund {
-    /// Return number, and that of its refund.
+    /// Number of the return and of its refund.
     pub refund_id: OrderId,
     /// Till document.
     pub sale_id: OrderId,
@@ -74,7 +74,7 @@ impl AskSaleRefund {
     }
 }
 
-/// Tells the node of a sale how far a refund of it has come here.
+/// Reports a refund's progress to the selling node.
 fn tell(draft: &mut Draft<'_>, refund_id: &OrderId, counter: &CounterRefund, step: SaleRefundStep) {
     let sale = SaleRefund {
         refund_id: refund_id.to_string(),
@@ -88,7 +88,7 @@ fn tell(draft: &mut Draft<'_>, refund_id: &OrderId, counter: &CounterRefund, ste
     draft.say(Fact::RefundRequested(RefundRequested { refund_id, sale, ..RefundRequested::default() }));
 }
 
-/// A refund of another node's sale that was asked for and not paid: it is not given.
+/// Abandons a requested but unpaid refund of another node's sale.
 pub(super) fn give_up(draft: &mut Draft<'_>, refund_id: &OrderId, refund: &RefundDocument) {
     if let Some(counter) = &refund.counter
         && !counter.sale_id.is_empty()
@@ -98,7 +98,7 @@ pub(super) fn give_up(draft: &mut Draft<'_>, refund_id: &OrderId, refund: &Refun
     }
 }
 
-/// Answer of the node of a sale about a refund; `None`: nobody asked it, or it was not heard.
+/// The selling node's answer about a refund; `None`: it was not asked, or no answer arrived.
 pub(super) fn heard(draft: &Draft<'_>, refund_id: &OrderId, asked: &CounterRefund) -> Result<Option<Money>, Reject> {
     let Some(Document::Refund(known)) = draft.document(DocumentKind::Refund, refund_id) else { return Ok(None) };
     let of_sale = known.counter.as_ref().filter(|counter| counter.is_of(&asked.sale_id, &asked.sale_node));
@@ -128,12 +128,12 @@ pub(super) fn heard(draft: &Draft<'_>, refund_id: &OrderId, asked: &CounterRefun
     }
 }
 
-/// Why the node of a sale refuses; `None`: it does not, or was not heard.
+/// The selling node's reason for refusing; `None`: it agreed, or no answer arrived.
 fn judged_by(fact: &RefundDecided) -> Option<Reason> {
     JUDGED.into_iter().find(|reason| reason.code() == fact.reason)
 }
 
-/// The answer of the node of a sale.
+/// Applies the selling node's answer.
 pub(super) fn decided(draft: &mut Draft<'_>, id: &OrderId, mut refund: RefundDocument, fact: &RefundDecided) {
     let state = refund.state();
     let Some(counter) = &mut refund.counter else { return };
@@ -183,7 +183,7 @@ pub(super) fn decided(draft: &mut Draft<'_>, id: &OrderId, mut refund: RefundDoc
     draft.put_document(DocumentKind::Refund, id, Document::Refund(refund));
 }
 
-/// Another node takes goods of a sale of this one back. Every step is answered.
+/// Judges another node's refund of a sale of this node. Every step is answered.
 pub(super) fn judge(draft: &mut Draft<'_>, refund: SaleRefund) {
     let outcome = judged(draft, &refund);
     let step = refund.step();

@@ -80,7 +80,7 @@ fn sell(draft: &mut Draft<'_>, sale: CounterSale, sold_time_ms: i64) -> Result<(
     Ok(())
 }
 
-/// The customer has the units in hand: which of them go is not the node's to choose, but those with serial numbers are named.
+/// Takes the units that the customer has in hand. The node does not choose them, but serialised units must be named.
 fn take(draft: &mut Draft<'_>, line: &SaleLine) -> Result<Vec<UnitGroup>, Reject> {
     let SaleLine { stock_key, quantity, price: _, units } = line;
     draft.ranged(&stock_key.item).map_err(|reject| reject.field("stock_key.item"))?;

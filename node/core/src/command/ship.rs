@@ -64,7 +64,7 @@ impl ShipItems {
         Ok(Answer::Shipped(ShipItemsResponse { shipment_id, tasks }))
     }
 
-    /// Has the goods leave; returns the tasks after it. `pickup`: who fetched them; `None`: they were sent.
+    /// Ships the goods, and returns the updated tasks. `pickup` says who fetched them; `None`: they were sent.
     pub(super) fn leave(self, draft: &mut Draft<'_>, pickup: Option<PickupHandover>) -> Result<Vec<Task>, Reject> {
         let Self { shipment_id, lines, carrier, tracking } = self;
         draft.new_document(DocumentKind::Shipment, &shipment_id, Document::Taken, "shipment_id")?;
@@ -121,7 +121,7 @@ impl ShipItems {
     }
 }
 
-/// The work does not wait, and goods that are set aside leave by their handover.
+/// Checks that the work is not on hold, and that staged goods leave only by their handover.
 fn check_may_leave(
     draft: &mut Draft<'_>,
     id: AllocationId,
@@ -180,7 +180,7 @@ fn leave(draft: &mut Draft<'_>, line: &ShipLine) -> Result<ShipmentLine, Reject>
     })
 }
 
-/// The order takes a substitute, the item names this one, and enough of it is not promised to others.
+/// Checks that the order allows a substitute, that the item lists this substitute, and that enough of it is unpromised.
 fn check_substitute(
     draft: &mut Draft<'_>,
     id: AllocationId,

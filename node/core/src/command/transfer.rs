@@ -1,8 +1,8 @@
 //! ReceiveTransfer: goods from another node are booked in: good, damaged, missing.
 //!
-//! The coordinator announces the shipped units. Excess units are held in receiving, like those of a purchase order, until a person decides.
-//! Goods may come before their announcement, when a link is cut. Then all units are held, and the announcement accepts the units that it
-//! covers. Held units count in no figure of the transfer until they are accepted.
+//! The coordinator announces the shipped units. Excess units are held in receiving until a person decides, as for a purchase order. When a link is
+//! cut, goods may come before their announcement. Then all units are held, and the announcement later releases the units that it covers. Held units
+//! count towards the transfer only once they are accepted.
 //!
 //! Must not know: the shipper's work.
 
@@ -34,22 +34,22 @@ pub struct ReceiveTransfer {
     pub lines: Vec<TransferReceiptLine>,
 }
 
-/// One line of it; at least one quantity is not 0.
+/// One line of a transfer receipt; at least one quantity is not 0.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TransferReceiptLine {
     /// Line of the transfer.
     pub line: u32,
     /// Stock key.
     pub stock_key: StockKey,
-    /// Base units in order; 0 where only packs were entered.
+    /// Undamaged base units; 0 if only packs were entered.
     pub quantity: Quantity,
     /// Base units damaged.
     pub damaged: Quantity,
     /// Base units that did not come.
     pub short: Quantity,
-    /// Units in order by lot and serial number; empty: not stated.
+    /// Undamaged units by lot and serial number; empty: not stated.
     pub units: Vec<UnitGroup>,
-    /// Quantity in order, in packs.
+    /// Undamaged quantity, in packs.
     pub entered: Option<common::EnteredQuantity>,
 }
 
@@ -169,7 +169,7 @@ impl Into<'_> {
     }
 }
 
-/// Checks that units reported missing were shipped and are not accounted for. `booked`: accounted units of the line.
+/// Checks that units reported missing were shipped and are not accounted for. `booked` is the line's units already accounted for.
 fn check_short(
     draft: &Draft<'_>,
     transfer_id: &OrderId,
@@ -212,7 +212,7 @@ fn line_of<'p>(
     Ok(known)
 }
 
-/// Units of a transfer that were held are sellable now: they count as received from here on. `id`: the business id of this.
+/// Counts held units of a transfer as received, now that they are sellable. `id` is the business id of this step.
 pub(super) fn taken_in(
     draft: &mut Draft<'_>,
     id: &OrderId,

@@ -14,15 +14,15 @@ use crate::draft::Draft;
 use crate::effects::{Answer, Context};
 use crate::outbound::{Counters, OutboundKey, OutboundValue, Wave};
 
-/// Allocations in one wave.
+/// Maximum allocations per wave.
 pub const MAX_WAVE: usize = 1_000;
 
-/// Puts a wave together.
+/// Creates a wave.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CreateWave {
-    /// When its parcels must have left.
+    /// Latest departure of the wave's parcels.
     pub cut_off_time_ms: i64,
-    /// Only work taken on until this time.
+    /// Include only work accepted up to this time.
     pub accepted_until_ms: Option<i64>,
     /// At most this many allocations, 1 to [`MAX_WAVE`].
     pub max_allocations: usize,

@@ -1,8 +1,7 @@
-//! FollowCoordinator: a fact of the coordinator's feed to this node takes effect, once.
+//! FollowCoordinator: applies a fact of the coordinator's feed to this node, exactly once.
 //!
-//! The feed is ordered and exactly-once. These checks are a cheap second guard against promising a unit twice. An
-//! allocation is accepted once per id. Counters are merged by maximum. An incarnation below the highest one seen is
-//! refused. Work beyond the node's granted rights halts the feed.
+//! The feed is ordered and exactly-once, but cheap checks guard a second time against promising a unit twice. An allocation is accepted once per id.
+//! Counters are merged by maximum. An incarnation below the highest seen is refused. Work beyond the node's granted rights halts the feed.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert;
@@ -45,7 +44,7 @@ pub enum Work {
     Open {
         /// Allocation.
         id: AllocationId,
-        /// Epoch that it was made against.
+        /// Epoch that the allocation was made in.
         epoch: Epoch,
         /// Order.
         order_id: OrderId,
@@ -77,10 +76,10 @@ pub enum Work {
     SetPolicy(PolicyScope, SetPolicy),
     /// The answer to a refund that was asked for.
     DecideRefund(RefundDecided),
-    /// Another node takes goods of a sale of this one back.
+    /// Another node refunds goods that this node sold.
     JudgeRefund(Box<SaleRefund>),
-    /// A return authorisation was given or ended. The node keeps nothing of it: it takes returns with or without one,
-    /// and the coordinator shows them.
+    /// A return authorisation was issued or ended. The node stores nothing: it accepts returns with or without an authorisation, and the coordinator
+    /// shows the authorisations.
     NoteAuthorisation,
     /// Rights given back.
     TakeBackRights {
@@ -93,7 +92,7 @@ pub enum Work {
     },
 }
 
-/// The largest cumulative count that a fact may name: sums of them stay far within 64 bits.
+/// The largest cumulative count that a fact may name, so that sums stay well within 64 bits.
 const MAX_TOTAL: Quantity = 1_000_000_000_000_000;
 
 fn total(value: Quantity, field: &str) -> Result<Quantity, Reject> {
@@ -107,8 +106,7 @@ impl Work {
     /// Reads a fact as it came over the feed.
     ///
     /// # Errors
-    /// A reject that names the invalid field; [`Reason::UnknownFact`] for a fact that is not for nodes: a consumer
-    /// never skips one.
+    /// A reject that names the invalid field. [`Reason::UnknownFact`] for a fact that is not meant for nodes, because a consumer never skips a fact.
     pub fn from_fact(fact: Option<&Fact>) -> Result<Self, Reject> {
         match fact {
             Some(Fact::ItemRanged(ranged)) => Ok(Self::RangeItem {

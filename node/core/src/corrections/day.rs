@@ -11,7 +11,7 @@ use crate::draft::Draft;
 use crate::effects::Context;
 use crate::outbound::{CorrectedBy, Corrections, OutboundKey, OutboundValue};
 
-/// People of one day that are remembered. A site with more of them has the others' corrections looked at.
+/// Maximum people tracked per day. Corrections by any further people need a review.
 const MAX_PEOPLE: usize = 1_000;
 
 /// Units that the caller corrected on the latest day.
@@ -20,7 +20,7 @@ pub(super) fn booked(context: &Context, draft: &Draft<'_>) -> Quantity {
     day.by.iter().find(|known| is(known, &context.principal)).map_or(0, |known| known.units)
 }
 
-/// Takes units out of what the caller may correct on the day; `false` when they are too many, and nothing is taken.
+/// Deducts units from the caller's daily allowance. Returns `false`, and deducts nothing, if they exceed it.
 pub(super) fn book(context: &Context, draft: &mut Draft<'_>, units: Units) -> bool {
     let mut day = today(context, draft);
     let before = booked(context, draft);
@@ -40,7 +40,7 @@ pub(super) fn book(context: &Context, draft: &mut Draft<'_>, units: Units) -> bo
     true
 }
 
-/// A date before the latest one counts as the latest: a clock that is set back gives no second allowance.
+/// The corrections of the current day. An earlier date counts as the latest date, so that setting a clock back gives no second allowance.
 fn today(context: &Context, draft: &Draft<'_>) -> Corrections {
     let date = context.business_date.to_string();
     let known = draft.outbound.corrections().cloned().filter(|known| known.date >= date);

@@ -14,21 +14,21 @@ use crate::site::{Asked, Condition};
 /// Grams of a weighed item that count as one unit.
 const GRAMS_PER_UNIT: Quantity = 1_000;
 
-/// Units that a command is about, as limits count them.
+/// Units that a command affects, as limits count them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Units {
-    /// Base units; of a weighed item, kilograms begun.
+    /// Base units; for a weighed item, kilograms rounded up.
     pub(super) count: Quantity,
-    /// Some of them have serial numbers: such goods are dear, and each of them is looked at.
+    /// Some units have serial numbers. Such goods are expensive, so each unit is reviewed.
     pub(super) serials: bool,
 }
 
-/// Effect of a command on the worth of stock.
+/// Effect of a command on the value of stock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Effect {
-    /// Nothing, or a counterpart answers for it: an order, a sale, a return, a supplier's bill, another node, the parts of a kit.
+    /// No change, or a counterpart accounts for it: an order, a sale, a return, a supplier's bill, another node, the parts of a kit.
     Balanced,
-    /// Work of the site that keeps the worth of stock: units are damaged or held, or go to a buyer or vendor who pays for them.
+    /// Site work that preserves the value of stock: units are damaged or held, or go to a buyer or vendor who pays for them.
     Kept,
     /// Sellable units are lost or worthless.
     Lost(Units),
@@ -36,22 +36,22 @@ pub(super) enum Effect {
     WrittenOff(Units),
     /// Units become sellable.
     Gained(Units),
-    /// A sale is taken back: its units are said to be on the shelf still.
+    /// A sale is voided: its units are claimed to be still on the shelf.
     Unsold(Units),
-    /// Goods come without an expected receipt; the supplier's bill answers for them, later. Units as limits count them.
+    /// Goods arrive without an expected receipt; the supplier's bill accounts for them later. Holds the units as limits count them.
     Unannounced(Quantity),
     /// A count's differences are booked, within the threshold of the site.
     Counted,
     /// Goods came, and are compared with the announcement or order.
     Received,
-    /// A receipt is taken back: a supplier is owed less, or owes.
+    /// A receipt is reversed: the supplier is owed less, or owes money.
     TakenBack(Units),
-    /// Only somebody who answers for the stock does this; names it, for people.
+    /// An action reserved for a person responsible for the stock. Holds its name, for people.
     Decided(&'static str),
 }
 
 impl Effect {
-    /// Of a command in the present state. Where the command is about something that is not there, it is refused as such later.
+    /// The effect of a command in the current state. A command about a missing record is refused later.
     pub(super) fn of(command: &Command, draft: &Draft<'_>) -> Self {
         match command {
             Command::ReceiveStock(receive) => received(receive, draft),
@@ -171,7 +171,7 @@ impl Units {
     }
 }
 
-/// Of units that are not shipped for this reason.
+/// The effect of declining units for this reason.
 fn not_shipped(reason: DeclineReason, units: Units) -> Effect {
     match reason {
         DeclineReason::NotFound => Effect::Lost(units),

@@ -15,8 +15,8 @@
 //! | a receipt is taken back | yes | some a day | buyers |
 //! | opening stock, reviews, decisions about reported losses | yes | no | no |
 //!
-//! "Some a day" means up to [`Rules::correction_units`](crate::Rules::correction_units). Another person decides about a person's own count
-//! or report, whatever the role. A loss is never refused: its units would stay promised.
+//! "Some a day" means up to [`Rules::correction_units`](crate::Rules::correction_units). Nobody decides about their own count or report, whatever
+//! their role. A loss is never refused, because its units would stay promised.
 //!
 //! Must not know: certificates, access to methods, commands that are replayed from a store or feed.
 
@@ -32,11 +32,11 @@ use crate::site::Condition;
 use crate::standing::{Standing, gave_first_word};
 use effect::{Effect, Units};
 
-/// Refuses a command that its caller may not give, and has losses wait that they may only report.
+/// Refuses a command that its caller may not give. Losses that the caller may only report are set to wait for a manager.
 ///
 /// # Errors
-/// [`Reason::NotAllowed`] for an outsider, [`Reason::NeedsManager`] beyond what an associate may do, [`Reason::ReviewerCounted`] for
-/// stock that the caller counted, [`Reason::ExceptionHolds`] for units that wait for a decision.
+/// [`Reason::NotAllowed`] for an outsider, [`Reason::NeedsManager`] beyond an associate's authority, [`Reason::ReviewerCounted`] for stock that the
+/// caller counted, [`Reason::ExceptionHolds`] for units that wait for a decision.
 pub(crate) fn judge(context: &Context, command: &Command, draft: &mut Draft<'_>) -> Result<(), Reject> {
     if context.standing == Standing::Routine {
         return Ok(());
@@ -130,7 +130,7 @@ fn beyond_the_day(context: &Context, draft: &Draft<'_>, units: Units) -> Reject 
     Reject::new(Reason::NeedsManager, message)
 }
 
-/// Commands that correct the record of a stock key by hand, and the condition that units leave.
+/// For a manual correction, returns its stock key and the condition that the units leave.
 fn by_hand(command: &Command) -> Option<(&StockKey, Option<Condition>)> {
     match command {
         Command::AdjustStock(adjust) => Some((&adjust.stock_key, None)),
@@ -139,14 +139,14 @@ fn by_hand(command: &Command) -> Option<(&StockKey, Option<Condition>)> {
     }
 }
 
-/// Units that wait for a decision are not moved by hand. A request that can't be read is refused as such later.
+/// Refuses manual moves of units that wait for a decision. A malformed request is refused later.
 fn check_free(command: &Command, draft: &Draft<'_>, stock_key: &StockKey) -> Result<(), Reject> {
     let Command::MoveStock(moved) = command else { return Ok(()) };
     let asked = draft.ranged(&stock_key.item).and_then(|item| moved.quantity.clone().convert(item));
     asked.map_or(Ok(()), |asked| free_of_reports(draft, stock_key, asked.base))
 }
 
-/// A difference that somebody counted is not adjusted away by them while the count is open.
+/// Stops a person from adjusting away a difference that they counted, while the count is open.
 fn counted_by_others(context: &Context, draft: &Draft<'_>, stock_key: &StockKey) -> Result<(), Reject> {
     for at in draft.state().site().lines_counting(stock_key) {
         let Some(line) = draft.site.count_lines.get(at) else { continue };

@@ -1,7 +1,7 @@
 //! Drawers of tills: cash since the last count, and that count.
 //!
-//! Drawers follow from facts alone. Sale and refund numbers begin with the drawer's name and a dot (`till-1.m3k9x2`). So each fact
-//! identifies its drawer, and the sale and refund commands need not know of drawers. Cash is added up once a drawer was opened.
+//! Drawers are derived from facts alone. Sale and refund numbers begin with the drawer's name and a dot (`till-1.m3k9x2`). So each fact identifies
+//! its drawer, and the sale and refund commands need not know of drawers. Cash is totalled only after a drawer has been opened.
 //!
 //! Cash that is reported after a count belongs to the next count.
 //!
@@ -29,7 +29,7 @@ pub struct DrawerDocument {
     /// Last count.
     #[prost(message, optional, tag = "2")]
     pub counted: Option<DrawerCounted>,
-    /// That count waits for a second person, and no fact has it yet.
+    /// The last count waits for a second person, and is not in the feed yet.
     #[prost(bool, tag = "3")]
     pub waits: bool,
 }
@@ -99,7 +99,7 @@ fn cash_of(fact: &Fact) -> Option<(OrderId, Cash<'_>)> {
     }
 }
 
-/// Drawers whose cash facts moved, as they are afterwards.
+/// The updated drawers whose cash the facts moved.
 pub(crate) fn moved<'f>(
     facts: impl Iterator<Item = &'f Fact>,
     time: LogTime,
@@ -119,13 +119,13 @@ pub(crate) fn moved<'f>(
 }
 
 impl DrawerDocument {
-    /// It was opened, and not counted since.
+    /// Whether the drawer was opened and not counted since.
     #[must_use]
     pub fn is_open(&self) -> bool {
         self.since.opened_time_ms > 0
     }
 
-    /// As people see it. `name`: its own.
+    /// The API view. `name` is the drawer's name.
     #[must_use]
     pub fn view(&self, name: &OrderId) -> Drawer {
         Drawer {

@@ -25,7 +25,7 @@ pub struct EarlyReturn {
     /// ISO 4217 code of the amount; empty: nothing was paid.
     #[prost(string, tag = "3")]
     pub currency_code: String,
-    /// When they came back, milliseconds since 1970-01-01T00:00:00Z. A later sale is another one under the same number.
+    /// Time of the return, milliseconds since 1970-01-01T00:00:00Z. A sale after this time is a different sale under the same number.
     #[prost(int64, tag = "4")]
     pub time_ms: i64,
     /// Exception that asks about the sale.

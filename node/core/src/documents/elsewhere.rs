@@ -1,5 +1,5 @@
-//! Refunds that other nodes give for sales of this one. The sale's document records them, so that its goods are refunded only once,
-//! whichever counter they come back to.
+//! Refunds that other nodes give for this node's sales. The sale's document records them, so that its goods are refunded only once, whichever counter
+//! they come back to.
 //!
 //! Must not know: facts, limits of people.
 
@@ -11,7 +11,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::sale::{RefundElsewhere, SaleDocument};
 
-/// Refunds of one sale by other nodes at most, and their bytes: its document must fit into one value of the store.
+/// Limits on the number and bytes of one sale's refunds by other nodes: the sale's document must fit into one value of the store.
 const MAX_ELSEWHERE: usize = 64;
 const MAX_ELSEWHERE_BYTES: usize = 32 * 1024;
 
@@ -20,8 +20,8 @@ impl SaleDocument {
         self.elsewhere.iter().position(|one| (&one.node, &one.refund_id) == (&refund.node, &refund.refund_id))
     }
 
-    /// Takes the next step of a refund by another node. Gives the amount that it uses up, and the amount paid in excess
-    /// of the sum due, minor units. After an error, drop the document.
+    /// Applies the next step of another node's refund. Returns the amount that it uses up, and the amount overpaid, minor units. After an error, drop
+    /// the document.
     ///
     /// # Errors
     /// The refusals of [`Self::grant`], and [`Reason::UnspecifiedEnum`].
@@ -39,8 +39,8 @@ impl SaleDocument {
         }
     }
 
-    /// Sets the price of goods aside for a refund by another node. Gives the amount, minor units; a repeat gives the
-    /// same. After an error, drop the document.
+    /// Sets the price of goods aside for another node's refund. Returns the amount, minor units; a repeat returns the same. After an error, drop the
+    /// document.
     ///
     /// # Errors [`Reason::ExceedsReturnable`], [`Reason::RefundExceedsCharge`], and faults of the named goods.
     pub fn grant(&mut self, refund: &SaleRefund) -> Result<i64, Reject> {
@@ -72,7 +72,7 @@ impl SaleDocument {
         Ok(minor)
     }
 
-    /// Says where goods came back to before.
+    /// Adds to a reject where the goods were returned before.
     fn told_where(&self, reject: Reject) -> Reject {
         match self.elsewhere.last() {
             None => reject,
@@ -82,7 +82,7 @@ impl SaleDocument {
         }
     }
 
-    /// Forgets a refund that another node does not give after all: its goods may come back again.
+    /// Forgets a refund that another node abandoned. Its goods may be returned again.
     pub fn give_up(&mut self, refund: &SaleRefund) {
         let Some(at) = self.place_of(refund) else { return };
         let RefundElsewhere { units, minor, .. } = self.elsewhere.remove(at);
@@ -98,8 +98,8 @@ impl SaleDocument {
         self.returned = self.lines.iter().any(|line| line.returned > 0);
     }
 
-    /// Notes a refund that another node paid, with or without an answer. Gives the amount paid in excess of the sum
-    /// due, minor units. After an error, drop the document.
+    /// Records a refund that another node paid, with or without an answer. Returns the amount overpaid, minor units. After an error, drop the
+    /// document.
     ///
     /// # Errors
     /// The refusals of [`Self::grant`].
@@ -189,7 +189,7 @@ mod tests {
         assert_eq!(known.note_paid(&refund("r-4", 1, 1_000)).unwrap_err().reason, Reason::ExceedsReturnable);
     }
 
-    /// Three mugs were asked about. The till had no answer, and paid for one.
+    /// The request was for three mugs. The till got no answer, and refunded one.
     #[test]
     fn goods_that_did_not_come_back_after_all_are_still_with_the_customer() {
         let mut known = sale();

@@ -29,8 +29,7 @@ pub use returned::{OrderLine, ReturnDocument, Waiting};
 pub use sale::{RefundElsewhere, SaleDocument, SoldLine, sale_content};
 pub use transfer::{TransferDocument, TransferLine};
 
-/// A document: its number is taken. Some kinds have content. Kept in the store, because a number may come again at any
-/// time.
+/// A document reserves its number, and some kinds have content. Documents stay in the store, because a number may recur at any time.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Document {
     /// The number is taken.
@@ -85,7 +84,7 @@ struct DocumentValue {
     /// Set for an order with refunds.
     #[prost(message, optional, tag = "56")]
     refunded: Option<OrderRefunds>,
-    /// May be set for a receipt; its hash stands in `receipt`.
+    /// May be set for a receipt; its hash is in `receipt`.
     #[prost(message, optional, tag = "57")]
     booked: Option<ReceiptDocument>,
     /// Set for prices of an item.
@@ -100,7 +99,7 @@ struct DocumentValue {
 }
 
 impl Document {
-    /// As the store keeps it.
+    /// Encodes the document for the store.
     pub(crate) fn encode(&self) -> Vec<u8> {
         self.value().encode_to_vec()
     }

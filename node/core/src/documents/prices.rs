@@ -10,7 +10,7 @@ use stockmesh_types::{Currency, LogTime, Money, OrderId, Quantity, StockKey};
 
 use super::sale::{SaleDocument, SoldLine};
 
-/// Weeks after the present one in which a price counts as recent.
+/// Weeks for which a price counts as recent, after its own week.
 pub const RECENT_WEEKS: i64 = 13;
 
 /// Lowest prices of an item.
@@ -36,7 +36,7 @@ pub struct SoldPrice {
     /// Price that the customer paid, tax included, minor units.
     #[prost(int64, tag = "4")]
     pub minor: i64,
-    /// Base units that it was for.
+    /// Base units that the price was for.
     #[prost(int64, tag = "5")]
     pub quantity: Quantity,
     /// Till document.
@@ -49,7 +49,7 @@ impl SoldPrice {
         i128::from(self.minor) * i128::from(other.quantity) < i128::from(other.minor) * i128::from(self.quantity)
     }
 
-    /// The price of so many units, rounded down.
+    /// The price of `quantity` units, rounded down.
     fn of(&self, quantity: Quantity) -> i64 {
         let exact = i128::from(self.minor) * i128::from(quantity) / i128::from(self.quantity.max(1));
         i64::try_from(exact).unwrap_or(i64::MAX)
@@ -57,7 +57,7 @@ impl SoldPrice {
 }
 
 impl SoldPrices {
-    /// Notes a price. False: it is not the lowest of its week.
+    /// Records a price. Returns false if it is not the lowest of its week.
     fn note(&mut self, price: SoldPrice) -> bool {
         let week = price.week;
         let same = |one: &&mut SoldPrice| {
@@ -74,7 +74,7 @@ impl SoldPrices {
         true
     }
 
-    /// The lowest recent price of so many units, in the currency of the latest sale.
+    /// The lowest recent price of `quantity` units, in the currency of the latest sale.
     #[must_use]
     pub fn lowest(&self, stock_key: &StockKey, quantity: Quantity, now: LogTime) -> Option<Money> {
         let (wire, since) = (Some(common::StockKey::from(stock_key)), week(now) - RECENT_WEEKS);
@@ -90,7 +90,7 @@ fn week(time: LogTime) -> i64 {
     time.date().days().div_euclid(7)
 }
 
-/// Prices of the items of a sale, as far as it changes them: `known` reads those of one.
+/// The item price documents that a sale changes. `known` reads one item's document.
 pub(crate) fn noted(
     sale: &SaleDocument,
     sale_id: &str,
@@ -110,7 +110,7 @@ pub(crate) fn noted(
     changed(priced.map(|line| (line, price(line))), known, |prices, price| prices.note(price))
 }
 
-/// The same for a sale that is voided.
+/// The item price documents that voiding a sale changes.
 pub(crate) fn forgotten(
     sale: &SaleDocument,
     sale_id: &str,

@@ -15,13 +15,13 @@ use stockmesh_types::{Quantity, Reason, Reject, StockKey, share};
 use crate::condition::Condition;
 use crate::site::{Label, UnitGroup};
 
-/// Longest record of one: it must fit into one value of the store.
+/// Longest record of a receipt: it must fit into one value of the store.
 const MAX_BYTES: usize = 48 * 1024;
 
 /// A receipt.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct ReceiptDocument {
-    /// Hash of what was asked; empty: not known.
+    /// Hash of the request; empty: not known.
     #[prost(bytes = "vec", tag = "1")]
     pub content: Vec<u8>,
     /// Purchase order, or another reference.
@@ -30,13 +30,13 @@ pub struct ReceiptDocument {
     /// Expected receipt that it was booked against; empty: none.
     #[prost(string, tag = "3")]
     pub inbound_id: String,
-    /// It booked opening stock.
+    /// The receipt booked opening stock.
     #[prost(bool, tag = "4")]
     pub opening_stock: bool,
     /// ISO 4217 code of every cost.
     #[prost(string, tag = "5")]
     pub currency_code: String,
-    /// Its lines; none: it came by a transfer, or was booked by a version that did not keep them.
+    /// Lines; none: the goods came by a transfer, or an earlier version kept no lines.
     #[prost(message, repeated, tag = "6")]
     pub lines: Vec<BookedLine>,
 }
@@ -50,13 +50,13 @@ pub struct BookedLine {
     /// Units that came.
     #[prost(int64, tag = "2")]
     pub came: Quantity,
-    /// The part of them that was taken into stock: not the ones that are held in receiving, or were refused.
+    /// Units accepted into stock. Excludes units that are held in receiving or were refused.
     #[prost(int64, tag = "3")]
     pub taken: Quantity,
-    /// Units that were taken back from it.
+    /// Units reversed.
     #[prost(int64, tag = "4")]
     pub reversed: Quantity,
-    /// Cost of all that came, minor units.
+    /// Cost of all arrived units, minor units.
     #[prost(int64, tag = "5")]
     pub cost_minor: i64,
     /// Line of the expected receipt; 0: none.
@@ -65,7 +65,7 @@ pub struct BookedLine {
     /// Condition that they were put in.
     #[prost(enumeration = "common::Condition", tag = "7")]
     pub condition: i32,
-    /// Lots and serial numbers of the units that it still has; none: they are not told apart.
+    /// Lots and serial numbers of the remaining units; none: untracked.
     #[prost(message, repeated, tag = "8")]
     pub units: Vec<common::UnitGroup>,
 }
@@ -121,7 +121,7 @@ impl BookedLine {
         self.stock_key == *key && self.left() > 0
     }
 
-    /// Takes up to `wanted` units off it that fit; of serial numbers, those that came with it.
+    /// Takes up to `wanted` matching units off the line. Takes only serial numbers that came with the line.
     fn take(&mut self, wanted: Quantity, lot: &Label, serials: &mut Vec<Label>) -> Vec<UnitGroup> {
         let wanted = wanted.min(self.left());
         if self.units.is_empty() {
@@ -161,13 +161,13 @@ fn came(group: &common::UnitGroup, serial: &Label) -> bool {
 }
 
 impl ReceiptDocument {
-    /// One of which only the content is known.
+    /// A receipt of which only the content hash is known.
     #[must_use]
     pub fn of(content: Vec<u8>) -> Self {
         Self { content, ..Self::default() }
     }
 
-    /// A receipt as its fact tells it.
+    /// Builds a receipt from its fact.
     #[must_use]
     pub fn booked(content: Vec<u8>, fact: &StockReceived) -> Self {
         let held = i32::from(common::Condition::InReceiving);
@@ -216,13 +216,13 @@ impl ReceiptDocument {
         }
     }
 
-    /// Units of all goods that it still has.
+    /// Remaining units of all goods.
     #[must_use]
     pub fn left(&self) -> Quantity {
         self.lines.iter().map(BookedLine::left).sum()
     }
 
-    /// Goods of which it still has units, each once.
+    /// Stock keys with remaining units, each once.
     #[must_use]
     pub fn goods(&self) -> Vec<StockKey> {
         let left = self.lines.iter().filter(|line| line.left() > 0);
@@ -230,7 +230,7 @@ impl ReceiptDocument {
         keys.into_iter().collect()
     }
 
-    /// Units that it still has of some goods; of those that are named, if any are.
+    /// Remaining units of a stock key, limited to the named units if there are any.
     #[must_use]
     pub fn left_of(&self, stock_key: &StockKey, named: &[UnitGroup]) -> Quantity {
         let key = Some(stock_key.into());
@@ -250,11 +250,11 @@ impl ReceiptDocument {
         named.iter().map(of_group).sum()
     }
 
-    /// Takes units back from it. `named`: which, as many as `quantity`; none: those that it says itself.
+    /// Reverses `quantity` units. `named` identifies them; none: the receipt chooses.
     ///
     /// # Errors
-    /// [`Reason::ExceedsReceipt`], [`Reason::LotRequired`], [`Reason::SerialsRequired`], [`Reason::UnknownSerial`]. Nothing of it should be
-    /// used after one.
+    /// [`Reason::ExceedsReceipt`], [`Reason::LotRequired`], [`Reason::SerialsRequired`], [`Reason::UnknownSerial`]. After an error, drop the
+    /// document.
     pub fn take_back(
         &mut self,
         stock_key: &StockKey,
@@ -307,7 +307,7 @@ impl ReceiptDocument {
         Ok(taken.collect())
     }
 
-    /// The units that are meant where nobody names them: all that are left, or those of the only lot.
+    /// The default units if none are named: all remaining units, or units of the only lot.
     fn meant(&self, stock_key: &StockKey, quantity: Quantity, left: Quantity) -> Result<Vec<UnitGroup>, Reject> {
         let key = Some(stock_key.into());
         let of_key = || self.lines.iter().filter(|line| line.is_of(&key));

@@ -10,7 +10,7 @@ use stockmesh_types::{Money, Quantity};
 /// A refund.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct RefundDocument {
-    /// Where it stands.
+    /// State of the refund.
     #[prost(enumeration = "RefundState", tag = "1")]
     pub state: i32,
     /// Amount asked, committed or paid, minor units; 0: not decided.
@@ -28,10 +28,10 @@ pub struct RefundDocument {
     /// The request; not set for a refund of an earlier version, and for one of a counter sale.
     #[prost(message, optional, tag = "6")]
     pub asked: Option<AskedRefund>,
-    /// Where it waits: refunds of the order that count against the same limit.
+    /// For a pending refund: the order's refunds that count against the same limit.
     #[prost(int64, tag = "7")]
     pub before_minor: i64,
-    /// Of one over the counter. An earlier version kept none where goods of a sale of this node came back.
+    /// Details of a counter refund. An earlier version stored none for returns of this node's own sales.
     #[prost(message, optional, boxed, tag = "8")]
     pub counter: Option<Box<CounterRefund>>,
 }
@@ -42,43 +42,43 @@ pub struct CounterRefund {
     /// Till document; empty: the customer has no receipt.
     #[prost(string, tag = "1")]
     pub sale_id: String,
-    /// Node of the till; empty as `sale_id`.
+    /// Node of the till; empty if `sale_id` is.
     #[prost(string, tag = "2")]
     pub sale_node: String,
     /// Goods.
     #[prost(message, repeated, tag = "3")]
     pub lines: Vec<CounterReturnLine>,
-    /// The customer keeps them.
+    /// The customer keeps the goods.
     #[prost(bool, tag = "4")]
     pub kept: bool,
     /// How it is paid.
     #[prost(enumeration = "common::Tender", tag = "5")]
     pub tender: i32,
-    /// Kept of the price as a restocking fee, minor units.
+    /// Restocking fee deducted from the price, minor units.
     #[prost(int64, tag = "6")]
     pub fee_minor: i64,
-    /// Reason of the list.
+    /// Reason code from the list.
     #[prost(string, tag = "7")]
     pub reason: String,
-    /// Number of the reason for which the node of the sale refused it; 0: it did not.
+    /// Number of the selling node's reason for refusing; 0: not refused.
     #[prost(uint32, tag = "8")]
     pub refused: u32,
-    /// The node of the sale was not heard: it is paid within the limit of a day.
+    /// The selling node did not answer, so the refund is paid within the daily limit.
     #[prost(bool, tag = "9")]
     pub unasked: bool,
-    /// Exception that was raised because of that.
+    /// Exception raised because the selling node did not answer.
     #[prost(string, tag = "10")]
     pub exception_id: String,
 }
 
 impl CounterRefund {
-    /// It is of this sale.
+    /// Whether the refund belongs to this sale.
     #[must_use]
     pub fn is_of(&self, sale_id: &str, sale_node: &str) -> bool {
         (self.sale_id.as_str(), self.sale_node.as_str()) == (sale_id, sale_node)
     }
 
-    /// Goods as other nodes are told of them.
+    /// The goods, in the form sent to other nodes.
     #[must_use]
     pub fn units(&self) -> Vec<SaleUnits> {
         let units = |line: &CounterReturnLine| SaleUnits { stock_key: line.stock_key.clone(), quantity: line.quantity };
@@ -110,13 +110,13 @@ pub struct AskedRefund {
     /// ISO 4217 code; empty when no amount is given.
     #[prost(string, tag = "7")]
     pub currency_code: String,
-    /// It is paid here at once, this way; not set: the coordinator is asked.
+    /// Tender in which the refund is paid here at once; not set: the coordinator is asked.
     #[prost(enumeration = "common::Tender", optional, tag = "8")]
     pub pay_offline: Option<i32>,
     /// The coordinator was told a limit.
     #[prost(bool, tag = "9")]
     pub limited: bool,
-    /// Reason of the list; may be empty.
+    /// Reason code from the list; may be empty.
     #[prost(string, tag = "10")]
     pub reason_code: String,
     /// Part of the whole share that is kept as a restocking fee, parts per million.
@@ -125,7 +125,7 @@ pub struct AskedRefund {
 }
 
 impl RefundDocument {
-    /// One that was paid here.
+    /// A refund paid at this node.
     #[must_use]
     pub fn paid(amount: Money) -> Self {
         Self {

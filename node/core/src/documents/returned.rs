@@ -20,7 +20,7 @@ pub struct Waiting {
 }
 
 impl Waiting {
-    /// The counter of a disposition; `None` for those that an inspection carries out itself.
+    /// The counter of a disposition; `None` for a disposition that the inspection itself carries out.
     pub fn of(&mut self, disposition: Disposition) -> Option<&mut Quantity> {
         match disposition {
             Disposition::Refurbish => Some(&mut self.refurbish),
@@ -53,18 +53,18 @@ pub struct ReturnDocument {
     pub inspected: Quantity,
     /// Units that wait for the effect of their inspection.
     pub waiting: Waiting,
-    /// The line that they left on, where the node knows that they did.
+    /// The order line that the goods left on, if the node knows it.
     pub bought_on: Option<OrderLine>,
 }
 
 impl ReturnDocument {
-    /// A return of which nothing is inspected.
+    /// A return with no units inspected yet.
     #[must_use]
     pub fn new(stock_key: StockKey, quantity: Quantity, bought_on: Option<OrderLine>) -> Self {
         Self { stock_key, quantity, inspected: 0, waiting: Waiting::default(), bought_on }
     }
 
-    /// Units are inspected; those that are to be refurbished, liquidated or sent back wait for it.
+    /// Records an inspection. Units to be refurbished, liquidated or sent back start waiting for that step.
     pub fn inspect(&mut self, quantity: Quantity, disposition: Disposition) {
         self.inspected += quantity;
         if let Some(waits) = self.waiting.of(disposition) {
@@ -72,10 +72,10 @@ impl ReturnDocument {
         }
     }
 
-    /// A disposition is carried out. `id`: number of the return.
+    /// Records that a disposition was carried out. `id` is the return's number.
     ///
     /// # Errors
-    /// [`Reason::InvalidValue`] for one that an inspection carries out itself, [`Reason::NothingAwaits`] for more units than wait.
+    /// [`Reason::InvalidValue`] for a disposition that the inspection itself carries out, [`Reason::NothingAwaits`] for more units than are waiting.
     pub fn finish(&mut self, id: &OrderId, quantity: Quantity, disposition: Disposition) -> Result<(), Reject> {
         let Some(waits) = self.waiting.of(disposition) else {
             let message = "RESALE and WRITE_OFF are carried out by the inspection";

@@ -21,16 +21,16 @@ pub struct SaleDocument {
     /// Hash of its content, without its time; empty: not known.
     #[prost(bytes = "vec", tag = "1")]
     pub content: Vec<u8>,
-    /// It was taken back as a whole.
+    /// The whole sale was voided.
     #[prost(bool, tag = "2")]
     pub voided: bool,
-    /// Goods of it came back here.
+    /// Some of its goods were returned here.
     #[prost(bool, tag = "3")]
     pub returned: bool,
-    /// Hash of the latest other content that came under its number; empty: none.
+    /// Hash of the latest conflicting content under the sale's number; empty: none.
     #[prost(bytes = "vec", tag = "4")]
     pub conflict: Vec<u8>,
-    /// The exception that was raised for it.
+    /// The exception raised for that conflict.
     #[prost(string, tag = "5")]
     pub exception_id: String,
     /// Lines; none: booked by a version that did not keep them.
@@ -56,7 +56,7 @@ pub struct SoldLine {
     /// Base units.
     #[prost(int64, tag = "2")]
     pub quantity: Quantity,
-    /// Price paid for all of them, tax included, minor units.
+    /// Price paid for the whole line, tax included, minor units.
     #[prost(int64, tag = "3")]
     pub paid_minor: i64,
     /// Base units that came back.
@@ -71,24 +71,24 @@ pub struct SoldLine {
 }
 
 impl SoldLine {
-    /// Price of so many units, rounded up.
+    /// Price of `units`, rounded up.
     fn price_of(&self, units: Quantity) -> i64 {
         let whole = i128::from(self.quantity.max(1));
         let exact = i128::from(self.paid_minor) * i128::from(units);
         i64::try_from((exact + whole - 1).div_euclid(whole)).unwrap_or(i64::MAX)
     }
 
-    /// Amount due for the units that came back. The units that the customer was paid for and kept come back last.
+    /// Amount due for the returned units. Units that the customer kept after a refund count as returned last.
     fn returned_minor(&self) -> i64 {
         self.price_of(self.returned).min(self.paid_minor - self.allowed_minor)
     }
 
-    /// The most that may be paid back for so many units that the customer keeps.
+    /// The maximum refund for `units` that the customer keeps.
     fn allowable_minor(&self, units: Quantity) -> i64 {
         self.price_of(units).min(self.paid_minor - self.allowed_minor - self.returned_minor())
     }
 
-    /// Amount that people pay back for so many of the units that the customer has, rounded down: never more than is due.
+    /// Refund for `units` that the customer still has, rounded down so that it never exceeds the amount due.
     #[must_use]
     pub fn payable_minor(&self, units: Quantity) -> i64 {
         let left = self.quantity - self.returned;
@@ -104,8 +104,8 @@ pub(super) fn paid_minor(price: &common::LinePrice) -> i64 {
     taxes.iter().fold(net, |sum, tax| sum.saturating_add(tax.tax_minor)).max(0)
 }
 
-/// Hash that tells a till document from another under the same number. It leaves out the time, because tills send the
-/// same document again later, and lots and bins, because the node adds them.
+/// Hash that distinguishes till documents under the same number. It omits the time, because tills resend a document later. It omits lots and bins,
+/// because the node adds them.
 #[must_use]
 pub fn sale_content(fact: &SoldAtCounter) -> Vec<u8> {
     let mut said = SoldAtCounter { sold_time_ms: 0, ..fact.clone() };
@@ -119,13 +119,13 @@ pub fn sale_content(fact: &SoldAtCounter) -> Vec<u8> {
 }
 
 impl SaleDocument {
-    /// A sale of some content, of which nothing else is known.
+    /// A sale of which only the content hash is known.
     #[must_use]
     pub fn of(content: Vec<u8>) -> Self {
         Self { content, ..Self::default() }
     }
 
-    /// A sale as a fact tells it.
+    /// Builds a sale from its fact.
     #[must_use]
     pub fn sold(fact: &SoldAtCounter) -> Self {
         let line = |line: &stockmesh_proto::feed::v1::CounterSaleLine| SoldLine {
@@ -152,7 +152,7 @@ impl SaleDocument {
         !self.lines.is_empty()
     }
 
-    /// Units of it come back. Nobody can tell which of two lines of the same goods they were on: the dearest first.
+    /// Records returned units. Lines of the same goods can't be told apart, so the most expensive line is used first.
     ///
     /// # Errors
     /// [`Reason::ExceedsReturnable`].
@@ -175,7 +175,7 @@ impl SaleDocument {
         Ok(())
     }
 
-    /// Lines of some goods, in the order in which their units come back.
+    /// Lines of a stock key, in the order in which returns use them.
     pub(crate) fn dearest_first(&mut self, stock_key: &Option<common::StockKey>) -> Vec<&mut SoldLine> {
         let mut lines: Vec<&mut SoldLine> = self.lines.iter_mut().filter(|line| line.stock_key == *stock_key).collect();
         lines.sort_by(|a, b| {
@@ -185,8 +185,7 @@ impl SaleDocument {
         lines
     }
 
-    /// Pays the customer for goods that they keep: at most their price, as far as it did not go back before. After an error the document is
-    /// to be dropped.
+    /// Refunds goods that the customer keeps, up to their price less earlier refunds. After an error, drop the document.
     ///
     /// # Errors
     /// [`Reason::ExceedsReturnable`], [`Reason::RefundExceedsCharge`], and a reject for an invalid line.
@@ -243,13 +242,13 @@ pub struct RefundElsewhere {
     /// Node.
     #[prost(string, tag = "1")]
     pub node: String,
-    /// Refund, unique there.
+    /// Refund id, unique at that node.
     #[prost(string, tag = "2")]
     pub refund_id: String,
     /// Goods that come back there.
     #[prost(message, repeated, tag = "3")]
     pub units: Vec<SaleUnits>,
-    /// Part of the paid price that it uses up, minor units.
+    /// Part of the paid price that the refund uses up, minor units.
     #[prost(int64, tag = "4")]
     pub minor: i64,
 }

@@ -16,7 +16,7 @@ pub struct TransferDocument {
     pub lines: Vec<TransferLine>,
 }
 
-/// One line of it, cumulative base units.
+/// One line of a transfer, cumulative base units.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct TransferLine {
     /// Line of the transfer.

@@ -8,7 +8,7 @@ use super::Draft;
 use crate::documents::{Document, DocumentKind, DrawerDocument, drawer};
 
 impl Draft<'_> {
-    /// Has drawers count the cash of the facts since the last call.
+    /// Adds to the drawers the cash of the facts since the last call.
     pub(crate) fn count_cash(&mut self) {
         let facts = self.facts.iter().skip(self.facts_with_cash);
         let drawers = drawer::moved(facts, self.meta.time, |id| self.drawer(id));

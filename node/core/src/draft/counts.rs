@@ -1,6 +1,6 @@
 //! Changes of recorded stock while people count it.
 //!
-//! Must not know: figures.
+//! Must not know: the counted quantities.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +23,7 @@ impl Draft<'_> {
         here.map(|(_, units)| units).sum::<Quantity>().min(MAX_QUANTITY)
     }
 
-    /// Notes on every line that is being counted how its record moved. `seq`: the last entry of this command.
+    /// Records the change of recorded stock on every line being counted. `seq` is this command's last entry.
     pub(super) fn trace_counts(&mut self, keys: &BTreeSet<StockKey>, seq: u64) {
         for key in keys {
             let lines: Vec<_> = self.state().site().lines_counting(key).copied().collect();

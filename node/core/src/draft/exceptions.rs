@@ -11,7 +11,7 @@ use crate::site::raise::Raise;
 use crate::site::{Exception, ExceptionId, HeldUnits};
 
 impl Draft<'_> {
-    /// Raises an exception, and says so. `held`: units in receiving that wait for its decision.
+    /// Raises an exception, and records the fact. `held` is the units in receiving that wait for its decision.
     pub(crate) fn raise(&mut self, raise: Raise<'_>, held: Option<HeldUnits>) -> ExceptionId {
         let id = ExceptionId(self.issue());
         let Raise { code, stock_key, quantity, document_kind, document_id, line, description } = raise;
@@ -43,7 +43,7 @@ impl Draft<'_> {
         })
     }
 
-    /// Closes an exception, and says so. `serials`: the units that were named to settle it.
+    /// Closes an exception, and records the fact. `serials` are the units named to settle it.
     pub(crate) fn close_exception(&mut self, id: ExceptionId, resolution: &str, serials: Vec<String>) {
         self.site.exceptions.remove(id);
         let fact = ExceptionResolved { exception_id: id.to_string(), resolution: resolution.to_owned(), serials };

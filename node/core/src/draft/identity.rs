@@ -1,8 +1,8 @@
 //! Units that move without their lot or serial number, or with a different one than is on record.
 //!
-//! Serial numbers are recorded as tills and customers name them. When a unit leaves without its number (a sale that a till reports late, a
-//! unit that is missing), more numbers than units are on record. This raises an exception. It closes when a person names the missing
-//! number, or a count finds it.
+//! Serial numbers are recorded as tills and customers name them. A unit may leave without its number: a till reports a sale late, or the unit is
+//! missing. The record then has more numbers than units, which raises an exception. The exception closes when a person names the missing number, or a
+//! count finds it.
 //!
 //! Must not know: the command that takes or puts the units.
 
@@ -16,8 +16,8 @@ use crate::site::raise::Raise;
 use crate::site::{Condition, ExceptionId, Label, Serial, UnitGroup};
 
 impl Draft<'_> {
-    /// Takes units that have left already, or that somebody has in hand, as they are named: no name is refused. Numbers on record are
-    /// struck off it; where a lot or bin has too few units, others are taken for them. `named` may be of fewer or more units.
+    /// Takes units that have already left or are in somebody's hand, and refuses no name. Known serial numbers are struck off the record. If a lot or
+    /// bin has too few units, other units are taken instead. `named` may cover fewer or more units than are taken.
     ///
     /// # Errors
     /// [`Reason::InsufficientOnHand`] or [`Reason::InsufficientInCondition`].
@@ -61,7 +61,7 @@ impl Draft<'_> {
         unit.is_some_and(|unit| unit.stock_key == *key && unit.condition == condition)
     }
 
-    /// Units one by one where they have serial numbers: those on record first, at their place; then other numbers; then the rest.
+    /// Splits serialised units into single units, in this order: numbers on record (at their place), other numbers, the rest.
     fn known_first(&self, key: &StockKey, condition: Condition, named: &[UnitGroup]) -> Vec<UnitGroup> {
         let (mut known, mut others, mut plain) = (Vec::new(), Vec::new(), Vec::new());
         for group in named {
@@ -81,9 +81,8 @@ impl Draft<'_> {
         known.into_iter().chain(others).chain(plain).collect()
     }
 
-    /// Checks that units which become sellable have the lot, last day and serial numbers that their item requires. A
-    /// known lot keeps its last day. An unknown one needs it where the item has a shelf life: a guess could sell goods
-    /// that are too old.
+    /// Checks that units which become sellable have the lot, expiry date and serial numbers that their item requires. A known lot keeps its expiry
+    /// date. An unknown lot needs a date if the item has a shelf life, because a guess could sell expired goods.
     ///
     /// # Errors
     /// [`Reason::LotRequired`], [`Reason::SerialsRequired`], [`Reason::MissingField`].
@@ -129,13 +128,13 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Serial numbers on record beyond the sellable units; below 0: units that are on no record.
+    /// Serial numbers on record less sellable units. Negative if some units have no recorded number.
     fn apart(&mut self, key: &StockKey) -> Quantity {
         self.site.numbered(key, Condition::Sellable) - self.cell(key).on_hand
     }
 
-    /// Raises an exception when more sellable units than before are not the ones on record, and closes those that are settled.
-    /// `document`: what it is about, kind and id; may be empty. Returns the exception; empty: none was raised.
+    /// Raises an exception if more sellable units than before differ from the record, and closes settled exceptions. `document` is the subject's kind
+    /// and id, and may be empty. Returns the exception; empty: none was raised.
     pub(crate) fn tell_unidentified(&mut self, key: &StockKey, document: (&'static str, &str)) -> String {
         if !self.item_attributes(&key.item).is_some_and(|attributes| attributes.track_serials) {
             return String::new();
@@ -183,7 +182,7 @@ impl Draft<'_> {
         }
     }
 
-    /// A person names units that an exception asks for: those that left are struck off the record, those that are here come on it.
+    /// Applies the serial numbers that a person names for an exception. Units that left are struck off the record, and units that are here are added.
     ///
     /// # Errors
     /// [`Reason::SerialsRequired`], [`Reason::UnknownSerial`], [`Reason::SerialExists`].
@@ -221,8 +220,8 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Sorts serial numbers of a count: numbers that were not seen and have no unit are struck off the record, numbers
-    /// that were seen and whose unit is here come on it. The numbers left in `gone` and `come` moved units.
+    /// Reconciles the serial numbers of a count. Unseen numbers without a unit are struck off the record. Seen numbers whose unit is here are added.
+    /// The numbers that remain in `gone` and `come` are real movements.
     pub(crate) fn agree_with_count(&mut self, at: &Serial, gone: &mut Vec<Label>, come: &mut Vec<Label>) {
         let item = &at.stock_key.item;
         let apart = self.apart(&at.stock_key);
@@ -244,7 +243,7 @@ fn unit(key: &StockKey, condition: Condition) -> Serial {
     Serial { stock_key: key.clone(), condition, lot: Label::none(), bin: Label::none() }
 }
 
-/// Takes a group's units from sources that fit, and the rest from any, in their order.
+/// Takes a group's units from matching sources, then the rest from any source, in order.
 fn take_any(sources: &mut [Source], group: &UnitGroup, taken: &mut Vec<UnitGroup>) {
     let mut left = group.quantity;
     for only_fitting in [true, false] {

@@ -12,14 +12,14 @@ use crate::outbound::{OutboundKey, OutboundValue};
 
 const HOUR_MS: i64 = 3_600_000;
 
-/// The labour at a time: of its day and, where that has a capacity, of its hour.
+/// The labour at a time: the day's, and the hour's if the hour has a capacity.
 pub(crate) struct Labour {
     capacity: CapacityReported,
     hour: u32,
 }
 
 impl Labour {
-    /// Plans so many units, if they fit.
+    /// Plans `units`, if they fit.
     pub(crate) fn plan(&mut self, units: Quantity) -> bool {
         let fits = |of: Quantity, planned: Quantity| units <= of - planned || (planned == 0 && of > 0);
         let Self { capacity, hour } = self;
@@ -32,7 +32,7 @@ impl Labour {
         fits
     }
 
-    /// Adds units that were picked, or takes those off that need not be.
+    /// Adds picked units, or subtracts units that no longer need picking.
     fn add(&mut self, units: Quantity) {
         let Self { capacity, hour } = self;
         let planned = std::iter::once(&mut capacity.day_planned_units);
@@ -44,7 +44,7 @@ impl Labour {
 }
 
 impl Draft<'_> {
-    /// The labour at a time; `None`: its day has no capacity, and nothing binds.
+    /// The labour at a time; `None`: the day has no capacity set, so there is no limit.
     pub(crate) fn labour(&self, time_ms: i64) -> Option<Labour> {
         let capacity = self.outbound.capacity(&LogTime(time_ms).date().to_string())?.clone();
         let hour = u32::try_from(time_ms.rem_euclid(24 * HOUR_MS) / HOUR_MS).unwrap_or_default();
@@ -59,8 +59,8 @@ impl Draft<'_> {
         capacity
     }
 
-    /// Labour follows the work that a command touched: units that were picked without a wave take some of the present hour, and units
-    /// of a wave that need not be picked any more give theirs back.
+    /// Updates labour for the work that a command touched. Units picked without a wave use labour of the current hour. Wave units that no longer need
+    /// picking release theirs.
     pub(crate) fn follow_labour(&mut self) {
         if self.meta.audit.is_some() || self.outbound.capacity_days().is_empty() {
             return;

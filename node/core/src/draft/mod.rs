@@ -1,4 +1,4 @@
-//! A draft: copies of the records that a command touches, over the present state. A reject drops the draft, and nothing has changed.
+//! A draft: copies of the records that a command touches, overlaid on the current state. A reject drops the draft, so nothing changes.
 //!
 //! [`Draft::settle`] keeps the node's side of promise rights after every command: it reports each change of a shortfall, and grants rights
 //! by policy when units on hand rose.
@@ -39,7 +39,7 @@ use crate::policy::{Policies, PolicyScope, SetPolicy};
 use crate::site::{Issued, SiteDraft};
 use crate::state::NodeState;
 
-/// Reference of units that a counter asks for by itself.
+/// Reference of a counter's automatic recalls.
 const COUNTER: &str = "counter";
 
 pub(crate) struct Draft<'a> {
@@ -59,14 +59,14 @@ pub(crate) struct Draft<'a> {
     /// Rights that are granted ahead of the policy: orders wait for these units.
     ahead: BTreeMap<StockKey, Quantity>,
     pub(crate) outbound: OutboundDraft<'a>,
-    /// Cells that the policy looks at although their units did not rise.
+    /// Cells that the policy reviews although their units did not rise.
     under_review: BTreeSet<StockKey>,
-    /// The policies, where this command sets one; else those of the state hold.
+    /// The policies, if this command sets one; otherwise the state's policies apply.
     policies: Option<Policies>,
     set_policies: Vec<(PolicyScope, SetPolicy)>,
-    /// Serial numbers on record beyond sellable units, as far as it was told.
+    /// Serial numbers on record beyond the sellable units, as reported so far.
     pub(crate) unidentified: BTreeMap<StockKey, Quantity>,
-    /// The caller may report losses and not book them: their units are set aside for a manager's decision.
+    /// Set if the caller may report losses but not book them. The lost units are set aside for a manager's decision.
     pub(crate) reporter: Option<common::Principal>,
 }
 
@@ -108,8 +108,8 @@ impl<'a> Draft<'a> {
         self.facts.push(fact);
     }
 
-    /// The id of a part of a document, or of a step for an allocation. It contains the epoch, if that is a later one: a
-    /// restored store brings documents back as they were, and others may have heard already how they ended.
+    /// The id of a part of a document, or of a step for an allocation. The id contains the epoch, except in the first epoch. A restored store brings
+    /// back old documents, whose outcome other services may already have heard.
     pub(crate) fn part_id(&self, document: impl Display, part: impl Display) -> String {
         match self.state().identity().epoch {
             Epoch(1) => format!("{document}/{part}"),
@@ -126,7 +126,7 @@ impl<'a> Draft<'a> {
         Err(Reject::new(Reason::UnknownItem, message))
     }
 
-    /// Packs, codes, tracking and the like of an item, where it has any.
+    /// Packs, codes, tracking and other attributes of an item, if any.
     pub(crate) fn item_attributes(&self, item: &ItemId) -> Option<&ItemAttributes> {
         self.items.get(item).or_else(|| self.state.item(item))?.attributes.as_ref()
     }
@@ -137,7 +137,7 @@ impl<'a> Draft<'a> {
         Issued { epoch: self.state.identity().epoch.0, n: self.meta.issued }
     }
 
-    /// Orders wait for these units: rights for them are granted with the same entry, ahead of floors and walk-in sales.
+    /// Grants rights for units that orders wait for, in the same entry and ahead of floors and walk-in sales.
     pub(crate) fn grant_ahead(&mut self, key: &StockKey, quantity: Quantity) {
         *self.ahead.entry(key.clone()).or_default() += quantity;
     }
@@ -155,7 +155,7 @@ impl<'a> Draft<'a> {
         self.cells.entry(key.clone()).or_default()
     }
 
-    /// Refuses units beyond what one cell may hold in all conditions.
+    /// Refuses units beyond a cell's limit, summed over all conditions.
     pub(crate) fn fits(&mut self, key: &StockKey, more: Quantity) -> Result<(), Reject> {
         let present = self.cell(key).present();
         if present + more > MAX_QUANTITY {
@@ -183,7 +183,7 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// The allocation was taken on before, and may be closed by now.
+    /// Whether the allocation was ever accepted. It may be closed by now.
     pub(crate) fn knows_allocation(&self, id: AllocationId) -> bool {
         self.allocations.contains_key(&id)
             || self.state.open_allocation(id).is_some()
@@ -202,7 +202,7 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Takes a document's number; `field` names it in the request.
+    /// Reserves a document's number; `field` names it in the request.
     pub(crate) fn new_document(
         &mut self,
         kind: DocumentKind,
@@ -222,7 +222,7 @@ impl<'a> Draft<'a> {
         self.documents.insert((kind, id.clone()), document);
     }
 
-    /// Takes a policy of the coordinator. Rights are granted at once for a stock key, by reviews for a segment.
+    /// Applies a policy of the coordinator. Rights are granted at once for a stock key, and by later reviews for a segment.
     pub(crate) fn set_policy(&mut self, scope: PolicyScope, policy: SetPolicy) {
         let policies = self.policies.get_or_insert_with(|| self.state.policies().clone());
         // A lower version is an older word that came late.
@@ -236,13 +236,13 @@ impl<'a> Draft<'a> {
         self.set_policies.push((scope, policy));
     }
 
-    /// Has the policy look at a cell whose units did not rise (the policy itself changed).
+    /// Marks a cell for review because the policy changed, although its units did not rise.
     pub(crate) fn review(&mut self, key: &StockKey) {
         self.cell(key);
         self.under_review.insert(key.clone());
     }
 
-    /// Reports shortfalls and grants rights for every cell touched so far. Doing it twice says nothing new.
+    /// Reports shortfalls and grants rights for every cell touched so far. Idempotent.
     pub(crate) fn settle(&mut self) {
         for cell in self.cells.values_mut() {
             // Units that were sold before they were booked in go with the first that come.
@@ -285,8 +285,8 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// After a sale at the counter: one that runs low asks for units that no order holds, before it has to refuse a customer. Nobody
-    /// answers when there are none, and a link may be cut: it asks again after an hour.
+    /// Recalls units that no order holds when a sale leaves the counter low, before it has to refuse a customer. The recall is repeated after an
+    /// hour, because the link may be cut and no answer comes if no units are free.
     pub(crate) fn top_up(&mut self, key: &StockKey, sold: Quantity) {
         const PATIENCE_MS: i64 = 60 * 60 * 1_000;
         if self.meta.audit.is_some() {
@@ -330,12 +330,12 @@ impl<'a> Draft<'a> {
         open
     }
 
-    /// Forgets the bins and lots of a stock key's units: people count.
+    /// Forgets the bins and lots of a stock key's units, because people count them anew.
     pub(crate) fn forget_units(&mut self, key: &StockKey) {
         self.others.extend(self.state.site().forget_units(key).into_iter().map(Change::Site));
     }
 
-    /// A cancellation request waits for the end of the recovery.
+    /// Defers a cancellation request until the recovery ends.
     pub(crate) fn ask_cancellation(&mut self, id: AllocationId, requested_total: Quantity) {
         self.others.push(Change::OpenCancellation(id, Some(requested_total)));
     }
@@ -413,7 +413,7 @@ impl<'a> Draft<'a> {
         if quiet { Vec::new() } else { self.allocations.values().cloned().collect() }
     }
 
-    /// Open work that this command touched, as it was and as it is.
+    /// Open work that this command touched, before and after.
     pub(crate) fn touched_work(&self) -> Vec<(Allocation, Allocation)> {
         let touched = self.allocations.iter();
         touched.filter_map(|(id, is)| Some((self.state.open_allocation(*id)?.clone(), is.clone()))).collect()
@@ -425,7 +425,7 @@ impl<'a> Draft<'a> {
         here.cloned().or_else(|| self.archive.allocation(id))
     }
 
-    /// Work for an order with units left to ship, in the order in which it was taken on.
+    /// An order's allocations with units left to ship, in acceptance order.
     pub(crate) fn open_of_order(&self, order: &OrderId) -> Vec<AllocationId> {
         let mut found = Vec::new();
         self.archive.tasks(0, Some(order), &mut |_, id| {

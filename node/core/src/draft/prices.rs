@@ -14,7 +14,7 @@ impl Draft<'_> {
         self.put_prices(noted);
     }
 
-    /// Forgets them, because the sale is voided.
+    /// Forgets the prices of a voided sale.
     pub(crate) fn forget_prices(&mut self, sale: &SaleDocument, sale_id: &OrderId) {
         let left = prices::forgotten(sale, sale_id.as_str(), |id| self.prices_of(id));
         self.put_prices(left);

@@ -1,7 +1,7 @@
 //! Takes and puts units: the lots, bins and serial numbers behind a cell's counter.
 //!
-//! Every command changes a cell's counter through [`Draft::take_units`] and [`Draft::put_units`], so that holdings never exceed the
-//! counter. Both change only the counter of one condition and its holdings. The command updates totals, facts and rights.
+//! Every command changes a cell's counter through [`Draft::take_units`] and [`Draft::put_units`], so that holdings (units by lot and bin) never
+//! exceed the counter. Both change only the counter of one condition and its holdings. The command updates totals, facts and rights.
 //!
 //! ```text
 //!   ship     take_units(key, Sellable, q, named, FOR_CUSTOMER) -> groups for the fact
@@ -22,7 +22,7 @@ use stockmesh_types::{BusinessDate, ItemId, Quantity, Reason, Reject, StockKey};
 use super::Draft;
 use crate::site::{Condition, HoldingKey, Label, Lot, Serial, TakeRule, UnitGroup};
 
-/// Units that could be taken: those of one holding, or those in none.
+/// Units that could be taken: one holding, or the units outside any holding.
 #[derive(Clone, Debug)]
 pub(super) struct Source {
     pub(super) key: HoldingKey,
@@ -33,12 +33,11 @@ pub(super) struct Source {
 impl Draft<'_> {
     /// Takes units off a condition's counter and off the holdings below it; returns the units taken.
     ///
-    /// `named` says which units are meant, together as many as `quantity`; an empty lot or bin in a group means any. None: any units.
+    /// `named` identifies the units, and must add up to `quantity`. An empty lot or bin in a group means any. No groups: any units.
     ///
     /// # Errors
-    /// [`Reason::InsufficientOnHand`] or [`Reason::InsufficientInCondition`], [`Reason::UnitsMismatch`],
-    /// [`Reason::InsufficientInPlace`], [`Reason::LotExpired`], [`Reason::FefoViolated`], [`Reason::SerialsRequired`],
-    /// [`Reason::UnknownSerial`]. Nothing of the draft should be used after one.
+    /// [`Reason::InsufficientOnHand`] or [`Reason::InsufficientInCondition`], [`Reason::UnitsMismatch`], [`Reason::InsufficientInPlace`],
+    /// [`Reason::LotExpired`], [`Reason::FefoViolated`], [`Reason::SerialsRequired`], [`Reason::UnknownSerial`]. After an error, drop the draft.
     pub(crate) fn take_units(
         &mut self,
         key: &StockKey,
@@ -88,7 +87,7 @@ impl Draft<'_> {
         Ok(taken)
     }
 
-    /// Puts units on a condition's counter and into holdings. Room in the cell is the caller's to check ([`Draft::fits`]).
+    /// Puts units on a condition's counter and into holdings. The caller checks for room in the cell ([`Draft::fits`]).
     ///
     /// # Errors
     /// [`Reason::UnknownBin`], [`Reason::LotConflict`], [`Reason::SerialExists`].
@@ -142,8 +141,8 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// A recorded unit may have left without being named (a counter sale): then more serial numbers are on record than units are
-    /// there, and the number that comes back is one of them.
+    /// Whether a recorded unit may have left unnamed, as in a counter sale. The record then has more serial numbers than units, and the returning
+    /// number is among them.
     fn left_unnamed(&mut self, unit: &Serial, key: &StockKey, condition: Condition) -> bool {
         // Where units are being put, the counter is ahead of the serial numbers.
         if unit.stock_key == *key && unit.condition == condition {
@@ -272,8 +271,8 @@ impl Draft<'_> {
         (proposed, left)
     }
 
-    /// Lowers holdings of touched cells to their counters. A safety net: it only finds something when a counter was
-    /// lowered without [`Self::take_units`]; the units are then taken as if nobody had named them.
+    /// Lowers holdings of touched cells to their counters. This safety net acts only if a counter was lowered without [`Self::take_units`]. The units
+    /// are then taken as unnamed units.
     pub(crate) fn settle_holdings(&mut self, keys: &[StockKey]) {
         for key in keys {
             for condition in Condition::ALL {
@@ -382,7 +381,7 @@ impl Source {
     }
 }
 
-/// Takes a group's units from sources that fit, in their order.
+/// Takes a group's units from matching sources, in order.
 fn take_group(
     sources: &mut [Source],
     group: &UnitGroup,
@@ -433,7 +432,7 @@ fn take_group(
     Err(Reject::new(Reason::InsufficientInPlace, missing(&place)).field("quantity"))
 }
 
-/// A lot was named that expires after one that still has units.
+/// Refuses a named lot if a lot that expires earlier still has units.
 fn check_first_expired(sources: &[Source], taken: &[UnitGroup], rule: TakeRule) -> Result<(), Reject> {
     let usable = |source: &&Source| {
         source.left > 0 && source.expiry.zip(rule.not_expired_on).is_none_or(|(expiry, today)| expiry >= today)

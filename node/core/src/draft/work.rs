@@ -27,7 +27,7 @@ impl Draft<'_> {
         self.raise(raise, None).to_string()
     }
 
-    /// The number is free; it is not taken by this.
+    /// Checks that the number is free, without reserving it.
     pub(crate) fn check_new_document(&self, kind: DocumentKind, id: &OrderId, field: &str) -> Result<(), Reject> {
         if self.document(kind, id).is_none() {
             return Ok(());
@@ -49,7 +49,7 @@ impl Draft<'_> {
         Err(Reject::new(Reason::UnknownOrder, message).field("order_id"))
     }
 
-    /// The work for the allocation's order does not wait.
+    /// Checks that the allocation's order is not on hold.
     ///
     /// # Errors
     /// [`Reason::OnHold`], [`Reason::UnknownAllocation`].
@@ -71,8 +71,8 @@ impl Draft<'_> {
         views::fulfillment_order(order, &work, &hold, self.state().rules().reject_within_ms)
     }
 
-    /// Work to pick that is in no wave and does not wait, taken on until a time: earliest collection first, then in the
-    /// order in which it was taken on. As it was before this command.
+    /// Work to pick that is in no wave, not on hold, and accepted by the given time. Sorted by carrier cut-off, then by acceptance. Reads the state
+    /// before this command.
     pub(crate) fn unplanned(&self, accepted_until_ms: i64) -> Vec<(AllocationId, Quantity)> {
         let open = self.state().open_tasks_after(0);
         let wanted = open.filter(|(_, allocation, _)| {
@@ -86,7 +86,7 @@ impl Draft<'_> {
         wanted.into_iter().map(|(_, allocation, id)| (id, allocation.to_pick())).collect()
     }
 
-    /// A wave as answered to callers.
+    /// The API view of a wave.
     pub(crate) fn wave_view(&self, number: u64, wave: &Wave) -> WaveShown {
         let id = |line: &WaveLine| stockmesh_proto::convert::allocation_id(&line.allocation, "allocation").ok();
         let work = wave.lines.iter().filter_map(id).filter_map(|id| self.peek_allocation(id));

@@ -15,14 +15,14 @@ use crate::documents::{
 };
 
 impl<B: Base> Fold<B> {
-    /// Units that were sold before they were booked in go with the first that come: after each fact, as after each command.
+    /// Deducts units sold before they were booked in from the first units to arrive. Runs after each fact, as it does after each command.
     pub(super) fn cover_what_was_sold_ahead(&mut self) {
         for cell in self.cells.values_mut().filter(|cell| cell.sold_ahead > 0) {
             cell.cover_sold_ahead();
         }
     }
 
-    /// One line that left: its units, and the rights of what was promised.
+    /// Folds one shipped line: its units, and the rights of the promised goods.
     pub(super) fn left(
         &mut self,
         allocation: &Option<common::AllocationId>,
@@ -112,7 +112,7 @@ impl<B: Base> Fold<B> {
         Ok(())
     }
 
-    /// Goods of a sale came back, and the node had compared them with the sale.
+    /// Folds a return that the node compared with its sale.
     pub(super) fn back_of_sale(&mut self, fact: &feed::ReturnReceived, stock_key: &StockKey) -> Result<(), FoldError> {
         if fact.sale_id.is_empty() || fact.bought_here() != feed::BoughtHere::Compared {
             return Ok(());
@@ -125,7 +125,7 @@ impl<B: Base> Fold<B> {
         Ok(())
     }
 
-    /// Money of a sale went back, and the node had compared it with the paid price.
+    /// Folds a refund that the node compared with the paid price.
     pub(super) fn refund_of_sale(&mut self, fact: &feed::CounterRefundPaid) -> Result<(), FoldError> {
         if fact.bought_here() != feed::BoughtHere::Compared {
             return Ok(());
@@ -143,7 +143,7 @@ impl<B: Base> Fold<B> {
         Ok(())
     }
 
-    /// The node judged a refund of one of its sales that another node gives.
+    /// Folds this node's judgement of another node's refund of its sale.
     pub(super) fn judged_refund(&mut self, fact: &feed::SaleRefundJudged) -> Result<(), FoldError> {
         let refund = convert::required(&fact.refund, "refund")?;
         let sale_id = OrderId::new(&refund.sale_id);
@@ -209,7 +209,7 @@ impl<B: Base> Fold<B> {
         Ok(())
     }
 
-    /// Drawers count the cash of a fact, as after each command.
+    /// Adds a fact's cash to its drawer, as happens after each command.
     pub(super) fn count_cash(&mut self, body: &feed::EntryBody) {
         let known = |id: &OrderId| match self.known(DocumentKind::Drawer, id)? {
             Document::Drawer(drawer) => Some(*drawer),

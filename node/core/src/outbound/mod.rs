@@ -1,10 +1,10 @@
 //! Open outbound work other than allocations: holds, waves, pickups and pending refunds. Also the daily limits of the
 //! node's people and till.
 //!
-//! In memory: one entry for each held order, wave with units to pick, pickup that waits, and day with a capacity (at most
-//! [`CAPACITY_DAYS`]). Finished work leaves memory and store; documents stay in the store, as [`crate::documents::Document`].
+//! Memory holds one entry for each held order, wave with units to pick, waiting pickup, and day with a capacity (at most [`CAPACITY_DAYS`]). Finished
+//! work leaves memory and the store. Its documents stay in the store, as [`crate::documents::Document`].
 //!
-//! Must not know: commands; they change entries, and facts record it.
+//! Must not know: commands. They change the entries, and facts record the changes.
 
 pub mod records;
 pub mod rules;
@@ -23,10 +23,10 @@ pub use rules::Rules;
 /// Days that a capacity is kept for: yesterday, today, 30 ahead, and one that a clock in another zone may add.
 pub const CAPACITY_DAYS: usize = 33;
 
-/// The key of an open thing.
+/// The key of an open outbound record.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum OutboundKey {
-    /// An order whose work here waits.
+    /// An order whose work here is on hold.
     Hold(OrderId),
     /// A wave with units to pick.
     Wave(u64),
@@ -61,12 +61,12 @@ pub enum OutboundValue {
     Counters(Counters),
     /// See [`Corrections`].
     Corrections(Corrections),
-    /// Its document says more.
+    /// The details are in the refund's document.
     Refund,
 }
 
 impl OutboundKey {
-    /// Its bytes in the store, the letter first.
+    /// Encodes the key for the store, prefix letter first.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let (letter, rest): (u8, &[u8]) = match self {
@@ -103,7 +103,7 @@ impl OutboundKey {
 }
 
 impl OutboundValue {
-    /// As the store keeps it.
+    /// Encodes the value for the store.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         match self {
@@ -137,7 +137,7 @@ impl OutboundValue {
     }
 }
 
-/// Everything open.
+/// All open outbound records.
 pub type Outbound = BTreeMap<OutboundKey, OutboundValue>;
 
 /// Copies of the open work that a command touches, over the present state.
@@ -146,7 +146,7 @@ pub(crate) struct OutboundDraft<'a> {
     changed: BTreeMap<OutboundKey, Option<OutboundValue>>,
 }
 
-/// Reads one kind of open thing.
+/// Reads one kind of outbound record.
 macro_rules! read {
     ($($name:ident($($argument:ident: $type:ty)?) -> $kind:ident: $value:ty;)*) => {
         $(pub(crate) fn $name(&self $(, $argument: $type)?) -> Option<&$value> {
@@ -216,7 +216,7 @@ impl<'a> OutboundDraft<'a> {
         .collect()
     }
 
-    /// Pickups whose time is over, as they were before this command; at most `limit`.
+    /// Up to `limit` expired pickups, from the state before this command.
     pub(crate) fn overdue_pickups(&self, now_ms: i64, limit: usize) -> Vec<(OrderId, Pickup)> {
         let overdue = |(key, value): (&OutboundKey, &OutboundValue)| match (key, value) {
             (OutboundKey::Pickup(id), OutboundValue::Pickup(pickup)) if pickup.expires_time_ms <= now_ms => {

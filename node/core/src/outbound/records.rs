@@ -8,7 +8,7 @@ use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1::{PickupLine, WaveLine};
 use stockmesh_types::pickup_code_hash;
 
-/// Wrong codes after which a pickup needs a new one.
+/// Wrong attempts after which a pickup needs a new code.
 pub const MAX_WRONG_CODES: u32 = 5;
 
 /// A hold of an order's work.
@@ -39,10 +39,10 @@ pub struct Pickup {
     /// Allocations, with their units set aside.
     #[prost(message, repeated, tag = "2")]
     pub lines: Vec<PickupLine>,
-    /// From when the customer may come.
+    /// Earliest pickup time.
     #[prost(int64, tag = "3")]
     pub ready_time_ms: i64,
-    /// Until when the goods wait.
+    /// Expiry time of the pickup.
     #[prost(int64, tag = "4")]
     pub expires_time_ms: i64,
     /// Age that must be proved; 0: none.
@@ -60,19 +60,19 @@ pub struct Pickup {
 }
 
 impl Pickup {
-    /// Takes a code; the code itself is not kept.
+    /// Sets the code, keeping only its hash.
     pub fn set_code(&mut self, salt: &[u8], code: &str) {
         self.set_hash(salt, pickup_code_hash(salt, code));
     }
 
-    /// Takes a code by its hash.
+    /// Sets the code's hash directly.
     pub fn set_hash(&mut self, salt: &[u8], hash: Vec<u8>) {
         self.salt = salt.to_vec();
         self.code_hash = hash;
         self.wrong_codes = 0;
     }
 
-    /// The code is the one that was set.
+    /// Whether `code` matches.
     #[must_use]
     pub fn is_code(&self, code: &str) -> bool {
         let given = pickup_code_hash(&self.salt, code);
@@ -88,7 +88,7 @@ impl Pickup {
 /// Refunds paid without approval on one business date.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct RefundsPaid {
-    /// On this business date; a later one begins at 0.
+    /// The business date. The total restarts at 0 on a later date.
     #[prost(string, tag = "1")]
     pub date: String,
     /// Minor units of the currency of the node's limit.
@@ -99,7 +99,7 @@ pub struct RefundsPaid {
 /// Units corrected on one business date without a manager.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Corrections {
-    /// On this business date; a later one begins without any.
+    /// The business date. The list restarts empty on a later date.
     #[prost(string, tag = "1")]
     pub date: String,
     /// Units by person, each once.

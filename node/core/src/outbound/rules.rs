@@ -7,23 +7,22 @@ use stockmesh_types::{Currency, Quantity};
 /// Rules of a node, from its configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rules {
-    /// Milliseconds after it was taken on in which work may be rejected because of the site (no capacity, closed); `None`: at any
-    /// time.
+    /// Milliseconds after acceptance within which work may be rejected for the site's own reasons (no capacity, closed); `None`: no deadline.
     pub reject_within_ms: Option<i64>,
-    /// Refunds that may be paid without asking: currency, and minor units on one business date. `None`: none.
+    /// Daily limit for refunds paid without asking: currency and minor units. `None`: such refunds are not allowed.
     pub refund_offline: Option<(Currency, i64)>,
     /// Milliseconds that goods wait for a customer where a pickup states no time.
     pub pickup_wait_ms: i64,
     /// Largest difference between ordered and actual weight of a weighed item, parts per million.
     pub weight_tolerance_ppm: u32,
-    /// Milliseconds by which the clock of a device may be ahead of the node's. After a recovery the node opens this much later than
-    /// its epoch began: by then no request of before the loss can pass for a new one.
+    /// Milliseconds by which a device's clock may be ahead of the node's. After a recovery the node opens this long after its epoch began, so that no
+    /// request from before the loss can pass for new.
     pub devices_ahead_ms: i64,
-    /// Units that one person may correct on a business date without a manager: lost, found or worthless ones.
+    /// Lost, found or worthless units that one person may correct on a business date without a manager.
     pub correction_units: Quantity,
-    /// Units of one receipt that such a person may book in without an expected receipt.
+    /// Units per receipt that a person may book in without a manager or an expected receipt.
     pub unannounced_units: Quantity,
-    /// Difference of a drawer that the person who counts it may leave alone, minor units of every currency.
+    /// Drawer difference that needs no second person, in minor units of any currency.
     pub cash_difference_minor: i64,
 }
 
@@ -43,7 +42,7 @@ impl Default for Rules {
 }
 
 impl Rules {
-    /// Grams by which `ordered` grams may be missed, rounded down.
+    /// Tolerance for an `ordered` weight, in grams, rounded down.
     #[must_use]
     pub fn weight_tolerance(&self, ordered: Quantity) -> Quantity {
         let product = i128::from(ordered) * i128::from(self.weight_tolerance_ppm) / 1_000_000;

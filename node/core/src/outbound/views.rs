@@ -1,6 +1,6 @@
 //! User-facing views of open outbound work: pickups, refunds, waves, fulfillment orders.
 //!
-//! Must not know: states; each view is of a record.
+//! Must not know: the node's state; each view shows one record.
 
 use stockmesh_proto::node::v1 as api;
 use stockmesh_types::{AllocationId, OrderId, Quantity};
@@ -14,11 +14,11 @@ use crate::documents::RefundDocument;
 pub struct Page<T, K> {
     /// Entries.
     pub found: Vec<T>,
-    /// Key of the last one, when more follow.
+    /// Key of the last element, if more follow.
     pub next_after: Option<K>,
 }
 
-/// A pickup as answered to callers: never its code.
+/// The API view of a pickup. It never includes the code.
 #[must_use]
 pub fn pickup_view(id: &OrderId, pickup: &Pickup) -> api::Pickup {
     api::Pickup {
@@ -33,7 +33,7 @@ pub fn pickup_view(id: &OrderId, pickup: &Pickup) -> api::Pickup {
     }
 }
 
-/// A refund as answered to callers.
+/// The API view of a refund.
 #[must_use]
 pub fn refund_view(id: &OrderId, refund: &RefundDocument) -> api::Refund {
     let RefundDocument { state, amount_minor, currency_code, refused_because, people, asked, before_minor, counter } =
@@ -64,7 +64,7 @@ pub fn refund_view(id: &OrderId, refund: &RefundDocument) -> api::Refund {
     }
 }
 
-/// A wave as answered to callers; `to_pick`: its units that are still to be picked.
+/// The API view of a wave. `to_pick` is its units still to be picked.
 #[must_use]
 pub(crate) fn wave_view(number: u64, wave: &Wave, to_pick: Quantity) -> api::Wave {
     api::Wave {
@@ -86,7 +86,7 @@ pub enum PickListOf {
     Order(OrderId),
 }
 
-/// Work of the node for one order, as answered to callers.
+/// The API view of the node's work for one order.
 pub(crate) fn fulfillment_order(
     order: &OrderId,
     work: &[(AllocationId, Allocation)],

@@ -1,4 +1,4 @@
-//! Key values of a site: their keys and encodings.
+//! A site's records in the store: their keys and encodings.
 //!
 //! | first byte | rest of the key | value |
 //! |---|---|---|
@@ -30,7 +30,7 @@ use super::units::{Bin, HoldingKey, Label, Lot, Serial};
 use crate::condition::Condition;
 use crate::key_parts::{stock_key_bytes, stock_key_of_bytes, text};
 
-/// A number that the node gives: epoch of its store, and a number within it. Written as `7-12`, with a letter before it.
+/// A number that the node issues: its store's epoch, and a sequence number within the epoch. Written as `7-12`, after a prefix letter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Issued {
     /// Epoch.
@@ -101,7 +101,7 @@ pub enum SiteKey {
     Exception(ExceptionId),
 }
 
-/// A change of a site: a value, or `None` when it is no more.
+/// A change of a site's record: the new value, or `None` to remove it.
 #[derive(Clone, Debug, PartialEq)]
 pub enum SiteChange {
     /// A bin.
@@ -118,7 +118,7 @@ pub enum SiteChange {
     Count(CountId, Option<Count>),
     /// A line of an open count.
     CountLine(CountId, u32, Option<CountLine>),
-    /// A closed count, as answered. It stays in the store only.
+    /// The API view of a closed count. It stays in the store only.
     ClosedCount(CountId, api::Count),
     /// An open exception.
     Exception(ExceptionId, Option<Exception>),
@@ -262,7 +262,7 @@ impl SiteChange {
         }
     }
 
-    /// The value as the store keeps it; `None` removes the key.
+    /// Encodes the value for the store; `None` removes the key.
     #[must_use]
     pub fn encode_value(&self) -> Option<Vec<u8>> {
         match self {
@@ -290,7 +290,7 @@ impl SiteChange {
         }
     }
 
-    /// Reads a key value.
+    /// Decodes a key-value pair.
     ///
     /// # Errors
     /// The reason, in words.

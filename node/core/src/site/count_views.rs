@@ -12,7 +12,7 @@ use super::change::CountId;
 use super::records::{Count, CountLine};
 use super::views::{Page, page};
 
-/// A count as answered to callers. A blind one hides the expected figures while it goes on.
+/// The API view of a count. A blind count hides the expected quantities while it is in progress.
 pub(crate) fn count<'l>(id: CountId, count: &Count, lines: impl Iterator<Item = (u32, &'l CountLine)>) -> api::Count {
     let Count { state, scope, blind, reference, lines: _, requested_time_ms, requested_by, exception_id: _ } = count;
     let going_on = matches!(count.state(), CountState::Requested | CountState::Counting | CountState::Recount);
@@ -52,7 +52,7 @@ pub(crate) fn count<'l>(id: CountId, count: &Count, lines: impl Iterator<Item = 
 }
 
 impl Site {
-    /// Open counts after `after`, at most `limit`, in one state or in any, without their lines.
+    /// Up to `limit` open counts after `after`, without their lines, optionally filtered by state.
     #[must_use]
     pub fn list_counts(
         &self,

@@ -1,6 +1,6 @@
 //! Goods and places of count lines.
 //!
-//! Must not know: figures.
+//! Must not know: the counted quantities.
 
 use stockmesh_types::StockKey;
 
@@ -14,7 +14,7 @@ pub struct CountedLine {
     pub stock_key: StockKey,
     /// Bin; none: all sellable units.
     pub bin: Label,
-    /// Lot; none: not told apart.
+    /// Lot; none: all lots together.
     pub lot: Label,
 }
 
@@ -37,7 +37,7 @@ impl CountedLine {
         })
     }
 
-    /// Both can't be counted at once: the same place, or one of them the whole stock key.
+    /// Whether two lines can't be counted at once: they cover the same place, or either covers the whole stock key.
     pub(crate) fn overlaps(&self, other: &Self) -> bool {
         let meets = |a: &Label, b: &Label| a.is_none() || b.is_none() || a == b;
         self.stock_key == other.stock_key && meets(&self.bin, &other.bin) && meets(&self.lot, &other.lot)

@@ -1,4 +1,4 @@
-//! A site: bins, lots, serial numbers, expected receipts, counts and exceptions, beyond the counters of cells.
+//! A site's records other than cell counters: bins, lots, serial numbers, expected receipts, counts and exceptions.
 //!
 //! ```text
 //!   cell: 40 sellable ──┬── holding: lot L1, bin A-01   12
@@ -6,11 +6,11 @@
 //!                       └── the rest: no lot, no bin    10   (not stored)
 //! ```
 //!
-//! A [`Holding`](HoldingKey) is stored where units have a lot, a bin, or both; the other units of a cell have neither. A site without bins
-//! whose items have no lots stores nothing here.
+//! A [`Holding`](HoldingKey) is stored for units that have a lot, a bin, or both. The other units of a cell have neither. A site with no bins and no
+//! lot-tracked items stores nothing here.
 //!
-//! **In memory**: holdings (about 250 bytes each), lots (150), serial numbers (250), bins (100): all in proportion to the stock on hand;
-//! expected receipts, counts and exceptions (a few hundred bytes for each line) while they are open.
+//! **In memory**: holdings (about 250 bytes each), lots (150), serial numbers (250) and bins (100), all in proportion to the stock on hand. Expected
+//! receipts, counts and exceptions take a few hundred bytes per line while they are open.
 //!
 //! Must not know: promise rights.
 
@@ -47,7 +47,7 @@ pub use crate::condition::Condition;
 /// Settings of the site, fixed for the life of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SitePolicy {
-    /// Counts that differ by more base units than this in all go to review.
+    /// A count goes to review if its total difference exceeds this many base units.
     pub count_threshold: Quantity,
     /// Days between two counts of a stock key, by class A, B, C.
     pub count_days: [u32; 3],
@@ -86,7 +86,7 @@ pub struct Site {
     // Derived.
     by_bin: BTreeMap<Label, BTreeSet<HoldingKey>>,
     expiring: BTreeSet<(BusinessDate, StockKey, Label)>,
-    /// Expected receipts that were closed, by when.
+    /// Closed expected receipts, by closing time.
     closed_inbounds: BTreeSet<(i64, OrderId)>,
     /// Lines of open counts, by stock key.
     counting: BTreeMap<StockKey, BTreeSet<(CountId, u32)>>,
@@ -95,7 +95,7 @@ pub struct Site {
 }
 
 impl Site {
-    /// Takes a key value over, as a command wrote it or as a store holds it.
+    /// Applies a key-value pair that a command wrote or a store holds.
     pub(crate) fn absorb(&mut self, change: SiteChange) {
         match change {
             SiteChange::Bin(bin, value) => put(&mut self.bins, bin, value),
@@ -168,8 +168,8 @@ impl Site {
         }
     }
 
-    /// Describes a broken invariant, or returns `None`: no cell has more in holdings than it counts, every holding has
-    /// its lot and bin, every serial number stands where its units are.
+    /// Describes a broken invariant, or returns `None`. No cell's holdings may exceed its counters. Every holding's lot and bin must exist. Every
+    /// serial number must be where its units are.
     pub(crate) fn flaw(&self, cells: &BTreeMap<StockKey, Cell>) -> Option<String> {
         let mut sums: BTreeMap<(&StockKey, Condition), Quantity> = BTreeMap::new();
         for (key, quantity) in &self.holdings {
@@ -256,7 +256,7 @@ impl Site {
         self.numbered.get(&(key.clone(), condition)).copied().unwrap_or(0)
     }
 
-    /// An open exception asks for the serial numbers of units of this stock key.
+    /// Whether an open exception asks for serial numbers of this stock key.
     #[must_use]
     pub fn asks_for_serials(&self, key: &StockKey) -> bool {
         self.exceptions.values().any(|open| open.unidentified().is_some_and(|(of, _)| of == *key))
@@ -276,7 +276,7 @@ impl Site {
         here.map(|(key, units)| (key.clone(), *units)).collect()
     }
 
-    /// Forgets the bins and lots of a stock key's units: only the cell counts them then.
+    /// Forgets the bins and lots of a stock key's units, leaving only the cell's counters.
     pub(crate) fn forget_units(&self, key: &StockKey) -> Vec<SiteChange> {
         let held = Condition::ALL.iter().flat_map(|condition| self.held_in(key, *condition));
         let holdings = held.map(|(holding, _)| SiteChange::Holding(holding, None));
@@ -295,7 +295,7 @@ impl Site {
         self.bins.len()
     }
 
-    /// Sellable units of a lot are here.
+    /// Whether a lot has sellable units here.
     pub(crate) fn has_sellable(&self, key: &StockKey, lot: &Label) -> bool {
         self.holds(key, Condition::Sellable, lot)
     }
@@ -305,7 +305,7 @@ impl Site {
         self.expiring.iter().take_while(move |(expiry, ..)| *expiry < date)
     }
 
-    /// A count is open.
+    /// Whether any count is open.
     pub(crate) fn is_counting(&self) -> bool {
         !self.counting.is_empty()
     }
@@ -334,7 +334,7 @@ fn same_lot(a: &HoldingKey, b: &HoldingKey) -> bool {
     a.stock_key == b.stock_key && a.condition == b.condition && a.lot == b.lot
 }
 
-/// Changes of a draft to a site.
+/// A draft's changes to a site.
 pub(crate) struct SiteDraft<'a> {
     pub(crate) bins: Overlay<'a, Label, Bin>,
     pub(crate) holdings: Overlay<'a, HoldingKey, Quantity>,

@@ -1,4 +1,4 @@
-//! Changes of a draft to a map, over the unchanged map.
+//! A draft's changes to a map, overlaid on the unchanged map.
 //!
 //! Must not know: the content of the map.
 
@@ -31,7 +31,7 @@ impl<'a, K: Ord + Clone, V: Clone + PartialEq> Overlay<'a, K, V> {
         self.changed.insert(key, None);
     }
 
-    /// Values in a range as they are now, while `wanted`; empty without a look at the draft when there are none.
+    /// Current values from `from` on, while `wanted` holds.
     pub(crate) fn range(&self, from: Bound<&K>, wanted: impl Fn(&K) -> bool) -> Vec<(K, V)> {
         let range = (from, Bound::Unbounded);
         let mut found: BTreeMap<K, V> =

@@ -13,11 +13,11 @@ pub(crate) struct Raise<'a> {
     pub stock_key: Option<&'a StockKey>,
     /// Base units; 0: none.
     pub quantity: Quantity,
-    /// Kind of the document that it is about, as the feed's contract lists them; may be empty.
+    /// Kind of the document concerned, from the list in the feed's contract; may be empty.
     pub document_kind: &'static str,
     /// Its id.
     pub document_id: &'a str,
-    /// Line of it; 0: none.
+    /// Line of that document; 0: none.
     pub line: u32,
     /// Description, for people; no personal data.
     pub description: String,

@@ -7,18 +7,18 @@ use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1 as feed;
 use stockmesh_types::{Quantity, StockKey};
 
-/// A stock key of a record; records are written from checked ones.
+/// A record's stock key. Records are written only from validated keys.
 pub(crate) fn key_of(key: &Option<stockmesh_proto::common::v1::StockKey>) -> Option<StockKey> {
     stockmesh_proto::convert::stock_key(key, "stock_key").ok()
 }
 
-/// An exception that is open. Forgotten when it is closed: the feed keeps both.
+/// An open exception. It is forgotten when closed; the feed records both the raising and the closing.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Exception {
-    /// As it was raised.
+    /// The fact that raised the exception.
     #[prost(message, optional, tag = "1")]
     pub raised: Option<feed::ExceptionRaised>,
-    /// When, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time raised, milliseconds since 1970-01-01T00:00:00Z.
     #[prost(int64, tag = "2")]
     pub raised_time_ms: i64,
     /// Units that it holds in receiving.
@@ -30,7 +30,7 @@ pub struct Exception {
 }
 
 impl Exception {
-    /// The stock key and the units whose serial numbers it asks for; `None`: it is about something else.
+    /// The stock key and quantity whose serial numbers the exception asks for; `None`: another kind of exception.
     #[must_use]
     pub fn unidentified(&self) -> Option<(StockKey, Quantity)> {
         let raised = self.raised.as_ref()?;
@@ -45,7 +45,7 @@ pub struct ReportedLoss {
     /// Base units.
     #[prost(int64, tag = "1")]
     pub quantity: Quantity,
-    /// The reporter: somebody else decides.
+    /// The reporter, who may not decide about the loss.
     #[prost(message, optional, tag = "2")]
     pub reported_by: Option<common::Principal>,
     /// Reason of the adjustment that the loss becomes; unset for a write-off.
@@ -68,7 +68,7 @@ pub struct HeldUnits {
     /// Base units that are still held.
     #[prost(int64, tag = "1")]
     pub quantity: Quantity,
-    /// They arrived damaged; else they were too many.
+    /// The units arrived damaged; otherwise they are excess units.
     #[prost(bool, tag = "2")]
     pub damaged: bool,
     /// Receipt that they were booked in with.
@@ -88,7 +88,7 @@ pub struct HeldUnits {
     pub units: Vec<common::UnitGroup>,
 }
 
-/// An expected receipt, as announced and as it came. Forgotten some time after it was closed.
+/// An expected receipt: the announcement and the arrivals. Forgotten some time after it is closed.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Inbound {
     /// `stockmesh.feed.v1.InboundKind`.
@@ -135,10 +135,10 @@ pub struct InboundLine {
     /// Base units received in all, held ones included.
     #[prost(int64, tag = "4")]
     pub received: Quantity,
-    /// Base units, of those still to arrive, that orders wait for.
+    /// Base units still to arrive that orders wait for.
     #[prost(int64, tag = "5")]
     pub claimed: Quantity,
-    /// Cost of all that is expected, tax excluded.
+    /// Cost of all expected units, tax excluded.
     #[prost(message, optional, tag = "6")]
     pub cost: Option<common::Money>,
 }
@@ -167,7 +167,7 @@ pub struct Count {
     /// Requester.
     #[prost(message, optional, tag = "7")]
     pub requested_by: Option<common::Principal>,
-    /// The exception that has it reviewed; empty: none.
+    /// The exception that requests the review; empty: none.
     #[prost(string, tag = "8")]
     pub exception_id: String,
 }
@@ -181,7 +181,7 @@ pub struct CountLine {
     /// Bin; empty: all sellable units.
     #[prost(string, tag = "2")]
     pub bin: String,
-    /// Lot; empty: not told apart.
+    /// Lot; empty: all lots together.
     #[prost(string, tag = "3")]
     pub lot: String,
     /// Latest figure.
@@ -196,7 +196,7 @@ pub struct CountLine {
     /// To be counted again.
     #[prost(bool, tag = "7")]
     pub recount: bool,
-    /// How the record moved since people began, oldest first, at most [`MAX_TRACE`].
+    /// Changes of the recorded quantity since counting began, oldest first, at most [`MAX_TRACE`].
     #[prost(message, repeated, tag = "8")]
     pub trace: Vec<Recorded>,
 }
@@ -204,7 +204,7 @@ pub struct CountLine {
 /// Movements that a line remembers while it is counted.
 pub const MAX_TRACE: usize = 64;
 
-/// A counted figure beside the record.
+/// A counted quantity, and the recorded quantity that it is compared with.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Figure {
     /// Base units seen.
@@ -227,7 +227,7 @@ pub struct Figure {
     pub extra: Vec<String>,
 }
 
-/// The record as of an entry of the feed.
+/// The recorded quantity as of a feed entry.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct Recorded {
     /// Entry of the feed.

@@ -36,7 +36,7 @@ fn invalid(message: impl Into<String>) -> Reject {
     Reject::new(Reason::InvalidScan, message).field("code")
 }
 
-/// Reads a scanned text. `today` tells the century of a date with two digits for its year.
+/// Parses a scanned text. `today` determines the century of a two-digit year.
 ///
 /// # Errors
 /// [`Reason::InvalidScan`], [`Reason::TextTooLong`].
@@ -76,15 +76,15 @@ pub fn read(text: &str, today: BusinessDate) -> Result<Scanned, Reject> {
     Ok(Scanned { code: text.to_owned(), ..Scanned::default() })
 }
 
-/// The AIM identifier before a scanned text, without its bracket, and the text; none: an empty one.
+/// Splits a scan into its AIM identifier (without the bracket; empty if absent) and the text.
 fn split_symbology(text: &str) -> (&str, &str) {
     let is_marked =
         text.starts_with(']') && text.bytes().skip(1).take(2).filter(u8::is_ascii_alphanumeric).count() == 2;
     if is_marked { (&text[1..3], &text[3..]) } else { ("", text) }
 }
 
-/// The elements of a GS1 Digital Link: AIs and their values in turn within the path, from the one of the item on, and as parameters. `None`:
-/// the text is no such address.
+/// The elements of a GS1 Digital Link. AIs and values alternate in the path, starting at the item's AI, and also appear as query parameters. `None`:
+/// the text is not such a URL.
 fn split_address(text: &str) -> Result<Option<Elements>, Reject> {
     let is_address = |scheme: &&&str| text.get(..scheme.len()).is_some_and(|start| start.eq_ignore_ascii_case(scheme));
     let Some(scheme) = ["https://", "http://"].iter().find(is_address) else { return Ok(None) };
@@ -103,7 +103,7 @@ fn split_address(text: &str) -> Result<Option<Elements>, Reject> {
     Ok(Some(elements))
 }
 
-/// Text of an address, with `%2F` and the like read.
+/// Percent-decodes a part of a URL (`%2F` and the like).
 fn unescaped(text: &str) -> Result<String, Reject> {
     let mut parts = text.split('%');
     let mut read = parts.next().unwrap_or_default().to_owned();
@@ -128,7 +128,7 @@ fn gtin(digits: &str) -> Result<String, Reject> {
     Ok(padded)
 }
 
-/// Length of the value of an AI that has a fixed one; `None`: it ends with FNC1. The AI itself has 2 to 4 digits.
+/// Lengths of an AI (2 to 4 digits) and of its fixed-length value; `None`: the value ends with FNC1.
 fn ai(text: &str) -> Result<(usize, Option<usize>), Reject> {
     let two = text.get(..2).ok_or_else(|| invalid("the text ends within an AI"))?;
     Ok(match two {
@@ -215,8 +215,8 @@ fn of_elements(elements: Elements, today: BusinessDate) -> Result<Scanned, Rejec
     })
 }
 
-/// A date of six digits. Day 00 is the last of its month. A year that would lie more than 50 years ahead was in the century before, one
-/// more than 49 years ago is in the next.
+/// Parses a six-digit date. Day 00 is the last day of the month. A year more than 50 years ahead belongs to the previous century, and a year more
+/// than 49 years back to the next.
 fn date(digits: &str, today: BusinessDate) -> Result<BusinessDate, Reject> {
     let wrong = || invalid(format!("{digits} is no date of the form YYMMDD"));
     let number =
@@ -248,7 +248,7 @@ fn weight(elements: &Elements) -> Result<i64, Reject> {
     if milli % thousandth == 0 { Ok(milli / thousandth) } else { Err(wrong()) }
 }
 
-/// The code of an item as it is looked up: GTINs with 14 digits, other texts as they are.
+/// The lookup form of an item's code: GTINs padded to 14 digits, other texts unchanged.
 #[must_use]
 pub fn lookup_code(code: &str) -> String {
     let digits = code.bytes().all(|byte| byte.is_ascii_digit());

@@ -4,22 +4,21 @@
 
 use stockmesh_types::BusinessDate;
 
-/// Rule for a taking.
+/// Rule for taking units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TakeRule {
-    /// Lots whose last day is before this one are not taken; `None`: any lot is.
+    /// Lots that expire before this date are not taken; `None`: any lot may be taken.
     pub not_expired_on: Option<BusinessDate>,
-    /// A lot that is named must be the first to expire of those that are left.
+    /// A named lot must be the first of the remaining lots to expire.
     pub first_expired_first: bool,
-    /// Items with serial numbers must have them named.
+    /// Serialised items must have their numbers named.
     pub needs_serials: bool,
 }
 
 impl TakeRule {
-    /// Units within the site, or that leave it other than to a customer: any lot, serial numbers named.
+    /// Units that move within the site, or leave other than to a customer: any lot, serial numbers named.
     pub const WITHIN: Self = Self { not_expired_on: None, first_expired_first: false, needs_serials: true };
-    /// An event of the past that is only recorded (a sale at a till, units that are not to be found): nothing is refused for its
-    /// lot or serial number.
+    /// A past event that is only recorded, such as a till sale or missing units. No lot or serial number is refused.
     pub const RECORDED: Self = Self { not_expired_on: None, first_expired_first: false, needs_serials: false };
 
     /// Units for a customer: not expired, first expired first out, serial numbers named.

@@ -14,7 +14,7 @@ use crate::condition::Condition;
 /// Longest lot, serial number or bin.
 pub const MAX_LABEL: usize = 48;
 
-/// A lot, a serial number or a bin, as it is written on the thing; empty: none.
+/// A lot, a serial number or a bin, as printed on its label; empty: none.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Label(Arc<str>);
 
@@ -111,8 +111,8 @@ impl UnitGroup {
         self.lot.is_none() && self.bin.is_none() && self.serials.is_empty()
     }
 
-    /// Reads groups of a request or fact, each by itself: labels, dates, a quantity above 0, serial numbers as many as units and
-    /// none twice. At most 500 serial numbers and 100 groups.
+    /// Parses the groups of a request or fact, and validates each in isolation: labels, dates, a quantity above 0, and one distinct serial number per
+    /// unit. Allows at most 500 serial numbers and 100 groups.
     ///
     /// # Errors
     /// A reject that names the invalid field, by its path below `field`.
@@ -161,7 +161,7 @@ impl UnitGroup {
         Ok(read)
     }
 
-    /// As facts carry them: nothing when all are plain.
+    /// The form that facts carry: empty if all groups are plain.
     #[must_use]
     pub fn to_wire(groups: &[Self]) -> Vec<common::UnitGroup> {
         if groups.iter().all(Self::is_plain) {
@@ -177,10 +177,10 @@ impl UnitGroup {
         groups.iter().map(wire).collect()
     }
 
-    /// The only group of a request may leave its quantity out: it is then of all units.
+    /// Fills in the quantity of a request's only group, which may omit it to mean all units.
     ///
     /// # Errors
-    /// [`Reason::UnitsMismatch`] when the groups are not as many units, or serial numbers, as the quantity.
+    /// [`Reason::UnitsMismatch`] when the groups' units or serial numbers don't add up to the quantity.
     pub(crate) fn fill(groups: &mut [Self], quantity: Quantity) -> Result<(), Reject> {
         if let [only] = groups
             && only.quantity == 0
@@ -205,7 +205,7 @@ impl UnitGroup {
     }
 }
 
-/// The first `quantity` units of some groups, and the rest. No groups: none in both.
+/// Splits groups into the first `quantity` units and the rest. With no groups, both parts are empty.
 pub(crate) fn split_units(units: Vec<UnitGroup>, quantity: Quantity) -> (Vec<UnitGroup>, Vec<UnitGroup>) {
     let (mut first, mut rest, mut left) = (Vec::new(), Vec::new(), quantity);
     for mut group in units {
@@ -256,7 +256,7 @@ pub struct Bin {
     pub zone: Label,
     /// Open to customers.
     pub accessible: bool,
-    /// Place in the walk through the site.
+    /// Position in the picking walk through the site.
     pub walk_order: u32,
 }
 

@@ -13,7 +13,7 @@ use super::change::ExceptionId;
 use super::records::{Exception, Inbound, InboundLine};
 use super::units::{Bin, Label, Serial};
 
-/// A page of a list: its entries, and the key of the last one when more follow.
+/// A page of a list: its entries, and the last key if more follow.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Page<T, K> {
     /// Entries.
@@ -34,7 +34,7 @@ pub(crate) fn page<T, K>(found: impl Iterator<Item = (K, T)>, limit: usize) -> P
     Page { entries, next_after: found.next().and(last) }
 }
 
-/// An expected receipt as answered to callers. `held`: units of its lines that wait in receiving.
+/// The API view of an expected receipt. `held` is the units of its lines that wait in receiving.
 pub(crate) fn inbound(id: &OrderId, inbound: &Inbound, held: &[(u32, Quantity)], today: BusinessDate) -> api::Inbound {
     let Inbound { kind, reference, source, expected_date, revision, lines, closed, closed_time_ms: _, notices } =
         inbound;
@@ -79,7 +79,7 @@ fn exception(record: &Exception) -> api::NodeException {
 }
 
 impl Site {
-    /// Bins after `after`, at most `limit`, of one zone or of all.
+    /// Up to `limit` bins after `after`, optionally filtered by zone.
     #[must_use]
     pub fn list_bins(&self, after: Option<&Label>, limit: usize, zone: Option<&Label>) -> Page<feed::Bin, Label> {
         let start = after.map_or(Bound::Unbounded, Bound::Excluded);
@@ -92,7 +92,7 @@ impl Site {
         page(found.map(wire), limit)
     }
 
-    /// Units with serial numbers of an item after `after`, at most `limit`, or the only one with that number.
+    /// Up to `limit` serialised units of an item after `after`, or the single unit with a given number.
     #[must_use]
     pub fn list_serials(
         &self,
@@ -120,7 +120,7 @@ impl Site {
         page(found.map(wire), limit)
     }
 
-    /// Open exceptions after `after`, the oldest first, at most `limit`, of one code or of all.
+    /// Up to `limit` open exceptions after `after`, oldest first, optionally filtered by code.
     #[must_use]
     pub fn list_exceptions(
         &self,
@@ -136,7 +136,7 @@ impl Site {
         page(found.map(|(id, record)| (*id, exception(record))), limit)
     }
 
-    /// Expected receipts that are open after `after`, at most `limit`; or the one named, closed or not.
+    /// Up to `limit` open expected receipts after `after`; or the named receipt, open or closed.
     #[must_use]
     pub fn list_inbounds(
         &self,

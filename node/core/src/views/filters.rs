@@ -1,7 +1,7 @@
-//! Checks of list filters: only values that the node knows are accepted. After a typing error an empty page would read like "there is
+//! Validates list filters: only values that the node knows are accepted. Otherwise a typo would give an empty page that reads like "there is
 //! nothing".
 //!
-//! Must not know: pages, the API. Document numbers are look-ups, not filters: an unknown one is simply not found.
+//! Must not know: pages, the API. Document numbers are lookups, not filters: an unknown number is simply not found.
 
 use std::ops::Bound;
 

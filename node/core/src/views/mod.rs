@@ -1,4 +1,4 @@
-//! Views of a state for people and links, in pages.
+//! Paged views of the state, for people and links.
 //!
 //! Must not know: commands; nothing here changes anything.
 
@@ -31,9 +31,9 @@ pub struct TaskFilter {
 /// A page of tasks.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TaskPage {
-    /// Tasks, in the order in which they were taken on.
+    /// Tasks, in acceptance order.
     pub tasks: Vec<Task>,
-    /// Number of the last one, when more follow.
+    /// Number of the last task, if more follow.
     pub next_after: Option<u64>,
 }
 
@@ -42,12 +42,12 @@ pub struct TaskPage {
 pub struct StockPage {
     /// Levels, by stock key.
     pub levels: Vec<StockLevel>,
-    /// Key of the last one, when more follow.
+    /// Key of the last level, if more follow.
     pub next_after: Option<StockKey>,
 }
 
 impl NodeState {
-    /// Tasks taken on after number `after`, at most `limit`. Closed ones are read from the archive.
+    /// Up to `limit` tasks accepted after number `after`. Closed tasks are read from the archive.
     #[must_use]
     pub fn tasks(&self, after: u64, limit: usize, filter: &TaskFilter, archive: &dyn Archive) -> TaskPage {
         let mut page = TaskPage { tasks: Vec::new(), next_after: None };
@@ -84,7 +84,7 @@ impl NodeState {
         page
     }
 
-    /// Levels of the stock keys after `after`, at most `limit`, of one item or of all.
+    /// Up to `limit` stock levels after `after`, optionally filtered by item.
     #[must_use]
     pub fn stock(&self, after: Option<&StockKey>, limit: usize, item: Option<&ItemId>) -> StockPage {
         let start = match (after, item) {

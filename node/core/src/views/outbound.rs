@@ -18,7 +18,7 @@ use crate::outbound::views::{Page, PickListOf, fulfillment_order, page, pickup_v
 use crate::outbound::{OutboundKey, OutboundValue, Wave};
 use crate::state::NodeState;
 
-/// Allocations of one pick list or packing slip.
+/// Maximum allocations per pick list or packing slip.
 const MAX_LISTED: usize = 2_000;
 
 impl NodeState {
@@ -84,7 +84,7 @@ impl NodeState {
         }
     }
 
-    /// Work for an order here, closed work too, in the order in which it was taken on; at most [`MAX_LISTED`].
+    /// An order's allocations here, open and closed, in acceptance order; at most [`MAX_LISTED`].
     ///
     /// # Errors
     /// [`Reason::UnknownOrder`].
@@ -106,8 +106,8 @@ impl NodeState {
         Ok(found)
     }
 
-    /// Customers' orders among the work that was taken on after number `after` and is not done, at most `limit` pieces of it; and the
-    /// number of the last piece. An order may stand there several times.
+    /// The customer orders of up to `limit` open allocations accepted after number `after`, and the last allocation's number. An order may appear
+    /// several times.
     #[must_use]
     pub fn orders_taken_on(&self, after: u64, limit: usize) -> (Vec<OrderId>, u64) {
         let (mut orders, mut last) = (Vec::new(), after);
@@ -160,7 +160,7 @@ impl NodeState {
         page(numbered.map(view), limit)
     }
 
-    /// Pickups that are not over, after `after`; only those whose time was over at `overdue_at_ms`, where it is given.
+    /// Open pickups after `after`. With `overdue_at_ms`, only pickups that had expired by then.
     #[must_use]
     pub fn pickups(
         &self,
@@ -190,7 +190,7 @@ impl NodeState {
         days.collect()
     }
 
-    /// A return and how far it got.
+    /// A return and its progress.
     ///
     /// # Errors
     /// [`Reason::UnknownReturn`].
@@ -243,7 +243,7 @@ impl NodeState {
         page(waiting, limit)
     }
 
-    /// Transfers of which something was booked here, after `after`.
+    /// Transfers with goods booked here, after `after`.
     #[must_use]
     pub fn transfers(
         &self,

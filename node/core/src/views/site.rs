@@ -1,4 +1,4 @@
-//! Views of a site that need its cells too: places of units, units to take, goods that are due to be counted.
+//! Site views that also need cells: unit locations, units to take, goods due for counting.
 //!
 //! Must not know: commands; nothing here changes anything.
 
@@ -14,8 +14,8 @@ use crate::site::{Condition, HoldingKey, Label, UnitGroup};
 use crate::state::NodeState;
 
 impl NodeState {
-    /// Units by stock key, condition, lot and bin, after `after`, at most `limit`. Units outside of holdings are one
-    /// more entry, without lot or bin, before them.
+    /// Up to `limit` holdings after `after`, by stock key, condition, lot and bin. Units outside holdings come first, as an extra entry without lot
+    /// or bin.
     #[must_use]
     pub fn holdings(
         &self,

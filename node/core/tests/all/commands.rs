@@ -1,4 +1,4 @@
-//! Answers of each command by state, and the reject that wins.
+//! Each command's answer in each state, and which reject takes precedence.
 
 use crate::common;
 
@@ -12,8 +12,8 @@ use stockmesh_types::{BusinessDate, Epoch, Incarnation, MAX_QUANTITY, Reason};
 
 const SELLABLE: ReceivedCondition = ReceivedCondition::Sellable;
 
-/// Ten units of A on hand, of which a store keeps four; allocations 1 and 2 of three units each (orders o-1, o-2), two of
-/// the first shipped; a return of two units, one inspected; documents r-1, s-1, c-1, ret-1 exist.
+/// A store with ten units of A on hand, four of them retained. Allocations 1 and 2 (orders o-1, o-2) have three units each, and two of the first are
+/// shipped. A return has two units, one inspected. Documents r-1, s-1, c-1 and ret-1 exist.
 fn store() -> TestNode {
     let mut node = TestNode::new(GrantPolicy { floor: 3, walk_in_reserve: 1 });
     node.range("A");

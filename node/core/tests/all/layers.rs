@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Each module knows only modules that stand before it.
+/// Each module may use only the modules listed before it.
 const ORDER: [&str; 27] = [
     "condition",
     "key_parts",
@@ -34,7 +34,7 @@ const ORDER: [&str; 27] = [
     "recovery",
 ];
 
-/// The file of a module, and those of the modules within it.
+/// The files of a module and its submodules.
 fn files(module: &Path) -> Vec<PathBuf> {
     let within = fs::read_dir(module).into_iter().flatten();
     let within = within.map(|entry| entry.unwrap().path().with_extension("")).filter(|path| !path.ends_with("mod"));

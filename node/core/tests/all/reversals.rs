@@ -205,7 +205,7 @@ fn an_expected_receipt_that_was_closed_is_open_again_when_the_coordinator_says_s
     assert_eq!(received(&other), [(20, false)]);
 }
 
-/// A store that lost the last facts has them back from others: the receipt is known as it was.
+/// A store recovers its lost facts from other services, and knows the receipt as before.
 #[test]
 fn the_feed_alone_says_what_a_receipt_has_left() {
     let mut node = node(KEEP_ALL);
@@ -221,7 +221,7 @@ fn the_feed_alone_says_what_a_receipt_has_left() {
     assert_eq!((folded.left(), folded.lines[0].units[0].serials.clone()), (2, vec!["s1".to_owned(), "s2".to_owned()]));
 }
 
-/// The truck turned round: its source expects what had left, and nobody else can say that goods come from the node itself.
+/// The truck turned round, so its source expects the shipped goods. In no other case may goods come from the node itself.
 #[test]
 fn goods_of_a_transfer_that_was_called_back_come_home() {
     let mut node = node(KEEP_ALL);

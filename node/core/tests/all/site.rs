@@ -297,7 +297,7 @@ fn announce(node: &mut TestNode, revision: u64, quantity: Quantity, claimed: Qua
     announce_of(node, revision, "A", quantity, claimed);
 }
 
-/// The same, with line 1 of `item`.
+/// Like `announce`, with line 1 of `item`.
 fn announce_of(node: &mut TestNode, revision: u64, item: &str, quantity: Quantity, claimed: Quantity) {
     let line = |line, item: &str, quantity, claimed_quantity, cost: Option<i64>| feed::InboundLine {
         line,

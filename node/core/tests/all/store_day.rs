@@ -88,7 +88,7 @@ fn on_shelf(serials: &[&str]) -> Vec<(String, i32)> {
     serials.iter().map(|serial| ((*serial).to_owned(), Condition::Sellable.wire().into())).collect()
 }
 
-/// Serial numbers and units agree, and a restart finds the same.
+/// Checks that serial numbers and units agree, and that a restart finds the same state.
 fn sound(node: &TestNode) {
     assert_eq!((node.state.flaw(), node.state.unidentified()), (None, Vec::new()));
     let mut reloaded = node.reloaded();

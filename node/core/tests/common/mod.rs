@@ -97,7 +97,7 @@ impl TestNode {
         Context { now, business_date: now.date(), principal, standing, request }
     }
 
-    /// Handles a command and keeps what it wrote. On a reject nothing may have changed.
+    /// Handles a command and keeps its writes. Checks that a reject changed nothing.
     pub fn handle(&mut self, request: Option<RequestStamp>, command: Command) -> Result<Answer, Reject> {
         let before = self.state.clone();
         let context = self.context(request);
@@ -119,7 +119,7 @@ impl TestNode {
         }
     }
 
-    /// With a fresh request id.
+    /// Handles a command under a fresh request id.
     pub fn ask(&mut self, command: Command) -> Result<Answer, Reject> {
         self.requests += 1;
         let stamp = RequestStamp { id: request_id(self.now, self.requests), body: BodyHash([0; 16]) };
@@ -181,7 +181,7 @@ impl TestNode {
         self.entries.iter().filter_map(|entry| entry.fact.as_ref()).collect()
     }
 
-    /// Facts said since entry `n`, by name and main number.
+    /// Facts recorded since entry `n`, by name and main number.
     pub fn said_since(&self, n: usize) -> Vec<String> {
         self.facts()[n..].iter().map(|fact| brief(fact)).collect()
     }
@@ -267,7 +267,7 @@ pub fn ship(id: &str, lines: &[(u64, Quantity)]) -> Command {
     Command::ShipItems(ShipItems { shipment_id: doc(id), lines, carrier: "DHL".into(), tracking: String::new() })
 }
 
-/// A receipt of A from a transfer: how many came in good order, damaged, and not at all.
+/// A receipt of A from a transfer, with its undamaged, damaged and missing units.
 pub fn transfer_receipt(id: &str, transfer: &str, from: &str, [quantity, damaged, short]: [Quantity; 3]) -> Command {
     let line = TransferReceiptLine {
         line: 1,
@@ -300,7 +300,7 @@ pub fn return_goods(id: &str, item: &str, quantity: Quantity) -> Command {
     Command::ReceiveReturn(ReceiveReturn { return_id, bought_on, stock_key, quantity, origin })
 }
 
-/// Under a number that no other inspection of the test has.
+/// An inspection under a number that is unique in the test.
 pub fn inspect(id: &str, quantity: Quantity, disposition: Disposition) -> Command {
     static NUMBER: AtomicU32 = AtomicU32::new(1);
     let inspection_id = doc(&format!("inspection-{}", NUMBER.fetch_add(1, Ordering::Relaxed)));

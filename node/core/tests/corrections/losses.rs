@@ -1,4 +1,4 @@
-//! A reported loss: its units are not sold, the books get it after another person's decision, and found units come back.
+//! Reported losses: the units are not sold, the loss is booked after another person decides, and found units come back.
 
 use stockmesh_node_core::command::*;
 use stockmesh_node_core::site::{Asked, Condition};

@@ -1,4 +1,4 @@
-//! Limits on changes to the value of stock: every such command, by every kind of caller, with more units than one person may correct.
+//! Limits on changes to the value of stock. Every kind of caller tries every such command, with more units than one person may correct.
 //!
 //! The random histories check that no command is missing here. They fail when a command lets an outsider change the value of stock.
 
@@ -22,7 +22,7 @@ use stockmesh_proto::feed::v1::{
 use stockmesh_proto::node::v1::{CountDecision, ShortPickReason};
 use stockmesh_types::{Quantity, Reason};
 
-/// More than one person may correct on a day.
+/// More units than one person may correct in a day.
 const MANY: Quantity = 10;
 
 /// Outcome of a command.
@@ -42,8 +42,8 @@ const OUTSIDER: Outcome = No(Reason::NotAllowed);
 const MANAGER: Outcome = No(Reason::NeedsManager);
 const COUNTED: Outcome = No(Reason::ReviewerCounted);
 
-/// The store of `scenes` with many more A, of which ten are damaged, ten quarantined, ten to pick for o-20, ten sold as c-10, and ten came
-/// back as ret-10; cora counted A, and somebody else must decide about it; ten B were reported lost, and one of a transfer is too many.
+/// The store of `scenes` with many more A. Ten each are damaged, quarantined, to pick for o-20, sold as c-10, and returned as ret-10. cora counted A,
+/// and somebody else must review the count. Ten B were reported lost, and a transfer has one excess unit.
 fn site() -> (TestNode, CountId, ExceptionId, ExceptionId) {
     let mut node = store();
     node.receive("r-10", "A", 200);

@@ -8,7 +8,7 @@ use stockmesh_types::{Principal, PrincipalKind, Quantity, Reject, Role};
 
 use crate::common::*;
 
-/// A caller, with what their roles make of them.
+/// A caller, with the standing that their roles give.
 pub struct Person {
     pub principal: Principal,
     pub standing: Standing,
@@ -43,7 +43,7 @@ pub fn robot() -> Person {
 }
 
 impl TestNode {
-    /// Somebody asks; afterwards the node works for itself again.
+    /// Runs a command as a person, then restores the node as the caller.
     pub fn by(&mut self, who: &Person, command: Command) -> Result<Answer, Reject> {
         (self.principal, self.standing) = (who.principal.clone(), who.standing);
         let done = self.ask(command);
@@ -82,7 +82,7 @@ pub fn resolve(exception: ExceptionId, found: Option<Quantity>) -> Command {
     Command::ResolveException(ResolveException { exception, resolution: "searched".into(), serials: Vec::new(), found })
 }
 
-/// Somebody counts an item, and sees so many units of it.
+/// Has a person count an item and see the given number of units.
 pub fn counted_by(node: &mut TestNode, who: &Person, item: &str, seen: Quantity) -> CountId {
     let request = RequestCount {
         stock_keys: vec![key(item)],

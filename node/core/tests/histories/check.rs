@@ -72,7 +72,7 @@ pub fn rights(state: &NodeState, coordinator: &Coordinator) {
     }
 }
 
-/// I4, I5 of one piece of work.
+/// Checks I4 and I5 for one allocation.
 pub fn work(known: &Allocation, job: &Job, promised: &Promised) {
     let is = (known.picked, known.packed, known.shipped, known.cancelled);
     assert_eq!(is, (job.picked, job.packed, job.shipped, job.cancelled), "{known:?}");
@@ -80,7 +80,7 @@ pub fn work(known: &Allocation, job: &Job, promised: &Promised) {
     assert!(promised.cancelled <= known.cancelled && promised.shipped <= known.shipped, "I4: {known:?}");
 }
 
-/// With everything delivered, both sides know the same, and no shortfall is left that could be worked off.
+/// Checks that both sides agree once everything is delivered, and that no resolvable shortfall remains.
 pub fn agreed(state: &NodeState, coordinator: &Coordinator) {
     let keys: Vec<StockKey> = state.cells().map(|(key, _)| key.clone()).collect();
     for key in &keys {

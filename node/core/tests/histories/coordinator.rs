@@ -57,7 +57,7 @@ pub struct Coordinator {
 }
 
 impl Coordinator {
-    /// Every item may be handled at the node.
+    /// Ranges every item at the node.
     pub fn range(&mut self) {
         self.outbox.extend(ITEMS.map(|item| Fact::ItemRanged(ranged(item, 1))));
     }
@@ -216,7 +216,7 @@ impl Coordinator {
         }
     }
 
-    /// Returns free units while less was returned than lost or short, and breaks promises for the rest.
+    /// Returns free units until they cover the lost or short units, and breaks promises for the rest.
     fn work_off(&mut self, key: &StockKey) {
         let missing = |this: &Self| this.rights.get(key).map_or(0, |rights| rights.aim - rights.returned);
         self.give_back(key, missing(self).min(self.free(key)));

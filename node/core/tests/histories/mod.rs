@@ -1,5 +1,5 @@
-//! Shared by the random histories of the core and of the engine: every command, drawn with mostly plausible arguments;
-//! a notebook in which a person without a computer would keep the same stock; and a small, correct coordinator.
+//! Shared by the random histories of the core and of the engine: a generator of every command with mostly plausible arguments, a notebook, and a
+//! small, correct coordinator. The notebook is the reference model: it keeps the same stock as a person would on paper.
 //!
 //! The notebook predicts whether each command succeeds, and the resulting stock. It shares only the command types with the core.
 
@@ -19,10 +19,10 @@ use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::feed::v1::ItemRanged;
 use stockmesh_types::{Currency, Grade, ItemId, StockKey};
 
-/// A and B are plain, B for adults and in the place of A; L has lots, S serial numbers, W is sold by weight; a KIT is one A and two B.
+/// A and B are plain; B is for adults, and substitutes for A. L has lots, S has serial numbers, and W is sold by weight. A KIT is one A and two B.
 pub const ITEMS: [&str; 6] = ["A", "B", "L", "S", "W", "KIT"];
 pub const HOUR: i64 = 3_600_000;
-/// Rejects of the site are taken so long.
+/// Deadline for rejecting work for the site's own reasons.
 pub const REJECT_WITHIN: i64 = 12 * HOUR;
 pub const PICKUP_WAIT: i64 = 24 * HOUR;
 /// Minor units that may be refunded on one day without asking.

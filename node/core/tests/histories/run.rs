@@ -21,9 +21,8 @@ pub fn say() -> impl Strategy<Value = Say> {
     ]
 }
 
-/// Runs `test` on a node's floor, its walk-in reserve and up to `most` steps, `quick` times or as often as
-/// `PROPTEST_CASES` says. The quick run is the same each time, so that its coverage is known; a long one is another
-/// each time.
+/// Runs `test` on a node's floor, its walk-in reserve and up to `most` steps. Runs `quick` cases, or `PROPTEST_CASES` if set. The quick run is
+/// deterministic, so that its coverage is known; a long run differs each time.
 pub fn run<S: Strategy>(quick: u32, step: S, most: usize, test: impl Fn(i64, i64, Vec<S::Value>))
 where
     S::Value: Clone + Debug,

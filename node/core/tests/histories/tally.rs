@@ -27,7 +27,7 @@ impl Tally {
         }
     }
 
-    /// Prints a table, and holds that every command was done in at least a tenth of its tries.
+    /// Prints a table, and asserts that every command succeeded in at least a tenth of its tries.
     pub fn show(&self) {
         let rows = self.0.lock().unwrap();
         for (kind, Row { tried, done, refused }) in rows.iter() {

@@ -1,4 +1,4 @@
-//! Goods that come back over a counter: of this node's sales and those of others, without a receipt, and goods that the customer keeps.
+//! Counter returns: of this node's sales, of other nodes' sales, and without a receipt. Also refunds for goods that the customer keeps.
 
 use stockmesh_node_core::Answer;
 use stockmesh_node_core::command::*;
@@ -19,7 +19,7 @@ fn euros(minor: i64) -> Money {
     Money { currency: Currency::new("EUR").unwrap(), minor }
 }
 
-/// Pays what is due; a tenth is kept.
+/// Pays the amount due, less a fee of a tenth.
 fn due_less_a_tenth() -> CounterTerms {
     CounterTerms { due: Some(Cash), fee_ppm: 100_000, ..CounterTerms::default() }
 }
@@ -36,7 +36,7 @@ fn goods(item: &str, quantity: Quantity) -> Vec<CounterReturnLine> {
     vec![CounterReturnLine { stock_key: key(item), quantity, disposition: None, units: Vec::new() }]
 }
 
-/// Units of A of a sale come back; `None`: for what is due.
+/// Returns units of A from a sale; `None`: refunds the amount due.
 fn back(id: &str, (sale, node): (&str, &str), quantity: Quantity, minor: Option<i64>, terms: CounterTerms) -> Command {
     Command::ReturnAtCounter(ReturnAtCounter {
         return_id: doc(id),
@@ -90,7 +90,7 @@ fn exceptions(node: &TestNode) -> usize {
     node.state.site().list_exceptions(None, usize::MAX, None).entries.len()
 }
 
-/// A store that sold so many A for 5.00 together, as c-2.
+/// A store that sold `quantity` of A for 5.00 in total, as c-2.
 fn sold(quantity: Quantity) -> TestNode {
     let mut node = store();
     is(&mut node, "ann");
@@ -128,7 +128,7 @@ fn decided(id: &str, minor: Option<i64>, reason: Option<Reason>) -> Work {
     })
 }
 
-/// Step that the last fact tells the node of the sale.
+/// The refund step that the last fact reports to the selling node.
 fn told(node: &TestNode) -> SaleRefundStep {
     match node.facts().last() {
         Some(Fact::RefundRequested(RefundRequested { sale: Some(sale), .. })) => sale.step(),
@@ -163,7 +163,7 @@ fn goods_of_another_store_are_paid_as_that_store_says() {
     sound(&node, "goods of another store");
 }
 
-/// The limit of a day is 10.00.
+/// The daily limit is 10.00.
 #[test]
 fn a_store_that_is_not_heard_is_told_later() {
     let mut node = store();
@@ -181,7 +181,7 @@ fn a_store_that_is_not_heard_is_told_later() {
     sound(&node, "paid without asking");
 }
 
-/// The limit of a person is 5.00: 8.00 wait for another one. Meanwhile that store is heard.
+/// A person's limit is 5.00, so 8.00 waits for a second person. Meanwhile the selling store answers.
 #[test]
 fn a_store_that_is_heard_in_time_decides_what_waits_for_a_second_person() {
     let (mut node, there) = (store(), ("t-77", "store-2"));
@@ -361,7 +361,7 @@ fn a_reported_return_that_does_not_fit_is_booked_and_looked_at() {
     sound(&node, "returns that do not fit");
 }
 
-/// One refund was refused, and another waits for a second person. The till paid both all the same, and reports it.
+/// One refund was refused, and another waits for a second person. The till paid both anyway, and reports them.
 #[test]
 fn a_return_that_was_asked_for_and_not_given_is_booked_when_a_till_reports_it() {
     let (mut node, there) = (store(), ("t-77", "store-2"));
@@ -382,7 +382,7 @@ fn a_return_that_was_asked_for_and_not_given_is_booked_when_a_till_reports_it() 
     sound(&node, "paid after a refusal");
 }
 
-/// A till gives one number to every sale that it does not know.
+/// A till uses the same number for every sale that it does not know.
 #[test]
 fn returns_that_wait_for_one_sale_fit_into_the_store() {
     let mut node = store();

@@ -20,7 +20,7 @@ fn serials(names: &[&str]) -> UnitGroup {
     UnitGroup { serials, ..UnitGroup::plain(names.len() as Quantity) }
 }
 
-/// Orders o-1 of one phone and o-2 of two, of which s1, and s2 and s3 have left.
+/// Order o-1 shipped one phone (s1), and o-2 shipped two (s2, s3).
 fn phones() -> TestNode {
     let mut node = TestNode::new(GrantPolicy::default());
     range_with(&mut node, "S", wire::ItemAttributes { track_serials: true, ..Default::default() });
@@ -89,7 +89,7 @@ fn another_unit_that_came_back_by_mistake_keeps_the_right_one_from_nothing() {
     sound(&node, "both are here");
 }
 
-/// This node can't tell whether the number is the right one: it says which came, and the coordinator compares.
+/// This node can't tell whether the serial number is right. It reports the number, and the coordinator compares.
 #[test]
 fn a_phone_that_another_site_sold_is_taken_with_its_number() {
     let mut node = phones();

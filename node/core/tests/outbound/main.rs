@@ -1,4 +1,4 @@
-//! Outbound commands: the winning reject of each, and its effect on stock, rights and facts.
+//! Outbound commands: which reject takes precedence, and the effect on stock, rights and facts.
 
 #[path = "../common/mod.rs"]
 mod common;

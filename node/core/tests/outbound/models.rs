@@ -280,7 +280,7 @@ fn step() -> impl Strategy<Value = Step> {
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(300) })]
 
-    /// The shelf of the model goes below zero when more was sold than was booked in; the node's never does, and owes the rest.
+    /// The model's shelf goes below zero when more was sold than booked in. The node's shelf never does: it owes the rest.
     #[test]
     fn a_counters_day_ends_with_the_stock_that_a_naive_shelf_has(steps in prop::collection::vec(step(), 1..60)) {
         let mut node = TestNode::new(GrantPolicy { floor: 2, walk_in_reserve: 1 });

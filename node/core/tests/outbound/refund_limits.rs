@@ -129,7 +129,7 @@ fn a_group_that_cannot_count_limits_says_what_helps() {
 }
 
 proptest! {
-    /// With the link cut a caller pays no more of one order than their limit, in whatever parts.
+    /// With the link cut, a caller refunds no more of an order than their limit, however the refund is split.
     #[test]
     fn a_refund_in_parts_is_no_way_around_a_limit(most in 0i64..900, parts in prop::collection::vec(1i64..300, 1..12)) {
         let mut node = store();

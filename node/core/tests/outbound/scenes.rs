@@ -27,9 +27,9 @@ pub fn range_with(node: &mut TestNode, item: &str, attributes: wire::ItemAttribu
     node.follow(Work::RangeItem { item: ItemId::new(item).unwrap(), details }).unwrap();
 }
 
-/// Of each item four stay with the store, which is all of B: orders o-1 of three A, o-2 of three A
-/// that are picked, o-3 of two A that takes B instead, o-4 of 1,000 g of W, o-5 of one ADULT set aside as p-1 with code 123456. Sale c-1
-/// of one A; return ret-1 of two A, one of them to be refurbished. KIT is one A and two B.
+/// A store that retains four of each item, which is all of B. Order o-1 has three A; o-2 has three picked A; o-3 has two A and accepts B instead; o-4
+/// has 1,000 g of W; o-5 has one ADULT, staged as p-1 with code 123456. Sale c-1 has one A. Return ret-1 has two A, one of them to be refurbished.
+/// KIT is one A and two B.
 pub fn store() -> TestNode {
     let mut node = TestNode::new(GrantPolicy { floor: 3, walk_in_reserve: 1 });
     node.state.set_rules(rules());
@@ -88,7 +88,7 @@ pub fn open_with(node: &mut TestNode, n: u64, item: &str, quantity: Quantity, ha
     node.follow(Work::Open { id, epoch, order_id, line, stock_key, quantity, ship_to, handling }).unwrap();
 }
 
-/// No flaw, and a restart finds the same.
+/// Checks that the state has no flaw, and that a restart finds the same state.
 pub fn sound(node: &TestNode, case: &str) {
     assert_eq!(node.state.flaw(), None, "{case}");
     let mut reloaded = node.reloaded();
@@ -246,7 +246,7 @@ pub fn transfer(id: &str, from: &str, quantity: Quantity, damaged: Quantity, sho
     transfer_receipt(&receipt, id, from, [quantity, damaged, short])
 }
 
-/// The coordinator says that so many A of a transfer were shipped to this node.
+/// The coordinator announces that `quantity` of A was shipped to this node on a transfer.
 pub fn sent(node: &mut TestNode, id: &str, quantity: Quantity) {
     let line = feed::InboundLine { line: 1, stock_key: Some((&key("A")).into()), quantity, ..Default::default() };
     let announced = feed::InboundAnnounced {

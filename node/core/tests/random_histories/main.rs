@@ -1,9 +1,10 @@
-//! Random histories of one node, of all its commands, against a notebook and a small, correct coordinator, over feeds that lag.
+//! Random histories of all commands of one node, over lagging feeds. They run against a reference model (the notebook) and a small, correct
+//! coordinator.
 //!
-//! Checked after every step: the node does and refuses exactly what the notebook says, and its stock, its rights, its lots, bins and serial
-//! numbers, its exceptions are the notebook's; I2, I4, I5 and I6 (ARCHITECTURE.md); work of a correct coordinator is never refused; and a
-//! node that is killed and rebuilt from the keys that it wrote has the same state. At the end everything is delivered, and both sides
-//! agree. Prints the outcomes of each command (`--nocapture`).
+//! After every step, the node must accept and refuse exactly as the notebook does. Its stock, rights, lots, bins, serial numbers and exceptions must
+//! match the notebook's. I2, I4, I5 and I6 (ARCHITECTURE.md) must hold. Work of a correct coordinator is never refused. A node that is killed and
+//! rebuilt from its written keys must have the same state. At the end everything is delivered, and both sides must agree. Prints the outcomes of each
+//! command (`--nocapture`).
 
 #[path = "../common/mod.rs"]
 mod common;
@@ -92,7 +93,7 @@ impl<'a> World<'a> {
         }
     }
 
-    /// Draws a command and sends it; the node's yes or no must be the notebook's.
+    /// Draws a command and sends it. The node must accept or refuse it as the notebook does.
     fn ask(&mut self, kinds: [Kind; 3], dice: Dice) {
         self.book.now = self.node.now;
         let Some(command) = draw_one_of(kinds, dice, &self.book, &mut self.numbers) else { return };
@@ -114,7 +115,7 @@ impl<'a> World<'a> {
         }
     }
 
-    /// Says who gives a command: mostly a manager, now and then an associate. Associates leave counting to others here.
+    /// Chooses a command's caller: mostly a manager, occasionally an associate. Associates never count here.
     fn give(&mut self, command: &Command, dice: Dice) {
         let counts = matches!(command, Command::RecordCount(_));
         let associate = !counts && dice[3] % 5 == 1;
@@ -126,7 +127,7 @@ impl<'a> World<'a> {
         };
     }
 
-    /// Message to an operator.
+    /// The answer that an outsider, such as an operator, would get.
     fn by_an_outsider(&self, command: Command) -> Result<Answer, Reject> {
         let context = Context { standing: Standing::Outsider, ..self.node.context(None) };
         self.node.state.check(&context, command, &Kept(&self.node.stored))
@@ -181,7 +182,7 @@ impl<'a> World<'a> {
         }
     }
 
-    /// Delivers everything both ways; then both sides agree, and no shortfall is left that could be worked off.
+    /// Delivers everything both ways, then checks that both sides agree and that no resolvable shortfall remains.
     fn settle(&mut self) {
         while self.coordinator.heard < self.node.entries.len() || !self.coordinator.outbox.is_empty() {
             self.tell_coordinator(usize::MAX);

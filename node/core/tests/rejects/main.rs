@@ -1,7 +1,6 @@
-//! Every reject of the core in one table: command, state, winning reason. Where several reasons are true, the case says
-//! which goes first.
+//! Every reject of the core in one table: command, state, expected reason. If several reasons apply, the case shows which takes precedence.
 //!
-//! The table is complete: a reason that stands in the core's sources and not here fails the test.
+//! The table is complete: the test fails if a reason appears in the core's sources but not here.
 
 #[path = "../common/mod.rs"]
 mod common;
@@ -28,23 +27,23 @@ use stockmesh_types::{Principal, PrincipalKind, Reason, Reject};
 enum Do {
     /// Somebody asks.
     Ask(Command),
-    /// Somebody asks, so many minutes later.
+    /// Sends the command this many minutes later.
     Later(i64, Command),
-    /// A person of this name asks.
+    /// Sends the command as the named person.
     By(&'static str, Command),
-    /// Somebody of this standing asks.
+    /// Sends the command with this standing.
     With(Standing, Command),
-    /// Somebody asks where these are the rules.
+    /// Sends the command under these rules.
     Ruled(Rules, Command),
-    /// Somebody asks after this.
+    /// Sends the command after this setup.
     After(fn(&mut TestNode), Command),
-    /// Somebody asks while a recovery is audited.
+    /// Sends the command during a recovery's audit.
     InAudit(Command),
-    /// It comes as this request.
+    /// Sends the command with this request stamp.
     Request(RequestStamp, Command),
-    /// The coordinator says it, in this incarnation.
+    /// The coordinator sends the fact, in this incarnation.
     Hear(u32, Work),
-    /// Somebody reads a value of a request or a fact, or a page.
+    /// Parses a value of a request or a fact, or reads a page.
     Read(fn(&TestNode) -> Result<(), Reject>),
 }
 
@@ -133,7 +132,7 @@ fn sources(folder: &Path, each: &mut dyn FnMut(&str)) {
     }
 }
 
-/// Reasons that the code of a file names, its tests and comments apart.
+/// Reasons that a file's code names, excluding its tests and comments.
 fn reasons(text: &str) -> BTreeSet<Reason> {
     let code = text.split("#[cfg(test)]").next().unwrap_or_default();
     let mut found = BTreeSet::new();

@@ -38,7 +38,7 @@ fn refunded(id: &str, reason: RefundReason, back: Option<&str>, quantity: i64, p
     }))
 }
 
-/// Paid without saying how much, where nothing may be paid without asking.
+/// A refund paid without an amount, at a node that may pay nothing without asking.
 fn strictly() -> Do {
     match refunded("new", RefundReason::Goodwill, None, 1, Some(None)) {
         Do::Ask(command) => Do::Ruled(Rules { refund_offline: None, ..rules() }, command),
@@ -63,7 +63,7 @@ fn approved(id: &str, minor: i64) -> Command {
     Command::ApproveRefund(ApproveRefund { refund_id: doc(id), kept_limit: limit_of(minor), returned_limit: None })
 }
 
-/// A till asks for so many refunds above its limit; then a person is there.
+/// A till asks for `count` refunds above its limit; then a person becomes the caller.
 fn waiting(node: &mut TestNode, count: usize) {
     node.principal = Principal { kind: PrincipalKind::System, id: "till".into() };
     for n in 0..count {
@@ -211,7 +211,7 @@ fn opened(node: &mut TestNode) {
     node.ask(cash("till-1", CashReason::Float)).unwrap();
 }
 
-/// More differs than one person may answer for.
+/// A count whose difference exceeds one person's limit.
 fn counted(node: &mut TestNode) {
     opened(node);
     let (drawer, counted) = (doc("till-1"), euros(900_000));

@@ -52,10 +52,10 @@ pub fn exception(n: u64) -> ExceptionId {
     ExceptionId(issued(n))
 }
 
-/// A node, and copies of it that don't know of each other.
+/// A node from which independent copies are made.
 pub struct Scene(TestNode);
 
-/// Counts of the scene: one that was only asked for, one that is being counted, one in review.
+/// Counts of the scene: one requested, one being counted, one in review.
 pub const ASKED: CountId = CountId(Issued { epoch: 1, n: 1 });
 pub const COUNTING: CountId = CountId(Issued { epoch: 1, n: 2 });
 pub const IN_REVIEW: CountId = CountId(Issued { epoch: 1, n: 3 });
@@ -93,9 +93,9 @@ pub fn stage_as(id: &str, order: &str, ready: Option<i64>, expires: Option<i64>)
     })
 }
 
-/// The store of `scenes`, and: bins; lots L-1 (first to expire) and L-2 of L, one that is over; serial numbers s1 and s2 of
-/// S; an expected receipt po/1 of 3 of A at a price and 2 of L without one, po/2 closed, transfer/tr-5; orders o-6 on hold, o-7 with a
-/// pickup that is not ready, o-8 with a locked one, o-9 of L, o-10 of S; sale c-2 voided, c-3 with goods that came back.
+/// The store of `scenes`, with additions. Bins. Lots of L: L-1 (first to expire), L-2, and an expired lot. Serial numbers of S: s1 and
+/// s2. Expected receipts: po/1 (3 of A with a price, 2 of L without), po/2 (closed), transfer/tr-5. Orders: o-6 on hold, o-7 with a pickup that is
+/// not ready, o-8 with a locked pickup, o-9 of L, o-10 of S. Sales: c-2 voided, c-3 with returned goods.
 pub fn everything() -> Scene {
     let mut node = store();
     let tracked =

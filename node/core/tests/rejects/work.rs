@@ -155,7 +155,7 @@ fn early_wave() -> Command {
     })
 }
 
-/// More than is left of work that is partly gone.
+/// Ships more than remains of an allocation that is partly gone.
 fn ship_after_loss() -> Command {
     ship("new", &[(4, 1_001)])
 }

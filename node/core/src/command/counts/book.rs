@@ -50,8 +50,7 @@ pub(super) fn differences(draft: &mut Draft<'_>, id: CountId) -> Result<(), Reje
     Ok(())
 }
 
-/// Closes exceptions about units that pickers missed, for stock keys that were counted whole. Losses that wait for a
-/// manager stay open.
+/// Closes short-pick exceptions for stock keys that were counted in full. Losses that wait for a manager stay open.
 fn close_short_picks(draft: &mut Draft<'_>, counted: &BTreeSet<StockKey>) {
     let is_answered = |open: &Exception| {
         let about = open.raised.as_ref().filter(|raised| raised.code() == common::ExceptionCode::ShortPick);
@@ -65,7 +64,7 @@ fn close_short_picks(draft: &mut Draft<'_>, counted: &BTreeSet<StockKey>) {
     }
 }
 
-/// Takes missing units out and adds found ones; gives the changes of sellable units with their lots and serial numbers.
+/// Removes missing units and adds found units. Returns the changes of sellable units, with lots and serial numbers.
 fn apply(
     draft: &mut Draft<'_>,
     subject: &CountedLine,
@@ -100,7 +99,7 @@ fn apply(
     Ok(vec![(delta, units)])
 }
 
-/// Books serial numbers: those that are still on record and were not seen leave, those that were seen and are still not here come.
+/// Books serial numbers: removes unseen numbers that are still on record, and adds seen numbers that are still not on record.
 fn serials(
     draft: &mut Draft<'_>,
     subject: &CountedLine,

@@ -12,14 +12,14 @@ use crate::effects::{Answer, Context};
 use crate::site::records::{Figure, Recorded};
 use crate::site::{Asked, Condition, CountId, CountLine, CountedLine, Label};
 
-/// A figure for a line.
+/// The counted quantity of a line.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CountFigure {
-    /// A line of the count, or something that nobody expected.
+    /// A line of the count, or unexpected goods.
     pub line: Result<u32, CountedLine>,
     /// Units seen; `None`: none were.
     pub counted: Option<Asked>,
-    /// Entry of the feed that the counter's device knew; `None`: now.
+    /// Last feed entry that the counting device knew; `None`: now.
     pub position_seq: Option<u64>,
     /// Serial numbers seen.
     pub serials: Vec<Label>,
@@ -108,7 +108,7 @@ fn enter(
     Ok(())
 }
 
-/// Something was found that no line is about.
+/// Adds a line for found goods that no line covers.
 fn add_line(draft: &mut Draft<'_>, id: CountId, subject: &CountedLine) -> Result<u32, Reject> {
     draft.ranged(&subject.stock_key.item).map_err(|reject| reject.field("stock_key.item"))?;
     if !subject.bin.is_none() && draft.site.bins.get(&subject.bin).is_none() {
@@ -132,8 +132,8 @@ fn add_line(draft: &mut Draft<'_>, id: CountId, subject: &CountedLine) -> Result
     Ok(n)
 }
 
-/// The record as of an entry of the feed. Where the counter names none, units may have been sold since they looked: a figure that
-/// was right at any moment since the count began is right; any other is held against the record of now.
+/// The recorded quantity as of a feed entry. If no entry is named, units may have been sold since the person counted. A figure is then accepted if it
+/// was right at any moment since the count began. Any other figure is compared with the current record.
 fn on_record(
     draft: &Draft<'_>,
     line: &CountLine,
@@ -158,7 +158,7 @@ fn on_record(
     })
 }
 
-/// Serial numbers on record that were not seen, and those that were seen and are not on record.
+/// Serial numbers that are on record but unseen, and seen but not on record.
 fn serials_apart(
     draft: &Draft<'_>,
     subject: &CountedLine,
@@ -179,7 +179,7 @@ fn serials_apart(
     Ok((missing, extra))
 }
 
-/// From now on the line remembers how its record moves.
+/// Starts tracing changes of the line's recorded quantity.
 pub(super) fn begin_trace(draft: &mut Draft<'_>, line: &mut CountLine) {
     if let Some(subject) = CountedLine::of(line) {
         let expected = draft.expected_now(&subject);

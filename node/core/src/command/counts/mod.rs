@@ -6,9 +6,8 @@
 //!                         └── recount <──────── ┘
 //! ```
 //!
-//! Stock moves while people count. So each line remembers the movements since the start, by entry of the feed. A
-//! counted figure is compared with the record at the last entry that the person's device knew, and only the difference
-//! is booked.
+//! Stock moves while people count. So each line records the movements since the count began, by feed entry. A counted quantity is compared with the
+//! record as of the last entry that the person's device knew. Only that difference is booked.
 //!
 //! Must not know: access rules, except that nobody decides about their own count.
 
@@ -54,7 +53,7 @@ impl StartCount {
     }
 }
 
-/// Says that every line has a figure.
+/// Finishes a count once every line has a counted quantity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FinishCount {
     /// Count.
@@ -152,7 +151,7 @@ fn count_again(
     go_on(draft, id, CountState::Recount, note)
 }
 
-/// Gives a count up.
+/// Cancels a count.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CancelCount {
     /// Count.
@@ -180,7 +179,7 @@ impl CancelCount {
     }
 }
 
-/// Closes a count: books its differences when it is approved, and forgets it; the store keeps it as answered here.
+/// Closes a count, and books its differences if it is approved. The count leaves memory; the store keeps its API view.
 fn close(draft: &mut Draft<'_>, id: CountId, state: CountState, note: &str) -> Result<api::Count, Reject> {
     if state == CountState::Approved {
         book::differences(draft, id)?;

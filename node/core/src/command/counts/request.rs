@@ -12,7 +12,7 @@ use crate::draft::Draft;
 use crate::effects::{Answer, Context};
 use crate::site::{Condition, Count, CountId, CountedLine, Label};
 
-/// Lines of one count: it is kept as one value when it is closed.
+/// Maximum lines per count: a closed count is stored as one value.
 pub const MAX_COUNT_LINES: usize = 300;
 
 /// Asks for a count.
@@ -61,7 +61,7 @@ impl RequestCount {
     }
 }
 
-/// The lines that a scope comes to.
+/// Expands a scope into lines.
 fn of_scope(draft: &mut Draft<'_>, scope: &RequestCount) -> Result<Vec<CountedLine>, Reject> {
     let mut found = BTreeSet::new();
     for (n, key) in scope.stock_keys.iter().enumerate() {
@@ -101,7 +101,7 @@ fn of_scope(draft: &mut Draft<'_>, scope: &RequestCount) -> Result<Vec<CountedLi
     Ok(found.into_iter().collect())
 }
 
-/// Refuses goods that another open count, or another line of this one, has already.
+/// Refuses goods already covered by another open count, or by another line of this count.
 pub(super) fn free(draft: &Draft<'_>, line: &CountedLine, own: Option<CountId>) -> Result<(), Reject> {
     let known = draft.state().site().lines_counting(&line.stock_key);
     let fresh = own.into_iter().flat_map(|id| lines_of(draft, id)).map(|(at, _)| at);

@@ -1,4 +1,4 @@
-//! Draws commands: mostly plausible ones, given the notebook's stock, and sometimes an impossible one.
+//! Generates random commands: mostly plausible, given the notebook's stock, and sometimes impossible.
 
 mod counter;
 mod counts;
@@ -49,7 +49,7 @@ macro_rules! kinds {
                 }
             }
 
-            /// Commands that people give, each as often as it should come.
+            /// Commands that people give, each repeated by its weight.
             pub fn weighted() -> Vec<Self> {
                 let weights: [(Self, usize); [$($weight,)*].len()] = [$((Self::$kind, $weight),)*];
                 weights.into_iter().flat_map(|(kind, weight)| std::iter::repeat_n(kind, weight)).collect()
@@ -77,7 +77,7 @@ pub type Dice = [u16; 4];
 pub struct Numbers(u64);
 
 impl Numbers {
-    /// A new one; now and then one that was given before.
+    /// A fresh number, or occasionally a reused one.
     fn next(&mut self, dice: u16) -> stockmesh_types::OrderId {
         if dice % 40 == 39 && self.0 > 0 {
             return doc(&format!("d-{}", 1 + u64::from(dice) % self.0));
@@ -103,7 +103,7 @@ fn key(dice: u16) -> StockKey {
     }
 }
 
-/// Units of a key: grams are many.
+/// A random quantity of a stock key, scaled up for grams.
 fn some(key: &StockKey, dice: u16, most: i64) -> i64 {
     let units = 1 + i64::from(dice) % most;
     if key.item.as_str() == "W" { units * 100 } else { units }
@@ -200,7 +200,7 @@ struct Work {
     job: Job,
 }
 
-/// A piece of work: mostly an open one that passes.
+/// A random allocation, mostly an open one that satisfies `fits`.
 fn some_work(book: &Notebook, dice: u16, fits: impl Fn(&Job) -> bool) -> Option<Work> {
     let fitting: Vec<u64> = book.jobs.iter().filter(|(_, job)| fits(job)).map(|(n, _)| *n).collect();
     let all: Vec<u64> = book.jobs.keys().copied().collect();
@@ -208,7 +208,7 @@ fn some_work(book: &Notebook, dice: u16, fits: impl Fn(&Job) -> bool) -> Option<
     Some(Work { n, id: allocation(n), job: book.jobs[&n].clone() })
 }
 
-/// All of it, a part of it, or now and then more.
+/// The whole quantity, a part, or occasionally more.
 fn part(of: i64, dice: u16) -> i64 {
     match dice % 8 {
         0..4 => of.max(1),
@@ -217,12 +217,12 @@ fn part(of: i64, dice: u16) -> i64 {
     }
 }
 
-/// The first of these commands that is about something.
+/// Draws the first of these commands that has a subject.
 pub fn draw_one_of(kinds: [Kind; 3], dice: Dice, book: &Notebook, numbers: &mut Numbers) -> Option<Command> {
     kinds.into_iter().find_map(|kind| draw(kind, dice, book, numbers))
 }
 
-/// A command, unless there is nothing that it could be about.
+/// Draws a command; `None` if it has no possible subject.
 fn draw(kind: Kind, dice: Dice, book: &Notebook, numbers: &mut Numbers) -> Option<Command> {
     match kind {
         Kind::ReceiveStock

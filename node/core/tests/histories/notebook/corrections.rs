@@ -10,14 +10,14 @@ use super::super::CORRECTION_UNITS;
 use super::units::Bunch;
 use super::{Done, No, Notebook, base_units};
 
-/// The giver of a command.
+/// The caller of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Giver {
     /// The node itself: it is not judged.
     Node,
-    /// Answers for the stock.
+    /// Responsible for the stock.
     Manager,
-    /// Works with it. All of them are one person here.
+    /// Works with the stock. All associates are one person here.
     Associate,
 }
 
@@ -26,7 +26,7 @@ pub enum Giver {
 pub struct Report {
     key: StockKey,
     bunches: Vec<Bunch>,
-    /// They are to be written off; else they are missing.
+    /// The units are to be written off; otherwise they are missing.
     worthless: bool,
 }
 
@@ -41,7 +41,7 @@ impl Report {
 }
 
 impl Notebook {
-    /// Whether the giver may have the command done; notes whether its losses wait.
+    /// Decides whether the caller may give the command, and notes whether its losses wait for a manager.
     pub(super) fn judge(&mut self, command: &Command) -> Done {
         self.reports = false;
         if self.giver == Giver::Node {
@@ -113,7 +113,7 @@ impl Notebook {
         Ok(())
     }
 
-    /// A few units a day; a kilogram is one, and phones are never.
+    /// An associate may correct a few units a day. A kilogram counts as one unit, and phones (serialised goods) always need a manager.
     fn corrects_alone(&mut self, list: &[(StockKey, i64)]) -> bool {
         let units: i64 =
             list.iter().map(|(key, units)| if key.item.as_str() == "W" { (units + 999) / 1_000 } else { *units }).sum();

@@ -35,7 +35,7 @@ pub struct CountLine {
     pub subject: Subject,
     pub figure: Option<Figure>,
     again: bool,
-    /// Since people count it: feed position, and units on record from there on.
+    /// Since counting began: feed positions, each with the units on record from then on.
     record: Vec<(u64, i64)>,
 }
 
@@ -253,7 +253,7 @@ impl Notebook {
         self.serials.iter().filter(here).map(|((_, serial), _)| serial.clone()).collect()
     }
 
-    /// Books what differs, line by line.
+    /// Books the differences, line by line.
     fn approve(&mut self, n: u64) -> Done {
         let count = self.counts.remove(&n).ok_or(No)?;
         for line in &count.lines {

@@ -1,4 +1,4 @@
-//! Goods in and movements inside: receipts, expected ones, transfers, adjustments, conditions, bins, lots that expire.
+//! Inbound goods and internal movements: receipts, expected receipts, transfers, adjustments, conditions, bins, expiring lots.
 
 use std::collections::BTreeMap;
 
@@ -71,7 +71,7 @@ pub fn split(bunches: Vec<Bunch>, units: i64) -> (Vec<Bunch>, Vec<Bunch>) {
     (first, rest)
 }
 
-/// As a command would name them; nothing when nothing tells them apart.
+/// The units as a command would name them; empty for plain units.
 fn named(bunches: &[Bunch]) -> Vec<stockmesh_node_core::site::UnitGroup> {
     let label = |text: &String| stockmesh_node_core::site::Label::new(text, "label").unwrap();
     let plain = |bunch: &Bunch| bunch.lot.is_empty() && bunch.bin.is_empty() && bunch.serials.is_empty();
@@ -454,7 +454,7 @@ impl Notebook {
     }
 }
 
-/// Ways that reasons lead.
+/// Whether a reason allows a move between two conditions.
 fn leads(reason: MoveReason, from: Condition, to: Option<Condition>) -> bool {
     use Condition::{Damaged, Quarantined, Sellable};
     let ways: &[(Condition, Option<Condition>)] = match reason {

@@ -1,4 +1,4 @@
-//! The notebook: the records of a careful person, command by command.
+//! The notebook: a reference model that keeps records as a careful person would, command by command.
 
 mod corrections;
 mod counts;
@@ -57,9 +57,9 @@ pub struct Shelf {
     pub pending: i64,
     pub receiving: i64,
     pub aside: i64,
-    /// Sold before they came.
+    /// Units sold before they arrived.
     pub owed: i64,
-    /// Others may promise so many.
+    /// Units that the coordinator may promise.
     pub promised: i64,
     /// Rights that came back so far.
     pub back: i64,
@@ -105,9 +105,9 @@ pub struct Notebook {
     /// Zone, and place in the walk.
     pub bins: BTreeMap<String, (String, u32)>,
     pub taken: BTreeSet<(Doc, String)>,
-    /// Receipts as they were asked for, by number: the same one again is the same one.
+    /// Receipt requests by number, to recognise repeats.
     pub receipts: BTreeMap<String, ReceiveStock>,
-    /// Units of receipts that can be taken back.
+    /// Units of receipts that can be reversed.
     pub came: BTreeMap<String, Vec<Came>>,
     pub jobs: BTreeMap<u64, Job>,
     pub holds: BTreeSet<String>,
@@ -121,18 +121,18 @@ pub struct Notebook {
     /// Source node of each transfer, and units booked of its lines.
     pub transfers: BTreeMap<String, (String, BTreeMap<u32, Booked>)>,
     pub exceptions: BTreeMap<u64, Option<HeldUnits>>,
-    /// Exceptions for units that were missing when somebody picked, until all of the stock key are counted.
+    /// Short-pick exceptions. They stay open until the whole stock key is counted.
     pub short: BTreeMap<u64, StockKey>,
-    /// Exceptions that ask for the serial numbers of so many units.
+    /// Exceptions that ask for serial numbers, each with its quantity.
     pub nameless: BTreeMap<u64, (StockKey, i64)>,
     pub counts: BTreeMap<u64, Count>,
     /// Numbers given to exceptions and counts.
     pub issued: u64,
     /// Last entry of the node's feed.
     pub position: u64,
-    /// Of the command at hand.
+    /// Caller of the current command.
     pub giver: Giver,
-    /// Losses of the command at hand wait for a manager.
+    /// Losses of the current command wait for a manager.
     reports: bool,
     /// Day, and units that the associate corrected on it.
     corrected: (i64, i64),
@@ -141,7 +141,7 @@ pub struct Notebook {
     configured: GrantPolicy,
     by_class: BTreeMap<String, (u64, GrantPolicy)>,
     by_key: BTreeMap<StockKey, (u64, GrantPolicy)>,
-    /// Orders wait for these units of the command at hand.
+    /// Units of the current command that orders wait for.
     ahead: BTreeMap<StockKey, i64>,
     reviewed: BTreeSet<StockKey>,
 }
@@ -202,7 +202,7 @@ impl Notebook {
         self.jobs.values().filter(|job| job.key == *key).map(Job::left).sum()
     }
 
-    /// The notebook after a command, if it is done.
+    /// The notebook after a command; `None` if the command is refused.
     pub fn ask(&self, now: i64, command: &Command) -> Option<Self> {
         let mut after = Self { now: self.now.max(now), ..self.clone() };
         after.judge(command).ok()?;
@@ -211,7 +211,7 @@ impl Notebook {
         Some(after)
     }
 
-    /// The coordinator's word takes effect.
+    /// Applies a fact of the coordinator.
     pub fn follow(&self, now: i64, fact: &Fact) -> Self {
         let mut after = Self { now: self.now.max(now), ..self.clone() };
         let key = |key: &_| convert::stock_key(key, "stock_key").unwrap();
@@ -251,7 +251,7 @@ impl Notebook {
         after
     }
 
-    /// Where the node's feed ends now: lines that are being counted note how their record moved.
+    /// Records the end of the node's feed. Lines being counted note how their recorded quantity changed.
     pub fn ended_at(&mut self, position: u64) {
         self.position = position;
         self.note_counting();
@@ -298,7 +298,7 @@ impl Notebook {
         }
     }
 
-    /// Follow-up of every command: owed goods go, the node grants what its policy allows, finished work is struck out.
+    /// Runs after every command: deducts owed goods, grants the rights that the policy allows, and strikes out finished work.
     fn settle(&mut self, before: &Self) {
         self.work_in_hours(before);
         let moved = self.piles != before.piles;
@@ -343,7 +343,7 @@ impl Notebook {
         self.numbers(key, "", "").len() as i64 - self.shelf(key).sellable
     }
 
-    /// Units came or went without a serial number: an exception asks for it, until the book is right again.
+    /// Raises an exception for units that moved without a serial number. It stays open until the book is right again.
     fn ask_for_names(&mut self, before: &Self) {
         let keys: Vec<StockKey> = self.shelves.keys().filter(|key| key.item.as_str() == "S").cloned().collect();
         for key in keys {
@@ -381,7 +381,7 @@ impl Notebook {
         if self.taken.insert((kind, id.to_owned())) { Ok(()) } else { Err(No) }
     }
 
-    /// Something waits for a person.
+    /// Raises an exception.
     fn except(&mut self, held: Option<HeldUnits>) {
         self.issued += 1;
         self.exceptions.insert(self.issued, held);

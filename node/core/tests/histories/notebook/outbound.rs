@@ -78,7 +78,7 @@ pub struct Pickup {
     pub wrong: u32,
 }
 
-/// Labour of a day: units that can be picked and are planned, on all of it and by hour.
+/// Labour of a day: capacity and planned units, for the whole day and by hour.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Capacity {
     pub day: (i64, i64),
@@ -86,7 +86,7 @@ pub struct Capacity {
 }
 
 impl Capacity {
-    /// Plans units where they fit; more than a whole day or hour can do takes all of one.
+    /// Plans units if they fit. Work larger than a whole day or hour takes all of that day or hour.
     fn plan(&mut self, hour: u32, units: i64) -> bool {
         let fits = |(of, planned): (i64, i64)| planned + units <= of || (planned == 0 && of > 0);
         let good = fits(self.day) && self.hours.get(&hour).copied().is_none_or(fits);
@@ -107,8 +107,7 @@ fn day_and_hour(time: i64) -> (i64, u32) {
 }
 
 impl Notebook {
-    /// Books labour: picking without a wave takes it in this hour, and wave units that need no picking any more give it
-    /// back in the wave's hour.
+    /// Books labour. Picking without a wave uses the current hour. Wave units that no longer need picking release labour in the wave's hour.
     pub(super) fn work_in_hours(&mut self, before: &Self) {
         for (n, was) in before.jobs.iter().filter(|(_, was)| was.left() > 0) {
             let is = &self.jobs[n];
@@ -302,7 +301,7 @@ impl Notebook {
         }
     }
 
-    /// Work that does not wait.
+    /// A job that is not on hold.
     fn may_work(&mut self, n: u64) -> Done<&mut Job> {
         let job = self.jobs.get_mut(&n).ok_or(No)?;
         if self.holds.contains(&job.order) { Err(No) } else { Ok(job) }

@@ -1,4 +1,4 @@
-//! Receipt reversals: every unit that came is written down by itself, with its lot and serial number.
+//! Receipt reversals: every received unit is recorded individually, with its lot and serial number.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +22,7 @@ pub struct Came {
     line: u32,
     /// Units that wait in receiving.
     held: i64,
-    /// Units that can be taken back.
+    /// Units that can be reversed.
     pub units: Vec<Unit>,
 }
 
@@ -85,7 +85,7 @@ impl Notebook {
         }
     }
 
-    /// Places of the units that are meant: line, and unit.
+    /// Positions of the units to reverse: line and unit index.
     fn meant(&self, came: &[Came], line: &ReversedLine) -> Done<Vec<(usize, usize)>> {
         // The last line goes first.
         let of_key = came.iter().enumerate().rev().filter(|(_, of)| of.key == line.stock_key);

@@ -49,7 +49,7 @@ impl Sale {
         self.lines.iter().zip(&self.left).map(up).sum::<i64>() - self.refunded
     }
 
-    /// The line with the dearest units is given back first.
+    /// Returns go against the line with the most expensive units first.
     fn take_back(&mut self, key: &StockKey, units: i64) -> Done {
         let mut lines: Vec<(i64, &mut Left)> = self
             .lines
@@ -80,9 +80,9 @@ pub struct Back {
     pub inspected: i64,
     /// By disposition.
     pub waiting: BTreeMap<i32, i64>,
-    /// Order and line that they left on, where they did.
+    /// Order and line that the goods left on, if any.
     of: Option<(String, u32)>,
-    /// The exception about returned goods other than those that left.
+    /// The exception raised because the returned goods differ from the shipped goods.
     suspect: Option<u64>,
 }
 
@@ -292,7 +292,7 @@ impl Notebook {
         Ok(())
     }
 
-    /// It has happened.
+    /// Books a sale that has already happened.
     fn record(&mut self, sale: &CounterSale) {
         let (id, lines) = (sale.sale_id.to_string(), lines_of(&sale.lines));
         if let Some(known) = self.sales.get_mut(&id) {
@@ -370,7 +370,7 @@ impl Notebook {
         Ok(true)
     }
 
-    /// Somebody names a unit that did not leave on the line, and every unit that did is known by name.
+    /// Whether a named unit did not leave on the line, given that all units that left are identified.
     fn are_others(&self, (order, line): &(String, u32), named: &[Bunch]) -> bool {
         let jobs = self.jobs.values().filter(|job| job.order == *order && job.line == *line);
         let (mut shipped, mut serials, mut lots, mut with_lot) = (0, BTreeSet::new(), BTreeSet::new(), 0);
@@ -389,7 +389,7 @@ impl Notebook {
         other_number || other_lot
     }
 
-    /// Money that nobody was asked about.
+    /// Spends from the limit for refunds paid without asking.
     fn spend(&mut self, minor: i64) -> Done {
         let today = self.today();
         let (day, paid) = self.refunded.filter(|(day, _)| *day >= today).unwrap_or((today, 0));

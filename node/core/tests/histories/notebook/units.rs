@@ -53,8 +53,7 @@ pub struct Heap {
 }
 
 impl Notebook {
-    /// Places with units, in the order in which they are taken: first expired first, lots before units without one,
-    /// outside of bins before bins, bins as one walks.
+    /// Places with units, in picking order: first expired first, lots before units without a lot, loose units before bins, bins in walk order.
     pub fn heaps(&self, key: &StockKey, condition: Condition) -> Vec<Heap> {
         let mut heaps = Vec::new();
         let mut known = 0;
@@ -163,8 +162,8 @@ impl Notebook {
         Ok(taken)
     }
 
-    /// Takes units that have left or are in somebody's hands, as they are named: numbers in the book first, and any
-    /// unit where the place named has none.
+    /// Takes units that have left or are in somebody's hands, as named. Serial numbers in the book go first. If the named place is empty, any unit is
+    /// taken.
     pub fn take_as_said(
         &mut self,
         key: &StockKey,
@@ -221,7 +220,7 @@ impl Notebook {
         taken
     }
 
-    /// Lots and serial numbers are an item's, or not.
+    /// Refuses lots and serial numbers for an item that has none.
     pub fn only_its_own(&self, key: &StockKey, bunches: &[Bunch]) -> Done {
         let (by_lot, by_number) = (key.item.as_str() == "L", key.item.as_str() == "S");
         let wrong = |bunch: &Bunch| (!by_lot && !bunch.lot.is_empty()) || (!by_number && !bunch.serials.is_empty());
@@ -239,7 +238,7 @@ impl Notebook {
         if bunches.iter().all(fits) { Ok(()) } else { Err(No) }
     }
 
-    /// Somebody says which units had no name.
+    /// Supplies the serial numbers of unidentified units.
     pub fn name(&mut self, key: &StockKey, units: i64, serials: &[String]) -> Done {
         let apart = self.apart(key);
         if serials.len() as i64 != units.min(apart.abs()) {
@@ -304,7 +303,7 @@ impl Notebook {
         Ok(())
     }
 
-    /// Units that come in say what their item asks for.
+    /// Checks that incoming units have the identification that their item requires.
     pub fn identified(&self, key: &StockKey, units: i64, named: &[UnitGroup]) -> Done<Vec<Bunch>> {
         let mut bunches: Vec<Bunch> = named.iter().map(Bunch::of).collect();
         if bunches.is_empty() {
@@ -330,7 +329,7 @@ impl Notebook {
         Ok(bunches)
     }
 
-    /// Piles never hold more than is there: units that left without a name are taken off them in picking order.
+    /// Shrinks piles to the units present. Units that left unnamed are taken off them in picking order.
     pub fn shrink(&mut self, key: &StockKey) {
         for condition in Condition::ALL {
             let heaps = self.heaps(key, condition);
