@@ -23,7 +23,7 @@ pub(super) struct Desk {
     mutant: Mutant,
 }
 
-/// Feeds of the archive, each behind all of its earlier lives, and their last entries. The desk does not read its own.
+/// Feeds of the archive with their last entries, each after its earlier incarnations. The desk does not read its own feed.
 pub(super) fn archive(ledger: &Ledger) -> BTreeMap<FeedId, u64> {
     let ends = ledger.cursors.iter().map(|(feed, head)| (feed.clone(), head.seq));
     ends.filter(|(feed, _)| *feed != office_feed() && feed.participant != DESK).collect()
@@ -39,7 +39,7 @@ impl Desk {
         self.random.random_range(0..1_000) < per_thousand
     }
 
-    /// One step: entries come, perhaps twice; they are written, or lost with the process.
+    /// One step: entries arrive, perhaps twice, and are written or lost with the process.
     pub(super) fn act(&mut self, ledger: &Ledger, faults: bool) -> Checked {
         if self.chance(100) {
             let durable = |feed: &FeedId| self.kept.cursor(feed).seq;
@@ -67,7 +67,7 @@ impl Desk {
         if self.chance(100) { self.write() } else { Ok(()) }
     }
 
-    /// The batch takes effect, with its cursors.
+    /// Commits the batch with its cursors.
     fn write(&mut self) -> Checked {
         let before = self.kept.cursors.clone();
         for (feed, entries) in self.batch.drain(..) {

@@ -17,7 +17,7 @@ fn named(what: &str) -> Vec<&str> {
     first.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '-').filter(is_id).collect()
 }
 
-/// One line for each, in the order in which finance posted them; facts that finance lacks come last.
+/// One line per fact or entry, in finance's posting order. Facts that finance lacks come last.
 pub(super) fn about(world: &mut World, broken: &Broken) -> Vec<String> {
     let mut lines = Vec::new();
     for id in named(&broken.what) {

@@ -1,9 +1,9 @@
-//! Simulated finance: the real books over records of which only complete batches survive a stop.
+//! Simulated finance: the real books over in-memory records. Only complete batches survive a stop.
 //!
 //! This matches the service, where a batch and its cursors are one transaction. Office documents arrive alongside the feeds and are answered once
 //! they are durable.
 //!
-//! It must not know what the network does with the entries it is sent.
+//! Must not know: what the network does with the entries sent to finance.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ pub(super) struct Arrived {
     pub(super) time_ms: i64,
 }
 
-/// A fact of which something waits in suspense.
+/// A fact that is at least partly in suspense.
 pub(super) struct Waiting {
     pub(super) participant: String,
     pub(super) stage: Stage,
@@ -46,7 +46,7 @@ impl Waiting {
     }
 }
 
-/// A document of the office that was handed in.
+/// A submitted office document.
 #[derive(Clone)]
 pub(super) struct Handed {
     pub(super) request_id: String,
@@ -59,7 +59,7 @@ pub(super) struct Ledger {
     /// Records that are durable while the process is down.
     stored: MemoryRecords,
     pub(super) cursors: BTreeMap<FeedId, Head>,
-    /// Cursors of the batch that is not written.
+    /// Cursors of the unwritten batch.
     batch: BTreeMap<FeedId, Head>,
     posting: Vec<Arrived>,
     /// Facts that are posted durably, in the order of their posting.
@@ -70,7 +70,7 @@ pub(super) struct Ledger {
     handed: Vec<Handed>,
     pub(super) acknowledged: Vec<Handed>,
     office_time_ms: i64,
-    /// The incarnation of the coordinator's group that was met last, durably, and the one that is followed since the process started.
+    /// The coordinator incarnation that was last met durably. `follows` is the incarnation followed since the process started.
     pub(super) met: u32,
     pub(super) follows: Option<u32>,
     pub(super) paused_until: i64,
@@ -81,7 +81,7 @@ fn broken(what: impl Into<String>) -> Broken {
     Broken { invariant: "books_balance", what: what.into() }
 }
 
-/// Each legal entity keeps its books in a currency of its own, and does business in pounds; one writes invoices.
+/// Each legal entity keeps its books in its own currency, and does business in pounds. One entity writes invoices.
 pub(super) fn settings() -> Settings {
     let own = [("uk", "GBP"), ("ie", "EUR")];
     let currencies =
@@ -99,8 +99,8 @@ pub(super) fn office_feed() -> FeedId {
     FeedId { participant: "office/main".to_owned(), destination: String::new(), epoch: 1 }
 }
 
-/// The day on which a document is handed in. Months are closed on their last day; here they go on afterwards, so that later facts of a
-/// closed month try the close.
+/// The day on which a document is submitted. Months are closed on their last day. Here they continue afterwards, so that later facts of a closed
+/// month test the close.
 fn day_of(document: &Document, time_ms: i64) -> String {
     let ends = match document {
         Document::PeriodSoftClosed(closed) => Period::parse(&closed.period).ok().map(Period::last_day),
@@ -140,7 +140,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// The process stops: the batch that is not written is gone.
+    /// Stops the process, losing the unwritten batch.
     pub(super) fn crash(&mut self) -> usize {
         if let Some(mut books) = self.books.take() {
             self.stored = std::mem::take(books.records());
@@ -163,25 +163,25 @@ impl Ledger {
         self.cursors.get(feed).copied().unwrap_or(Head::START)
     }
 
-    /// Entries of a feed that are posted durably, as they came: at most `count` after `after`.
+    /// Up to `count` durably posted entries of a feed after `after`, as they arrived.
     pub(super) fn archived(&self, feed: &FeedId, after: u64, count: usize) -> Vec<FeedEntry> {
         let of = self.posted.iter().filter(|arrived| arrived.source.feed == *feed && arrived.source.seq > after);
         of.take(count).map(|arrived| arrived.entry.clone()).collect()
     }
 
-    /// A life of the coordinator's group begins: those before are over, once this is durable.
+    /// Meets an incarnation of the coordinator group. Earlier incarnations end once this is durable.
     pub(super) fn meet(&mut self, feed: &FeedId) {
         let head = self.head(feed);
         self.batch.insert(feed.clone(), head);
     }
 
-    /// A later life of the coordinator's group was met: messages of the one before are not heard any more.
+    /// Whether a later incarnation of the coordinator group was met. Messages of earlier incarnations are ignored.
     fn is_over(&self, feed: &FeedId) -> bool {
         let later = |other: &FeedId| other.participant == feed.participant && other.epoch > feed.epoch;
         feed.participant.starts_with("coordinator/") && self.batch.keys().chain(self.cursors.keys()).any(later)
     }
 
-    /// Entries of a feed came.
+    /// Posts arrived entries of a feed.
     pub(super) fn post(&mut self, true_ms: i64, feed: &FeedId, entries: &[FeedEntry]) -> Checked {
         if self.is_over(feed) {
             return Ok(());
@@ -226,7 +226,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// A document is handed in: posted, or refused with nothing changed. The answer comes when it is durable.
+    /// Posts a submitted document, or refuses it with nothing changed. The answer comes once the document is durable.
     pub(super) fn take(&mut self, true_ms: i64, handed: Handed) -> Result<Result<Offered, Reject>, Broken> {
         let feed = office_feed();
         let mut head = self.head(&feed);
@@ -258,7 +258,7 @@ impl Ledger {
         Ok(offered)
     }
 
-    /// The batch is written, with its cursors.
+    /// Writes the batch with its cursors.
     pub(super) fn write(&mut self) -> Checked {
         let Some(books) = &mut self.books else { return Ok(()) };
         let mut changes = books.take_changes();
@@ -284,17 +284,17 @@ impl Ledger {
         Ok(())
     }
 
-    /// Nothing waits to be written. Movements of payments keep nobody waiting.
+    /// Whether nothing waits to be written. Payment movements don't count.
     pub(super) fn is_quiet(&self) -> bool {
         self.batch.keys().all(|feed| feed.participant == DESK) && self.handed.is_empty()
     }
 
-    /// Account of an order, as far as it is posted, with payments as its terms say; `None`: the order is not known.
+    /// An order's account as posted so far, with payments according to its terms; `None`: the order is unknown.
     pub(super) fn account(&mut self, order_id: &str) -> Option<OrderAccount> {
         self.accounts(order_id).map(|(by_terms, _)| OrderAccount::from(&by_terms))
     }
 
-    /// The same, and the account with the money that changed hands.
+    /// That account, and the account with the money that actually changed hands.
     pub(super) fn accounts(&mut self, order_id: &str) -> Option<(Account, Account)> {
         let (key, records) = (order_key(order_id), self.records());
         let sale = records.sales.get(&key)?;
@@ -322,7 +322,7 @@ impl Ledger {
     }
 }
 
-/// Returns and refunds as mutants change them.
+/// Distorts returns and refunds for mutants (deliberate bugs).
 fn misread_money(mutant: Mutant, fact: &mut Option<Fact>) {
     match (mutant, fact) {
         (Mutant::BooksMisreadReturns, Some(Fact::ReturnReceived(fact))) => fact.quantity += 1,

@@ -1,6 +1,6 @@
 //! Simulates whole networks from one seed, without processes, sockets or clocks.
 //!
-//! Three replicas run the real replica struct, nodes the real engine, and finance its real books. The desk's stories and payments follow the
+//! Three replicas run the real replica struct, nodes run the real engine, and finance runs its real books. The desk's stories and payments follow the
 //! desk's rules. Simulated disks lose unsynced writes. The simulated network loses, duplicates and reorders messages.
 //!
 //! ```text
@@ -54,7 +54,7 @@ pub use trace::{Counts, Fault, Tally};
 /// A guarantee that a run broke.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Broken {
-    /// Name of the guarantee: its file in `invariants`, or a check that a process makes of itself.
+    /// Name of the guarantee: its file in `invariants`, or a process's self-check.
     pub invariant: &'static str,
     /// The fault, in words.
     pub what: String,
@@ -70,7 +70,7 @@ pub struct Faults {
     pub crashes: bool,
     /// Links are cut.
     pub cuts: bool,
-    /// Processes stand still.
+    /// Processes pause.
     pub pauses: bool,
     /// Clocks jump.
     pub clocks: bool,
@@ -78,9 +78,9 @@ pub struct Faults {
     pub leaps: bool,
     /// Replicas join and leave, and machines are lost with their disks.
     pub members: bool,
-    /// Stores of nodes are lost, or put back as they were before.
+    /// Nodes' stores are lost or rolled back.
     pub stores: bool,
-    /// The whole group is lost, and goes on from a backup.
+    /// The whole group is lost, and resumes from a backup.
     pub groups: bool,
 }
 
@@ -98,15 +98,15 @@ impl Faults {
     };
 }
 
-/// A bug on purpose, to see that it is found.
+/// A deliberate bug, to verify that the checks find it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Mutant {
     /// Nothing.
     #[default]
     None,
-    /// A replica says that it has entries before its disk does.
+    /// A replica acknowledges entries before they are on disk.
     LogAnswersBeforeSync,
-    /// A leader says yes to an order before the group has it.
+    /// A leader accepts an order before it is committed.
     LeaderAnswersBeforeCommit,
     /// Wrong clocks stamp the log.
     AnyClockStamps,
@@ -118,27 +118,27 @@ pub enum Mutant {
     NodeWritesNoCursor,
     /// Finance writes its books without the cursors of the feeds.
     BooksWithoutCursors,
-    /// The marker of a node lies within its store, and is put back with it.
+    /// A node's marker is inside its store, and is rolled back with it.
     NodeForgetsLoss,
     /// Nobody records the parcels that left before a store was lost.
     NoManifestAudit,
-    /// One replica leaves a command out now and then.
+    /// One replica occasionally skips a command.
     ReplicaSkipsCommand,
-    /// Finance leaves a fact out now and then.
+    /// Finance occasionally skips a fact.
     BooksSkipFact,
-    /// Finance reads a unit more than came in.
+    /// Finance reads one unit more than was received.
     BooksMisreadReceipts,
     /// A leader stamps the log ahead of its clock.
     LeaderStampsAhead,
-    /// A leader leaves work undone that nobody asks for.
+    /// A leader skips its background work.
     LeaderWorksNothingOff,
-    /// A node tells others of more rights than it granted.
+    /// A node reports more rights than it granted.
     NodeTellsOfMoreRights,
-    /// A node tells others that it lacks nothing.
+    /// A node reports no shortfalls.
     NodeHidesShortfalls,
-    /// A node tells others of parcels with a unit less than left.
+    /// A node reports parcels one unit short.
     NodeTellsOfFewerUnits,
-    /// A disk of a node turns a bit of the feed over now and then.
+    /// A node's disk occasionally flips a bit of the feed.
     NodeFeedRots,
     /// Finance forgets which months are closed.
     BooksForgetCloses,
@@ -146,29 +146,29 @@ pub enum Mutant {
     LeaderForgetsHolds,
     /// A node that lacked a unit of an order is never asked for it again.
     GroupNeverAsksAgain,
-    /// Finance takes a receipt that is taken back for a loss.
+    /// Finance books a reversed receipt as a loss.
     BooksWriteReversalsOff,
     /// A leader says that a transfer is called back, and only changes its day.
     LeaderForgetsCallBacks,
-    /// A leader signs beside the first person who accepts that an order may leave twice.
+    /// A leader adds the second signature itself when one person accepts a double delivery.
     OneAcceptsDoubles,
     /// The desk keeps facts without the cursors of their feeds.
     DeskWritesNoCursor,
-    /// Finance reads a unit more than came back.
+    /// Finance reads one unit more than was returned.
     BooksMisreadReturns,
     /// Finance reads a penny more than was refunded.
     BooksMisreadRefunds,
-    /// Finance takes all refunds of tills for the same one.
+    /// Finance treats all till refunds as the same refund.
     BooksMixRefundsUp,
-    /// A node does not tell which goods of other nodes' tills it paid back.
+    /// A node does not report its refunds of goods that other nodes sold.
     NodeHidesTillRefunds,
-    /// The desk keeps a payment that changed without the movement for finance, now and then.
+    /// The desk occasionally stores a changed payment without the movement for finance.
     DeskForgetsMoves,
 }
 
 impl Mutant {
-    /// Each bug that shows within a few seeds, with the guarantees of which one then breaks. Wrong clocks, work that is
-    /// acknowledged too early, and a marker that is put back with its store take more seeds.
+    /// Each bug that shows within a few seeds, with the guarantees that it may break. Three bugs take more seeds: wrong clocks, work acknowledged too
+    /// early, and a marker rolled back with its store.
     pub const ALL: [(Self, &[&str]); 28] = [
         (Self::LogAnswersBeforeSync, &["replicas_agree", "acknowledged_kept", "nothing_panics"]),
         (Self::LeaderAnswersBeforeCommit, &["acknowledged_kept"]),

@@ -1,7 +1,7 @@
 //! Links push and pull feed entries. They may duplicate and reorder entries; receivers must cope.
 //!
-//! Nodes push their facts to the coordinator and to finance, and pull their work; finance pulls facts of the coordinator. Followers of a
-//! restored group ask for its incarnation first: see `rebirth`.
+//! Nodes push their facts to the coordinator and to finance, and pull their work. Finance pulls the coordinator's facts. Consumers of a restored
+//! group first ask for its incarnation: see `rebirth`.
 
 use rand::RngExt;
 use stockmesh_proto::feed::v1::FeedEntry;
@@ -40,7 +40,7 @@ impl World {
         Ok(())
     }
 
-    /// A disk that was given up is found and says how far it had come: the coordinator tells people, and nothing of it takes effect.
+    /// An abandoned disk reappears and reports its position. The coordinator alerts people, and applies nothing from the disk.
     fn old_disk_speaks(&mut self, n: usize) {
         let Some((&epoch, &head)) = self.sites[n].old_disk.iter().next() else { return };
         let Some((leader, state)) = read_coordinator(self, Place::Site(n)) else { return };
@@ -77,7 +77,7 @@ impl World {
         }
     }
 
-    /// A consumer pulls the coordinator's feed from any replica, and says how far it has it durably.
+    /// A consumer pulls the coordinator's feed from any replica, and reports its durable position.
     fn pull(&mut self, here: Place, destination: &str) -> Checked {
         let ids: Vec<u64> = self.replicas.keys().copied().filter(|id| self.is_up(Place::Replica(*id))).collect();
         if ids.is_empty() {

@@ -17,21 +17,21 @@ use super::node_disk::LossyStore;
 use super::site::{Shown, Site};
 use super::{Broken, Mutant};
 
-/// Stock, parcels and entries that a store lacks after it was put back or lost.
+/// Stock, parcels and entries that a store lacks after a rollback or loss.
 #[derive(Default)]
 pub(super) struct Lost {
     /// Sellable units on the shelves.
     pub(super) shelf: BTreeMap<StockKey, i64>,
-    /// Units that left, by allocation, as of the last of its parcels.
+    /// Shipped units by allocation, as of its last parcel.
     pub(super) left: BTreeMap<AllocationId, i64>,
-    /// Entries that were shown, with their epoch.
+    /// Published entries, with their epoch.
     pub(super) entries: Vec<(u64, Shown)>,
-    /// How far the coordinator had each epoch that it was asked to seal.
+    /// The coordinator's position in each epoch that it was asked to seal.
     pub(super) heard: BTreeMap<u64, u64>,
 }
 
 impl Lost {
-    /// Something that was shown is not in the store.
+    /// Whether the store lacks a published entry.
     pub(super) fn lacks(&self) -> bool {
         !self.entries.is_empty()
     }
@@ -44,14 +44,14 @@ pub(super) struct Copied {
     seq: u64,
 }
 
-/// How a store comes to be behind.
+/// Ways in which a store falls behind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Loss {
     /// The disk is gone, with its marker.
     Disk,
     /// The folder was put back from a copy.
     FolderPutBack,
-    /// `store restore` made it of a backup.
+    /// `store restore` rebuilt the store from a backup.
     Restored,
 }
 
@@ -67,8 +67,7 @@ fn copy(from: &LossyStore) -> Option<LossyStore> {
     Some(to)
 }
 
-/// The part of a shipment that the coordinator knows to have left, though it never heard of the fact: a report told it, when the group was
-/// restored.
+/// The part of a shipment that the coordinator never received as a fact, but learned of from a report when the group was restored.
 fn reported(fact: &Fact, told: &BTreeMap<AllocationId, i64>) -> Option<Fact> {
     let mut fact = fact.clone();
     let is_told = |allocation: &_, total: i64| {
@@ -89,7 +88,7 @@ fn reported(fact: &Fact, told: &BTreeMap<AllocationId, i64>) -> Option<Fact> {
     (left > 0).then_some(fact)
 }
 
-/// Allocations of which a fact says how much left.
+/// Shipped quantities that a fact states, by allocation.
 fn shipped(fact: &Fact) -> Vec<(AllocationId, i64)> {
     let line = |allocation: &_, total: i64| Some((convert::allocation_id(allocation, "allocation").ok()?, total));
     match fact {
@@ -104,7 +103,7 @@ fn shipped(fact: &Fact) -> Vec<(AllocationId, i64)> {
 }
 
 impl Site {
-    /// Copies the store, between two groups.
+    /// Copies the store between two write groups.
     pub(super) fn back_up(&mut self) -> bool {
         let rests = self.engine.is_some() && self.recovery.is_none() && self.is_quiet() && self.disk.unsynced() == 0;
         let disk = if rests { copy(&self.disk) } else { None };
@@ -114,7 +113,7 @@ impl Site {
         took
     }
 
-    /// The store of a node that has stopped is replaced. Gives how many entries it lacks; `None` when there is nothing to put back.
+    /// Replaces the store of a stopped node. Returns how many entries it lacks; `None` if there is no copy to restore.
     pub(super) fn lose_store(&mut self, how: Loss) -> Result<Option<usize>, Broken> {
         // Writes that were synced and not marked when the machine stopped were let out to nobody: a copy may lack them,
         // and nothing shows that.
@@ -175,9 +174,8 @@ impl Site {
         Ok(Some(count))
     }
 
-    /// An epoch was sealed, and all before it, perhaps without the node's hearing of it: entries that nobody brought
-    /// back are gone for good.
-    /// `told`: units that the coordinator says have left, by allocation.
+    /// Seals an epoch and all earlier epochs, perhaps unknown to the node. Entries that nobody brought back are gone for good. `told` is the shipped
+    /// units by allocation, according to the coordinator.
     pub(super) fn seal(&mut self, sealed_epoch: u64, told: &BTreeMap<AllocationId, i64>) {
         let lengths: BTreeMap<u64, u64> = self.lengths().collect();
         let Some(lost) = &mut self.lost else { return };

@@ -1,6 +1,6 @@
-//! Operators of the coordinator's group: replicas join, are promoted, replaced and removed; machines are lost with their disks.
+//! Simulated operators of the coordinator group. Replicas join, and are promoted, replaced and removed. Machines are lost with their disks.
 //!
-//! It must not know what the group decides.
+//! Must not know: what the group decides.
 
 use rand::RngExt;
 use stockmesh_coordinator::replica::members::{Change, Members};
@@ -25,7 +25,7 @@ fn members(world: &World) -> Option<(u64, Members)> {
     Some((id, world.replicas[&id].replica.as_ref()?.members().clone()))
 }
 
-/// Difference between the members and those that a group should have; `None`: there is none.
+/// Difference between the actual and the intended members; `None`: there is none.
 pub(super) fn unfinished(world: &World) -> Option<String> {
     let Some((_, members)) = members(world) else { return Some("the group has no leader".to_owned()) };
     let conf = &members.conf;
@@ -35,7 +35,7 @@ pub(super) fn unfinished(world: &World) -> Option<String> {
     (!meant).then(|| format!("members are {conf:?}, and {:?} run", world.replicas.keys()))
 }
 
-/// An operator mends the group, or, when `moves`, changes it for the sake of it.
+/// An operator repairs the group or, if `moves`, changes it without need.
 pub(super) fn operate(world: &mut World, moves: bool) {
     let Some((leader, members)) = members(world) else { return };
     let (voters, learners) = (&members.conf.voters, &members.conf.learners);
@@ -77,8 +77,8 @@ pub(super) fn operate(world: &mut World, moves: bool) {
     }
 }
 
-/// A machine is lost with its disk: only one at a time, of three voters or more that no change is about to make fewer,
-/// and when a leader knows them all: one voter of two is no majority, for any group.
+/// Loses a machine with its disk, only one at a time. The group must have at least three voters, all known to a leader, and no pending change that
+/// reduces them. One voter of two would be no majority.
 pub(super) fn lose_machine(world: &mut World, one: Place) {
     let Place::Replica(id) = one else { return };
     let Some((leader, members)) = members(world) else { return };
@@ -92,7 +92,7 @@ pub(super) fn lose_machine(world: &mut World, one: Place) {
     world.say(|| format!("the machine of replica {id} is lost"));
 }
 
-/// An operator looks, now and then.
+/// An operator occasionally checks the group.
 pub(super) fn act(world: &mut World) {
     match world.random.random_range(0..200) {
         0..6 => operate(world, false),

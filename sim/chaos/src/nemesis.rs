@@ -8,7 +8,7 @@ use super::wire::Place;
 use super::world::World;
 use super::{Checked, Faults, invariants, members, rebirth};
 
-/// Does perhaps something bad.
+/// May inject a fault.
 pub(super) fn act(world: &mut World, allowed: Faults) -> Checked {
     if allowed.members {
         members::act(world);
@@ -44,7 +44,7 @@ pub(super) fn act(world: &mut World, allowed: Faults) -> Checked {
     Ok(())
 }
 
-/// Backups are taken, and now and then one is needed.
+/// Takes backups, and occasionally causes a loss that needs one.
 fn losses(world: &mut World, allowed: Faults) -> Checked {
     let places = world.places();
     let one = places[world.random.random_range(0..places.len())];
@@ -121,7 +121,7 @@ fn pause(world: &mut World, one: Place) {
     world.say(|| format!("{one:?} stands still until step {until}"));
 }
 
-/// Fewer clocks of replicas are wrong than would make a majority; a node's may be wrong any time.
+/// Makes a clock jump. Only a minority of replicas may have wrong clocks; a node's clock may be wrong at any time.
 fn jump(world: &mut World, one: Place) {
     let off = [365 * 24 * 3_600_000, -3_600_000, 3_000, -2_000, 0][world.random.random_range(0..5)];
     match one {

@@ -37,14 +37,14 @@ pub(super) struct Backup {
     step: i64,
 }
 
-/// How far a node is with its report.
+/// Progress of a node's report.
 pub(super) struct Reporting {
     walk: Walk,
-    /// The page under way, until the group has it.
+    /// The page in flight, until the group has it.
     sent: Option<ReportRights>,
 }
 
-/// Everything that is committed is copied.
+/// Backs up the committed state.
 pub(super) fn back_up(world: &mut World) {
     let state = world.committed.clone();
     let undelivered = state.feed_heads().map(|standing| {
@@ -58,7 +58,7 @@ pub(super) fn back_up(world: &mut World) {
     world.say(|| "the group is backed up".to_owned());
 }
 
-/// The group is gone, and goes on from its backup. Not while a report is waited for, or a node recovers.
+/// Loses the group and resumes from its backup, unless a report is awaited or a node is recovering.
 pub(super) fn lose_group(world: &mut World) -> Checked {
     let rests = world.sites.iter().all(|site| site.recovery.is_none() && site.lost.is_none());
     let whole = (0..world.sites.len()).all(|n| super::recovery::level(world, n));
@@ -97,7 +97,7 @@ pub(super) fn lose_group(world: &mut World) -> Checked {
     Ok(())
 }
 
-/// Operations that callers were told of since the backup, and finance was not, may be gone.
+/// Excuses the loss of operations acknowledged since the backup that finance has not heard of.
 fn excuse(world: &mut World, backed_up: i64) {
     let heard: BTreeSet<&str> = world
         .ledger
@@ -111,7 +111,7 @@ fn excuse(world: &mut World, backed_up: i64) {
     world.callers.forget_since(backed_up, &heard);
 }
 
-/// Finance and nodes learn of the new incarnation, and report; each takes a step, perhaps.
+/// Finance and nodes learn of the new incarnation, and report. Each may take a step.
 pub(super) fn go_on(world: &mut World) -> Checked {
     let often = if world.faults { 200 } else { 800 };
     if world.is_up(Place::Finance) && world.ledger.follows.is_none() && world.chance(often) {

@@ -3,8 +3,7 @@
 //! The node fetches the entries that finance kept and delivers the entries that its consumers lack. It then seals its epoch, fetches the
 //! `Welcome`, and begins the next epoch. Finally, staff audit and open the node.
 //!
-//! Any step may be interrupted. The recovery then restarts with a fresh id.
-//! It must not know how stores are lost.
+//! Any step may be interrupted. The recovery then restarts with a fresh id. Must not know: how stores are lost.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +30,7 @@ use super::workload::request_id;
 use super::world::World;
 use super::{Checked, Mutant, invariants};
 
-/// Times that consumers are looked at, and then that an epoch is asked to be sealed, before a person looks and begins anew.
+/// Attempts to check the consumers, and then to seal an epoch, before a person restarts the recovery.
 const TRIES: u32 = 40;
 
 /// Progress of a recovery.
@@ -59,9 +58,9 @@ struct Seal {
 enum Stage {
     /// The coordinator says whether the node had another store.
     Fenced,
-    /// Until a person begins it.
+    /// Waiting for a person to begin the recovery.
     Waiting,
-    /// Finance hands back the entries that it kept: after this one, up to this epoch.
+    /// Finance hands back the entries that it kept, after the given entry and up to the given epoch.
     Replaying {
         epoch: u64,
         after: u64,
@@ -86,7 +85,7 @@ enum Stage {
 }
 
 impl Recovery {
-    /// Of a store that was opened.
+    /// The recovery of a freshly opened store.
     pub(super) fn of(reason: RecoveryReason, engine: &Engine) -> Self {
         let stage = match reason {
             RecoveryReason::Fenced => Stage::Fenced,
@@ -112,7 +111,7 @@ impl Recovery {
     }
 }
 
-/// The state of a leader that has everything that is committed: the one of a linearizable read. `None`: nobody answers.
+/// The state of a leader that has all committed entries, as a linearizable read sees it. `None`: nobody answers.
 pub(super) fn read_coordinator(world: &World, here: Place) -> Option<(u64, &State)> {
     let id = world.leader()?;
     let replica = &world.replicas[&id];
@@ -120,7 +119,7 @@ pub(super) fn read_coordinator(world: &World, here: Place) -> Option<(u64, &Stat
     (fresh && world.wire.is_open_both_ways(here, Place::Replica(id))).then_some((id, &replica.state))
 }
 
-/// The next step of a node's recovery, perhaps.
+/// May take the next step of a node's recovery.
 pub(super) fn go_on(world: &mut World, n: usize) -> Checked {
     let often = if world.faults { 150 } else { 700 };
     if world.sites[n].recovery.is_none() || !world.is_up(Place::Site(n)) || !world.chance(often) {
@@ -353,7 +352,7 @@ fn welcome(
     }
 }
 
-/// The next record of people: parcels that left, and the stock on each shelf; then the node is opened.
+/// The next audit command: shipped parcels, then the stock on each shelf, then the opening of the node.
 pub(super) fn audit(world: &mut World, n: usize) -> Option<Command> {
     let number = world.callers.number();
     let document = OrderId::new(&format!("d-{number}")).ok()?;
@@ -400,8 +399,8 @@ pub(super) fn audit(world: &mut World, n: usize) -> Option<Command> {
     (early_ms < 100).then_some(Command::EndRecovery(EndRecovery { recovery_id: id }))
 }
 
-/// Whether records and rights of a node can be compared with the coordinator's: it serves, in the epoch that the
-/// coordinator knows, and no restored group waits for its word.
+/// Whether a node's records and rights can be compared with the coordinator's. The node must be serving in the epoch that the coordinator knows, and
+/// no restored group may be waiting for its report.
 pub(super) fn level(world: &World, n: usize) -> bool {
     let site = &world.sites[n];
     let Ok(node) = NodeId::new(&site.name) else { return false };

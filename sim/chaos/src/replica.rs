@@ -1,6 +1,6 @@
 //! One replica of the coordinator: the real replica struct over a simulated disk, the real core, and the real leader.
 //!
-//! It must not know who asks, or what the network does with its messages.
+//! Must not know: who asks, what the network does with the replica's messages.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,13 +25,13 @@ use super::members::address;
 use super::raft_disk::{Disk, Stored, Write};
 use super::world::FINANCE;
 
-/// Entries behind which a snapshot is taken, and those that stay in the log.
+/// Entries between snapshots, and entries that stay in the log.
 const SNAPSHOT_EVERY: u64 = 60;
 const KEEP: u64 = 8;
-/// One in so many effects of a replica is its last.
+/// A replica crashes at one effect in this many.
 const CRASH_AT_EFFECT: u32 = 9_000;
 
-/// The one that waits for the outcome of a command.
+/// The waiter for a command's outcome.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum For {
     /// Nobody.
@@ -45,32 +45,31 @@ pub(super) enum For {
 /// The waiter of a command, and the command's name.
 type Waiting = (For, &'static str);
 
-/// Refusals that say nothing of the request, and for certain did nothing.
+/// Refusals that do not judge the request, and guarantee that nothing was done.
 const NOT_DONE: [Reason; 3] = [Reason::NotLeader, Reason::ClockOff, Reason::Overloaded];
 
 /// A request to a leader.
 #[derive(Clone)]
 pub(super) enum Ask {
-    /// An order with its hash, the reservation that it is made of, if any, and the incarnation of the group that it was first sent
-    /// to; decided by the leader.
+    /// An order with its hash, its reservation (if any), and the group incarnation that it was first sent to. The leader decides it.
     Order(Box<Order>, [u8; 32], String, u32),
-    /// Any other command, with its request id; where units are kept for a cart, or added to an order, is decided by the leader.
+    /// Any other command, with its request id. The leader decides where units are reserved for a cart or added to an order.
     Command(Box<Command>),
 }
 
-/// Effects of one turn at work.
+/// Effects of one driver loop.
 #[derive(Default)]
 pub(super) struct Worked {
     pub(super) messages: Vec<Message>,
     pub(super) told: Vec<(usize, Result<Answer, Reject>)>,
-    /// Not done, for certain.
+    /// Calls that certainly had no effect.
     pub(super) void: Vec<usize>,
-    /// Facts of a node that were not taken.
+    /// A node's facts that were refused.
     pub(super) refused_facts: Vec<(usize, Reject)>,
     pub(super) emitted: Vec<Emitted>,
     /// Entries that were applied, with the digest after each.
     pub(super) applied: Vec<(u64, Bytes, Digest)>,
-    /// Commands of the leader itself that were applied here after being proposed here.
+    /// The leader's own commands that were proposed and applied here.
     pub(super) own: Vec<(&'static str, Option<Reason>)>,
     pub(super) crashed: bool,
     pub(super) fault: Option<String>,
@@ -119,15 +118,15 @@ pub(super) struct ReplicaProcess {
     hashes: HashWatch,
     heard: BTreeMap<u64, StoreId>,
     right: bool,
-    /// The wall clock when it was judged last.
+    /// The wall clock at its last check.
     judged_ms: i64,
-    /// A learner joined since the last snapshot: it needs one that names it.
+    /// A learner joined since the last snapshot, and needs a snapshot that names it.
     snapshot_wanted: bool,
     mutant: Mutant,
 }
 
 impl ReplicaProcess {
-    /// On a disk; `voters` of the beginning, none for one that joins.
+    /// A replica on a disk. `voters` are the initial voters; empty for a joining replica.
     pub(super) fn new(id: u64, store: StoreId, disk: Disk, voters: &[u64], mutant: Mutant) -> Self {
         Self {
             id,
@@ -175,7 +174,7 @@ impl ReplicaProcess {
         Ok(())
     }
 
-    /// The process is gone, and everything that waited in it.
+    /// Stops the process, and drops everything that waited in it.
     pub(super) fn stop(&mut self, keep_percent: usize) {
         self.disk.crash(keep_percent);
         self.replica = None;
@@ -223,7 +222,7 @@ impl ReplicaProcess {
         Some(act(&mut self.leader, &mut view))
     }
 
-    /// Takes a request; `Some`: it is answered at once. `Err`: not here.
+    /// Takes a request. `Some`: it is answered at once. `Err`: this replica can't take it.
     pub(super) fn ask(&mut self, call: usize, ask: &Ask, now: Reading) -> Result<Option<Answer>, ()> {
         self.judge_clock(now);
         if !self.takes_writes() {
@@ -324,7 +323,7 @@ impl ReplicaProcess {
         worked
     }
 
-    /// Looks at the clock before anything is stamped.
+    /// Checks the clock before anything is stamped.
     fn judge_clock(&mut self, now: Reading) {
         let Some(replica) = &mut self.replica else { return };
         let verdict = self.clocks.verdict(self.id, &replica.members().conf.voters, now);
@@ -333,7 +332,7 @@ impl ReplicaProcess {
         replica.set_fit(self.right || !matches!(verdict, Verdict::Off(_)));
     }
 
-    /// Binds a member that was met to its disk.
+    /// Binds a newly met member to its disk.
     fn meet(&mut self) {
         let Some(replica) = &mut self.replica else { return };
         let members = replica.members();
@@ -466,7 +465,7 @@ impl ReplicaProcess {
     }
 }
 
-/// It puts an order on hold.
+/// Whether the request puts an order on hold.
 fn holds(ask: &Ask) -> bool {
     matches!(ask, Ask::Command(command) if matches!(command.kind, Some(command::Kind::HoldOrder(_))))
 }
@@ -490,7 +489,7 @@ pub(super) fn own(kind: command::Kind) -> Command {
     Command { principal: Some((&coordinator()).into()), kind: Some(kind), ..Command::default() }
 }
 
-/// The leader of a process that starts.
+/// The leader state of a starting process.
 fn leader(replica_id: u64) -> Leader<Waiting> {
     let finance = FINANCE.trim_start_matches("finance/").to_owned();
     Leader::new(Origin { group: 1, incarnation: 1, replica_id, finance: vec![finance], desks: vec![] })

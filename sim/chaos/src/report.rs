@@ -22,26 +22,25 @@ use super::watch::{Watch, ends_at_signal};
 A seed that fails is run again with fewer faults and steps until only what is needed is left, and named with them.
 Ctrl-C finishes the seeds under way and reports on what ran; a second one ends it at once.")]
 pub struct ChaosArgs {
-    /// Seeds from A up to, and without, B
+    /// Seeds from A up to, but not including, B
     #[arg(long, value_name = "A..B", default_value = "0..200", value_parser = seeds)]
     seeds: Range<u64>,
-    /// Go on from the first seed for so many minutes, however many seeds that are
+    /// Run from the first seed for this many minutes, however many seeds that takes
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=10_080))]
     minutes: Option<u64>,
-    /// Run one seed, and say what happens
+    /// Run one seed, and print its events
     #[arg(long, value_name = "SEED", conflicts_with_all = ["seeds", "minutes"])]
     replay: Option<u64>,
-    /// Steps of 10 ms in which things go wrong
+    /// Steps of 10 ms during which faults are injected
     #[arg(long, value_name = "N", default_value_t = 800, value_parser = clap::value_parser!(i64).range(0..=1_000_000))]
     steps: i64,
-    /// A seed fails when one step of it takes longer than so many seconds; the run ends then, and says which seed it was
+    /// Fail a seed if one step takes longer than this many seconds; the run then ends and names the seed
     #[arg(long, value_name = "SECONDS", default_value_t = 120, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     patience: u64,
     /// Seeds that run at the same time [default: the machine's threads]
     #[arg(long, value_name = "N")]
     threads: Option<usize>,
-    /// Failing seeds that are run again with fewer faults and steps, until only the needed ones are left: it takes a
-    /// dozen runs each
+    /// Failing seeds to rerun with fewer faults and steps, until only the necessary ones remain; each takes a dozen runs
     #[arg(long, value_name = "N", default_value_t = MINIMISED)]
     least: usize,
     /// Print the report as JSON
@@ -57,7 +56,7 @@ fn seeds(text: &str) -> Result<Range<u64>, String> {
 }
 
 impl ChaosArgs {
-    /// Simulates, and prints the report. True when every seed held.
+    /// Simulates, and prints the report. Returns true if every seed passed.
     #[must_use]
     pub fn run(&self) -> bool {
         let patience = Duration::from_secs(self.patience);
@@ -105,7 +104,7 @@ pub struct Failed {
     pub invariant: &'static str,
     /// The fault, in words.
     pub what: String,
-    /// The least that breaks it, of the first few that failed.
+    /// The smallest plan that still fails. Set for the first few failed seeds only.
     pub least: Option<Plan>,
 }
 
@@ -136,7 +135,7 @@ impl Report {
         }
     }
 
-    /// After the last one: sorts the failed seeds, and minimises the first `least` of them.
+    /// Finishes the report: sorts the failed seeds, and minimises the first `least` of them.
     pub fn close(&mut self, plan: &Plan, took: Duration, least: usize) {
         self.took = took;
         self.failed.sort_by_key(|failed| failed.seed);
@@ -149,8 +148,7 @@ impl Report {
         self.failed.iter().filter(|failed| invariants.contains(&failed.invariant)).count()
     }
 
-    /// Seeds in which acknowledged operations were lost; in which units were oversold; in which books were out of balance; in which customers
-    /// got too much or too little back.
+    /// Numbers of seeds with lost acknowledged operations, oversold units, unbalanced books, and wrong refunds.
     #[must_use]
     pub fn headline(&self) -> [(&'static str, usize); 4] {
         [

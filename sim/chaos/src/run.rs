@@ -11,21 +11,21 @@ use super::trace::Counts;
 use super::world::World;
 use super::{Broken, Checked, Faults, Mutant, evidence, invariants, members, nemesis, workload};
 
-/// Stack of a run: finance passes a cost that becomes known late from layer to layer, as its service does on such a stack.
+/// Stack size of a run. Finance passes a late cost from layer to layer, and its service uses the same stack size.
 const STACK_BYTES: usize = 64 << 20;
-/// Steps in which everything that was begun must end.
+/// Steps within which all started work must end.
 const PATIENCE: i64 = 6_000;
 
 /// How a seed is run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Plan {
-    /// Steps of 10 ms in which things go wrong.
+    /// Steps of 10 ms during which faults are injected.
     pub faulty_steps: i64,
     /// Kinds of faults.
     pub faults: Faults,
     /// Bug on purpose.
     pub mutant: Mutant,
-    /// Real time in which one step must end. It decides nothing within a run.
+    /// Real-time limit of one step. It affects nothing within a run.
     pub patience: Duration,
 }
 
@@ -35,7 +35,7 @@ impl Default for Plan {
     }
 }
 
-/// Name of the guarantee that a seed breaks when it comes to no end.
+/// Name of the guarantee that a stalled seed breaks.
 pub const STALLED: &str = "progress";
 
 /// Outcome of a seed.
@@ -54,16 +54,16 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// It came to no end.
+    /// Whether the seed stalled.
     #[must_use]
     pub fn stalled(&self) -> bool {
         self.broken.as_ref().is_some_and(|(_, broken)| broken.invariant == STALLED)
     }
 }
 
-/// Runs one seed. `readable`: in words as well.
+/// Runs one seed. With `readable`, also records its events as text.
 ///
-/// A seed that stands still in a step has failed ([`STALLED`]). Nothing can end its thread: that goes on until the process ends.
+/// A seed that stalls in a step has failed ([`STALLED`]). Its thread can't be stopped, and runs until the process ends.
 #[must_use]
 pub fn run_seed(seed: u64, plan: &Plan, readable: bool) -> Outcome {
     let (plan, pulse) = (*plan, Arc::new(AtomicI64::new(0)));
@@ -158,9 +158,8 @@ fn live(world: &mut World, plan: &Plan) -> Checked {
     invariants::at_rest(world)
 }
 
-/// Runs many seeds on `threads` threads: as many as `seeds` has, or until `time` is over, `stop` is set, or one stands
-/// still, which goes on to take time and memory. Seeds under way are finished. `tell` gets each in the order in which
-/// they end. Returns how long it took.
+/// Runs `seeds` on `threads` threads. Stops early when `time` is over, `stop` is set, or a seed stalls, because a stalled seed keeps using time and
+/// memory. Seeds in progress are finished. `tell` gets each outcome in order of completion. Returns the elapsed time.
 pub fn run(
     seeds: std::ops::Range<u64>,
     time: Option<Duration>,
@@ -190,7 +189,7 @@ pub fn run(
     began.elapsed()
 }
 
-/// The least with which a failing seed still breaks the same guarantee: kinds of faults are left out one by one, then steps.
+/// The smallest plan with which a failing seed still breaks the same guarantee. Kinds of faults are dropped one by one, then steps.
 #[must_use]
 pub fn minimised(seed: u64, plan: &Plan, invariant: &str) -> Plan {
     if invariant == STALLED {

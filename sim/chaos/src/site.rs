@@ -1,5 +1,5 @@
-//! One simulated node: the real engine and core over a store that loses unsynced writes. It follows the order of the service's writer and sync
-//! thread: groups are written, synced, marked, and only then answered and made visible.
+//! One simulated node: the real engine and core over a store that loses unsynced writes. It keeps the order of the service's writer and sync thread.
+//! A group of writes is written, synced and marked, and only then answered and shown (published to links).
 //!
 //! Must not know: callers, the fate of entries in the network, the driver of a recovery.
 
@@ -27,26 +27,26 @@ use super::{Broken, Checked, Mutant};
 pub(super) struct Asked {
     pub(super) stamp: RequestStamp,
     pub(super) command: Command,
-    /// Once somebody was told.
+    /// Set once the caller was answered.
     pub(super) answer: Option<Answer>,
-    /// The node lost its store since: the answer may be forgotten, and the request is not executed again all the same.
+    /// The node has lost its store since. The answer may be forgotten, but the request is still not executed again.
     pub(super) forgotten: bool,
-    /// How far ahead the clock was that drew its id.
+    /// Lead of the clock that generated the request's id.
     ahead_ms: i64,
 }
 
-/// A group between being worked out and being answered.
+/// A write group that has been executed but not yet answered.
 struct UnderWay {
     group: Group,
     answers: Vec<(usize, Answer)>,
-    /// Entries of own epochs that others kept.
+    /// Entries of this node's epochs that other services kept.
     replayed: Vec<(u64, FeedEntry)>,
-    /// How far the coordinator's feed took effect in it.
+    /// Position in the coordinator's feed that the group reached.
     followed: Head,
     synced: bool,
 }
 
-/// A fact that was shown, for checks and for draws of further commands.
+/// A published fact, kept for checks and for drawing further commands.
 pub(super) struct Shown {
     pub(super) entry: FeedEntry,
     pub(super) fact: Fact,
@@ -62,27 +62,26 @@ pub(super) struct Site {
     under_way: VecDeque<UnderWay>,
     pub(super) replayed: Vec<(u64, FeedEntry)>,
     pub(super) asked: Vec<Asked>,
-    /// Everything that was shown to links and stands, of all epochs, from the first entry on.
+    /// All published entries that still stand, of all epochs, from the first entry on.
     pub(super) shown: Vec<Shown>,
     /// Its epochs, and where each begins in `shown`.
     pub(super) epochs: Vec<(u64, usize)>,
-    /// How far the coordinator's feed took effect durably.
+    /// Durably applied position in the coordinator's feed.
     pub(super) followed: Head,
-    /// The incarnation of the group that it follows, once it asked for it.
+    /// The group incarnation that the node follows, once it has asked.
     pub(super) follows: Option<u32>,
-    /// While it recovers.
+    /// Set while the node recovers.
     pub(super) recovery: Option<Recovery>,
-    /// Facts that the store lacks, after it was put back or lost.
+    /// Facts that the store lacks after a rollback or loss.
     pub(super) lost: Option<Lost>,
     pub(super) backup: Option<Copied>,
     pub(super) reporting: Option<Reporting>,
-    /// Units that left the house, by order and line, even if their records are lost; and parcels that an audit
-    /// recorded, which had left before.
+    /// Units that physically left, by order and line, even if their records are lost. `audited` has the earlier parcels that an audit recorded.
     pub(super) left: BTreeMap<(String, u32), i64>,
     pub(super) audited: BTreeSet<String>,
     /// Facts that only the coordinator heard: the store lost them, and nobody has them any more.
     pub(super) only_heard: Vec<Shown>,
-    /// Where epochs ended on disks that were given up, and nobody else knows it: they may come up again.
+    /// Ends of epochs on abandoned disks, unknown to anyone else. The disks may reappear.
     pub(super) old_disk: BTreeMap<u64, Head>,
     pub(super) clock_off_ms: i64,
     pub(super) paused_until: i64,
@@ -90,7 +89,7 @@ pub(super) struct Site {
     pub(super) mutant: Mutant,
 }
 
-/// The feed of a life of the coordinator's group to a destination.
+/// The feed from an incarnation of the coordinator group to a destination.
 pub(super) fn coordinators_feed(destination: &str, incarnation: u32) -> FeedId {
     FeedId { participant: "coordinator/1".into(), destination: destination.into(), epoch: incarnation.into() }
 }
@@ -204,15 +203,14 @@ impl Site {
         opened.map_err(|error| self.broken("opens", error.to_string()))
     }
 
-    /// The marker as it would be if it lay within the folder that is put back.
+    /// The marker as it would be if it were inside the rolled-back folder.
     fn disk_mark(&self, identity: &Identity) -> Option<Mark> {
         let opened = open(Arc::new(self.disk.clone()), identity.clone(), self.policy, None).ok()?;
         let (Opened::Ready(engine) | Opened::Recovering(engine, _)) = opened;
         Some(Mark { epoch: engine.feed().epoch, head: engine.head() })
     }
 
-    /// The machine stops; of the groups that were written and not synced, the first `kept` are there afterwards. Gives how many
-    /// are gone.
+    /// Crashes the machine. The first `kept` of the written but unsynced groups survive. Returns how many are lost.
     pub(super) fn crash(&mut self, kept: usize) -> Result<usize, Broken> {
         let unsynced = self.disk.unsynced();
         let kept = kept.min(unsynced);
@@ -267,7 +265,7 @@ impl Site {
         Ok(())
     }
 
-    /// An entry as others hear it: a node that lies chains its lies, so that nobody could tell by the hashes.
+    /// An entry as others receive it. A lying node rechains its entries, so that the hashes reveal nothing.
     fn told(&self, entry: FeedEntry) -> FeedEntry {
         let lies = [
             Mutant::NodeTellsOfMoreRights,
@@ -310,7 +308,7 @@ impl Site {
         LogTime(self.last_now_ms)
     }
 
-    /// Somebody asks; the answer waits with the group.
+    /// Executes a request. Its answer waits for the write group.
     pub(super) fn ask(&mut self, true_ms: i64, id: RequestId, command: Command) -> Result<(), Reject> {
         let stamp = RequestStamp { id, body: BodyHash([1; 16]) };
         let context = self.context(true_ms, Some(stamp));
@@ -330,21 +328,21 @@ impl Site {
         Ok(())
     }
 
-    /// A command that the node gives itself now and then.
+    /// Runs one of the node's periodic commands.
     pub(super) fn act_alone(&mut self, true_ms: i64, command: Command) -> Result<(), Reject> {
         let context = self.context(true_ms, None);
         let Some(engine) = self.engine.as_mut().filter(|_| self.recovery.is_none()) else { return Ok(()) };
         engine.handle(&context, command).map(|_| ())
     }
 
-    /// A fact that is still known names this request.
+    /// Whether a surviving fact names this request.
     fn tells_of(&self, id: RequestId) -> bool {
         let id = id.to_string();
         let bodies = self.shown.iter().filter_map(|shown| EntryBody::decode(shown.entry.body.clone()).ok());
         bodies.into_iter().any(|body| body.request_id == id)
     }
 
-    /// A request is repeated: it takes effect once, and an answer that was given is given again.
+    /// Repeats a request. It must take effect once, and an earlier answer must be given again.
     pub(super) fn repeat(&mut self, n: usize) -> Checked {
         let Asked { stamp, command, answer, forgotten, ahead_ms } = &self.asked[n];
         // A clock was further ahead than the node is told that clocks are, and nobody has heard of its request.
@@ -373,7 +371,7 @@ impl Site {
         }
     }
 
-    /// Entries of the coordinator's feed came.
+    /// Applies arrived entries of the coordinator's feed.
     pub(super) fn follow(&mut self, true_ms: i64, feed: &FeedId, entries: &[FeedEntry]) -> Result<u64, Broken> {
         let now = self.now(true_ms);
         let Some(engine) = self.engine.as_mut().filter(|_| self.recovery.is_none()) else { return Ok(0) };
@@ -388,7 +386,7 @@ impl Site {
         }
     }
 
-    /// The open group is closed and written.
+    /// Closes and writes the open group.
     pub(super) fn write(&mut self) -> Checked {
         let participant = self.participant();
         let Some(engine) = &mut self.engine else { return Ok(()) };
@@ -427,7 +425,7 @@ impl Site {
         Ok(())
     }
 
-    /// Marks the synced groups, then answers and shows them. Gives how many were answered.
+    /// Marks the synced groups, then answers and publishes them. Returns how many were answered.
     pub(super) fn mark_and_answer(&mut self) -> Result<u64, Broken> {
         let mut answered = 0;
         while self.under_way.front().is_some_and(|under_way| under_way.synced) {
@@ -455,18 +453,18 @@ impl Site {
         written && self.under_way.is_empty() && self.open.is_empty() && self.replayed.is_empty()
     }
 
-    /// Last entry that was shown of the present epoch.
+    /// Last published entry of the current epoch.
     pub(super) fn shown_head(&self) -> u64 {
         (self.shown.len() - self.epochs.last().map_or(0, |(_, first)| *first)) as u64
     }
 
-    /// How many entries stand of each epoch.
+    /// Number of surviving entries in each epoch.
     pub(super) fn lengths(&self) -> impl Iterator<Item = (u64, u64)> {
         let ends = self.epochs.iter().skip(1).map(|(_, first)| *first).chain([self.shown.len()]);
         self.epochs.iter().zip(ends).map(|((epoch, first), end)| (*epoch, (end - first) as u64))
     }
 
-    /// Entries of the present epoch that were shown after `after`, at most `count`.
+    /// Up to `count` published entries of the current epoch after `after`.
     pub(super) fn entries_after(&self, after: u64, count: usize) -> Vec<FeedEntry> {
         let from = usize::try_from(after).unwrap_or(usize::MAX);
         let first = self.epochs.last().map_or(0, |(_, first)| *first);

@@ -1,6 +1,6 @@
 //! A network without faults, for scripted stories: the caller feeds it events one at a time and compares the books.
 //!
-//! Everything runs through the same cores as under chaos. Opening stock costs 7 minor units each.
+//! Everything runs through the same cores as under chaos. Opening stock costs 7 minor units per unit.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use super::ledger::Handed;
 use super::world::World;
 use super::{Broken, Mutant, workload};
 
-/// Steps that anything may take to reach everybody.
+/// Maximum steps for a message to reach everybody.
 const PATIENCE: usize = 4_000;
 
 /// Balances by legal entity and account, debits less credits, minor units.
@@ -35,9 +35,9 @@ type Shelves = BTreeMap<String, i64>;
 /// State of the network at the end of a story, compared with its beginning.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Ending {
-    /// VAT that is owed to the authority, on prepayments too: legal entity and minor units.
+    /// VAT owed to the tax authority, including VAT on prepayments: legal entity and minor units.
     pub vat: &'static [(&'static str, i64)],
-    /// Units that nodes have more: node and units.
+    /// Units that nodes gained: node and units.
     pub units: &'static [(&'static str, i64)],
 }
 
@@ -58,7 +58,7 @@ impl Stage {
     /// A network with opening stock: distribution centers `dc-1` and `dc-2` of entity `uk`, store `st-1` of entity `ie`.
     ///
     /// # Errors
-    /// It does not begin.
+    /// The network does not start.
     pub fn open() -> Result<Self, Broken> {
         let mut world = World::new(1, Mutant::None, false, Arc::default())?;
         workload::set_up(&mut world)?;
@@ -69,7 +69,7 @@ impl Stage {
         Ok(stage)
     }
 
-    /// Lets everything that was said reach everybody.
+    /// Delivers all pending messages.
     ///
     /// # Errors
     /// It does not.
@@ -92,7 +92,7 @@ impl Stage {
         self.place(self.prepaid(order_id, lines))
     }
 
-    /// Such an order, not placed yet.
+    /// Builds a prepaid order without placing it.
     #[must_use]
     pub fn prepaid(&self, order_id: &str, lines: &[(&str, i64, wire::LinePrice)]) -> Order {
         let line = |(line, (item, quantity, price)): (u32, &(&str, i64, wire::LinePrice))| OrderLine {
@@ -126,7 +126,7 @@ impl Stage {
         self.answered(call, &what)
     }
 
-    /// Somebody asks the coordinator for something.
+    /// Sends a request to the coordinator.
     ///
     /// # Errors
     /// It is refused.
@@ -152,10 +152,10 @@ impl Stage {
         desk.kept.claims(order_id).ok_or_else(|| broken(format!("the desk does not know order {order_id}")))
     }
 
-    /// A customer pays for an order at the desk, by a card that is always good, or otherwise.
+    /// A customer pays for an order at the desk, with a card that is always accepted or with another tender.
     ///
     /// # Errors
-    /// It does not reach everybody.
+    /// The payment does not reach everybody.
     pub fn pay(&mut self, payment_id: &str, order_id: &str, tender: Tender, minor: i64) -> Result<(), Broken> {
         let now_ms = self.world.true_ms();
         self.world.payments.pay(payment_id, order_id, tender, minor, now_ms);
@@ -171,10 +171,11 @@ impl Stage {
         money.ok_or_else(|| broken(format!("the desk has no payments of order {order_id}")))
     }
 
-    /// Account of an order: the same at the coordinator, at the desk and in finance. So is the money of its payments at the desk and in finance.
+    /// An order's account, checked to be the same at the coordinator, at the desk and in finance. The money of its payments must also be the same at
+    /// the desk and in finance.
     ///
     /// # Errors
-    /// It is not, or one of them does not know the order.
+    /// The accounts differ, or a service does not know the order.
     pub fn account(&mut self, order_id: &str) -> Result<OrderAccount, Broken> {
         let unknown = || broken(format!("order {order_id} is not known"));
         let leader = self.world.leader().ok_or_else(unknown)?;
@@ -198,7 +199,7 @@ impl Stage {
         of_order.filter(|(_, work)| work.order_id.as_str() == order_id).map(|(id, work)| (id, work.left())).collect()
     }
 
-    /// People at a node do something.
+    /// Runs a command at a node.
     ///
     /// # Errors
     /// It is refused.
@@ -210,7 +211,7 @@ impl Stage {
         self.settle()
     }
 
-    /// Somebody of finance's office hands a document in.
+    /// Submits a document as a person of finance's office.
     ///
     /// # Errors
     /// It is refused.
@@ -224,7 +225,7 @@ impl Stage {
     /// Finance tells the coordinator of vouchers that change the refunds of an order.
     ///
     /// # Errors
-    /// The coordinator refuses one.
+    /// The coordinator refuses a voucher.
     pub fn count_vouchers(&mut self) -> Result<(), Broken> {
         let records = self.world.ledger.records().office.values();
         let open = records.filter_map(|record| match record {
@@ -264,11 +265,10 @@ impl Stage {
         balances
     }
 
-    /// Movements in the books since the last time are exactly these: entity, account, debits less credits in minor
-    /// units.
+    /// Checks that the movements in the books since the last call are exactly these: entity, account, debits less credits in minor units.
     ///
     /// # Errors
-    /// It is not, with every difference.
+    /// The movements differ; lists every difference.
     pub fn books(&mut self, what: &str, expected: &[(&str, &str, i64)]) -> Result<(), Broken> {
         let now = self.balances();
         let mut apart: BTreeMap<(String, String), (i64, i64)> = BTreeMap::new();
@@ -308,10 +308,10 @@ impl Stage {
         self.world.sites.iter().map(|site| (site.name.to_string(), units(site))).collect()
     }
 
-    /// The story is over: every entity's books balance, and VAT and stock are as worked out.
+    /// Ends the story. Checks that every entity's books balance, and that VAT and stock are as expected.
     ///
     /// # Errors
-    /// They are not, with every difference.
+    /// A check fails; lists every difference.
     pub fn end(&mut self, ending: &Ending) -> Result<(), Broken> {
         let (balances, shelves) = (self.balances(), self.shelves());
         let (opening, full) = &self.opening;
@@ -359,7 +359,7 @@ pub fn key(item: &str) -> Option<StockKey> {
 /// The id of a document.
 ///
 /// # Errors
-/// It can't be one.
+/// The id is invalid.
 pub fn document(id: &str) -> Result<OrderId, Broken> {
     OrderId::new(id).map_err(|reject| broken(reject.to_string()))
 }

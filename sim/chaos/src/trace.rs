@@ -11,17 +11,17 @@ pub enum Fault {
     Doubled,
     /// A link was cut, both ways.
     Cut,
-    /// A link was cut in one way.
+    /// A link was cut in one direction.
     OneWayCut,
     /// A process stopped, between any two of its durable writes; its disk lost unsynced writes.
     Crash,
-    /// Durable writes that were not synced, and are gone.
+    /// Unsynced writes were lost.
     UnsyncedLost,
-    /// A process stood still for a while.
+    /// A process paused for a while.
     Pause,
     /// A clock jumped.
     ClockJump,
-    /// Hours went by in which nobody did anything.
+    /// Hours passed without activity.
     Leap,
     /// A snapshot was on its way to a replica, and did not arrive.
     TransferBroken,
@@ -29,13 +29,13 @@ pub enum Fault {
     AnswerLost,
     /// A replica's machine was lost with its disk.
     MachineLost,
-    /// The whole group was lost, and went on from a backup.
+    /// The whole group was lost, and resumed from a backup.
     GroupLost,
     /// The disk of a node was lost.
     StoreLost,
-    /// The store of a node was put back as it had been before.
+    /// A node's store was rolled back.
     StorePutBack,
-    /// The desk's machine was lost, and another one went on with its copy.
+    /// The desk's machine was lost, and another resumed from its copy.
     DeskLost,
 }
 
@@ -87,7 +87,7 @@ impl Fault {
 /// Outcomes of one kind of command.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
-    /// Worked out at least once.
+    /// Executed at least once.
     pub tried: u64,
     /// Done.
     pub done: u64,
@@ -106,13 +106,13 @@ pub struct Counts {
     pub node: BTreeMap<&'static str, Tally>,
     /// Documents of finance's office by kind.
     pub finance: BTreeMap<&'static str, Tally>,
-    /// Operations that somebody was told were done.
+    /// Operations acknowledged to a caller.
     pub acknowledged: u64,
     /// Orders that were shipped as a whole or in part.
     pub shipments: u64,
     /// Entries that replicas applied.
     pub log_entries: u64,
-    /// Snapshots that replicas took over.
+    /// Snapshots that replicas installed.
     pub snapshots_installed: u64,
     /// Facts that finance posted.
     pub facts_posted: u64,
@@ -123,7 +123,7 @@ pub struct Counts {
 }
 
 impl Counts {
-    /// Adds those of another run.
+    /// Adds the counts of another run.
     pub fn add(&mut self, other: &Self) {
         for (fault, count) in &other.faults {
             *self.faults.entry(*fault).or_default() += count;
@@ -171,7 +171,7 @@ pub(super) fn note(
     }
 }
 
-/// A hash of everything that happened, and the words when somebody reads them.
+/// A hash of all events, and their text if it was requested.
 pub(super) struct Trace {
     /// FNV-1a over all events.
     pub(super) hash: u64,

@@ -5,12 +5,12 @@ use std::cell::OnceCell;
 use stockmesh_coordinator_core::State;
 use stockmesh_proto::coordinator::v1::{Cell, OrderStatus};
 
-/// Each is worked out when it is first asked for. A change of the state begins new ones.
+/// Each view is computed on first use. A change of the state resets them all.
 #[derive(Default)]
 pub(super) struct Views {
     orders: OnceCell<Vec<OrderStatus>>,
     cells: OnceCell<Vec<Cell>>,
-    /// The coordinator's own work, in words; `None`: it has none.
+    /// Description of the coordinator's background work; `None`: it has none.
     pub(super) own_work: OnceCell<Option<String>>,
 }
 

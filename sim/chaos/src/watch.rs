@@ -1,4 +1,4 @@
-//! Progress while many seeds run, and the early end of a run with its report.
+//! Shows progress while many seeds run, and lets a signal end the run early with its report.
 
 use std::io::IsTerminal as _;
 use std::ops::Range;
@@ -12,16 +12,16 @@ use super::run::Outcome;
 
 /// How often a line is written where there is no terminal.
 const EVERY: Duration = Duration::from_secs(60);
-/// Exit status of a process that was interrupted, as shells have it.
+/// Exit status of an interrupted process, by shell convention.
 const INTERRUPTED: i32 = 130;
 
-/// A bar on a terminal, a line a minute elsewhere; on standard error, for the report goes to standard output.
+/// A progress bar on a terminal, otherwise a line a minute. Uses standard error, because the report goes to standard output.
 pub(super) struct Watch {
     bar: ProgressBar,
-    /// Where there is no terminal: when the last line was written.
+    /// Without a terminal: when the last line was written.
     said: Option<Instant>,
     began: Instant,
-    /// Seeds there are; `None`: as many as `time` allows.
+    /// Total seeds; `None`: as many as `time` allows.
     of: Option<u64>,
     time: Option<Duration>,
     ended: u64,
@@ -68,13 +68,13 @@ impl Watch {
         format!("{}{of} seeds, {} failed, {rate:.0} a minute", self.ended, self.failed)
     }
 
-    /// Nothing more comes.
+    /// Ends the progress display.
     pub(super) fn finish(&self) {
         self.bar.finish_and_clear();
     }
 }
 
-/// Set when the process is asked to end. A second time ends it at once. Where signals can't be watched for, the first one does.
+/// A flag that the first termination signal sets. A second signal ends the process at once, as does the first if signals can't be watched.
 pub(super) fn ends_at_signal() -> Arc<AtomicBool> {
     let stop = Arc::new(AtomicBool::new(false));
     let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else {

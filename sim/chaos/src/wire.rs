@@ -27,19 +27,19 @@ pub(super) enum Place {
 /// A message.
 #[derive(Clone)]
 pub(super) enum Packet {
-    /// Between replicas; with the disk that the sender runs on.
+    /// A message between replicas, with the id of the sender's disk.
     Raft(StoreId, Box<Message>),
     /// Entries of a feed.
     Feed(FeedId, Vec<FeedEntry>),
 }
 
-/// Packets under way at most: beyond it the oldest are lost, as on a link whose queue is full.
+/// Maximum packets in flight. Beyond it the oldest are lost, as on a link with a full queue.
 const ROOM: usize = 4_000;
 
 /// The network.
 #[derive(Default)]
 pub(super) struct Wire {
-    /// By the step at which they arrive, and the order in which they were sent.
+    /// Packets in flight, by arrival step and send order.
     under_way: BTreeMap<(i64, u64), (Place, Place, Packet)>,
     sent: u64,
     /// Directed links that are cut.
@@ -47,7 +47,7 @@ pub(super) struct Wire {
 }
 
 impl Wire {
-    /// Sends; gives the faults that it met.
+    /// Sends a packet, and returns the faults that it met.
     pub(super) fn send(
         &mut self,
         step: i64,
@@ -87,12 +87,12 @@ impl Wire {
         due.into_values().filter(|(from, to, _)| self.is_open(*from, *to)).collect()
     }
 
-    /// Loses the messages under way from a process.
+    /// Drops the messages in flight from a process.
     pub(super) fn forget_from(&mut self, place: Place) {
         self.under_way.retain(|_, (from, ..)| *from != place);
     }
 
-    /// Messages get through from one to the other.
+    /// Whether messages get through from `from` to `to`.
     pub(super) fn is_open(&self, from: Place, to: Place) -> bool {
         !self.cut.contains(&(from, to))
     }

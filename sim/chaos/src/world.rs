@@ -35,12 +35,12 @@ use super::{Broken, Checked, Mutant, invariants, recovery};
 pub(super) const STEP_MS: i64 = 10;
 /// 2026-11-21T12:00:00Z.
 pub(super) const START_MS: i64 = 1_795_262_400_000;
-/// Steps between two looks at everything that must always hold.
+/// Steps between checks of the invariants that must always hold.
 const LOOK_EVERY: i64 = 16;
 /// Name of the finance service.
 pub(super) const FINANCE: &str = "finance/main";
 
-/// A snapshot under way.
+/// A snapshot in flight.
 struct Transfer {
     message: Box<Message>,
     stored: Stored,
@@ -64,7 +64,7 @@ pub(super) struct World {
     lives: u64,
     /// The coordinator's feeds, by destination, as the first replica to apply each entry emitted them.
     pub(super) emitted: BTreeMap<String, Vec<FeedEntry>>,
-    /// Work that nodes were told of, in any life of the group: incarnation, log index, number.
+    /// Work sent to nodes in any incarnation of the group: incarnation, log index, number.
     pub(super) told: BTreeSet<(u32, u64, u32)>,
     /// Committed state: every log entry, applied once, when the first replica applies it.
     pub(super) committed: State,
@@ -76,10 +76,10 @@ pub(super) struct World {
     pub(super) mutant: Mutant,
     /// The next replica that joins.
     pub(super) next_replica: u64,
-    /// The life of the coordinator's group.
+    /// The incarnation of the coordinator group.
     pub(super) incarnation: u32,
     pub(super) backup: Option<Backup>,
-    /// Orders of which a restored group lacks something that finance has.
+    /// Orders for which finance has facts that a restored group lacks.
     pub(super) unheard: BTreeSet<String>,
     /// The last step that ended, for the thread that waits for this run.
     pulse: Arc<AtomicI64>,
@@ -137,7 +137,7 @@ impl World {
         START_MS + self.leapt_ms + self.step * STEP_MS
     }
 
-    /// Hours go by until work is released of which no node has heard.
+    /// Skips ahead by hours, to the release of work that no node has heard of.
     pub(super) fn leap_to_release(&mut self) {
         let release_ms = invariants::liveness::awaits_release(self).unwrap_or(0);
         self.leapt_ms += (release_ms - self.true_ms()).max(0);
@@ -167,7 +167,7 @@ impl World {
         replicas.chain((0..self.sites.len()).map(Place::Site)).chain([Place::Finance]).collect()
     }
 
-    /// Starts processes that are down; with faults, some of them.
+    /// Starts the stopped processes; during faults, only some of them.
     fn start_all(&mut self) -> Checked {
         for place in self.places() {
             let down = match place {
@@ -225,7 +225,7 @@ impl World {
         self.replicas.keys().copied().filter(leads).max_by_key(term)
     }
 
-    /// A replica that somebody who looks for a leader would ask: mostly one that says that it leads.
+    /// A replica that a client would try as the leader, usually one that claims to lead.
     pub(super) fn some_leader(&mut self) -> Option<u64> {
         let up: Vec<u64> = self.replicas.keys().copied().filter(|id| self.is_up(Place::Replica(*id))).collect();
         let leading: Vec<u64> = up.iter().copied().filter(|id| self.replicas[id].leads()).collect();
@@ -233,13 +233,13 @@ impl World {
         (!among.is_empty()).then(|| among[self.random.random_range(0..among.len())])
     }
 
-    /// A replica is gone for good.
+    /// Removes a replica for good.
     pub(super) fn remove_replica(&mut self, id: u64) {
         self.replicas.remove(&id);
         self.transfers.retain(|transfer| transfer.message.from != id && transfer.message.to != id);
     }
 
-    /// The group of before is gone, and so is everything that only it knew.
+    /// Discards the previous group, and everything that only it knew.
     pub(super) fn begin_incarnation(&mut self, incarnation: u32) {
         self.incarnation = incarnation;
         self.replicas.clear();
@@ -308,7 +308,7 @@ impl World {
         if self.is_up(Place::Finance) { self.payments.tell(&mut self.ledger, now_ms, faults) } else { Ok(()) }
     }
 
-    /// Brings payments to their end, once nothing else is under way; `after_ms`: as much later.
+    /// Finishes the payments once nothing else is in flight, `after_ms` later.
     pub(super) fn settle_payments(&mut self, after_ms: i64) -> Checked {
         if self.payments.is_none() {
             return Ok(());
@@ -346,7 +346,7 @@ impl World {
         Ok(())
     }
 
-    /// Lets a replica see a message, when the sender's disk is the one that joined.
+    /// Delivers a message to a replica, if the sender still has the disk that it joined with.
     fn hand_over(&mut self, to: u64, store: StoreId, message: &Message) -> Checked {
         let Some(replica) = self.replicas.get_mut(&to).and_then(|one| one.replica.as_mut()) else { return Ok(()) };
         if replica.members().admit(message.from, &store).is_err() {
@@ -494,7 +494,7 @@ impl World {
         Ok(())
     }
 
-    /// The writer's and the sync thread's turns, which may fall behind each other.
+    /// Runs the node's writer and sync thread. Either may lag behind the other.
     fn site_works(&mut self, n: usize) -> Checked {
         let turns = if self.faults { [300, 120, 200].map(|often| self.chance(often)) } else { [true; 3] };
         for (turn, may) in turns.into_iter().enumerate() {
@@ -517,7 +517,7 @@ impl World {
         Ok(())
     }
 
-    /// The faults end: everything runs, and clocks are right.
+    /// Ends the faults: every process runs, and clocks are right.
     pub(super) fn heal(&mut self) {
         self.faults = false;
         self.wire.cut.clear();

@@ -8,12 +8,12 @@ use stockmesh_chaos::{Mutant, Outcome, Plan, Report, run, run_seed};
 
 /// Seeds of the quick run.
 const QUICK: u64 = 50;
-/// Steps of a quick seed in which things go wrong: fewer than the command takes.
+/// Faulty steps of a quick seed, fewer than the command's default.
 const QUICK_STEPS: i64 = 200;
 /// Seeds within which each deliberate bug must be found.
 const MUTANT_SEEDS: u64 = 100;
 const MUTANT_STEPS: i64 = 400;
-/// Seeds that broke something once, with the steps that they took: see the file.
+/// Regression seeds and their steps: see the file.
 const FOUND: &str = include_str!("chaos-seeds.txt");
 
 fn threads() -> usize {
@@ -61,8 +61,8 @@ fn one_seed_gives_one_run() {
     assert_ne!(one.hash, run_seed(4, &plan, false).hash);
 }
 
-/// Each bug on purpose is found within a few seeds, by a guarantee that is there for it: otherwise the runs above show
-/// nothing. `STOCKMESH_MUTANT` names the only one that is tried.
+/// Each deliberate bug must be found within a few seeds, by a guarantee meant for it. Otherwise the runs above prove nothing. `STOCKMESH_MUTANT`
+/// selects a single bug.
 #[test]
 fn every_mutant_is_found() {
     let only = std::env::var("STOCKMESH_MUTANT").ok();

@@ -1,8 +1,7 @@
 //! An order's account is the same at the coordinator, in finance and at the desk.
 //!
-//! Where the desk keeps the order's payments, finance records the money that changed hands, to the minor unit, and the desk agrees with the
-//! provider. Refunds never exceed the customer's payments, except for refunds that tills paid offline. The coordinator knows the amount of that
-//! excess.
+//! If the desk keeps the order's payments, finance records the money that changed hands, to the minor unit, and the desk agrees with the provider.
+//! Refunds never exceed the customer's payments, except for refunds that tills paid offline. The coordinator knows the amount of that excess.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +16,7 @@ use super::super::{Broken, Checked};
 
 const NAME: &str = "accounts_agree";
 
-/// The order that a fact changes the account of.
+/// The order whose account a fact changes.
 fn order_of(fact: &Fact) -> Option<&String> {
     let order_id = match fact {
         Fact::OrderPlaced(fact) => &fact.order.as_ref()?.order_id,
@@ -32,8 +31,8 @@ fn order_of(fact: &Fact) -> Option<&String> {
     Some(order_id).filter(|order_id| !order_id.is_empty())
 }
 
-/// A group goes on from this backup. A node that lost its store since then reports its work, and nothing else of its life before: who then
-/// returned goods, or was paid back, is known to finance only.
+/// Notes that a group resumes from this backup. A node that lost its store since the backup reports only its work. Only finance then knows of that
+/// node's earlier returns and refunds.
 pub(in super::super) fn went_on(world: &mut World, backup: &State) {
     for site in &world.sites {
         let known = NodeId::new(&site.name).ok().and_then(|node| backup.node_cursor(&node));
@@ -54,8 +53,7 @@ fn paid_by(fact: &Fact) -> Option<&String> {
     }
 }
 
-/// Orders of which one side lacks a fact: finance waits for people, or only one side heard of it before a store was
-/// lost.
+/// Orders for which one side lacks a fact: finance waits for people, or only one side heard the fact before a store was lost.
 pub(super) fn unsettled(world: &mut World) -> BTreeSet<String> {
     let waiting = world.ledger.waiting();
     let waiting = waiting.iter().filter(|waiting| waiting.lacks_money()).map(|waiting| &waiting.fact);

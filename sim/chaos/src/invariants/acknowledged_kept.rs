@@ -85,8 +85,8 @@ pub(super) fn at_rest(world: &mut World) -> Checked {
     Ok(())
 }
 
-/// The order was lost with the group, finance had not heard of it, and its nodes had: their work is all that is known,
-/// as people were told. A repeat of the order is answered as placed.
+/// Whether only the order's work is known, as people were told. The order was lost with the group, and its nodes had heard of it but finance had not.
+/// A repeat of the order is answered as placed.
 fn is_work_of(known: &Order, order: &Order) -> bool {
     let of_work = |line: &OrderLine| {
         let same = |asked: &&OrderLine| (asked.line, &asked.stock_key) == (line.line, &line.stock_key);
@@ -96,7 +96,7 @@ fn is_work_of(known: &Order, order: &Order) -> bool {
     known.currency_code.is_empty() && !known.lines.is_empty() && known.lines.iter().all(of_work)
 }
 
-/// Somebody asked for this line of an order that was placed. Of one that was lost with the group its work may be known, and no price.
+/// Whether a caller asked to add this line to a placed order. For an order lost with the group, the work may be known without a price.
 fn asked_to_add(world: &World, order_id: &str, line: &OrderLine) -> bool {
     let restored = world.incarnation > 1;
     let of_work = |asked: &OrderLine| {
@@ -114,7 +114,7 @@ fn asked_to_add(world: &World, order_id: &str, line: &OrderLine) -> bool {
     })
 }
 
-/// A document of the office that was answered is handed in again: nothing changes.
+/// Resubmits answered office documents, and checks that nothing changes.
 pub(in super::super) fn documents_again(world: &mut World, handed: Handed) -> Checked {
     let (now, id, kind) = (world.true_ms(), handed.request_id.clone(), kinds::of_finance(&handed.document));
     match world.ledger.take(now, handed)? {

@@ -1,6 +1,6 @@
 //! Debits equal credits in every entry, and the entries form one chain.
 //!
-//! Inventory accounts equal their layers. The same facts in the same order give the same bytes, however often finance stopped. Invoice numbers
+//! Inventory accounts equal their cost layers. The same facts in the same order give the same bytes, however often finance stopped. Invoice numbers
 //! have no gaps, and each refers to its own entry.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -10,7 +10,7 @@ use stockmesh_proto::feed::v1::{ClosingBalance, OfficeFact, PeriodHardClosed};
 use super::super::world::World;
 use super::super::{Broken, Checked};
 
-/// Balances of accounts at the end of a month, without accounts that have none.
+/// Nonzero account balances at the end of a month.
 pub(in super::super) fn balances(records: &MemoryRecords, entity: &str, period: &str) -> Vec<ClosingBalance> {
     let mut sums: BTreeMap<(String, String), i64> = BTreeMap::new();
     // Days and months are written so that text sorts them.

@@ -10,7 +10,7 @@ use super::super::replica::Ask;
 use super::super::world::World;
 use super::super::{Broken, Checked};
 
-/// Two people were asked to accept that an order may leave twice, and may have done so.
+/// Whether two people were asked to accept a double delivery of the order, and may have accepted.
 pub(super) fn signed(world: &World, order_id: &str) -> bool {
     let people = world.callers.calls.iter().filter_map(|call| match &call.ask {
         Ask::Command(command) => match &command.kind {

@@ -11,7 +11,7 @@ use super::holds_kept;
 
 const NAME: &str = "feeds_unbroken";
 
-/// A replica emitted an entry: every replica that applies its cause emits the same.
+/// Checks an emitted entry: every replica that applies the same cause must emit the same entry.
 pub(in super::super) fn emitted(world: &mut World, id: u64, one: &Emitted) -> Checked {
     let known = world.emitted.entry(one.destination.to_string()).or_default();
     let at = usize::try_from(one.entry.seq).unwrap_or(0).wrapping_sub(1);

@@ -18,8 +18,8 @@ fn kind_of(call: &Call) -> Option<&Kind> {
     }
 }
 
-/// A replica is the first to emit an entry: callers who were told of a hold were told before. A restored group tells
-/// nodes again of work that they had heard of already, and may have lost.
+/// Checks an entry when a replica first emits it; callers who know of a hold were told earlier. A restored group resends work that nodes had already
+/// heard of and may have lost.
 pub(in super::super) fn first_emitted(world: &mut World, one: &Emitted) -> Checked {
     if !one.destination.starts_with("node/") {
         return Ok(());

@@ -10,7 +10,7 @@ use super::super::members;
 use super::super::site::{Site, coordinators_feed};
 use super::super::world::{FINANCE, World};
 
-/// Promises of one step: any number shows whether there is one.
+/// Promises per step. Any budget reveals whether a step is pending.
 const STEP_BUDGET: usize = 8;
 
 /// Work that is still under way; `None`: there is none.
@@ -23,7 +23,7 @@ pub(in super::super) fn under_way(world: &World) -> Option<String> {
     })
 }
 
-/// Lines of an order that go to no node before the lines that leave with them are promised.
+/// Lines of an order that are not released until the lines that ship with them are promised.
 pub(super) fn lines_awaiting_others(status: &OrderStatus) -> BTreeSet<u32> {
     let groups = status.order.iter().flat_map(|order| &order.lines).map(|line| (line.line, line.ship_group));
     let groups: BTreeMap<u32, u32> = groups.filter(|(_, group)| *group > 0).collect();
@@ -32,7 +32,7 @@ pub(super) fn lines_awaiting_others(status: &OrderStatus) -> BTreeSet<u32> {
     groups.into_iter().filter(|(_, group)| lacking.contains(group)).map(|(line, _)| line).collect()
 }
 
-/// When work is released that no node has heard of. Work that awaits others gets another day each time, for as long as they take.
+/// Release time of work that no node has heard of yet. Work that awaits other lines is postponed by a day each time, for as long as they take.
 pub(in super::super) fn awaits_release(world: &World) -> Option<i64> {
     let next = world.committed.next_release_ms()?;
     let is_awaited = |status: &OrderStatus| {
@@ -44,9 +44,8 @@ pub(in super::super) fn awaits_release(world: &World) -> Option<i64> {
     world.views.orders(&world.committed).iter().any(is_awaited).then_some(next)
 }
 
-/// The coordinator has something to do that nobody asks for any more. Network data, delivery terms of orders, and nodes
-/// that had no capacity for earlier ones may keep waiting orders from units that are free: then no step is left to
-/// propose.
+/// Describes background work that the coordinator still has to do. Waiting orders may be kept from free units by network data, delivery terms, or
+/// nodes that had no capacity for earlier orders. In that case no step is left to propose.
 fn own_work(world: &World) -> Option<String> {
     let state = &world.committed;
     if !state.backlog_nonempty() {
@@ -62,7 +61,7 @@ fn own_work(world: &World) -> Option<String> {
     works_on.then(|| format!("the coordinator has work that goes on by itself: {next:?}"))
 }
 
-/// State or call that still moves; `None`: there is none.
+/// Describes a state or call that is still changing; `None`: there is none.
 pub(in super::super) fn moving(world: &World) -> Option<String> {
     for (id, replica) in &world.replicas {
         if replica.state.applied_index() != world.committed.applied_index() {

@@ -33,12 +33,12 @@ use stockmesh_types::NodeId;
 use super::Checked;
 use super::world::World;
 
-/// Nodes whose word a restored group waits for: until then nothing is promised of their cells.
+/// Nodes whose report a restored group waits for. Nothing is promised from their cells until then.
 pub(super) fn restoring(world: &World) -> Vec<NodeId> {
     world.committed.restore_standing(usize::MAX).missing
 }
 
-/// Checks the guarantees of any moment.
+/// Checks the guarantees that hold at every moment.
 pub(super) fn always(world: &World) -> Checked {
     nodes_sound::check(world)?;
     free_never_negative::check(world)?;
@@ -49,7 +49,7 @@ pub(super) fn always(world: &World) -> Checked {
     feeds_unbroken::check(world)
 }
 
-/// Checks the guarantees of a network in which nothing is under way any more.
+/// Checks the guarantees that hold once nothing is in flight.
 pub(super) fn at_rest(world: &mut World) -> Checked {
     always(world)?;
     replicas_agree::at_rest(world)?;

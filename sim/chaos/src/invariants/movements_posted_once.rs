@@ -12,7 +12,7 @@ use super::super::{Broken, Checked};
 
 const NAME: &str = "movements_posted_once";
 
-/// An entry of a feed was posted durably: it is the next one.
+/// Checks that a durably posted entry is the next of its feed.
 pub(in super::super) fn posted(ends: &mut BTreeMap<FeedId, u64>, source: &Source) -> Checked {
     let end = ends.entry(source.feed.clone()).or_default();
     *end += 1;

@@ -1,5 +1,5 @@
-//! I2, I5 and I6 at each node, by its own records: it has the units that it lets others promise, no work goes beyond
-//! its quantity, no unit appears or disappears. At rest its feed folds into its state.
+//! I2, I5 and I6, by each node's own records. The node has the units that it lets others promise. No work exceeds its quantity, and no unit appears
+//! or disappears. At rest, folding the node's feed gives its state.
 
 use super::super::world::World;
 use super::super::{Broken, Checked};

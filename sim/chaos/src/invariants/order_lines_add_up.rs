@@ -1,5 +1,5 @@
-//! I5, at rest: every unit of an order line is shipped, cancelled, promised or waiting, in one place; nodes shipped exactly what the
-//! coordinator says, and never more than was ordered.
+//! I5, at rest: every unit of an order line is shipped, cancelled, promised or waiting, in exactly one place. Nodes shipped exactly the quantity that
+//! the coordinator records, and never more than was ordered.
 
 use std::collections::BTreeMap;
 

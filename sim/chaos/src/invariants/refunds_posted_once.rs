@@ -16,14 +16,14 @@ use super::accounts_agree;
 const NAME: &str = "refunds_posted_once";
 /// Rules for money that a till gave back.
 const PAID: [&str; 2] = ["refund.paid/1", "refund.paid-for/1"];
-/// Clearing accounts of tills begin with these.
+/// Prefixes of the tills' clearing accounts.
 const DRAWERS: [&str; 2] = ["Assets:CashClearing", "Assets:CardClearing"];
 
 /// A refund as it was given.
 struct Given {
-    /// Writer, node and number: nobody else gives such a one.
+    /// Writer, node and number, which together identify the refund.
     document: String,
-    /// Empty: of a till sale, or without a receipt.
+    /// Empty for a till sale, or for goods without a receipt.
     order_id: String,
     amount_minor: i64,
     at_till: bool,

@@ -14,7 +14,7 @@ fn broken(what: String) -> Broken {
     Broken { invariant: NAME, what }
 }
 
-/// A replica applied an entry: the first to do so decides for all. Committed entries are applied here as well, once.
+/// Checks an applied entry against the first replica that applied it. Also applies each committed entry once to the reference state.
 pub(in super::super) fn applied(world: &mut World, id: u64, index: u64, data: Bytes, digest: [u8; 32]) -> Checked {
     if index > world.committed.applied_index() {
         let entry = LogEntry::decode(data).map_err(|error| broken(format!("entry {index}: {error}")))?;

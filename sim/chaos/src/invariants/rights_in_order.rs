@@ -11,7 +11,7 @@ use super::super::world::World;
 use super::super::{Broken, Checked, recovery};
 use super::liveness::lines_awaiting_others;
 
-/// Every cell of the coordinator, with the node's, where both speak of the same epoch and nobody's word is waited for.
+/// Pairs each cell of the coordinator with the node's, if both are in the same epoch and no report is awaited.
 pub(super) fn cells(world: &World) -> Vec<(usize, &api::Cell, Cell)> {
     let mut pairs = Vec::new();
     let level: Vec<bool> = (0..world.sites.len()).map(|n| recovery::level(world, n)).collect();
@@ -43,7 +43,7 @@ pub(super) fn check(world: &World) -> Checked {
     Ok(())
 }
 
-/// Units that no node has heard of, because others that leave with them are awaited: by node and stock key.
+/// Units by node and stock key that no node has heard of, because they wait for other units that ship with them.
 fn awaiting_others(world: &World) -> BTreeMap<(String, String), i64> {
     let mut units = BTreeMap::new();
     for status in world.committed.list_orders(0, usize::MAX, None).items {

@@ -1,4 +1,4 @@
-//! I8, at rest: where a node lacks units, nothing of that cell is free, and no shortfall is left that could be worked off.
+//! I8, at rest: if a node lacks units, nothing of that cell is free, and no resolvable shortfall remains.
 
 use super::super::world::World;
 use super::super::{Broken, Checked};

@@ -15,7 +15,7 @@ use super::super::world::World;
 use super::super::{Broken, Checked};
 
 const PAYABLE: &str = "Liabilities:RefundsPayable";
-/// The till rounds the price of a part of a line up, finance rounds each amount of it: by how much they may differ, minor units.
+/// Allowed rounding difference, minor units. The till rounds up the price of part of a line, while finance rounds each of its amounts.
 const ROUNDING_MINOR: i64 = 3;
 
 /// A till document and its node.
@@ -29,9 +29,9 @@ struct Sale {
     lines: i64,
     /// Two of its lines are of the same goods.
     alike: bool,
-    /// People at the node of the sale were told that too much went back.
+    /// People at the selling node were told that too much was refunded.
     told: bool,
-    /// Its node can't know all of it, or may rightly see it in another way.
+    /// The selling node can't know everything about the sale, or may rightly see it differently.
     apart: bool,
 }
 
@@ -114,7 +114,7 @@ fn sales(world: &World) -> BTreeMap<TillDocument, Sale> {
     sales
 }
 
-/// Amount that the node of a sale owes for goods that came back.
+/// Amount that the selling node owes for returned goods.
 fn due_at_node(site: &Site, sale_id: &str) -> Option<i64> {
     let overlay = site.engine.as_ref()?.archive();
     let archive: &dyn Archive = &overlay;

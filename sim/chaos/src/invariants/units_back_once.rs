@@ -19,9 +19,9 @@ type Sold = (SaleId, u32, String);
 struct Units {
     left: i64,
     back: i64,
-    /// Returns of them are in suspense.
+    /// Returned units in suspense.
     waiting: i64,
-    /// A parcel of them is in suspense, or the sale was voided.
+    /// A shipment of these units is in suspense, or the sale was voided.
     excused: bool,
 }
 

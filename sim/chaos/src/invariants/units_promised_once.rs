@@ -1,4 +1,4 @@
-//! I1: a cell's unshipped units that the coordinator has promised or may still promise are on the node's shelf, except for a known shortfall.
+//! I1: every unshipped unit that the coordinator has promised, or may still promise, is on the node's shelf. A known shortfall is the only exception.
 
 use super::super::world::World;
 use super::super::{Broken, Checked};

@@ -10,7 +10,7 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use super::super::world::World;
 use super::super::{Broken, Checked};
 
-/// Items that nodes declined for want of capacity or time: their units may be kept for who was declined.
+/// Items that nodes declined for lack of capacity or time. Their units may be kept for the declined orders.
 fn kept_for_tomorrow(world: &World) -> BTreeSet<String> {
     if !world.committed.has_offers() {
         return BTreeSet::new();
@@ -24,7 +24,7 @@ fn kept_for_tomorrow(world: &World) -> BTreeSet<String> {
     for_now.filter_map(|fact| fact.stock_key.as_ref().map(|key| key.item.clone())).collect()
 }
 
-/// Units of a cell beyond what is kept for those who fetch there.
+/// Units of a cell beyond those kept for pickup orders at that node.
 fn spare(cell: &Cell, fetched: &[(String, StockKey, i64)]) -> i64 {
     let id = cell.id.clone().unwrap_or_default();
     let there = fetched.iter().filter(|(node, key, _)| *node == id.node && Some(key) == id.stock_key.as_ref());

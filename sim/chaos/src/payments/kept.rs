@@ -16,11 +16,11 @@ use super::DESK;
 pub(super) struct Paid {
     pub(super) payments: Vec<Payment>,
     pub(super) commands: Vec<Command>,
-    /// Finance hears of its payments, since the desk knows the order.
+    /// The desk knows the order, so finance is told of its payments.
     pub(super) is_told: bool,
-    /// Facts that were known at the last look.
+    /// Facts known at the last review.
     pub(super) facts: usize,
-    /// Next look at it, milliseconds since 1970-01-01T00:00:00Z; 0: there is news.
+    /// Time of the next review, milliseconds since 1970-01-01T00:00:00Z; 0: there is news.
     pub(super) look_ms: i64,
 }
 
@@ -29,7 +29,7 @@ impl Paid {
         self.payments.iter_mut().find(|payment| payment.payment_id == payment_id)
     }
 
-    /// Commands that may go now: captures of a payment follow each other.
+    /// Commands that may be sent now. Captures of a payment are sent one after another.
     pub(super) fn waiting(&self) -> Vec<usize> {
         let is_before = |earlier: &Command, command: &Command| {
             earlier.step == Step::Waiting
@@ -74,7 +74,7 @@ impl Paid {
 /// A command that is new.
 #[derive(Clone, Copy)]
 pub(super) struct New<'a> {
-    /// Empty: it is of the order.
+    /// Empty: the command concerns the whole order.
     pub(super) payment_id: &'a str,
     pub(super) verb: Verb,
     pub(super) amount_minor: i64,
@@ -92,7 +92,7 @@ impl New<'static> {
 /// The desk's file.
 #[derive(Clone)]
 pub(super) struct Kept {
-    /// Its life, by which its feed is named.
+    /// The file's epoch, which names its feed.
     pub(super) epoch: u64,
     pub(super) head: Head,
     pub(super) entries: Vec<FeedEntry>,
@@ -105,7 +105,7 @@ impl Kept {
     }
 }
 
-/// A payment as it is added: only cards wait for a provider.
+/// A newly added payment. Only cards wait for a provider.
 pub(super) fn added(
     (payment_id, order_id): (&str, &str),
     kind: Kind,

@@ -36,21 +36,21 @@ use provider::{Event, ONCE, Provider};
 
 /// Name of the desk.
 pub(super) const DESK: &str = "desk/main";
-/// Steps of an order's payments until nothing is left to do.
+/// Maximum steps to finish an order's payments.
 const PATIENCE: usize = 400;
 
 /// See the module.
 pub(super) struct Payments {
     random: StdRng,
     kept: Kept,
-    /// The file as another machine has it.
+    /// The copy of the file on another machine.
     copy: Kept,
     provider: Provider,
     /// Orders that somebody will pay at the desk.
     customers: Vec<Order>,
-    /// Calls of the coordinator that customers were looked for in.
+    /// Coordinator calls already scanned for customers.
     seen: usize,
-    /// Ids and keys that were drawn: none comes twice, whatever a copy lacks.
+    /// Number of ids and keys drawn. None repeats, whatever a copy lacks.
     drawn: u64,
     mutant: Mutant,
 }
@@ -122,22 +122,22 @@ impl Payments {
         }
     }
 
-    /// Another machine has all changes until now.
+    /// Copies all changes so far to another machine.
     pub(super) fn copy(&mut self) {
         if self.chance(10) {
             self.copy = self.kept.clone();
         }
     }
 
-    /// Money goes back once the copy has its command. That of an order with one payment does without, as when the copy is silent: the
-    /// provider knows it again.
+    /// A refund is sent once the copy has its command. An order with a single payment does not wait, as when the copy is silent, because the provider
+    /// recognises a repeat.
     fn copy_refund(&mut self, order_id: &str) {
         if self.kept.orders.get(order_id).is_some_and(|paid| paid.payments.len() > 1) {
             self.copy = self.kept.clone();
         }
     }
 
-    /// The desk's machine is lost, perhaps, and another one goes on with its copy.
+    /// May lose the desk's machine. Another machine then resumes from the copy.
     pub(super) fn lose_machine(&mut self, now_ms: i64) -> bool {
         if self.is_none() || !self.chance(1) {
             return false;
@@ -160,7 +160,7 @@ impl Payments {
         true
     }
 
-    /// A customer pays by card, mostly; in part otherwise; or more than the price.
+    /// A customer pays: mostly by card, sometimes partly by other means, sometimes more than the price.
     fn pay_some_way(&mut self, order: &Order, now_ms: i64) {
         let (order_id, price_minor) = (order.order_id.as_str(), order_total_minor(order));
         let part_minor = price_minor / 3;
@@ -178,12 +178,12 @@ impl Payments {
         }
     }
 
-    /// Somebody pays an order, of a story.
+    /// Pays an order in a scripted story.
     pub(super) fn pay(&mut self, payment_id: &str, order_id: &str, kind: Kind, minor: i64, now_ms: i64) {
         self.add(added((payment_id, order_id), kind, minor, "visa", now_ms), now_ms);
     }
 
-    /// Keeps a movement for finance.
+    /// Queues a movement for finance.
     fn tell_later(&mut self, moved: PaymentMoved, now_ms: i64) {
         if self.mutant == Mutant::DeskForgetsMoves && self.chance(200) {
             return;
@@ -209,13 +209,13 @@ impl Payments {
         moved.into_iter().for_each(|moved| self.tell_later(moved, now_ms));
     }
 
-    /// Stores a command under a key that no other one has.
+    /// Stores a command under a unique key.
     fn command(&mut self, order_id: &str, new: &New<'_>, now_ms: i64) {
         let key = format!("key-{}", self.draw());
         self.kept.orders.entry(order_id.to_owned()).or_default().add(order_id, key, new, now_ms);
     }
 
-    /// Works out what is to be done for an order with news. False: nothing.
+    /// Decides the next commands for an order with news. Returns false if there are none.
     fn look(&mut self, order_id: &str, facts: &MemoryDesk, now_ms: i64) -> bool {
         let told = facts.told(order_id);
         if self.kept.orders.get(order_id).is_none_or(|paid| paid.facts == told && paid.look_ms > now_ms) {
@@ -286,7 +286,7 @@ impl Payments {
         self.tell_later(moved, now_ms);
     }
 
-    /// Authorises a released amount anew. A desk that forgot it gives it the same id again, by which the provider knows it.
+    /// Reauthorises a released amount. A desk that forgot the renewal reuses its id, so the provider recognises it.
     fn renew(&mut self, order_id: &str, payment_id: &str, minor: i64, now_ms: i64) {
         let Some(paid) = self.kept.orders.get_mut(order_id) else { return };
         let Some(old) = paid.payment(payment_id).cloned() else { return };
@@ -296,7 +296,7 @@ impl Payments {
         self.add(Payment { renews: payment_id.to_owned(), ..renewal }, now_ms);
     }
 
-    /// Sends one of an order's commands, whose answer may be lost. False: none waits.
+    /// Sends one of an order's commands; the answer may be lost. Returns false if no command waits.
     fn send(&mut self, order_id: &str, now_ms: i64, faults: bool) -> bool {
         let Some(paid) = self.kept.orders.get_mut(order_id) else { return false };
         let waiting = paid.waiting();
@@ -325,7 +325,7 @@ impl Payments {
         true
     }
 
-    /// A payment changes, with the movements of its money.
+    /// Changes a payment, and records its money movements.
     fn change(
         &mut self,
         order_id: &str,
@@ -354,7 +354,7 @@ impl Payments {
         self.change(order_id, &command.payment_id, refund, now_ms, |payment| payment.hear(&command, outcome));
     }
 
-    /// Takes an event, which may come again.
+    /// Handles a provider event, which may be a duplicate.
     fn hear(&mut self, event: &Event, now_ms: i64) {
         let Event { payment_id, failed_refund } = event;
         let of_payment = |paid: &Paid| paid.payments.iter().any(|payment| payment.payment_id == *payment_id);
@@ -379,7 +379,7 @@ impl Payments {
         });
     }
 
-    /// People pay in cash, repeat refunds that failed, and pay back what customers paid too much. False: nothing is left to them.
+    /// People pay in cash, retry failed refunds, and pay back overpayments. Returns false if they have nothing left to do.
     fn people_work(&mut self, order_id: &str, facts: &MemoryDesk, now_ms: i64) -> bool {
         let Some(paid) = self.kept.orders.get_mut(order_id) else { return false };
         if let Some(at) = paid.commands.iter().position(|command| command.step == Step::ByHand) {
@@ -413,7 +413,7 @@ impl Payments {
         is_any
     }
 
-    /// Finance pulls the feed. Entries may be lost, come again, or before others.
+    /// Finance pulls the feed. Entries may be lost, duplicated or reordered.
     pub(super) fn tell(&mut self, ledger: &mut Ledger, now_ms: i64, faults: bool) -> Checked {
         let feed = self.kept.feed();
         let had = usize::try_from(ledger.cursor(&feed).seq).unwrap_or(0);
@@ -429,7 +429,7 @@ impl Payments {
         ledger.post(now_ms, &feed, &entries)
     }
 
-    /// Brings everything to its end: each order is paid, each refund goes back, and finance has heard of it.
+    /// Finishes all payments: each order is paid, each refund is made, and finance is told.
     pub(super) fn finish(&mut self, facts: &MemoryDesk, ledger: &mut Ledger, now_ms: i64) -> Checked {
         while let Some(event) = self.provider.events.pop() {
             self.hear(&event, now_ms);
@@ -458,7 +458,7 @@ impl Payments {
         Err(Broken { invariant: "liveness", what: format!("payments of {order_id} come to no end: {commands:?}") })
     }
 
-    /// Payments and commands of an order, for people who look for a fault.
+    /// Payments and commands of an order, for debugging.
     pub(super) fn about(&self, order_id: &str) -> Vec<String> {
         let paid = self.kept.orders.get(order_id).into_iter();
         let lines = paid.flat_map(|paid| {
@@ -468,14 +468,14 @@ impl Payments {
         lines.collect()
     }
 
-    /// Money of an order, as the desk shows it; `None`: it keeps no payments of it, or does not know it.
+    /// An order's money as the desk shows it; `None`: the desk doesn't know the order, or keeps no payments for it.
     pub(super) fn money(&self, order_id: &str, facts: &MemoryDesk) -> Option<OrderMoney> {
         let (paid, claims) = (self.kept.orders.get(order_id)?, claims_of(facts, &self.kept, order_id)?);
         Some(money(order_id, Some(&claims), &paid.payments, &paid.commands))
     }
 
-    /// Difference between what an order's payments are at the desk and at the provider, or between a refund and the money that went back for it;
-    /// `None`: there is none.
+    /// Describes a mismatch between an order's payments at the desk and at the provider, or between a refund and the money paid back; `None`: there
+    /// is none.
     pub(super) fn astray(&self, order_id: &str, facts: &MemoryDesk) -> Option<String> {
         let paid = self.kept.orders.get(order_id)?;
         for payment in paid.payments.iter().filter(|payment| payment.kind == Kind::Card) {
@@ -496,7 +496,7 @@ impl Payments {
     }
 }
 
-/// A refund of the order's own goods that waits, though goods of other orders paid more than went back to them.
+/// A refund of the order's own goods that still waits, although other orders' goods paid in more than was refunded to those orders.
 fn left_unpaid<'a>(claims: &'a Claims, commands: &[Command]) -> Option<&'a Grant> {
     let sum = |is_picked: &dyn Fn(&Command) -> bool| -> i64 {
         commands.iter().filter(|command| is_picked(command)).map(|command| command.amount_minor).sum()

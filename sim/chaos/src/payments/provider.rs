@@ -1,7 +1,7 @@
 //! The payment provider. It captures and refunds once, however often a desk asks. It reports each payment's status, so a desk that resumes from a
 //! copy of its file can find the missing changes.
 //!
-//! It must not know why a desk asks.
+//! Must not know: why a desk asks.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use stockmesh_desk_core::payments::{Authorised, Command, Outcome, Payment, Verb};
 
-/// Cards are reserved for so long, milliseconds.
+/// Validity of a card authorisation, milliseconds.
 const VALID_MS: i64 = 3 * 24 * 3_600_000;
 /// A card that takes a single capture: the rest is released.
 pub(super) const ONCE: &str = "once";
@@ -32,7 +32,7 @@ struct Returned {
     key: String,
     cause: String,
     minor: i64,
-    /// It came back to the provider.
+    /// The refund bounced back to the provider.
     has_failed: bool,
 }
 
@@ -69,7 +69,7 @@ impl Intent {
         Outcome::Captured { total_minor: self.captured_minor, released: self.is_over }
     }
 
-    /// An earlier attempt, whose answer was lost, or whose command was lost with the desk's disk. It may have been a part of the amount.
+    /// An earlier attempt whose answer was lost, or whose command was lost with the desk's disk. It may have covered only part of the amount.
     fn lost(&self, cause: &str, known: &[&str]) -> Option<&Returned> {
         self.refunds.iter().find(|refund| {
             let is_known = known.iter().any(|known| [refund.reference.as_str(), refund.key.as_str()].contains(known));
@@ -107,7 +107,7 @@ impl Intent {
 #[derive(Clone)]
 pub(super) struct Event {
     pub(super) payment_id: String,
-    /// Reference of a refund that failed after it had been confirmed; empty: the customer's bank decided about a dispute, or began one.
+    /// Reference of a refund that failed after confirmation; empty: the customer's bank opened or decided a dispute.
     pub(super) failed_refund: String,
 }
 
@@ -117,13 +117,13 @@ pub(super) struct Provider {
     intents: BTreeMap<String, Intent>,
     /// Events that the desk has not heard.
     pub(super) events: Vec<Event>,
-    /// Every event there was.
+    /// All events so far.
     sent: Vec<Event>,
     refunds: u64,
 }
 
 impl Provider {
-    /// Carries a command out. `known`: references and keys of other refunds of the order.
+    /// Executes a command. `known` is the references and keys of the order's other refunds.
     pub(super) fn carry_out(&mut self, command: &Command, payment: &Payment, known: &[&str], now_ms: i64) -> Outcome {
         let fresh = || Intent {
             authorised_minor: payment.amounts.asked_minor,
@@ -168,7 +168,7 @@ impl Provider {
         self.intents.get(payment_id).map_or(0, |intent| intent.disputed_minor)
     }
 
-    /// Whether a repeat of a refund that failed would go through: its amount is left, or a repeat that the desk lost has paid it.
+    /// Whether retrying a failed refund would succeed: its amount is still available, or a retry that the desk lost has paid it.
     pub(super) fn takes_again(&self, command: &Command, known: &[&str]) -> bool {
         let takes = |intent: &Intent| {
             command.amount_minor <= intent.left_minor() || intent.lost(&command.cause, known).is_some()
@@ -176,7 +176,7 @@ impl Provider {
         self.intents.get(&command.payment_id).is_some_and(takes)
     }
 
-    /// Paid back for a cause, of some payments, minor units.
+    /// Amount refunded for a cause from the given payments, minor units.
     pub(super) fn paid_back_minor<'a>(&self, payments: impl Iterator<Item = &'a Payment>, cause: &str) -> i64 {
         let refunds = payments.filter_map(|one| self.intents.get(&one.payment_id)).flat_map(|one| &one.refunds);
         refunds.filter(|refund| refund.cause == cause && !refund.has_failed).map(|refund| refund.minor).sum()
@@ -206,7 +206,7 @@ impl Provider {
         self.sent.push(event);
     }
 
-    /// Somebody has it send all events again: the desk may have lost them.
+    /// Resends all events, because the desk may have lost them.
     pub(super) fn repeat_events(&mut self) {
         self.events.clone_from(&self.sent);
     }

@@ -17,7 +17,7 @@ fn left(line: &OrderLineStatus) -> i64 {
     line.ordered - line.cancelled - line.shipped
 }
 
-/// Something of an order that is not finished is changed.
+/// Amends an unfinished order.
 pub(super) fn amend(world: &mut World, at: u64) -> Option<Kind> {
     let is_open = |status: &OrderStatus| status.lines.iter().any(|line| left(line) > 0);
     let status = (0..4).find_map(|_| some_order(world, at).filter(is_open))?;

@@ -19,7 +19,7 @@ use super::one_of;
 /// A legal entity and a month.
 type Period = (String, String);
 
-/// How far the closes of months are.
+/// Progress of the month-end closes.
 #[derive(Default)]
 pub(super) struct Closes(BTreeMap<Period, Stage>);
 
@@ -48,7 +48,7 @@ impl Closes {
         };
     }
 
-    /// A month that is closed softly.
+    /// A soft-closed month.
     pub(super) fn soft(&self, random: &mut StdRng) -> Option<Period> {
         let soft: Vec<&Period> =
             self.0.iter().filter(|(_, stage)| **stage == Stage::Soft).map(|(key, _)| key).collect();

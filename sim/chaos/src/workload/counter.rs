@@ -47,7 +47,7 @@ pub(super) fn ask_to_sell(look: &mut Look<'_>) -> Option<Command> {
     Some(Command::Sell(Sell { sale: till(look.document()?, lines, None)?, recall: true }))
 }
 
-/// Units that no order holds are wanted here, for kits or as substitutes.
+/// Recalls units that no order holds, for kits or substitutes.
 pub(super) fn recall(look: &mut Look<'_>) -> Option<Command> {
     let (stock_key, cell) = look.some_cell(|cell| cell.on_hand > cell.retained())?;
     let most = cell.on_hand - cell.retained();
@@ -55,7 +55,7 @@ pub(super) fn recall(look: &mut Look<'_>) -> Option<Command> {
     Some(Command::RecallUnits(RecallUnits { stock_key, quantity, reference: "kits".into() }))
 }
 
-/// A sale that has happened while the node was not asked.
+/// A sale that a till made without asking the node.
 pub(super) fn record_sale(look: &mut Look<'_>) -> Option<Command> {
     let beyond = look.dice(4) == 0;
     let lines = basket(look, beyond)?;
@@ -63,7 +63,7 @@ pub(super) fn record_sale(look: &mut Look<'_>) -> Option<Command> {
     Some(Command::RecordSale(RecordSale { sale: till(look.document()?, lines, Some(sold_ms))? }))
 }
 
-/// Sales at this node that were shown, and were not taken back.
+/// Published sales of this node that were not voided.
 fn sales(look: &Look<'_>) -> Vec<SoldAtCounter> {
     let mut sales: Vec<SoldAtCounter> = Vec::new();
     for shown in look.shown {

@@ -12,7 +12,7 @@ use super::super::world::World;
 use super::network::{some_order, state};
 use super::one_of;
 
-/// A refund, or a word about one that waits.
+/// Draws a refund, or a decision about a pending refund.
 pub(super) fn draw(world: &mut World, at: u64) -> Option<Kind> {
     if world.chance(200)
         && let Some(refund) = of_voucher(world)
@@ -69,7 +69,7 @@ fn refund(world: &mut World, at: u64) -> Option<Kind> {
     }))
 }
 
-/// Finance tells of a voucher that gives money back for an order.
+/// Finance reports a voucher that refunds an order.
 fn of_voucher(world: &mut World) -> Option<Kind> {
     let records = world.ledger.records().office.values();
     let open = records.filter_map(|record| match record {

@@ -11,7 +11,7 @@ use super::network::{ask, state};
 use super::one_of;
 
 const PEOPLE: [&str; 2] = ["ann", "bob"];
-/// Orders that are looked at.
+/// Maximum orders examined.
 const LOOKED_AT: u64 = 40;
 
 fn accept(world: &mut World, order_id: &str, person: &str) -> (&'static str, Ask) {
@@ -22,7 +22,7 @@ fn accept(world: &mut World, order_id: &str, person: &str) -> (&'static str, Ask
     (kind, asked)
 }
 
-/// One person, and mostly another.
+/// One person accepts, and usually a second.
 pub(super) fn accepted(world: &mut World, order_id: &str) -> (&'static str, Ask) {
     if world.chance(700) {
         let (kind, second) = accept(world, order_id, PEOPLE[1]);
@@ -32,7 +32,7 @@ pub(super) fn accepted(world: &mut World, order_id: &str) -> (&'static str, Ask)
     accept(world, order_id, PEOPLE[0])
 }
 
-/// Of orders that somebody moved, one that waits for its node.
+/// Draws a request for a moved order that waits for its node.
 pub(super) fn draw(world: &mut World, at: u64) -> Option<(&'static str, Ask)> {
     let orders = state(world, at).counters().orders;
     let page = state(world, at).list_orders(orders.saturating_sub(LOOKED_AT), 40, None);

@@ -10,10 +10,10 @@ use super::super::world::World;
 use super::network::{ask, some_order, state};
 use super::one_of;
 
-/// Orders on hold that are looked at.
+/// Maximum held orders examined.
 const LOOKED_AT: usize = 20;
 
-/// Mostly an order that is not finished; now and then a hold ends.
+/// Usually holds an unfinished order, and occasionally lifts a hold.
 pub(super) fn change(world: &mut World, at: u64) -> Option<Kind> {
     let held = state(world, at).list_held_orders(0, LOOKED_AT, 0).items;
     if world.chance(400) && !held.is_empty() {
@@ -37,7 +37,7 @@ fn lift(world: &mut World, held: &[OrderStatus]) -> Option<Kind> {
     Some(Kind::LiftHold(LiftHold { order_id: status.order?.order_id, reason, judged_lines }))
 }
 
-/// At the end of a run, people have looked at all orders on hold.
+/// Lifts the remaining holds at the end of a run.
 pub(super) fn let_go(world: &mut World) -> Option<(&'static str, Ask)> {
     let held = world.committed.list_held_orders(0, LOOKED_AT, 0).items;
     if held.is_empty() || !world.chance(300) {

@@ -45,13 +45,13 @@ use super::{Broken, Checked, Mutant, kinds};
 pub(super) use office::hand_in_rates;
 pub(super) use setup::set_up;
 
-/// Nodes: a distribution center, another one, a store; the last belongs to another legal entity.
+/// Nodes: two distribution centers, and a store of another legal entity.
 pub(super) const SITES: [(&str, &str); 3] = [("dc-1", "uk"), ("dc-2", "uk"), ("st-1", "ie")];
-/// A is plain, B too and in the place of A, L has lots, S serial numbers, W is sold by weight; a KIT is one A and two B.
+/// A and B are plain, and B substitutes for A. L has lots, S has serial numbers, and W is sold by weight. A KIT is one A and two B.
 pub(super) const ITEMS: [&str; 6] = ["A", "B", "L", "S", "W", "KIT"];
-/// Calls that wait at a time.
+/// Maximum calls waiting at once.
 const WAITING: usize = 12;
-/// A call is given up after so many tries, and a person looks.
+/// Tries after which a call is abandoned and left to a person.
 const TRIES: u32 = 12;
 const HOUR_MS: i64 = 3_600_000;
 
@@ -85,16 +85,16 @@ pub(super) struct Call {
     pub(super) ask: Ask,
     state: CallState,
     tries: u32,
-    /// The step in which somebody was told that it is done.
+    /// The step in which the call was acknowledged.
     pub(super) acknowledged: Option<i64>,
-    /// It was drawn at this time, true milliseconds.
+    /// True time at which the call was drawn, milliseconds.
     pub(super) drawn_ms: i64,
-    /// It was done, perhaps without an answer, and may be lost with the group.
+    /// The call took effect, perhaps without an answer, and may have been lost with the group.
     pub(super) forgotten: bool,
 }
 
 impl Call {
-    /// It placed this order, which may be lost with the group.
+    /// Whether the call placed this order and may have been lost with the group.
     pub(super) fn forgot_order(&self, order_id: &str) -> bool {
         self.forgotten && matches!(&self.ask, Ask::Order(order, ..) if order.order_id == order_id)
     }
@@ -102,9 +102,9 @@ impl Call {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum CallState {
-    /// Until this step; then it is repeated.
+    /// Waits until this step, then is retried.
     Waits(i64),
-    /// It was not done, or nobody knows: it is repeated.
+    /// Not done, or the outcome is unknown. The call is retried.
     Open,
     /// Answered, or given up.
     Over,
@@ -126,7 +126,7 @@ impl Callers {
         self.numbers
     }
 
-    /// An attempt came to nothing, for certain, or its replica went down.
+    /// Records that an attempt certainly had no effect, or that its replica went down.
     pub(super) fn void(&mut self, attempt: usize) {
         let (call, _) = self.attempts[attempt];
         if self.calls[call].state != CallState::Over {
@@ -145,9 +145,8 @@ impl Callers {
         waiting.map(|(n, call)| (n, call.kind)).collect()
     }
 
-    /// The group went on from a backup that was taken in this step: later answers are held against it only when
-    /// somebody else had heard of them, which is said of orders. An order that was sent and not answered may have been
-    /// placed as well.
+    /// Notes that the group resumed from a backup taken in `step`. Later answers still bind the group only if another service had heard of them;
+    /// `heard` lists such orders. An order that was sent but not answered may have been placed too.
     pub(super) fn forget_since(&mut self, step: i64, heard: &BTreeSet<&str>) {
         for call in &mut self.calls {
             let known = match &call.ask {
@@ -181,7 +180,7 @@ pub(super) fn request_id(time_ms: i64, number: u64) -> String {
     format!("{}-{}-7000-8000-{number:012x}", &hex[..8], &hex[8..])
 }
 
-/// 32 bytes that stand for the hash of the body with this number: no two calls have the same body here.
+/// A 32-byte stand-in for the hash of the body with this number. No two calls have the same body here.
 fn hash_of(number: u64) -> [u8; 32] {
     let mut hash = [7; 32];
     hash[..8].copy_from_slice(&number.to_be_bytes());
@@ -204,7 +203,7 @@ pub(super) fn key(item: &str) -> Option<StockKey> {
     ItemId::new(item).ok().map(StockKey::of)
 }
 
-/// Units of an item: grams are many.
+/// A quantity of an item, scaled up for grams.
 fn units_of(item: &str, units: i64) -> i64 {
     if item == "W" { units * 100 } else { units }
 }
@@ -223,7 +222,7 @@ fn price(units: i64, step: i64) -> Option<wire::LinePrice> {
     Some(wire::LinePrice { sales_minor, discount_minor, taxes: vec![tax], ..Default::default() })
 }
 
-/// Somebody may do something. `fresh`: new things too, not only the next steps of old ones.
+/// May take an action. With `fresh`, starts new work as well as continuing old work.
 pub(super) fn act(world: &mut World, fresh: bool) -> Checked {
     callers_act(world, fresh)?;
     for n in 0..world.sites.len() {
@@ -234,7 +233,7 @@ pub(super) fn act(world: &mut World, fresh: bool) -> Checked {
     if fresh { office::act(world) } else { Ok(()) }
 }
 
-/// Callers of the coordinator repeat unanswered calls, and, when `fresh`, make new ones.
+/// Callers of the coordinator retry unanswered calls and, with `fresh`, make new calls.
 pub(super) fn callers_act(world: &mut World, fresh: bool) -> Checked {
     let step = world.step;
     for call in &mut world.callers.calls {
@@ -273,7 +272,7 @@ pub(super) fn callers_act(world: &mut World, fresh: bool) -> Checked {
     Ok(())
 }
 
-/// One more order, which must be answered: drawn like any other.
+/// Places one more random order, which must be answered.
 pub(super) fn one_more_order(world: &mut World) {
     let time_ms = world.true_ms();
     if let Some((kind, ask)) = network::order(world) {
@@ -281,14 +280,14 @@ pub(super) fn one_more_order(world: &mut World) {
     }
 }
 
-/// An order of a story; gives its call.
+/// Places an order of a scripted story, and returns its call.
 pub(super) fn place(world: &mut World, order: wire::Order) -> usize {
     let time_ms = world.true_ms();
     let ask = network::asked(order, world.incarnation);
     world.callers.open("CommitOrder", ask, time_ms)
 }
 
-/// Somebody asks the coordinator for something, of a story; gives the number of the call.
+/// Sends a scripted story's request to the coordinator, and returns the call's number.
 pub(super) fn ask(world: &mut World, kind: Kind) -> usize {
     let time_ms = world.true_ms();
     let (name, ask) = network::ask(world, kind);
@@ -328,7 +327,7 @@ fn send(world: &mut World, call: usize) -> Checked {
     }
 }
 
-/// Description of a call, in words that are not too long.
+/// A short description of a call.
 fn asked(number: usize, call: &Call) -> String {
     const LONGEST: usize = 400;
     let what = match &call.ask {
@@ -343,7 +342,7 @@ fn all_or_nothing(order: &wire::Order) -> bool {
     order.shortage_policy() == wire::ShortagePolicy::AllOrNothing
 }
 
-/// An attempt is answered.
+/// Handles the answer to an attempt.
 pub(super) fn told(world: &mut World, attempt: usize, outcome: Result<Answer, Reject>) -> Checked {
     if world.faults && world.chance(50) {
         world.counts.fault(Fault::AnswerLost);
@@ -401,7 +400,7 @@ fn site_request(world: &mut World, n: usize) -> Option<RequestId> {
     RequestId::new(&request_id(now, number)).ok()
 }
 
-/// A command of people at a node, of a story.
+/// Runs a scripted story's command at a node.
 pub(super) fn ask_once(world: &mut World, n: usize, command: Command) -> Result<(), Reject> {
     let now = world.true_ms();
     match site_request(world, n) {
@@ -410,7 +409,7 @@ pub(super) fn ask_once(world: &mut World, n: usize, command: Command) -> Result<
     }
 }
 
-/// A command of people at a node is worked out, and counted.
+/// Runs a staff command at a node, and counts its outcome.
 fn ask_site(world: &mut World, n: usize, command: Command) {
     let (kind, now) = (kinds::of_node(&command), world.true_ms());
     let Some(id) = site_request(world, n) else { return };

@@ -70,7 +70,7 @@ pub(super) fn wire_key(item: &str) -> Option<wire::StockKey> {
     key(item).as_ref().map(Into::into)
 }
 
-/// The day so many days from now.
+/// The date `days` from now.
 pub(super) fn day(world: &World, days: i64) -> String {
     BusinessDate::from_days(LogTime(world.true_ms()).date().days() + days).to_string()
 }
@@ -114,7 +114,7 @@ pub(super) fn order(world: &mut World) -> Option<(&'static str, Ask)> {
     Some(("CommitOrder", asked(order, world.incarnation)))
 }
 
-/// Delivery for 3.99, with VAT of 20 % in it.
+/// Delivery for 3.99, including VAT of 20 %.
 fn delivery_charge() -> wire::OrderCharge {
     let tax = wire::TaxLine {
         jurisdiction: "GB".into(),
@@ -142,18 +142,18 @@ fn delivery(world: &mut World) -> Option<wire::DeliveryTerms> {
     }
 }
 
-/// An order as it is sent. Finance may be the only one that has it after a restore: then its hash is worked out again.
+/// The request for an order. After a restore only finance may have the order, and its hash is then recomputed.
 pub(super) fn asked(order: wire::Order, incarnation: u32) -> Ask {
     let hash = order_hash(&order);
     Ask::Order(Box::new(order), hash, String::new(), incarnation)
 }
 
-/// As the service hashes it.
+/// Hashes an order as the service does.
 fn order_hash(order: &wire::Order) -> [u8; 32] {
     Sha256::digest(order.encode_to_vec()).into()
 }
 
-/// Units are kept for a cart, longer, or no longer.
+/// Creates, extends or releases a cart's reservation.
 fn cart(world: &mut World, at: u64) -> Option<Kind> {
     let hold_seconds = world.random.random_range(60..900);
     if let Some(known) = some_cart(world, at).filter(|_| world.chance(400)) {
@@ -212,7 +212,7 @@ pub(super) fn state(world: &World, at: u64) -> &State {
     &world.replicas[&at].state
 }
 
-/// A placed order, of the later ones.
+/// A recently placed order.
 pub(super) fn some_order(world: &mut World, at: u64) -> Option<api::OrderStatus> {
     let orders = state(world, at).counters().orders;
     let page = state(world, at).list_orders(orders.saturating_sub(20), 40, None);
@@ -372,7 +372,7 @@ fn change_transfer(world: &mut World, at: u64) -> Option<Kind> {
     })
 }
 
-/// A shipped line of an order, and how it stands.
+/// A shipped line of an order, and its status.
 fn shipped_line(world: &mut World, at: u64) -> Option<(String, api::OrderLineStatus)> {
     for _ in 0..4 {
         let status = some_order(world, at)?;
@@ -420,7 +420,7 @@ fn resolve(world: &mut World, at: u64) -> Option<Kind> {
     Some(Kind::ResolveException(log::ResolveException { exception_number, resolution: "seen".into() }))
 }
 
-/// After an upgrade, or by somebody who thinks that there was one.
+/// Raises the feature level, after a real or supposed upgrade.
 fn raise_feature_level(world: &mut World) -> Kind {
     let highest = if world.mutant == Mutant::GroupNeverAsksAgain { 3 } else { FEATURE_LEVEL };
     let level = world.random.random_range(1..=highest);

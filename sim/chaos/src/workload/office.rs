@@ -20,7 +20,7 @@ use super::{SITES, one_of, request_id};
 
 const PEOPLE: [&str; 2] = ["ann", "bob"];
 
-/// Documents that were taken, by the steps that may follow them.
+/// Accepted documents, grouped by their possible next steps.
 #[derive(Default)]
 struct Desk {
     journals: Vec<String>,
@@ -109,7 +109,7 @@ impl Desk {
     }
 }
 
-/// Somebody hands a document in, or one that was answered again.
+/// Submits a new document, or resubmits an answered document.
 pub(super) fn act(world: &mut World) -> Checked {
     if !world.is_up(Place::Finance) || !world.chance(35) {
         return Ok(());
@@ -154,7 +154,7 @@ pub(super) fn act(world: &mut World) -> Checked {
     Ok(())
 }
 
-/// Somebody hands in the rates that facts in suspense ask for, until none does.
+/// Submits the exchange rates that facts in suspense need, until none needs a rate.
 pub(in super::super) fn hand_in_rates(world: &mut World) -> Checked {
     let mut last = None;
     loop {

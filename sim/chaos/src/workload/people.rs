@@ -1,4 +1,4 @@
-//! People at a node: they receive goods, pick, pack, ship and decline work, and finish the rest in the end.
+//! Staff at a node receive goods, and pick, pack, ship and decline work. At the end of a run they finish the remaining work.
 //!
 //! They look at the node's lists, and mostly ask for sensible things.
 
@@ -46,24 +46,24 @@ impl Look<'_> {
         doc(self.number)
     }
 
-    /// Stock keys with the cells that pass.
+    /// A random stock key whose cell satisfies `fits`.
     pub(super) fn some_cell(&mut self, fits: impl Fn(&Cell) -> bool) -> Option<(StockKey, Cell)> {
         let fitting: Vec<_> = self.state.cells().filter(|(_, cell)| fits(cell)).collect();
         one_of(self.random, &fitting).map(|(key, cell)| ((*key).clone(), **cell))
     }
 
-    /// Open work that passes.
+    /// A random open allocation that satisfies `fits`.
     pub(super) fn some_work(&mut self, fits: impl Fn(&Allocation) -> bool) -> Option<(AllocationId, Allocation)> {
         let fitting: Vec<_> = self.state.open_work().filter(|(_, work)| fits(work)).collect();
         one_of(self.random, &fitting).map(|(id, work)| (*id, (*work).clone()))
     }
 
-    /// A part, mostly all of it.
+    /// A part of a quantity, usually the whole.
     pub(super) fn part(&mut self, of: i64) -> i64 {
         if of <= 1 || self.dice(3) > 0 { of.max(1) } else { self.random.random_range(1..=of) }
     }
 
-    /// Units as they must be named to leave: serial numbers.
+    /// Outgoing units, with the serial numbers that must be named.
     pub(super) fn outgoing(&self, key: &StockKey, condition: Condition, units: i64) -> Vec<UnitGroup> {
         if key.item.as_str() != "S" {
             return Vec::new();
@@ -80,7 +80,7 @@ impl Look<'_> {
 
 type Draw = fn(&mut Look<'_>) -> Option<Command>;
 
-/// Acts of people, with their weights.
+/// Staff actions, with their weights.
 const DRAWS: &[(u32, Draw)] = &[
     (10, pick),
     (8, pack),
@@ -192,7 +192,7 @@ fn look(world: &mut World, n: usize, draw: Draw) -> Option<Command> {
     draw(&mut Look { engine, state: engine.state(), shown, sites, random: &mut world.random, now_ms, number })
 }
 
-/// Goods of a supplier come: expected ones, or others.
+/// Receives a supplier's goods, expected or not.
 fn receive(world: &mut World, n: usize) -> Option<Command> {
     let today = LogTime(world.true_ms()).date();
     let inbounds = {
@@ -413,7 +413,7 @@ fn hold(look: &mut Look<'_>) -> Option<Command> {
     }))
 }
 
-/// Orders whose work was told to wait, as far as was shown.
+/// Orders on hold, according to the published facts.
 fn held_orders(shown: &[Shown]) -> Vec<String> {
     let mut held = Vec::new();
     for one in shown {
@@ -466,8 +466,7 @@ fn capacity(look: &mut Look<'_>) -> Option<Command> {
     Some(Command::SetCapacity(SetCapacity { date, day_units: 200 + look.dice(5) * 100, hours }))
 }
 
-/// Finishes open work: everything that is held goes on, pickups are handed over, work is shipped as far as goods are
-/// there and declined otherwise, and transfers are booked in.
+/// Finishes open work. Resumes held work, hands pickups over, ships the goods on hand, declines the rest, and books transfers in.
 fn finish(world: &mut World, n: usize) -> Option<Command> {
     if world.chance(800)
         && let Some(command) = arrivals::receive_transfer(world, n)

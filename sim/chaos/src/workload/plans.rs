@@ -13,14 +13,14 @@ use super::network::ask;
 use super::{SITES, one_of, setup};
 
 const PEOPLE: [&str; 2] = ["ann", "bob"];
-/// Stores that are planned at a time: each is one more whose word a restored group waits for.
+/// Maximum planned stores at once. A restored group waits for a report from each.
 const PLANNED: usize = 2;
 
 fn is_planned(node: &str) -> bool {
     !SITES.iter().any(|(name, _)| *name == node)
 }
 
-/// A store is planned, or something is done about one that was.
+/// Plans a store, or acts on a planned store.
 pub(super) fn plan(world: &mut World) -> Option<Kind> {
     let nodes = world.committed.list_nodes(0, usize::MAX).items;
     let planned: Vec<String> = nodes.into_iter().map(|node| node.node).filter(|node| is_planned(node)).collect();
@@ -32,7 +32,7 @@ pub(super) fn plan(world: &mut World) -> Option<Kind> {
     retire(world, node)
 }
 
-/// The next step of giving a node up, or back: mostly by the one who should, Ann begins and Bob agrees.
+/// The next step of abandoning or reinstating a node. Usually the right person takes it: Ann begins, and Bob agrees.
 fn retire(world: &mut World, node: String) -> Option<Kind> {
     let stage = world.committed.retirement(&NodeId::new(&node).ok()?).ok()?.stage();
     let reinstates = world.chance(400);
@@ -49,7 +49,7 @@ fn retire(world: &mut World, node: String) -> Option<Kind> {
     Some(Kind::RetireNode(RetireNode { node, person, step: step.into(), reason: "it was never built".to_owned() }))
 }
 
-/// A report that a restored group waits for in vain is given up.
+/// Gives up on a report that a restored group awaits in vain.
 pub(super) fn give_up(world: &mut World) -> Option<(&'static str, Ask)> {
     let standing = world.committed.restore_standing(usize::MAX);
     if !standing.restoring || !world.chance(150) {

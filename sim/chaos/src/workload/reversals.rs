@@ -11,7 +11,7 @@ use stockmesh_types::OrderId;
 use super::one_of;
 use super::people::Look;
 
-/// All that a receipt has left, or some units of plain goods that are free to go.
+/// Reverses the whole remainder of a receipt, or some unpromised units of plain goods.
 pub(super) fn reverse(look: &mut Look<'_>) -> Option<Command> {
     let receipts = look.shown.iter().filter_map(|shown| match &shown.fact {
         Fact::StockReceived(fact) => Some(fact),

@@ -14,7 +14,7 @@ use super::super::world::World;
 use super::super::{Broken, Checked};
 use super::{ITEMS, SITES, ask_site, doc, hash_of, key, pounds, request_id, units_of};
 
-/// Steps that the beginning may take.
+/// Maximum steps for the setup.
 const PATIENCE: usize = 3_000;
 
 pub(super) fn item(name: &str, weight_grams: i64) -> Item {
@@ -118,7 +118,7 @@ pub(super) fn named(world: &mut World, name: &str, units: i64) -> Option<Vec<Uni
     Some(vec![group])
 }
 
-/// Begins the network, and waits until stock can be promised.
+/// Starts the network, and waits until stock can be promised.
 pub(in super::super) fn set_up(world: &mut World) -> Checked {
     let broken = |what: String| Broken { invariant: "liveness", what };
     let mut asked = false;

@@ -17,7 +17,7 @@ use super::{ITEMS, one_of};
 /// Services that customers may choose while there is network data.
 pub(super) const SERVICES: [&str; 2] = ["parcel", "express"];
 
-/// All network data is replaced, mostly without an expected version.
+/// Replaces all network data, mostly without an expected version.
 pub(super) fn network_data(world: &mut World, at: u64) -> Option<Kind> {
     let present = state(world, at).network_data_version();
     let expected_version = if world.chance(200) { present } else { 0 };
@@ -93,7 +93,7 @@ fn some_data(world: &mut World) -> Option<NetworkData> {
     })
 }
 
-/// Worth of units to orders that are still expected.
+/// Bid prices: the value of units to orders that are still expected.
 pub(super) fn bid_prices(world: &mut World) -> Option<Kind> {
     let mut prices = Vec::new();
     for item in &ITEMS[..world.random.random_range(1..4)] {

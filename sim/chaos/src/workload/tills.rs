@@ -17,7 +17,7 @@ use stockmesh_types::{Charge, Money, NodeId, OrderId};
 use super::people::Look;
 use super::{one_of, pounds, units_of};
 
-/// Fees of reasons, parts per million.
+/// Restocking fees of return reasons, parts per million.
 const FEES: [u32; 4] = [0, 0, 100_000, 999_999];
 
 /// Till documents of all nodes, each with the name of its node.
@@ -66,7 +66,7 @@ fn price_of(line: &CounterSaleLine, quantity: i64) -> i64 {
     price.part(0, quantity.min(line.quantity), line.quantity).owed_minor()
 }
 
-/// An amount of any size: the one that is due, a part of it, a penny, or too much.
+/// A random amount: the amount due, a part of it, a penny, or too much.
 fn amount(look: &mut Look<'_>, due_minor: i64) -> Option<Money> {
     let minor = match look.dice(8) {
         0 => 1,
@@ -86,7 +86,7 @@ fn terms(look: &mut Look<'_>, due: Option<Tender>) -> CounterTerms {
     CounterTerms { due, reason: "changed-mind".into(), fee_ppm, cashier: "maya".into(), has_happened: false, limit }
 }
 
-/// Money for goods of a sale that come back: none, all that is due, or an amount that the cashier names.
+/// The refund for returned goods: none, the full amount due, or an amount that the cashier names.
 fn money_back(look: &mut Look<'_>, due_minor: i64) -> Option<(Option<(Money, Tender)>, CounterTerms)> {
     Some(match look.dice(8) {
         0 => (None, terms(look, None)),
@@ -95,7 +95,7 @@ fn money_back(look: &mut Look<'_>, due_minor: i64) -> Option<(Option<(Money, Ten
     })
 }
 
-/// Goods of a sale come back. Another node that sold them is mostly asked first.
+/// Returns goods of a sale. If another node sold them, that node is usually asked first.
 pub(super) fn take_back(look: &mut Look<'_>) -> Option<Command> {
     let receipts = receipts(look);
     let (node, sale) = *one_of(look.random, &receipts)?;
@@ -131,7 +131,7 @@ fn asked<'a>(look: &Look<'a>) -> Vec<(&'a str, &'a SaleRefund)> {
     open
 }
 
-/// The node of a sale was asked: its goods are taken back, whether it has answered or not, or the customer leaves with them.
+/// Continues a refund after the selling node was asked. The goods are taken back, with or without an answer, or the customer leaves with them.
 pub(super) fn go_on(look: &mut Look<'_>) -> Option<Command> {
     let open = asked(look);
     let (refund_id, asked) = *one_of(look.random, &open)?;
@@ -163,7 +163,7 @@ pub(super) fn without_receipt(look: &mut Look<'_>) -> Option<Command> {
     Some(Command::ReturnWithoutReceipt(ReturnWithoutReceipt { return_id, lines, refund, terms }))
 }
 
-/// The customer keeps goods for less.
+/// The customer keeps the goods, for a partial refund.
 pub(super) fn allow(look: &mut Look<'_>) -> Option<Command> {
     let (receipts, here) = (receipts(look), look.state.identity().node.as_str());
     let ours: Vec<&SoldAtCounter> = receipts.iter().filter(|(node, _)| *node == here).map(|(_, sale)| *sale).collect();

@@ -1,6 +1,6 @@
 //! Treasury staff of the finance office: vouchers, currencies, feeds that a close leaves behind, customers on account.
 //!
-//! Must not know: their postings. The state of documents is read from the feed of the office, as others do.
+//! Must not know: their postings. The state of documents is read from the office's feed, as other consumers read it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ use super::{SITES, one_of};
 /// A legal entity and a month.
 type Period = (String, String);
 
-/// Documents that others may follow.
+/// Documents that may have follow-up documents.
 #[derive(Default)]
 pub(super) struct Treasury {
     /// Vouchers that nobody else has decided about.
@@ -30,11 +30,11 @@ pub(super) struct Treasury {
     posted: Vec<(String, Period)>,
 }
 
-/// Documents and months that wait for somebody, by the lists of finance.
+/// Documents and months that await a decision, according to finance's lists.
 #[derive(Default)]
 pub(super) struct Waiting {
     pub(super) vouchers: BTreeSet<String>,
-    /// Months that are closed softly.
+    /// Soft-closed months.
     pub(super) months: BTreeSet<Period>,
 }
 
@@ -64,13 +64,13 @@ impl Treasury {
         }
     }
 
-    /// Leaves out documents and months that wait for nobody.
+    /// Drops documents and months that no longer await a decision.
     pub(super) fn look(&mut self, waiting: &Waiting) {
         self.vouchers.retain(|voucher| waiting.vouchers.contains(voucher));
         self.posted.retain(|(_, period)| waiting.months.contains(period));
     }
 
-    /// Something that somebody hands in; `first` begins, `second` decides.
+    /// Draws a document to submit; `first` prepares, and `second` decides.
     pub(super) fn draw<'a>(
         &self,
         random: &mut StdRng,
@@ -203,7 +203,7 @@ fn exchange(random: &mut StdRng, orders: &[String], amount_minor: i64) -> Option
     Some(vec![line(VoucherLineKind::RefundExchanged)?, paid])
 }
 
-/// Rates of today, or of the end of the month: the same for everybody, as those of a central bank.
+/// Exchange rates of today or of the month's end. They are the same for everybody, like a central bank's.
 fn rates(random: &mut StdRng, today: BusinessDate) -> ExchangeRatesReceived {
     let (month_of, mut date) = (|day: BusinessDate| month(&day.to_string()), today);
     if random.random_range(0..2) == 0 {
