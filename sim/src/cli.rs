@@ -32,49 +32,47 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Run a whole small shop on this machine, and print the address to click
+    /// Run a whole small shop on this machine, and print its web address
     ///
-    /// Three coordinator replicas, a distribution center, a store, finance and the desk, with some items, customers and orders to begin with.
-    /// The folder keeps everything: the next start goes on with it. Ctrl-C ends it
+    /// Starts three coordinator replicas, a distribution center, a store, finance and the desk, with sample items, customers and orders. All data
+    /// stays in the folder, and the next start resumes from it. Ctrl-C stops the shop
     Up(UpArgs),
     /// Start a network, play a stream of orders with faults, ship everything, and check the result
     ///
-    /// Starts three coordinator replicas, the nodes and finance as real processes on free loopback ports with mutual TLS, in a
-    /// fresh temporary folder. Plays a stream of orders while the leader, a distribution center and finance are killed and
-    /// started again and stores sell at their counters; ships everything, takes returns, and waits until the books are
-    /// complete. Prints a summary. Exit status: 0 all checks passed, 3 a check failed, 1 the run failed, 2 wrong usage
+    /// Starts three coordinator replicas, the nodes and finance as real processes on free loopback ports with mutual TLS, in a fresh temporary
+    /// folder. Plays a stream of orders while stores sell at their counters. Meanwhile the leader, a distribution center and finance are killed and
+    /// restarted. Then ships everything, takes returns, waits until the books are complete, and prints a summary. Exit status: 0 all checks passed, 3
+    /// a check failed, 1 the run failed, 2 wrong usage
     Demo(DemoArgs),
-    /// Play a file of real orders against a network, at its own times or faster, with its real returns, and check the result
+    /// Play a file of real orders and returns against a network, at the recorded times or faster, and check the result
     ///
-    /// Reads UCI Online Retail and Complete Journey as they are, and any other CSV of order lines by a mapping of its
-    /// columns (--show-mapping prints one to change). Lines that are not replayed are counted by class. Exit status as
-    /// for demo
+    /// Reads UCI Online Retail and Complete Journey as they are. Any other CSV of order lines needs a mapping of its columns (--show-mapping prints a
+    /// template). Lines that are not replayed are counted by class. Exit status as for demo
     Replay(ReplayArgs),
-    /// Break a network of real processes, again and again while orders come, and check the result
+    /// Break a network of real processes repeatedly while orders arrive, and check the result
     ///
-    /// Processes are killed (kill -9) and stand still (SIGSTOP), links are cut and healed, stores of nodes are put back as they were before
-    /// and recovered, and a node's disk runs full (as root). Then everything is shipped and checked as by demo. Exit status as for demo
+    /// Processes are killed (kill -9) and paused (SIGSTOP), links are cut and healed, nodes' stores are rolled back and recovered, and a node's disk
+    /// fills up (as root). Then everything is shipped and checked as in demo. Exit status as for demo
     Faults(FaultsArgs),
     /// Measure a coordinator group: orders a second, one by one and on a stream, with their latency
     ///
-    /// Starts three replicas as real processes on free loopback ports without TLS, gives nodes rights for every item, and
-    /// places orders with so many in flight, level by level. Prints a table with what it ran on. Use a release build
+    /// Starts three replicas as real processes on free loopback ports without TLS, and gives nodes rights for every item. Places orders at each level
+    /// of concurrency in turn. Prints a table, with the hardware that it ran on. Use a release build
     Bench(BenchArgs),
-    /// Load a network as its users would, by a scenario, and judge it by limits
+    /// Load a network with a scenario of user traffic, and check the results against limits
     ///
-    /// Open loop: every request has an intended start, fixed beforehand, and its latency counts from there, so that a server which
-    /// stalls is seen to stall. Loads three replicas of its own on free loopback ports, or a group that runs already (--address).
-    /// Prints tables; --report writes a page, --json the figures. Exit status: 0 all limits were kept, 3 one was broken, 1 the run
-    /// failed, 2 wrong usage. Use a release build
+    /// Open loop: every request has an intended start, fixed beforehand. Latency counts from that start, so a server's stalls show. Starts three
+    /// replicas on free loopback ports, or loads a running group (--address). Prints tables; --report writes a page, --json the figures. Exit status:
+    /// 0 all limits were kept, 3 one was broken, 1 the run failed, 2 wrong usage. Use a release build
     Load(Box<LoadArgs>),
     /// Simulate whole networks from seeds, with everything going wrong, and check their invariants
     ///
-    /// Three replicas, three nodes and finance run through their real cores in one process, on simulated disks, clocks and links:
-    /// messages are lost, doubled and overtaken, links cut, processes stopped between any two writes, clocks put wrong, while
-    /// orders, transfers, counts, returns and the rest go on. Then the faults end, everything is finished, and every invariant must
-    /// hold. The same seed gives the same run. Exit status: 0 every seed held, 3 one did not, 2 wrong usage. Use a release build
+    /// Three replicas, three nodes and finance run their real cores in one process, on simulated disks, clocks and links. Messages are lost,
+    /// duplicated and reordered, links are cut, processes stop between any two writes, and clocks go wrong. Meanwhile orders, transfers, counts,
+    /// returns and other work go on. Then the faults end, all work is finished, and every invariant must hold. The same seed gives the same run. Exit
+    /// status: 0 every seed held, 3 one did not, 2 wrong usage. Use a release build
     Chaos(ChaosArgs),
-    /// Tell the hard cases of retail, each on a small simulated network, and what the books say of them to the cent
+    /// Play the hard cases of retail, each on a small simulated network, and show their bookings to the cent
     ///
     /// Partial shipments, refunds by several tenders, returns after promotions, fees, taxes, late receipts, exchanges between legal entities.
     /// Exit status: 0 every figure was as worked out by hand, 3 one was not, 2 wrong usage
@@ -85,10 +83,10 @@ enum Command {
 
 #[derive(Args)]
 struct UpArgs {
-    /// Folder of the shop; made at the first start
+    /// Folder of the shop; created at the first start
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// Orders with other prices than those of the list wait for a person
+    /// Hold orders for review if their prices differ from the price list
     #[arg(long)]
     governed: bool,
 }
@@ -110,7 +108,7 @@ struct DemoArgs {
     /// Items of the generated catalog
     #[arg(long, value_name = "N", default_value_t = 1_200, conflicts_with = "replay", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     items: u32,
-    /// Seed of everything that is drawn
+    /// Seed of all random choices
     #[arg(long, value_name = "S", default_value_t = 1)]
     seed: u64,
     /// Orders and counter sales a second; without it, as fast as they are answered
@@ -125,13 +123,13 @@ struct ReplayArgs {
     /// CSV or .csv.gz
     #[arg(value_name = "FILE", required_unless_present = "show_mapping")]
     file: Option<PathBuf>,
-    /// Meaning of the columns, for files that this program does not know
+    /// Mapping of the columns, for files of an unknown format
     #[arg(long, value_name = "FILE")]
     mapping: Option<PathBuf>,
-    /// Print a documented mapping, and end
+    /// Print a documented mapping, and exit
     #[arg(long)]
     show_mapping: bool,
-    /// At the times of the file (real), so many times as fast (60x), or as fast as orders are answered (full)
+    /// Pace: the file's own times (real), a multiple of that speed (60x), or as fast as orders are answered (full)
     #[arg(long, value_name = "SPEED", default_value = "full", value_parser = speed)]
     speed: Pace,
     /// Stop after this many orders
@@ -140,7 +138,7 @@ struct ReplayArgs {
     /// Complete Journey: the largest stores that become nodes
     #[arg(long, value_name = "N", default_value_t = 12, value_parser = clap::value_parser!(u32).range(0..=200))]
     stores: u32,
-    /// Seed of everything that is drawn
+    /// Seed of all random choices
     #[arg(long, value_name = "S", default_value_t = 1)]
     seed: u64,
     /// Kill the leader, a distribution center and finance meanwhile, as the demo does
@@ -152,7 +150,7 @@ struct ReplayArgs {
 
 #[derive(Args)]
 struct FaultsArgs {
-    /// How long orders come and things go wrong
+    /// How long orders arrive and faults are injected
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=1_440))]
     minutes: u32,
     /// Orders and counter sales a second
@@ -183,7 +181,7 @@ struct OutputArgs {
     /// Leave the network running at the end, until Ctrl-C, with its addresses printed
     #[arg(long)]
     keep: bool,
-    /// Data folder of the network: kept. Must be empty or missing
+    /// Data folder of the network, kept after the run. Must be empty or missing
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     /// Where to write the report, one HTML page [default: a new file in the system's temporary folder]
@@ -227,7 +225,7 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     }
 }
 
-/// An error with its causes, each said once: many of ours name their cause in their own text.
+/// Formats an error with its causes, each only once. Many of our errors repeat their cause in their own text.
 fn said_once(error: &anyhow::Error) -> String {
     error.chain().map(ToString::to_string).fold(String::new(), |said, cause| match said.as_str() {
         "" => cause,

@@ -1,5 +1,5 @@
-//! The Stockmesh simulator: starts a whole network of real processes on one machine, plays a stream of orders, kills parts of the network,
-//! and compares the network's state with everything that the network acknowledged.
+//! The Stockmesh simulator. It starts a whole network of real processes on one machine, plays a stream of orders, and kills parts of the network. It
+//! then compares the network's state with everything that the network acknowledged.
 //!
 //! ```text
 //!   streams ── orders of real retailers, or generated in their shape (pure)

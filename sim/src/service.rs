@@ -9,7 +9,7 @@ use nix::sys::signal::Signal;
 /// First argument that makes this program a service: `stockmesh-sim service node serve --config node.toml`.
 pub const SERVICE_ARGUMENT: &str = "service";
 
-/// Runs a service when the arguments ask for one; `None`: they don't, and the program is to go on as itself.
+/// Runs a service if the arguments ask for one. Otherwise returns `None`, and the program continues as itself.
 ///
 /// Any program may call this first in its `main`, and then be the `program` of [`crate::network::NetworkOptions`].
 #[must_use]

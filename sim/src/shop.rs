@@ -1,7 +1,6 @@
-//! A small shop on this machine: a whole network that is kept between starts, with items, customers and orders to begin with, and the
-//! desk's pages to click on.
+//! A small shop on this machine: a whole network that persists between starts, with sample items, customers and orders, and the desk's web pages.
 //!
-//! Everything is entered by the public API under fixed ids: a first start that was interrupted is finished by the next start.
+//! Everything is entered through the public API under fixed ids, so the next start completes an interrupted first start.
 
 use std::path::Path;
 use std::time::Duration;
@@ -35,15 +34,15 @@ use crate::network::{Clients, Layout, Network, NetworkOptions, clients, kept_por
 pub const PERSON: &str = "shopkeeper";
 /// Roles of that account.
 const ROLES: [&str; 3] = ["customer-service", "store-manager", "merchandiser"];
-/// File with their password.
+/// File with the account's password.
 const PASSWORD: &str = "sign-in.txt";
-/// File that says that the shop is set up.
+/// Marker file: the shop is set up.
 const SET_UP: &str = "set-up";
 /// Folder of the labels that the store prints.
 const LABELS: &str = "labels";
 /// Folder of its receipts.
 const RECEIPTS: &str = "receipts";
-/// File with their badges.
+/// File with the staff's badges.
 const BADGES: &str = "badges.txt";
 /// People of the store, who sign in at its devices: name, role, PIN.
 const STAFF: [(&str, &str, &str); 2] =
@@ -61,7 +60,7 @@ const ITEMS: [(&str, &str, i64, i64, [i64; 2]); 7] = [
     ("LAMP", "Lamp, brass", 2_100, 6_500, [0, 0]),
 ];
 
-/// Order, customer, e-mail address, phone, street, lines; the first leaves at once.
+/// Order, customer, e-mail address, phone, street, lines. The first order ships at once.
 type Sale = (&'static str, [&'static str; 4], &'static [(&'static str, i64)]);
 const SALES: [Sale; 4] = [
     (
@@ -82,7 +81,7 @@ fn told(status: Status) -> anyhow::Error {
     anyhow::anyhow!("{}", explain(&status))
 }
 
-/// Runs the shop in a folder until a signal; `governed`: orders with other prices than those of its list wait for a person.
+/// Runs the shop in a folder until a signal. With `governed`, orders whose prices differ from the price list wait for a person.
 ///
 /// # Errors
 /// A process that does not start, or a call that is refused.
@@ -153,7 +152,7 @@ pub async fn up(dir: &Path, governed: bool) -> anyhow::Result<()> {
     Ok(network.shut_down().await?)
 }
 
-/// Where command lines go: by themselves, and to any process.
+/// Prints the default addresses for command-line clients, and the address of every process.
 fn print_addresses(network: &Network) {
     let addresses = network.addresses();
     for (process, variable) in [
@@ -200,7 +199,7 @@ async fn open_order(clients: &Clients) -> Option<(String, String)> {
     None
 }
 
-/// Makes the account of a person, and gives their password, which stands in the network's folder.
+/// Creates a person's account, and returns its password, which is stored in the network's folder.
 ///
 /// # Errors
 /// The desk's refusal, or a file that can't be written.
@@ -232,7 +231,7 @@ pub async fn open_desk(clients: &Clients, dir: &Path) -> anyhow::Result<String> 
     Ok(password)
 }
 
-/// Gives the people of the store accounts and badges; a line for each, as the network's folder keeps them.
+/// Creates accounts and badges for the store's staff. Returns one line per person, as stored in the network's folder.
 async fn give_badges(clients: &Clients, dir: &Path) -> anyhow::Result<String> {
     let file = dir.join(BADGES);
     if let Ok(badges) = std::fs::read_to_string(&file) {
@@ -317,7 +316,7 @@ async fn set_up(network: &Network) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The price list: customers see prices with their taxes in them, and ten mugs cost less each.
+/// Sets the price list. Prices include tax, and mugs cost less each from ten on.
 async fn set_prices(clients: &Clients) -> anyhow::Result<()> {
     let price = |(item, _, _, net, _): &(&str, &str, i64, i64, [i64; 2])| {
         let gross = net + net / 5;
@@ -344,7 +343,7 @@ async fn set_prices(clients: &Clients) -> anyhow::Result<()> {
     clients.desk().call(change).await.map(drop).map_err(told)
 }
 
-/// Every day a carrier comes at 17:00 to both sites, and takes a day.
+/// A carrier collects from both sites daily at 17:00, and takes a day to deliver.
 fn deliveries() -> coordinator::NetworkData {
     let every_day: Vec<u32> = (1..=7).collect();
     let calendar = coordinator::Calendar {
@@ -400,7 +399,7 @@ fn opening_stock(at: usize, name: &str) -> node::ReceiveStockRequest {
     }
 }
 
-/// Asks until the node has heard of the items.
+/// Retries until the node knows the items.
 async fn until_known<T, F: Future<Output = Result<T, Status>>>(ask: impl Fn() -> F) -> anyhow::Result<()> {
     for _ in 0..300 {
         match patiently(&ask).await {
@@ -428,7 +427,7 @@ async fn until_promised(clients: &Clients, item: &str, units: i64) -> anyhow::Re
     anyhow::bail!("the stock does not reach the coordinator: see the logs in the folder")
 }
 
-/// Waits until people find an order at the desk, and read there that it has left.
+/// Waits until the desk shows an order and, with `has_left`, shows it as shipped.
 async fn until_told(clients: &Clients, order_id: &str, has_left: bool) -> anyhow::Result<()> {
     let request = &GetOrderStoryRequest { order_id: order_id.to_owned() };
     for _ in 0..300 {
@@ -490,7 +489,7 @@ fn order((id, [name, email, phone, street], lines): &Sale) -> PlaceOrderForCusto
     PlaceOrderForCustomerRequest { order: Some(order), customer, ..PlaceOrderForCustomerRequest::default() }
 }
 
-/// The carrier's label of a parcel, once the desk has told the node who gets it.
+/// The carrier's label of a parcel, once the desk has sent the node the recipient.
 async fn label(
     clients: &Clients,
     name: &str,
@@ -516,7 +515,7 @@ async fn label(
     anyhow::bail!("order {order_id} gets no label: {told_last}")
 }
 
-/// Ships an order, once nodes have the work for all of it; lines that left in an earlier start are passed over.
+/// Ships an order once the nodes have all of its work. Lines shipped in an earlier start are skipped.
 async fn ship(clients: &Clients, order_id: &str) -> anyhow::Result<()> {
     let ordered: i64 = SALES.iter().filter(|(id, ..)| *id == order_id).flat_map(|sale| sale.2).map(|line| line.1).sum();
     for _ in 0..300 {

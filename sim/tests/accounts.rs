@@ -1,5 +1,5 @@
-//! An order has one account: over random histories of orders, shipments, cancellations, allowances, returns, exchanges and payments the
-//! coordinator, the desk and finance have the same figures, and no more goes back than was paid.
+//! An order has one account. The coordinator, the desk and finance must have the same figures, and refunds never exceed payments. This is checked
+//! over random histories of orders, shipments, cancellations, allowances, returns, exchanges and payments.
 //!
 //! open = charged - credited - received + refunded, where credited is cancelled, given back or returned.
 
@@ -18,12 +18,12 @@ use stockmesh_sim::chaos::{Broken, Stage};
 
 /// Histories, unless `STOCKMESH_SEEDS` names another number.
 const SEEDS: u64 = 6;
-/// A refund pays for an order whose own payments went back already.
+/// Seed in which a refund pays for an order whose own payments were already refunded.
 const SURPLUS: u64 = 55;
 const STEPS: usize = 60;
 const NODES: [&str; 3] = ["dc-1", "dc-2", "st-1"];
 
-/// An order, as far as people know what of it may come back.
+/// An order, and what people know about its returnable units.
 struct Placed {
     id: String,
     item: &'static str,
@@ -41,7 +41,7 @@ struct History {
     documents: u32,
 }
 
-/// True: it was done. A refusal is an answer; anything else is a fault.
+/// Whether the request succeeded. A refusal is a valid answer; any other error is a fault.
 fn done(outcome: Result<(), Broken>) -> bool {
     match outcome {
         Ok(()) => true,
@@ -91,7 +91,7 @@ impl History {
         }
     }
 
-    /// By card, or a part of it by card and the rest in another way. Only cards wait for goods to leave.
+    /// Pays by card, or partly by card and partly by another tender. Only cards wait for goods to leave.
     fn pay(&mut self, id: &str, terms: PaymentTerms) {
         let minor = sound(self.stage.claims(id)).placed_minor;
         let tenders = [Tender::Card, Tender::Card, Tender::Cash, Tender::GiftCard, Tender::Terminal];
@@ -152,7 +152,7 @@ impl History {
         done(self.stage.ask(Kind::RequestRefund(request)));
     }
 
-    /// Units are exchanged for those of another order. They are back, or the customer may send them.
+    /// Exchanges units for another order's goods. The units are already back, or the customer may send them.
     fn exchange(&mut self, at: usize) {
         let (paid, quantity) = (self.random.random_range(0..self.orders.len()), self.random.random_range(1..3));
         let (order_id, pays_order_id) = (self.orders[at].id.clone(), self.orders[paid].id.clone());

@@ -1,5 +1,5 @@
-//! `stockmesh-sim load` on a whole network in real processes: a short run with every kind of request, a leader killed and a 3PL that
-//! stands still; then what the command says of it.
+//! Runs `stockmesh-sim load` on a whole network in real processes, and checks its report. The short run has every kind of request, a killed leader
+//! and a paused 3PL.
 
 use std::path::Path;
 use std::process::{Command, Output};

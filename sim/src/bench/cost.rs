@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
-/// Of all replicas together, since they started.
+/// Resource use of all replicas together, since they started.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Cost {
     /// Replicas.
@@ -13,7 +13,7 @@ pub struct Cost {
     pub orders: u64,
     /// Bytes that went to the disk.
     pub written: u64,
-    /// Memory of the largest, bytes.
+    /// Memory of the largest replica, bytes.
     pub memory: u64,
     /// Raft's term: it grows with each election.
     pub term: u64,
@@ -37,7 +37,7 @@ impl Cost {
         self.term.saturating_sub(before.term)
     }
 
-    /// Bytes that one replica wrote for an order since `before`; `None` without an order.
+    /// Bytes that one replica wrote per order since `before`; `None` without an order.
     #[must_use]
     pub fn written_an_order(&self, before: &Self) -> Option<f64> {
         let orders = self.orders.checked_sub(before.orders).filter(|orders| *orders > 0)?;

@@ -25,9 +25,9 @@ use super::load::{Random, item_name};
 use super::sites::{Links, Site};
 use crate::network::ports;
 
-/// How long something may take that should take moments.
+/// Timeout for steps that should take moments.
 const PATIENCE: Duration = Duration::from_secs(120);
-/// Items of one call.
+/// Items per call.
 const ITEMS_AT_ONCE: usize = 1_000;
 /// Nodes whose rights are sent at once.
 const NODES_AT_ONCE: usize = 4;
@@ -39,7 +39,7 @@ pub(crate) struct Group {
     dialer: Dialer,
     client: Cluster,
     replicas: Vec<Child>,
-    /// Removed at the end; `None` when the folder was given.
+    /// Temporary folder, removed at the end; `None` if a folder was given.
     _folder: Option<TempDir>,
 }
 
@@ -81,7 +81,7 @@ impl Group {
         Ok(group)
     }
 
-    /// Kills all replicas and starts them again. Gives how long it took until one leads and all have applied what it has.
+    /// Kills and restarts all replicas. Returns the time until a leader exists and all replicas have applied its log.
     pub async fn restart(&mut self) -> anyhow::Result<Duration> {
         for replica in &mut self.replicas {
             replica.kill().await.context("a replica can't be ended")?;
@@ -108,12 +108,12 @@ impl Group {
         Cost::of(self.replicas.iter().filter_map(Child::id), status.orders, status.term)
     }
 
-    /// Orders that are open, as the leader has it.
+    /// Open orders, according to the leader.
     pub async fn open_orders(&self) -> anyhow::Result<u64> {
         Ok(self.status(&self.leader().await?).await.map_or(0, |status| status.open_orders))
     }
 
-    /// Of its replicas.
+    /// Addresses of the replicas.
     pub fn addresses(&self) -> &[String] {
         &self.addresses
     }
@@ -145,7 +145,7 @@ impl Group {
         bail!("no replica became leader within {} s", PATIENCE.as_secs())
     }
 
-    /// All replicas have applied the same log, to the same state.
+    /// Whether all replicas have applied the same log and reached the same state.
     pub async fn agree(&self) -> anyhow::Result<bool> {
         let end = tokio::time::Instant::now() + PATIENCE;
         while tokio::time::Instant::now() < end {
@@ -162,7 +162,7 @@ impl Group {
         bail!("the replicas did not come to rest within {} s", PATIENCE.as_secs())
     }
 
-    /// Items, nodes all over a country, and rights for every item at each of them.
+    /// Creates items, nodes all over a country, and rights for every item at each node.
     pub async fn stock(&self, nodes: u32, items: u32) -> anyhow::Result<Vec<Arc<Site>>> {
         let names: Vec<String> = (0..items).map(item_name).collect();
         for names in names.chunks(ITEMS_AT_ONCE) {
@@ -211,12 +211,12 @@ impl Group {
         Ok(all)
     }
 
-    /// Opens the links of sites, and of finance if it is to have what they do.
+    /// Opens the sites' links. With `finance`, their facts also go to finance.
     pub(super) fn links(&self, sites: &[Arc<Site>], finance: bool) -> Links {
         Links::open(sites, finance, &self.dialer, &self.addresses)
     }
 
-    /// Waits until the coordinator has every fact of these sites. It may take long, but not stand still.
+    /// Waits until the coordinator has every fact of these sites. Slow progress is allowed, a stall is not.
     pub(super) async fn told(&self, sites: &[Arc<Site>]) -> anyhow::Result<()> {
         let waiting = || sites.iter().map(|site| site.waiting()).sum::<usize>();
         let (mut left, mut since) = (waiting(), Instant::now());
@@ -234,7 +234,7 @@ impl Group {
     }
 }
 
-/// Starts a replica as its file says.
+/// Starts a replica from its configuration file.
 fn spawn(dir: &Path, id: usize) -> anyhow::Result<Child> {
     let program = std::env::current_exe().context("this program's own file can't be found")?;
     let log = std::fs::File::options().create(true).append(true).open(dir.join(format!("replica-{id}.log")))?;

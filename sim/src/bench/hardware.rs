@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-/// The machine and the build, as far as the system says.
+/// The machine and the build, as far as the system reports them.
 #[derive(Clone, Debug)]
 pub struct Hardware {
     /// Model of the processor.
@@ -18,7 +18,7 @@ pub struct Hardware {
 }
 
 impl Hardware {
-    /// Of this machine.
+    /// Reads this machine's hardware.
     #[must_use]
     pub fn read() -> Self {
         let text = |path: &str| std::fs::read_to_string(Path::new(path)).unwrap_or_default();

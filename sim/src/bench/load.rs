@@ -16,7 +16,7 @@ use super::group::{Group, stock_key};
 use super::report::Figures;
 use super::stream::{self, Width};
 
-/// How long one order is sent again.
+/// How long an order is retried.
 const REPEATS: Duration = Duration::from_secs(10);
 
 /// SplitMix64: the same stream in every run.
@@ -53,7 +53,7 @@ pub(super) struct Orders {
 }
 
 impl Orders {
-    /// By Zipf's law with exponent 1.05; or all for one item.
+    /// Items follow Zipf's law with exponent 1.05. With `hot`, all orders are for one item.
     pub fn new(items: u32, lines: u32, hot: bool) -> Self {
         let mut sum = 0.0;
         let items = if hot { 1 } else { items };
@@ -96,7 +96,7 @@ impl Orders {
 /// Orders by number. Each is drawn from its number alone, so that it is the same whenever it is sent.
 pub(super) struct Series {
     orders: Orders,
-    /// Of the order ids: series must not repeat each other's.
+    /// Prefix of the order ids, unique to the series.
     prefix: String,
     seed: u64,
 }
@@ -111,7 +111,7 @@ impl Series {
         self.orders.draw(format!("{}-{number}", self.prefix), &mut Random::new((self.seed << 32) + number))
     }
 
-    /// The number of an order id; `None`: it is of another series.
+    /// The number of an order id; `None`: the id belongs to another series.
     pub fn number(&self, order_id: &str) -> Option<u64> {
         order_id.strip_prefix(&self.prefix)?.strip_prefix('-')?.parse().ok()
     }
@@ -122,7 +122,7 @@ pub(super) struct Load {
     pub orders: Orders,
     pub in_flight: usize,
     pub period: Duration,
-    /// Of order ids: levels must not repeat each other's.
+    /// Prefix of the order ids, unique to the level.
     pub prefix: String,
 }
 
@@ -168,7 +168,7 @@ impl Measured {
 }
 
 impl Load {
-    /// One call an order.
+    /// Places orders with one call each.
     pub async fn unary(&self, channels: Vec<Channel>) -> anyhow::Result<Figures> {
         let measured = Measured::over(self.period)?;
         let mut workers = Vec::with_capacity(self.in_flight);
@@ -198,7 +198,7 @@ impl Load {
         Ok(all.figures())
     }
 
-    /// One call an order, so many a second however slow the answers are: latency counts from when an order was due.
+    /// Places orders with one call each, at a fixed rate however slow the answers are. Latency counts from when an order was due.
     pub async fn paced(&self, channels: Vec<Channel>, per_second: f64) -> anyhow::Result<Figures> {
         let measured = Measured::over(self.period)?;
         let (begun, until) = (Instant::now(), measured.until);
@@ -226,7 +226,7 @@ impl Load {
         Ok(measured.figures())
     }
 
-    /// All orders on one stream, wherever the leader is.
+    /// Places all orders on one stream that follows the leader.
     pub async fn stream(&self, group: &Group, message: usize) -> anyhow::Result<Figures> {
         let mut measured = Measured::over(self.period)?;
         let until = measured.until;
@@ -238,7 +238,7 @@ impl Load {
     }
 }
 
-/// Places an order; false: the group has too much to do. Where the leader changes meanwhile it is sent again, as clients do.
+/// Places an order; returns false if the group is overloaded. Retries after a change of leader, as clients do.
 async fn place_one(client: &mut OrderServiceClient<Channel>, series: &Series, number: u64) -> Result<bool, Status> {
     let began = Instant::now();
     loop {
@@ -254,7 +254,7 @@ async fn place_one(client: &mut OrderServiceClient<Channel>, series: &Series, nu
     }
 }
 
-/// Fills a group: so many orders, which its sites ship.
+/// Fills a group with `count` orders, which its sites ship.
 pub(super) async fn fill(group: &Group, orders: &Orders, count: u64) -> anyhow::Result<()> {
     let (series, mut placed) = (Series::new(orders.clone(), "YEAR", 2), 0u64);
     let width = Width { in_flight: 4_096, message: 100 };

@@ -1,4 +1,4 @@
-//! Measures a coordinator group: three replicas in real processes on this machine, orders one by one and on a stream.
+//! Benchmarks a coordinator group of three replicas, in real processes on this machine. Orders are sent one by one and on a stream.
 //!
 //! ```text
 //!   group.rs     three replicas, items, nodes, rights
@@ -37,7 +37,7 @@ pub(crate) use load::item_name;
 use load::{Load, Orders};
 pub use report::Report;
 
-/// Orders under way at most while they come at half of the highest rate.
+/// Maximum orders in flight while they arrive at half the highest rate.
 const MOST_AT_HALF: usize = 10_000;
 
 /// Group and load to measure.
@@ -49,7 +49,7 @@ pub struct BenchArgs {
     /// Items; orders choose them by Zipf's law with exponent 1.05
     #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     items: u32,
-    /// Lines of an order
+    /// Lines per order
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=100))]
     lines: u32,
     /// Every order is for one and the same item
@@ -61,19 +61,19 @@ pub struct BenchArgs {
     /// Orders in flight on the stream, one level after the other
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [256, 4_096])]
     stream_in_flight: Vec<usize>,
-    /// Orders of one message of a stream
+    /// Orders per stream message
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=500))]
     message: u32,
     /// How long each level is measured, after a warm-up of a fifth of it
     #[arg(long, value_name = "SECONDS", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     seconds: u64,
-    /// How long orders come at half of the highest rate, alone and beside reads: long enough to see snapshots
+    /// How long orders arrive at half the highest rate, alone and with reads; should be long enough to include snapshots
     #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     steady_seconds: u64,
     /// Orders that the group holds before anything is measured; most of them are settled
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u64).range(0..=1_000_000_000))]
     orders: u64,
-    /// Connections of unary calls
+    /// Connections for unary calls
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=64))]
     connections: u32,
     /// Folder of the replicas, on the disk to be measured [default: a temporary one]

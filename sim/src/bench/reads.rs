@@ -11,12 +11,12 @@ use super::group::stock_key;
 use super::load::{Measured, Random, item_name};
 use super::report::Figures;
 
-/// Readers, each with a call under way.
+/// Readers, each with one call in flight.
 const READERS: u64 = 2;
-/// Stock keys of a call.
+/// Stock keys per call.
 pub(super) const KEYS: u32 = 1_000;
 
-/// Reads from one replica for `period`; a call counts as placed.
+/// Reads from one replica for `period`. Each call is counted as `placed`.
 pub(super) async fn read(channel: Channel, items: u32, period: Duration) -> anyhow::Result<Figures> {
     let measured = Measured::over(period)?;
     let readers = (1..=READERS).map(|reader| {

@@ -42,9 +42,9 @@ pub struct Report {
     pub replicas_agree: bool,
     /// Orders that were open when measuring began.
     pub(super) open_orders: u64,
-    /// Of the replicas, before and after.
+    /// Resource use of the replicas, before and after.
     pub(super) cost: Option<(Cost, Cost)>,
-    /// From starting three replicas at once until all had the whole state.
+    /// Time from starting three replicas at once until all had the whole state.
     pub(super) start: Duration,
 }
 
@@ -72,12 +72,12 @@ impl Report {
         self.levels.push((way, in_flight, figures));
     }
 
-    /// Orders a second of the best level of a way; 0 without one.
+    /// The highest rate among the levels of one `way` of placing orders; 0 if there is no such level.
     pub(super) fn highest_rate(&self, way: &str) -> f64 {
         self.levels.iter().filter(|level| level.0 == way).map(|level| level.2.rate()).fold(0.0, f64::max)
     }
 
-    /// Elections while it was measured.
+    /// Elections during the measurement.
     fn elections(&self) -> Option<u64> {
         self.cost.map(|(before, after)| after.elections(&before))
     }

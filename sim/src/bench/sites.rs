@@ -1,5 +1,5 @@
-//! Nodes and finance as the coordinator sees them: they grant rights, ship their work at once, and acknowledge their feeds. So most orders of a
-//! group are settled, as in a real year.
+//! Stubs of nodes and finance for the coordinator. They grant rights, ship their work at once, and acknowledge their feeds. So most of the group's
+//! orders are settled, as in a real year.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -20,9 +20,9 @@ use super::group::stock_key;
 
 /// Units of each item at each node: more than any run asks for.
 const UNITS: i64 = 100_000_000;
-/// Facts that wait for the coordinator; no more work is taken meanwhile.
+/// Maximum facts waiting for the coordinator. At this limit a site takes no more work.
 const MOST_WAITING: usize = 20_000;
-/// One order in so many stays open.
+/// One order in this many stays open.
 const OPEN_ONE_IN: u64 = 50;
 const BUSINESS_DATE: &str = "2026-11-21";
 const GROUP: HelloInfo = HelloInfo { group: 1, incarnation: 1 };
@@ -82,7 +82,7 @@ impl Site {
         self.books().facts.len()
     }
 
-    /// A shipment for each order, of everything that was opened together.
+    /// Creates one shipment per order, for all allocations that were opened together.
     fn ship(&self, work: Vec<AllocationOpened>) {
         let mut shipments: Vec<ShipmentDispatched> = Vec::new();
         for opened in work.into_iter().filter(|opened| !stays_open(&opened.order_id)) {
@@ -167,7 +167,7 @@ impl FeedSink for Site {
     }
 }
 
-/// The same at every node.
+/// Whether an order stays open. Every node decides alike.
 fn stays_open(order: &str) -> bool {
     let sum = order.bytes().fold(0u64, |sum, byte| sum.wrapping_mul(31).wrapping_add(u64::from(byte)));
     sum.is_multiple_of(OPEN_ONE_IN)
@@ -203,7 +203,7 @@ pub(super) struct Links {
 }
 
 impl Links {
-    /// Of sites, both ways, and of finance if it is to have what they do.
+    /// Opens the sites' links, both ways. With `finance`, their facts also go to finance.
     pub fn open(sites: &[Arc<Site>], finance: bool, dialer: &Dialer, addresses: &[String]) -> Self {
         let (down, shutdown) = watch::channel(false);
         let peer = || "coordinator/1".to_owned();
@@ -232,7 +232,7 @@ impl Links {
         Self { down, running }
     }
 
-    /// Ends them, once what is under way is done.
+    /// Closes the links once the work in flight is done.
     pub async fn close(self) {
         // They hear it, or have ended already.
         let _ = self.down.send(true);

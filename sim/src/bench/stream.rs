@@ -19,15 +19,15 @@ use tonic::Status;
 use super::group::Group;
 use super::load::Series;
 
-/// Streams that may break one after the other without an answer between.
+/// Maximum consecutive stream breaks without an answer.
 const MOST_BREAKS: u32 = 100;
 
 /// Limits of a stream.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Width {
-    /// Orders under way.
+    /// Orders in flight.
     pub in_flight: usize,
-    /// Orders of one message.
+    /// Orders per message.
     pub message: usize,
 }
 
@@ -38,7 +38,7 @@ struct UnderWay {
     orders: BTreeMap<u64, Instant>,
     /// To be sent again.
     again: VecDeque<u64>,
-    /// Number of the next new one.
+    /// Number of the next new order.
     next: u64,
 }
 
@@ -62,7 +62,7 @@ impl UnderWay {
         (!orders.is_empty()).then_some(PlaceOrdersRequest { orders })
     }
 
-    /// Gives when the order was sent first, and whether it was placed; `None`: it is to be sent again.
+    /// Returns when the order was first sent, and whether it was placed; `None`: it must be resent.
     fn answered(
         &mut self,
         series: &Series,
@@ -79,8 +79,8 @@ impl UnderWay {
     }
 }
 
-/// Places orders of a series while there are `more`, until all are answered. `answered` hears when each was sent first, and whether it was
-/// placed. Gives how often the stream went on elsewhere.
+/// Places orders of a series while `more` says so, until all are answered. `answered` gets each order's first send time, and whether it was placed.
+/// Returns how often the stream moved to another replica.
 pub(super) async fn place(
     group: &Group,
     width: Width,
@@ -110,7 +110,7 @@ pub(super) async fn place(
     }
 }
 
-/// One stream; `None`: everything is answered.
+/// Runs one stream; `None`: every order is answered.
 async fn stream(
     channel: tonic::transport::Channel,
     under_way: &mut UnderWay,

@@ -1,4 +1,4 @@
-//! Debits equal credits: by entry, by entity and currency, and the trial balance is the sum of the journal.
+//! Debits equal credits per entry, and per entity and currency. The trial balance is the sum of the journal.
 
 use std::collections::BTreeMap;
 

@@ -32,7 +32,7 @@ pub struct Journal {
     pub facts: BTreeMap<String, u64>,
     /// Entries whose debits and credits differ.
     pub unbalanced: Vec<u64>,
-    /// Numbers that do not follow the one before.
+    /// Entry numbers that do not follow their predecessor.
     pub gaps: Vec<u64>,
     /// Facts of which a part was posted more than once.
     pub posted_again: Vec<String>,
@@ -40,12 +40,12 @@ pub struct Journal {
     rules: Vec<String>,
     /// The fact whose entries are being read: feed, seq.
     last: Option<(usize, u64)>,
-    /// Rules of each fact that were read, and of those the ones before its present run of entries.
+    /// For each fact: all rules read so far, and the rules read before its current run of entries.
     seen: HashMap<(usize, u64), (BTreeSet<usize>, BTreeSet<usize>)>,
 }
 
 impl Journal {
-    /// Takes the next entry in.
+    /// Adds the next entry.
     pub fn add(&mut self, entry: JournalEntry) {
         let JournalEntry { number, entity, currency_code, rule, source, source_seq, postings, .. } = entry;
         if number != self.entries + 1 {
@@ -86,7 +86,7 @@ impl Journal {
     }
 }
 
-/// Where a value stands in a short list, at its end when it is new.
+/// Index of a value in a short list. A new value is appended.
 fn place_of<T: PartialEq + Clone>(list: &mut Vec<T>, value: &T) -> usize {
     list.iter().position(|known| known == value).unwrap_or_else(|| {
         list.push(value.clone());
@@ -105,7 +105,7 @@ pub struct Evidence {
     pub levels: BTreeMap<String, Vec<StockLevel>>,
     /// Tasks by node, closed ones too.
     pub tasks: BTreeMap<String, Vec<Task>>,
-    /// Where feeds and links stand.
+    /// Positions of feeds and links.
     pub positions: Positions,
     /// Finance's cursors.
     pub cursors: Vec<FeedCursor>,
@@ -158,7 +158,7 @@ impl Evidence {
         })
     }
 
-    /// Debits less credits of every account that begins so, minor units.
+    /// Debits less credits of all accounts with this prefix, minor units.
     #[must_use]
     pub fn balance_of(&self, prefix: &str) -> i64 {
         let within =
@@ -215,10 +215,10 @@ async fn stories(clients: &Clients) -> Result<BTreeMap<String, String>, CallErro
 
 /// The desk reads the archive once a second.
 const HEARD_EVERY: Duration = Duration::from_secs(1);
-/// Nothing more comes to it after so long without a change.
+/// The desk is assumed to have everything after this long without a change.
 const HEARD_ALL: Duration = Duration::from_secs(5);
 
-/// The same once the desk has heard everything, or as it stands when nothing more comes.
+/// The desk's stories once it has caught up, or as they are when they stop changing.
 async fn settled_stories(clients: &Clients, orders: &[OrderStatus]) -> Result<BTreeMap<String, String>, CallError> {
     let (mut fewest, mut heard) = (usize::MAX, Instant::now());
     loop {
@@ -234,7 +234,7 @@ async fn settled_stories(clients: &Clients, orders: &[OrderStatus]) -> Result<BT
     }
 }
 
-/// The replicas' statuses once all have applied the same index, or as they stand after a while.
+/// The replicas' statuses once all have applied the same index, or as they are after a timeout.
 async fn settled_replicas(clients: &Clients) -> Result<Vec<(String, Option<GetClusterStatusResponse>)>, CallError> {
     let mut statuses = clients.replica_statuses().await;
     for _ in 0..100 {

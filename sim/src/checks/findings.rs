@@ -36,7 +36,7 @@ impl Findings {
         self.expect(got == want, || format!("{}: {got:?} instead of {want:?}", what()));
     }
 
-    /// States the scope; an empty one is a violation: a check that saw nothing proves nothing.
+    /// States the scope. An empty scope is a violation, because a check that saw nothing proves nothing.
     #[must_use]
     pub fn over(mut self, count: usize, what: &str) -> Self {
         self.looked_at = format!("{count} {what}");

@@ -11,7 +11,7 @@ pub const CHECK: Check = Check {
     run,
 };
 
-/// Orders below which shares say nothing.
+/// Minimum orders for shares to be meaningful.
 const ENOUGH_ORDERS: usize = 100;
 
 fn run(result: &DemoResult) -> Findings {

@@ -30,7 +30,7 @@ pub fn state_of(status: &OrderStatus) -> &'static str {
     }
 }
 
-/// Orders of which the desk says something else, or nothing.
+/// Orders whose story at the desk is different or missing.
 #[must_use]
 pub fn differences(orders: &[OrderStatus], stories: &BTreeMap<String, String>) -> Vec<String> {
     let differs = |status: &OrderStatus| {

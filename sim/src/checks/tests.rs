@@ -1,4 +1,4 @@
-//! Each check passes on a small run that is right, and fails when just its guarantee is broken.
+//! Each check passes on a small, correct run, and fails when only its own guarantee is broken.
 
 use std::sync::Arc;
 
@@ -42,7 +42,7 @@ fn entry(number: u64, rule: &str, seq: u64, postings: &[(&str, i64)]) -> Journal
     }
 }
 
-/// Ten units of A came at 6 each; an order of three was placed at 100 each and 20 % VAT; two were shipped, one cancelled.
+/// Ten units of A arrived at 6 each. An order of three was placed at 100 each and 20 % VAT. Two were shipped, and one was cancelled.
 fn right() -> DemoResult {
     let price = tax::priced(300, 0, 0, "GB", TaxRegime::Vat, 200_000).unwrap();
     let order = StreamOrder {

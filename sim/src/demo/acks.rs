@@ -1,4 +1,4 @@
-//! Acknowledgements of the network to the simulator: the evidence that is independent of the network's own memory.
+//! The network's acknowledgements to the simulator. This evidence is independent of the network's own records.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -15,7 +15,7 @@ pub struct AcknowledgedOrder {
     pub at_us: u64,
     /// From the intended start to the answer, microseconds.
     pub latency_us: u64,
-    /// Nodes that ship it, by the first answer.
+    /// Nodes that ship the order, according to the first answer.
     pub nodes: usize,
     /// Lines with units of more than one node.
     pub split_lines: usize,
@@ -30,18 +30,18 @@ pub struct AcknowledgedOrder {
 pub struct AcknowledgedSale {
     /// Node.
     pub node: String,
-    /// Place of the event in the stream.
+    /// Index of the event in the stream.
     pub event: usize,
 }
 
 /// A return that was taken.
 #[derive(Clone, Debug)]
 pub struct AcknowledgedReturn {
-    /// Place in the stream's returns.
+    /// Index in the stream's returns.
     pub planned: usize,
     /// Node.
     pub node: String,
-    /// Units: those planned, as far as they had shipped.
+    /// Planned units, limited to the units that had shipped.
     pub quantity: i64,
     /// Put back to stock, or written off.
     pub resale: bool,
@@ -56,11 +56,11 @@ pub struct Acks {
     pub refused_orders: Vec<(String, String)>,
     /// Counter sales by till document.
     pub sales: BTreeMap<String, AcknowledgedSale>,
-    /// Counter sales that the store had no retained stock for, and were ordered instead.
+    /// Counter sales that became orders because the store had no retained stock.
     pub sales_ordered_instead: u64,
     /// Units received, by node and item.
     pub received: BTreeMap<(String, String), i64>,
-    /// Cost of them, minor units.
+    /// Cost of the received units, minor units.
     pub received_cost_minor: i64,
     /// Receipts.
     pub receipts: u64,
@@ -76,14 +76,14 @@ pub struct Acks {
     pub declined_units: BTreeMap<&'static str, i64>,
     /// Declines.
     pub declines: u64,
-    /// Work that a cancellation had overtaken.
+    /// Work that was cancelled before it could be done.
     pub overtaken: u64,
-    /// Work that a node could not do because fewer units were there than it was asked for: so people at the shelf see a
-    /// double promise. The node, and the items of the work.
+    /// Work that a node could not do for lack of units on hand, which is how a double promise shows at the shelf. Holds the node and the work's
+    /// items.
     pub short_on_hand: BTreeSet<(String, Vec<String>)>,
     /// Recorded stock that was corrected, by node and item: units found, units lost.
     pub corrected: BTreeMap<(String, String), (i64, i64)>,
-    /// Units cancelled at customers' wish, as answered: at once, asked of nodes.
+    /// Customers' cancellation requests that were accepted.
     pub cancellations: u64,
     /// Cancellations for which it was too late.
     pub cancelled_too_late: u64,
@@ -93,7 +93,7 @@ pub struct Acks {
     pub returns: Vec<AcknowledgedReturn>,
     /// Returns for which nothing had shipped.
     pub returns_not_shipped: u64,
-    /// Events for the chart: microseconds since the start, and words.
+    /// Events for the chart: microseconds since the start, and a label.
     pub marks: Vec<(u64, String)>,
 }
 
@@ -117,7 +117,7 @@ impl AckBook {
         u64::try_from(self.start.elapsed().as_micros()).unwrap_or(u64::MAX)
     }
 
-    /// The acknowledgements. Never held over an await.
+    /// Locks the acknowledgements. Never hold the guard across an await.
     pub fn lock(&self) -> MutexGuard<'_, Acks> {
         self.acks.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -13,7 +13,7 @@ use super::context::{CallError, Context, Tried};
 use crate::network::{Clients, patiently};
 use crate::streams::StreamReturn;
 
-/// Returns under way at once.
+/// Returns in flight at once.
 const AT_ONCE: usize = 16;
 /// Returned goods that are written off, percent.
 const WRITTEN_OFF_PERCENT: u64 = 15;
@@ -26,7 +26,7 @@ pub fn assumption() -> String {
     )
 }
 
-/// Takes the stream's returns, as far as what they bring back has left.
+/// Takes the stream's returns, as far as their goods have left.
 ///
 /// # Errors
 /// The first call that failed.
@@ -46,7 +46,7 @@ pub async fn take_returns(context: &Context) -> Result<(), CallError> {
     stream::iter(work).buffer_unordered(AT_ONCE).try_collect::<()>().await
 }
 
-/// Where goods were bought: node, units that left there and are not back yet, and whether over a counter.
+/// Origin of bought goods: the node, the units that left and are not back yet, and whether they were sold at a counter.
 struct Bought {
     node: String,
     left: i64,
@@ -74,7 +74,7 @@ async fn bought(context: &Context, back: &StreamReturn) -> Result<Option<Bought>
     }))
 }
 
-/// Takes a return of a line of which some units are back already; gives the units that it brought.
+/// Takes a return for a line of which `taken` units are already back. Returns the units brought back.
 async fn take(context: &Context, planned: usize, taken: i64) -> Result<i64, CallError> {
     let back = &context.stream.returns[planned];
     let bought = bought(context, back).await?.filter(|bought| bought.at_counter || bought.left > taken);
@@ -117,13 +117,13 @@ async fn take(context: &Context, planned: usize, taken: i64) -> Result<i64, Call
     Ok(quantity)
 }
 
-/// Whether every replica counts no unit that waits. Orders need not be read then, of which a long stream has many.
+/// Whether every replica reports no waiting units. This saves reading the many orders of a long stream.
 async fn nothing_waits(clients: &Clients) -> bool {
     let statuses = clients.replica_statuses().await;
     statuses.iter().all(|(_, status)| status.as_ref().is_some_and(|status| status.backordered_units == 0))
 }
 
-/// Cancels what still waits for stock. Gives the number of orders that waited; 0: nothing does.
+/// Cancels the lines that still wait for stock. Returns the number of orders that waited; 0: none.
 ///
 /// # Errors
 /// The first call that failed.

@@ -41,7 +41,7 @@ pub struct Context {
     pub book: AckBook,
     /// Counters.
     pub gauges: Gauges,
-    /// Events of the stream that are done; the faults and deliveries follow it.
+    /// Number of finished stream events. Faults and deliveries are timed by it.
     pub done: watch::Sender<usize>,
     /// People decline work now and then.
     pub declines: bool,
@@ -64,17 +64,17 @@ impl Context {
         stable_hash(&format!("{}/{what}", self.seed))
     }
 
-    /// Nobody works at these nodes from now on.
+    /// Stops work at these nodes.
     pub fn close(&self, nodes: &[String]) {
         self.closed.lock().unwrap_or_else(PoisonError::into_inner).extend(nodes.iter().cloned());
     }
 
-    /// People come back.
+    /// Resumes work at these nodes.
     pub fn open(&self, nodes: &[String]) {
         self.closed.lock().unwrap_or_else(PoisonError::into_inner).retain(|node| !nodes.contains(node));
     }
 
-    /// Whether nobody works there now.
+    /// Whether work at the node is stopped.
     #[must_use]
     pub fn is_closed(&self, node: &str) -> bool {
         self.closed.lock().unwrap_or_else(PoisonError::into_inner).contains(node)

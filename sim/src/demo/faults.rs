@@ -7,9 +7,9 @@ use crate::network::{Network, NetworkError};
 
 use super::context::Context;
 
-/// How long a killed process stays away.
+/// How long a killed process stays down.
 const AWAY: Duration = Duration::from_millis(2_000);
-/// Shares of the stream at which they happen, percent.
+/// Points in the stream at which the faults happen, percent.
 const LEADER_AT: usize = 35;
 const CENTER_AT: usize = 60;
 const FINANCE_AT: usize = 80;
@@ -24,7 +24,7 @@ pub struct FaultReport {
     pub without_leader_us: u64,
     /// Faults by kind, in a storm.
     pub by_kind: std::collections::BTreeMap<&'static str, u64>,
-    /// Faults that could not be done here, and why.
+    /// Faults that could not be injected here, and why.
     pub left_out: Vec<String>,
 }
 
@@ -35,7 +35,7 @@ pub enum Faults {
     None,
     /// Four processes are killed, each once.
     Kills,
-    /// One after the other, of every kind, as long as orders come.
+    /// Faults of every kind, one after another, as long as orders arrive.
     Storm,
 }
 
@@ -48,7 +48,7 @@ pub fn assumption() -> String {
     )
 }
 
-/// Waits for each moment of the stream, and does it.
+/// Injects each fault at its point in the stream.
 ///
 /// # Errors
 /// When a process does not come up again.

@@ -1,5 +1,5 @@
-//! The demo: starts a network, plays a stream of orders while parts of the network are killed, ships everything, takes returns, and gathers
-//! the evidence for the checks and the report.
+//! The demo starts a network, and plays a stream of orders while parts of the network are killed. It then ships everything, takes returns, and
+//! gathers the evidence for the checks and the report.
 //!
 //! ```text
 //!   setup.rs -> place.rs (customers), work.rs (nodes), faults.rs, deliveries   at the same time
@@ -52,7 +52,7 @@ pub enum DemoError {
     /// A call.
     #[error(transparent)]
     Call(#[from] CallError),
-    /// It does not come to rest.
+    /// The network does not come to rest.
     #[error(transparent)]
     Quiet(#[from] QuietError),
     /// A process ended by itself.
@@ -109,7 +109,7 @@ pub struct DemoResult {
     pub assumptions: Vec<String>,
 }
 
-/// Runs a demo; gives the network, still running, and the result.
+/// Runs a demo. Returns the network, still running, and the result.
 ///
 /// # Errors
 /// [`DemoError`].
@@ -183,7 +183,7 @@ pub async fn run(options: DemoOptions) -> Result<(Network, DemoResult), DemoErro
     Ok((network, result))
 }
 
-/// The stream, with work and faults beside it, until everything is at rest.
+/// Plays the stream, with node work and faults alongside, until everything is at rest.
 async fn play(
     context: &Context,
     network: &mut Network,

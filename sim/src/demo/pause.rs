@@ -6,10 +6,10 @@ use std::time::Duration;
 const SHORTEST: Duration = Duration::from_millis(50);
 /// Pause of a long wait.
 const LONGEST: Duration = Duration::from_millis(500);
-/// A pause is at most this part of the wait before it.
+/// A pause is at most the time waited so far, divided by this.
 const PART: u32 = 10;
 
-/// The next pause, after so long a wait.
+/// The next pause, given the time waited so far.
 #[must_use]
 pub fn pause(waited: Duration) -> Duration {
     (waited / PART).clamp(SHORTEST, LONGEST)

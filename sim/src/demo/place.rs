@@ -1,4 +1,4 @@
-//! Customers: orders placed with bounded concurrency, a share of them cancelled; sales at the stores' counters.
+//! Simulated customers. They place orders with bounded concurrency, cancel a share of them, and buy at the stores' counters.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
@@ -17,9 +17,9 @@ use super::context::{CallError, Context, Tried};
 use crate::network::patiently;
 use crate::streams::{Counter, Event, StreamOrder};
 
-/// Orders and sales under way at once, of a short stream and of a long one: the longer it is, the more customers there are.
+/// Orders and sales in flight at once. The number grows with the length of the stream, within this range.
 const AT_ONCE: std::ops::RangeInclusive<usize> = 32..=256;
-/// Events of a stream for each that is under way.
+/// Stream events per concurrent customer.
 const EVENTS_PER_CUSTOMER: usize = 250;
 /// Orders that their customers cancel, per mille.
 const CANCELLED_PER_MILLE: u64 = 20;
@@ -37,14 +37,14 @@ pub fn assumption() -> String {
 pub enum Pace {
     /// As fast as it is answered.
     Full,
-    /// So many events a second.
+    /// This many events a second.
     Rate(f64),
-    /// At the times of the stream, so many times as fast.
+    /// At the stream's own times, sped up by this factor.
     Times(f64),
 }
 
 impl Pace {
-    /// When an event is meant to happen, after the first one; `None`: at once.
+    /// An event's intended delay after the first event; `None`: at once.
     fn after(self, n: usize, time_ms: i64, first_ms: i64) -> Option<Duration> {
         let seconds = match self {
             Self::Full => return None,
@@ -62,10 +62,10 @@ fn time_of(event: &Event) -> i64 {
     }
 }
 
-/// Plays the stream's events in their order, some under way at once.
+/// Plays the stream's events in order, several at once.
 ///
 /// # Errors
-/// The first call that failed for another reason than business.
+/// The first call that failed for a reason other than a business refusal.
 pub async fn play(context: &Context, pace: Pace) -> Result<(), CallError> {
     let start = Instant::now();
     let first_ms = context.stream.events.iter().map(time_of).min().unwrap_or(0);

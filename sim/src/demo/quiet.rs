@@ -12,12 +12,12 @@ use super::context::{CallError, Tried};
 use super::pause::pause;
 use crate::network::{Clients, FINANCE, GROUP, patiently};
 
-/// A network is at rest when it stays the same for so long.
+/// A network is at rest when it stays unchanged for this long.
 const REST: Duration = Duration::from_millis(200);
 /// The longest time without any change before waiting is given up.
 const STALLED_AFTER: Duration = Duration::from_secs(60);
 
-/// Why it does not become quiet.
+/// Why the network does not come to rest.
 #[derive(Debug, thiserror::Error)]
 pub enum QuietError {
     /// A call.
@@ -40,9 +40,9 @@ pub enum QuietError {
 /// Positions of every node and its links.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Positions {
-    /// As the coordinator knows them.
+    /// The nodes, as the coordinator knows them.
     pub nodes: Vec<Node>,
-    /// As they themselves do, in the same order.
+    /// The nodes' own statuses, in the same order.
     pub statuses: Vec<GetNodeStatusResponse>,
 }
 
@@ -61,8 +61,7 @@ impl Positions {
         Ok(Self { nodes, statuses })
     }
 
-    /// Every entry of the coordinator for a node took effect there, as the node says: what the coordinator has noted of it
-    /// may be a little older.
+    /// Whether each node reports that it applied all of the coordinator's entries. The coordinator's own record may lag a little.
     #[must_use]
     pub fn work_delivered(&self) -> bool {
         self.nodes.iter().zip(&self.statuses).all(|(node, status)| applied(status) >= node.work_seq)
@@ -114,7 +113,7 @@ fn applied(status: &GetNodeStatusResponse) -> u64 {
     status.links.iter().find(ours).map_or(0, |link| link.applied_seq)
 }
 
-/// Looks until `reached`, as long as anything moves.
+/// Polls until `reached`, as long as there is progress.
 async fn wait(
     clients: &Clients,
     what: &'static str,
@@ -139,7 +138,7 @@ async fn wait(
     }
 }
 
-/// Waits until nodes have taken in all that the coordinator sent them.
+/// Waits until the nodes have applied everything that the coordinator sent.
 ///
 /// # Errors
 /// [`QuietError`].
@@ -148,7 +147,7 @@ pub async fn work_delivered(clients: &Clients) -> Result<(), QuietError> {
     Ok(())
 }
 
-/// Waits until the coordinator has taken in all that nodes told it.
+/// Waits until the coordinator has applied everything that the nodes sent.
 ///
 /// # Errors
 /// [`QuietError`].
@@ -157,7 +156,7 @@ pub async fn feeds_applied(clients: &Clients, stalled_after: Duration) -> Result
     Ok(())
 }
 
-/// Waits until all work is done: no open task, nothing under way in either direction, seen twice in a row unchanged.
+/// Waits until all work is done: two consecutive polls are equal, with no open task and nothing in flight in either direction.
 ///
 /// # Errors
 /// [`QuietError`].
@@ -189,7 +188,7 @@ pub fn feed_to_finance(incarnation: u32) -> FeedRef {
     }
 }
 
-/// Waits until finance has posted every feed to its head; gives its cursors and the coordinator's head.
+/// Waits until finance has posted every feed to its head. Returns its cursors and the coordinator's head.
 ///
 /// # Errors
 /// [`QuietError`].
@@ -234,7 +233,7 @@ pub async fn posted(clients: &Clients) -> Result<(Vec<FeedCursor>, FeedPosition)
     }
 }
 
-/// The cursor of a participant's feed of its last life: a node that recovered, or a group that was restored, has several.
+/// The cursor of a participant's latest feed. A recovered node or a restored group has several feeds.
 #[must_use]
 pub fn last_life<'a>(cursors: &'a [FeedCursor], participant: &str) -> Option<&'a FeedCursor> {
     let of = |cursor: &&FeedCursor| cursor.feed.as_ref().is_some_and(|feed| feed.participant == participant);

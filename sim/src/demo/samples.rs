@@ -8,14 +8,14 @@ use tokio::sync::watch;
 
 use super::context::Context;
 
-/// Between two samples of a short run.
+/// Sampling interval of a short run.
 const SHORTEST: Duration = Duration::from_millis(250);
-/// Between two samples of a long one: the bar moves with them.
+/// Sampling interval of a long run. The progress bar moves with each sample.
 const LONGEST: Duration = Duration::from_secs(1);
 /// Samples that a chart needs.
 const SAMPLES: u32 = 200;
 
-/// One look at the network.
+/// One sample of the network's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sample {
     /// Since the start of the run, microseconds.
@@ -30,7 +30,7 @@ pub struct Sample {
     pub backordered_units: Option<i64>,
 }
 
-/// A bar on a terminal; nothing where there is none.
+/// A progress bar, hidden if there is no terminal.
 #[must_use]
 pub fn bar(length: usize) -> ProgressBar {
     let bar = ProgressBar::new(length as u64);

@@ -1,4 +1,4 @@
-//! Before the first order: items, nodes, ranges, opening stock, and the rights that follow from it.
+//! Setup before the first order: items, nodes, ranges, opening stock, and the rights that follow from that stock.
 
 use std::time::Duration;
 
@@ -14,11 +14,11 @@ use super::quiet::{self, QuietError};
 use super::stock_plan::Delivery;
 use crate::network::patiently;
 
-/// Items of one call.
+/// Items per call.
 const ITEMS_PER_CALL: usize = 1_000;
-/// Lines of one receipt.
+/// Lines per receipt.
 const LINES_PER_RECEIPT: usize = 200;
-/// Receipts under way at once.
+/// Receipts in flight at once.
 const RECEIPTS_AT_ONCE: usize = 8;
 
 /// Why the set-up failed.
@@ -27,7 +27,7 @@ pub enum SetupError {
     /// A call.
     #[error(transparent)]
     Call(#[from] CallError),
-    /// The network did not take in what it was given.
+    /// The network did not apply the setup data.
     #[error(transparent)]
     Quiet(#[from] QuietError),
 }

@@ -1,8 +1,8 @@
-//! Opening stock and later deliveries, which no file has: sized from the stream so that scarcity is real. Pure.
+//! Opening stock and later deliveries, which the input files lack. They are sized from the stream so that scarcity is real. Pure.
 //!
-//! Each item falls, by a hash of its name and the seed, into one of four classes: most are in good supply; some open short and are
-//! delivered half-way; some open short and are delivered when all orders are in; a few are discontinued, and their shortages remain. Each
-//! item also gets one of five spreads over the warehouses, so that many orders must be split.
+//! A hash of the item's name and the seed puts each item into one of four classes. Most items are in good supply. Some open short and are delivered
+//! half-way. Some open short and are delivered when all orders are in. A few are discontinued, and their shortages remain. Each item also gets one of
+//! five spreads over the warehouses, so that many orders must be split.
 
 use std::collections::BTreeMap;
 
@@ -14,9 +14,9 @@ use crate::streams::{Stream, stable_hash};
 /// Units of an item for a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Delivery {
-    /// Place of the node in the layout.
+    /// Index of the node in the layout.
     pub node: usize,
-    /// Place of the item in the stream.
+    /// Index of the item in the stream.
     pub item: usize,
     /// Base units.
     pub quantity: i64,
@@ -31,7 +31,7 @@ pub struct StockPlan {
     pub opening: Vec<Delivery>,
     /// Delivered when half of the orders are placed.
     pub half_way: Vec<Delivery>,
-    /// Delivered when all are.
+    /// Delivered when all orders are placed.
     pub late: Vec<Delivery>,
     /// Assumptions, for the report.
     pub assumptions: Vec<String>,
@@ -69,7 +69,7 @@ impl Supply {
     }
 }
 
-/// Places in the layout of the two distribution centers and the 3PL.
+/// Layout indexes of the two distribution centers and the 3PL.
 struct Warehouses {
     first: usize,
     second: usize,
@@ -85,7 +85,7 @@ impl Warehouses {
         Self { first, second, third_party: third.unwrap_or(first) }
     }
 
-    /// Where an item is kept, with shares in percent; the first gets what rounding leaves, and later deliveries.
+    /// The warehouses that keep an item, with shares in percent. The first gets the rounding remainder and later deliveries.
     fn spread(&self, assortment: Assortment, draw: u64) -> Vec<(usize, i64)> {
         let [both, first, second, third, _mixed] = assortment.percent();
         match draw % 100 {
@@ -98,8 +98,8 @@ impl Warehouses {
     }
 }
 
-/// How alike the warehouses' assortments are. An order of many lines is split even when few items are missing from the
-/// nearest place; one of a line or two only when assortments differ much.
+/// How alike the warehouses' assortments are. An order of many lines is split even when the nearest warehouse lacks only a few items. An order of one
+/// or two lines is split only when assortments differ a lot.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Assortment {
     Alike,

@@ -42,7 +42,7 @@ enum Kind {
 }
 
 impl Kind {
-    /// Each as often as it stands here.
+    /// Kinds to draw from, each repeated by its weight.
     const DRAWN: [Self; 12] = [
         Self::Kill,
         Self::Pause,
@@ -78,7 +78,7 @@ struct Storm<'a> {
     rounds: u64,
 }
 
-/// Rages until the last event of the stream is done.
+/// Injects faults until the last event of the stream is done.
 ///
 /// # Errors
 /// A process does not come up again, or a node does not recover.
@@ -154,7 +154,7 @@ impl Storm<'_> {
         true
     }
 
-    /// Warehouses: customers don't stand at their counters.
+    /// Picks a warehouse, because no customers wait at its counter.
     fn warehouse(&self) -> Option<(String, Vec<String>)> {
         use stockmesh_proto::common::v1::NodeKind::Store;
         let of = |node: &crate::network::NodeSpec| Some(self.network.process_of_node(&node.node)?.to_owned());
@@ -166,7 +166,7 @@ impl Storm<'_> {
         Some((name, nodes))
     }
 
-    /// The first time a copy is made; the next time it takes the place of the store.
+    /// The first call copies a store; the next call rolls the store back to that copy.
     async fn put_back(&mut self) -> Result<bool, DemoError> {
         let Some((name, nodes)) = self.warehouse() else { return Ok(false) };
         let data = self.network.dir().join("data").join(&name);
@@ -267,7 +267,7 @@ async fn heard_by_finance(context: &Context, node: &str) -> Result<(), CallError
     }
 }
 
-/// Recovers a node whose store was put back, as an operator does. Its people find stock as the records say.
+/// Recovers a node whose store was rolled back, as an operator would. The audit finds stock as recorded.
 async fn recover(context: &Context, node: &str) -> Result<(), CallError> {
     let cluster = context.clients.node(node).tried("a node is missing")?;
     let end = tokio::time::Instant::now() + PATIENCE;

@@ -1,4 +1,4 @@
-//! People at the nodes: they list their tasks, pick, pack and ship them; now and then they ship only part, or decline.
+//! Staff at the nodes list their tasks, then pick, pack and ship them. Occasionally they ship only a part, or decline.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Mutex;
@@ -20,11 +20,11 @@ use tonic::Status;
 use super::context::{CallError, Context, Tried};
 use super::pause::pause;
 
-/// Orders that one node works on at once, of a short stream and of a long one: the longer it is, the more people there are.
+/// Orders that one node works on at once. The number grows with the length of the stream, within this range.
 const AT_ONCE: std::ops::RangeInclusive<usize> = 16..=128;
-/// Events of a stream for each order that is worked on.
+/// Stream events per order in progress.
 const EVENTS_PER_ORDER: usize = 40;
-/// Lines of one shipment.
+/// Maximum lines per shipment.
 const LINES_PER_SHIPMENT: usize = 200;
 /// Tasks that are declined, per mille.
 const DECLINED_PER_MILLE: u64 = 6;
@@ -45,7 +45,7 @@ pub fn assumption() -> String {
 pub struct Worker<'a> {
     context: &'a Context,
     node: &'a str,
-    /// Work that was declined or shipped in part before: each only once.
+    /// Work that was already declined or partly shipped. Each happens only once.
     done_once: Mutex<HashSet<String>>,
 }
 
@@ -59,7 +59,7 @@ impl<'a> Worker<'a> {
     /// Works until told to stop.
     ///
     /// # Errors
-    /// The first call that failed for another reason than business.
+    /// The first call that failed for a reason other than a business refusal.
     pub async fn run(&self, mut stop: watch::Receiver<bool>) -> Result<(), CallError> {
         let mut worked = Instant::now();
         while !*stop.borrow() {
@@ -123,7 +123,8 @@ impl<'a> Worker<'a> {
         Ok(())
     }
 
-    /// A business answer that work may meet: somebody cancelled in between. Anything else ends the run.
+    /// Tolerates the refusals that work may meet: a concurrent cancellation, a node that accepts nothing just now, or too few units on hand. Any
+    /// other error ends the run.
     fn overtaken(&self, status: Status, what: &str, tasks: &[Task]) -> Result<(), CallError> {
         match known_reason(&status) {
             Some(Reason::ExceedsAllocation | Reason::NotPicked | Reason::UnknownAllocation) => {

@@ -31,11 +31,11 @@ pub struct Drive {
     pub clients: Vec<Cluster>,
     /// Orders by number.
     pub orders: Arc<Orders>,
-    /// How long carts keep their units, seconds.
+    /// How long carts reserve their units, seconds.
     pub hold_seconds: u32,
-    /// Nodes, where the network is our own with all that belongs to it.
+    /// The nodes, if the load test started a whole network.
     pub floor: Option<Arc<Floor>>,
-    /// Requests under way at most: later ones wait, and their latency counts on.
+    /// Maximum requests in flight. Later requests wait, and the wait counts as latency.
     pub in_flight: usize,
 }
 
@@ -225,7 +225,7 @@ async fn send(client: &Cluster, orders: &Orders, hold_seconds: u32, ask: Ask) ->
     }
 }
 
-/// How a status ends a request.
+/// Maps a status to a request's outcome.
 #[must_use]
 pub fn ended(status: &Status) -> End {
     let reason = reason_of(status).unwrap_or_else(|| format!("{:?}", status.code()));

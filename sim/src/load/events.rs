@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 use crate::network::Layout;
 use crate::network::config::FINANCE_PROCESS;
 
-/// The longest time for which a process may be away, seconds: people at its node wait a minute for an answer.
+/// Maximum downtime of a process, seconds. Staff at its node wait a minute for an answer.
 const LONGEST_AWAY: f64 = 45.0;
-/// How long a killed leader stays away, unless the event says.
+/// Default downtime of a killed leader.
 const LEADER_AWAY: f64 = 2.0;
-/// A slow node works for a tenth of each such stretch, seconds, and stands still for the rest.
+/// Cycle of a slow node, seconds. The node runs for a tenth of each cycle, and is paused for the rest.
 const SLOW_STRETCH: f64 = 0.5;
 
 /// Action of an event.
@@ -26,11 +26,11 @@ pub enum Do {
     StopNode,
     /// The node's process is started again on its data.
     StartNode,
-    /// A node (or `finance`) stands still for `seconds`: it takes connections, and answers nobody.
+    /// A node (or `finance`) pauses for `seconds`: it accepts connections, but answers nobody.
     Pause,
     /// A node (or `finance`) has a tenth of its speed for `seconds`.
     Slow,
-    /// A carrier collects: says how much work of nodes is still open.
+    /// A carrier collects. Reports how much work is still open at the nodes.
     CutOff,
 }
 
@@ -38,7 +38,7 @@ pub enum Do {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Event {
-    /// Time, seconds of the measured time.
+    /// Seconds into the measured time.
     pub at: f64,
     /// Action.
     #[serde(rename = "do")]
@@ -60,19 +60,19 @@ pub enum Step {
     StartLeader,
     /// Kills a node.
     Stop(String),
-    /// Starts it again.
+    /// Restarts a node.
     Start(String),
-    /// Makes a node or finance stand still.
+    /// Pauses a node or finance.
     Halt(String),
     /// Lets it go on.
     Resume(String),
-    /// Says how much work is open.
+    /// Reports how much work is open.
     CutOff,
-    /// Explains the steps around it.
+    /// A note that explains the steps around it.
     Say(String),
 }
 
-/// Steps by second of the measured time. Processes that are away at the end come back then.
+/// Steps by second of the measured time. Processes that are still down come back at the end.
 #[must_use]
 pub fn steps(events: &[Event], seconds: f64) -> Vec<(f64, Step)> {
     let mut steps = Vec::new();
@@ -124,7 +124,7 @@ fn by_time(events: &[Event]) -> Vec<&Event> {
     events
 }
 
-/// Everything that is wrong with them, in a run of so many seconds.
+/// All problems of the events, for a run of `run_seconds`.
 #[must_use]
 pub fn problems(events: &[Event], run_seconds: f64) -> Vec<String> {
     let mut problems = Vec::new();

@@ -1,8 +1,7 @@
 //! The nodes of a whole network under load: counters, docks, stock corrections, returns desks and shipping. A run ends in a state that can
 //! be checked.
 //!
-//! Requests without an answer are repeated at the end, with the same ids, until they have one. Only then are the right stock and books
-//! known.
+//! Unanswered requests are repeated at the end, with the same ids, until they are answered. Only then are the correct stock and books known.
 //!
 //! Must not know: intended starts, limits, reports.
 
@@ -72,13 +71,13 @@ pub struct Floor {
     /// Context that the people at the nodes share.
     pub context: Context,
     orders: Arc<Orders>,
-    /// They give up when the load's other requests do.
+    /// Clients with the same deadline as the load's other requests.
     hasty: Clients,
     log: Mutex<Log>,
 }
 
 impl Floor {
-    /// Of a network that has its stock.
+    /// Wraps a network that already has its stock.
     #[must_use]
     pub fn new(context: Context, orders: Arc<Orders>, deadline: Duration) -> Self {
         let hasty = context.clients.with_deadline(deadline);
@@ -89,7 +88,7 @@ impl Floor {
         self.log.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// An order was answered, or not.
+    /// Records an order's outcome.
     pub fn ordered(&self, number: u64, end: &End) {
         match end {
             End::Done => self.log().orders.push(number),
@@ -127,7 +126,7 @@ impl Floor {
         }
     }
 
-    /// Any node that has the item, by a draw.
+    /// A random node that has the item.
     fn node_with(&self, key: &StockKey, draw: u64) -> String {
         let Context { layout, stock, .. } = &self.context;
         let item = self.place_of(&key.item);
@@ -199,7 +198,7 @@ impl Floor {
         })
     }
 
-    /// One unit of an order, back where it came from; `None`: nothing of it has left yet.
+    /// Returns one unit of an order to the node that shipped it; `None`: nothing has shipped yet.
     async fn brought_back(&self, number: u64) -> Result<Option<Deed>, Status> {
         let order_id = self.orders.id(number);
         let found = self.hasty.get_order(GetOrderRequest { order_id: order_id.clone() }).await?;
@@ -285,15 +284,15 @@ impl Floor {
         }
     }
 
-    /// Items are in the catalog in the order of their names.
+    /// Index of an item in the catalog, which is sorted by name.
     fn place_of(&self, item: &str) -> usize {
         self.context.stream.items.binary_search_by(|known| known.item.as_str().cmp(item)).unwrap_or(usize::MAX)
     }
 
-    /// People at all nodes, until told to stop.
+    /// Runs the staff of all nodes until told to stop.
     ///
     /// # Errors
-    /// The first call that failed for another reason than business.
+    /// The first call that failed for a reason other than a business refusal.
     pub async fn people(&self, stopped: watch::Receiver<bool>) -> Result<(), CallError> {
         let nodes = &self.context.layout.nodes;
         let workers: Vec<Worker<'_>> = nodes.iter().map(|node| Worker::new(&self.context, &node.node)).collect();
@@ -301,8 +300,7 @@ impl Floor {
         Ok(())
     }
 
-    /// Repeats unanswered requests, gives up carts and waiting units, and lets people and books catch up; then reads
-    /// the state of the network.
+    /// Repeats unanswered requests, releases carts, cancels waiting units, and lets staff and books catch up. Then reads the state of the network.
     ///
     /// # Errors
     /// A call that fails, a network that does not come to rest.
@@ -339,7 +337,7 @@ impl Floor {
         Ok(self.result(evidence))
     }
 
-    /// Result for the demo's checks: acknowledged requests, as a stream that was played.
+    /// The result for the demo's checks, with the acknowledged requests presented as a played stream.
     fn result(&self, evidence: Evidence) -> DemoResult {
         let Log { orders, sales, returns, unanswered: _ } = std::mem::take(&mut *self.log());
         let mut acks = self.context.book.take();

@@ -25,7 +25,7 @@ use crate::report::grouped;
 
 /// How long a service may take to answer.
 const GLANCE: Duration = Duration::from_secs(1);
-/// Reasons that are shown: the most frequent ones.
+/// How many of the most frequent reasons are shown.
 const REASONS: usize = 4;
 
 /// How far the reader of a feed is behind its writer.
@@ -35,7 +35,7 @@ pub struct Lag {
     pub from: String,
     /// Reader: `coordinator`, `finance`, or a node.
     pub to: String,
-    /// Entries that took no effect yet; `None`: one of them does not answer.
+    /// Entries not yet applied; `None`: the writer or the reader does not answer.
     pub entries: Option<u64>,
 }
 
@@ -53,22 +53,22 @@ impl Lag {
     }
 }
 
-/// One look at every feed of a network, and at its nodes.
+/// A snapshot of a network's feeds and nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Look {
     lags: Vec<Lag>,
-    /// Tasks that people at nodes have open, of the nodes that answered.
+    /// Open tasks at the nodes that answered.
     open_tasks: u64,
 }
 
-/// One look at a network, for charts: sums over the feeds that could be seen, in entries.
+/// A sample for charts: lag in entries, summed over the feeds that could be read.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Sample {
     /// Seconds of the measured time.
     pub at: f64,
-    /// Work that nodes have not taken in.
+    /// Work that nodes have not applied.
     pub to_nodes: u64,
-    /// Facts that the coordinator has not taken in.
+    /// Facts that the coordinator has not applied.
     pub to_coordinator: u64,
     /// Facts that finance has not posted.
     pub to_finance: u64,
@@ -94,11 +94,11 @@ impl Sample {
 /// Observations from outside while a run went on.
 #[derive(Clone, Debug, Default)]
 pub struct Seen {
-    /// Events: second of the measured time, and words.
+    /// Events: second of the measured time, and a label.
     pub events: Vec<(f64, String)>,
-    /// Looks at a whole network.
+    /// Samples of a whole network.
     pub samples: Vec<Sample>,
-    /// The furthest that each feed's reader was behind, entries.
+    /// Maximum lag of each feed's reader, entries.
     pub furthest: BTreeMap<String, u64>,
 }
 
@@ -112,7 +112,7 @@ impl Seen {
     }
 }
 
-/// One kind of requests in the last second.
+/// Figures of one kind of request in the last second.
 #[derive(Clone, Debug, PartialEq)]
 struct Rate {
     kind: Kind,
@@ -133,7 +133,7 @@ struct View {
     /// Refusals and failures since the beginning of the measured time, the most frequent first.
     reasons: Vec<(String, u64)>,
     leader: Option<(u64, u64)>,
-    /// Last event: second of the measured time, and words.
+    /// Last event: second of the measured time, and a label.
     happened: Option<(f64, String)>,
     look: Option<Look>,
 }
@@ -144,7 +144,7 @@ impl View {
             .map_or_else(|| "no leader known".to_owned(), |(term, id)| format!("replica {id} leads, term {term}"))
     }
 
-    /// Feeds whose readers are behind, the furthest first; `None`: nothing is known of any.
+    /// Lagging feeds, the furthest behind first; `None`: no lag is known.
     fn behind(&self) -> Option<String> {
         let mut behind: Vec<&Lag> = self.look.as_ref()?.lags.iter().filter(|lag| lag.entries != Some(0)).collect();
         behind.sort_by_key(|lag| Reverse(lag.entries));
@@ -187,7 +187,7 @@ impl View {
         out
     }
 
-    /// The same in one line.
+    /// The view in one line.
     fn line(&self) -> String {
         let mut parts = vec![format!("{}/{} s {}", self.second, self.seconds, self.phase)];
         parts.extend(self.rates.iter().map(|Rate { kind, per_second, p99_ms, .. }| {
@@ -207,15 +207,15 @@ impl View {
     }
 }
 
-/// Looks at a run, shows it, and notes the leader.
+/// Polls a run, displays its progress, and notes the leader.
 pub struct Watch<'a> {
     /// The network.
     pub target: &'a Target,
-    /// Its nodes, where they are ours.
+    /// The nodes, if the load test started them.
     pub floor: Option<&'a Floor>,
     /// Outcomes of the requests so far.
     pub measured: &'a Mutex<Measured>,
-    /// Requests under way.
+    /// Requests in flight.
     pub progress: &'a Progress,
     /// Scenario of the run.
     pub scenario: &'a Scenario,
@@ -224,7 +224,7 @@ pub struct Watch<'a> {
 }
 
 impl Watch<'_> {
-    /// Goes on until it is dropped.
+    /// Runs until dropped.
     pub async fn run(self) {
         let (warm_up, seconds) = (self.scenario.warm_up_seconds, self.scenario.seconds());
         let is_terminal = std::io::stderr().is_terminal();
@@ -297,8 +297,8 @@ impl Watch<'_> {
     }
 }
 
-/// Asks everybody, and nobody for longer than a moment. The coordinator's feed to finance is left out: to ask where
-/// that feed ends takes one of the few streams that finance has for reading it.
+/// Polls every service with a short timeout. Omits the coordinator's feed to finance, because asking for its head takes one of finance's few streams
+/// for that feed.
 async fn look(clients: &Clients) -> Look {
     let statuses = join_all(clients.node_names().map(|node| async move {
         let request = GetNodeStatusRequest { node: node.to_owned() };

@@ -10,7 +10,7 @@ use super::schedule::Ask;
 
 /// Columns of a chart over time, at most.
 const COLUMNS: u64 = 240;
-/// The longest latency that is told apart, microseconds.
+/// The longest latency that histograms distinguish, microseconds.
 const LONGEST_US: u64 = 600_000_000;
 
 /// Kinds of requests, as reports name them.
@@ -18,17 +18,17 @@ const LONGEST_US: u64 = 600_000_000;
 pub enum Kind {
     /// An order placed.
     Place,
-    /// The same once more.
+    /// An order sent again.
     Repeat,
     /// A cancellation.
     Cancel,
     /// An order looked up.
     LookUp,
-    /// A look at availability.
+    /// An availability read.
     Read,
-    /// Units kept for a cart.
+    /// Units reserved for a cart.
     FillCart,
-    /// And kept longer.
+    /// A cart's reservation extended.
     ExtendCart,
     /// An order made of a cart.
     OrderCart,
@@ -103,11 +103,11 @@ impl Kind {
 pub enum End {
     /// Done.
     Done,
-    /// Answered, and refused for a reason of the business.
+    /// Answered with a business refusal.
     Refused(String),
     /// Turned away, or not answered in time, and why.
     Failed(String),
-    /// Answered in a way that can't be: a repeat that had an effect, say.
+    /// An impossible answer, such as a repeat that had an effect.
     Wrong(String),
 }
 
@@ -122,57 +122,57 @@ pub struct Figures {
     pub refused: u64,
     /// Turned away or not answered.
     pub failed: u64,
-    /// Of those done or refused, from the intended start, microseconds.
+    /// Latency of done and refused requests, from the intended start, microseconds.
     pub latency_us: Histogram<u64>,
 }
 
 impl Figures {
-    /// At a quantile from 0 to 1, milliseconds.
+    /// Latency at a quantile from 0 to 1, milliseconds.
     #[must_use]
     pub fn ms(&self, quantile: f64) -> f64 {
         self.latency_us.value_at_quantile(quantile) as f64 / 1e3
     }
 }
 
-/// A stretch of the measured time.
+/// An interval of the measured time.
 #[derive(Clone, Debug)]
 pub struct Column {
     /// Orders intended, of any outcome.
     pub offered: u64,
-    /// Orders answered in it, whenever they were intended.
+    /// Orders answered in the interval, whenever they were intended.
     pub placed: u64,
-    /// Requests of any kind that failed in it.
+    /// Requests of any kind that failed in the interval.
     pub failed: u64,
-    /// Orders intended in it, from the intended start, microseconds.
+    /// Latency of orders intended in the interval, from the intended start, microseconds.
     pub latency_us: Histogram<u64>,
 }
 
 /// Everything that is measured.
 #[derive(Clone, Debug)]
 pub struct Measured {
-    /// Nothing before this counts, microseconds from the beginning.
+    /// Start of the measured time, microseconds from the beginning.
     from_us: u64,
     /// Length of a column, microseconds.
     pub column_us: u64,
     /// By kind.
     pub kinds: BTreeMap<Kind, Figures>,
-    /// Latency of what was answered since [`Self::take_lately`], warm-up included, microseconds.
+    /// Latency of requests answered since [`Self::take_lately`], warm-up included, microseconds.
     lately: BTreeMap<Kind, Histogram<u64>>,
     /// Over time.
     pub columns: Vec<Column>,
-    /// Refusals and failures by what was said.
+    /// Refusals and failures by message.
     pub reasons: BTreeMap<String, u64>,
-    /// Answers that can't be.
+    /// Impossible answers.
     pub wrong: BTreeMap<String, u64>,
-    /// Some of the orders that were acknowledged, by number, warm-up included: to be looked up at the end.
+    /// A sample of acknowledged order numbers, warm-up included, to look up at the end.
     pub acknowledged: Vec<u64>,
-    /// Every how many of them.
+    /// One acknowledged order in this many is kept.
     keep_every: u64,
 }
 
 /// Acknowledged orders that are kept, at most.
 const KEPT: usize = 400;
-/// Reasons that are told apart: what servers say may name ids.
+/// Maximum distinct reasons, because server messages may contain ids.
 const REASONS: usize = 64;
 
 fn count(of: &mut BTreeMap<String, u64>, what: String) {
@@ -181,10 +181,10 @@ fn count(of: &mut BTreeMap<String, u64>, what: String) {
 }
 
 impl Measured {
-    /// From `from_us` on for `length_us`.
+    /// Measures from `from_us` for `length_us`.
     ///
     /// # Errors
-    /// None that happens: bounds of histograms are constants.
+    /// None in practice: the bounds of the histograms are constants.
     pub fn new(from_us: u64, length_us: u64) -> anyhow::Result<Self> {
         // Whole seconds, so that a column is a rate that people know.
         let column_us = (length_us / COLUMNS).max(1).next_multiple_of(1_000_000);
@@ -211,7 +211,7 @@ impl Measured {
         self.columns.get_mut(usize::try_from(column).ok()?)
     }
 
-    /// A request was meant to start, and ended.
+    /// Records a request's intended start and its end.
     pub fn note(&mut self, kind: Kind, intended_us: u64, ended_us: u64, end: End) {
         let is_order = kind == Kind::Place;
         let latency_us = ended_us.saturating_sub(intended_us).max(1);
@@ -250,7 +250,7 @@ impl Measured {
         }
     }
 
-    /// An order was acknowledged. When too many are kept, every other one goes.
+    /// Records an acknowledged order. When too many are kept, every second order is dropped.
     pub fn keep(&mut self, number: u64) {
         if number.is_multiple_of(self.keep_every) {
             self.acknowledged.push(number);
@@ -261,7 +261,7 @@ impl Measured {
         }
     }
 
-    /// Latency by kind of what was answered since the last call.
+    /// Latency by kind of the requests answered since the last call.
     pub fn take_lately(&mut self) -> BTreeMap<Kind, Histogram<u64>> {
         std::mem::take(&mut self.lately)
     }
@@ -273,7 +273,7 @@ impl Measured {
         &self.kinds[&kind]
     }
 
-    /// Requests of all kinds that failed, of a hundred.
+    /// Percentage of all requests that failed.
     #[must_use]
     pub fn failed_percent(&self) -> f64 {
         let sum = |part: fn(&Figures) -> u64| self.kinds.values().map(part).sum::<u64>() as f64;

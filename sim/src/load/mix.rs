@@ -4,13 +4,13 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Other requests for each order, on average.
+/// Other requests per order, on average.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Mix {
-    /// Looks at availability.
+    /// Availability reads.
     pub reads: f64,
-    /// Items of a look.
+    /// Items per availability read.
     pub read_items: u32,
     /// Orders sent again with their ids: must have no effect.
     pub repeats: f64,
@@ -18,7 +18,7 @@ pub struct Mix {
     pub cancels: f64,
     /// Earlier orders looked up.
     pub lookups: f64,
-    /// Carts: units kept for a time, for an order or none. See [`Carts`].
+    /// Carts: units reserved for a time, with or without a later order. See [`Carts`].
     pub carts: f64,
     /// Sales over the counters of stores.
     pub counter_sales: f64,
@@ -26,7 +26,7 @@ pub struct Mix {
     pub receipts: f64,
     /// Corrections of recorded stock at nodes, up and down, as a bulk sync sends them.
     pub corrections: f64,
-    /// Goods of earlier orders that customers bring back, each order once.
+    /// Returns of earlier orders, at most one per order.
     pub returns: f64,
 }
 
@@ -51,11 +51,11 @@ impl Default for Mix {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Carts {
-    /// How long units are kept, seconds.
+    /// How long units are reserved, seconds.
     pub hold_seconds: u32,
-    /// Carts of a hundred whose time begins anew when half of it is over.
+    /// Percentage of carts that are renewed halfway through their time.
     pub extended_percent: f64,
-    /// Carts of a hundred that become orders when four fifths of it are over: orders beyond the phases' rates.
+    /// Percentage of carts that become orders after four fifths of their time. These orders are on top of the phases' rates.
     pub ordered_percent: f64,
 }
 
@@ -88,26 +88,26 @@ impl Mix {
         1.0 + self.weights().iter().sum::<f64>()
     }
 
-    /// The same with the requests that follow from carts.
+    /// Average requests per order, including the requests that follow from carts.
     #[must_use]
     pub fn requests_of_order(&self, carts: &Carts) -> f64 {
         self.drawn() + self.carts * (carts.extended_percent + carts.ordered_percent) / 100.0
     }
 
-    /// Of these, those that change stock or books, on average.
+    /// Average requests per order that change stock or books.
     #[must_use]
     pub fn effects_of_order(&self, carts: &Carts) -> f64 {
         let from_carts = self.carts * carts.ordered_percent / 100.0;
         1.0 + from_carts + self.counter_sales + self.receipts + self.corrections + self.returns
     }
 
-    /// Some of it happens at nodes.
+    /// Whether any request of the mix goes to nodes.
     #[must_use]
     pub fn needs_nodes(&self) -> bool {
         [self.counter_sales, self.receipts, self.corrections, self.returns].iter().any(|rate| *rate > 0.0)
     }
 
-    /// Says everything that is out of its range.
+    /// Reports every value that is out of range.
     pub fn problems(&self, check: &mut impl FnMut(bool, &str)) {
         let rates = self.weights();
         check(rates.iter().all(|rate| (0.0..=10_000.0).contains(rate)), "a rate of mix is not from 0 to 10,000");
@@ -116,7 +116,7 @@ impl Mix {
 }
 
 impl Carts {
-    /// Says everything that is out of its range.
+    /// Reports every value that is out of range.
     pub fn problems(&self, check: &mut impl FnMut(bool, &str)) {
         let Self { hold_seconds, extended_percent, ordered_percent } = self;
         check((1..=3_600).contains(hold_seconds), "carts.hold_seconds is not from 1 to 3,600");

@@ -50,7 +50,7 @@ pub use scenario::Scenario;
 use schedule::Schedule;
 use target::{Target, TargetArgs, WHOLE};
 
-/// How near the search for the knee comes: the lowest rate that breaks a limit is within this factor of the highest that does not.
+/// Precision of the search for the knee. The lowest rate that breaks a limit is within this factor of the highest rate that does not.
 const NEAR: f64 = 1.1;
 
 /// Network to load, and scenario.
@@ -66,16 +66,16 @@ const NEAR: f64 = 1.1;
 
 The orders are real to the network that takes them: load one that is there to be tested.")]
 pub struct LoadArgs {
-    /// A scenario of the program (--list), or a TOML file
+    /// A built-in scenario (--list), or a TOML file
     #[arg(long, value_name = "NAME|FILE", default_value = "steady")]
     scenario: String,
-    /// List the scenarios of the program
+    /// List the built-in scenarios
     #[arg(long)]
     list: bool,
-    /// Print a scenario of the program as TOML, to be changed
+    /// Print a built-in scenario as TOML, for editing
     #[arg(long, value_name = "NAME", conflicts_with = "list")]
     show: Option<String>,
-    /// Load a whole network of our own, with nodes and finance, though the scenario needs none
+    /// Start and load a whole network, with nodes and finance, even if the scenario needs none
     #[arg(long, conflicts_with = "address")]
     whole: bool,
     /// Multiply every rate of the scenario
@@ -84,28 +84,28 @@ pub struct LoadArgs {
     /// Runs of the scenario, one after the other
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=100))]
     repeat: u32,
-    /// Seed of everything that is drawn
+    /// Seed of all random choices
     #[arg(long, value_name = "S", default_value_t = 1)]
     seed: u64,
-    /// Search for the highest even rate of orders that keeps the scenario's limits
+    /// Search for the knee: the highest steady order rate that keeps the scenario's limits
     #[arg(long)]
     find_knee: bool,
     /// Where the search begins, orders a second
     #[arg(long, value_name = "RATE", default_value_t = 100.0, requires = "find_knee")]
     from: f64,
-    /// Where it ends at the latest
+    /// Highest rate that the search tries
     #[arg(long, value_name = "RATE", default_value_t = 10_000.0, requires = "find_knee")]
     to: f64,
     /// How long each rate is held
     #[arg(long, value_name = "SECONDS", default_value_t = 10, requires = "find_knee", value_parser = clap::value_parser!(u32).range(1..=3_600))]
     probe_seconds: u32,
-    /// Show beside the knee what PostgreSQL did on this machine: the figures of `tests/pgbench.py --json FILE`
+    /// Compare the knee with PostgreSQL on this machine: the figures of `tests/pgbench.py --json FILE`
     #[arg(long, value_name = "FILE", requires = "find_knee")]
     beside: Option<PathBuf>,
     /// Clients, each with its own connections
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u32).range(1..=256))]
     connections: u32,
-    /// Requests under way at most; those beyond wait, and their latency counts on
+    /// Maximum requests in flight; further requests wait, and the wait counts as latency
     #[arg(long, value_name = "N", default_value_t = 4_096, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     in_flight: u32,
     /// How long a request is tried, over all replicas
@@ -122,7 +122,7 @@ pub struct LoadArgs {
 }
 
 impl LoadArgs {
-    /// Answers requests that need no network; `false`: there is something to load.
+    /// Handles the options that need no network. Returns `false` if a load test must run.
     ///
     /// # Errors
     /// An unknown name.
@@ -144,7 +144,7 @@ impl LoadArgs {
 /// Loads a network, and reports.
 ///
 /// # Errors
-/// A scenario that is none, a network that does not answer, a file that can't be written.
+/// An invalid scenario, a network that does not answer, a file that can't be written.
 pub async fn run(args: &LoadArgs) -> anyhow::Result<Report> {
     anyhow::ensure!(args.scale > 0.0 && args.scale.is_finite(), "--scale must be above 0");
     anyhow::ensure!(
@@ -199,13 +199,13 @@ pub async fn run(args: &LoadArgs) -> anyhow::Result<Report> {
 
 struct Loader<'a> {
     args: &'a LoadArgs,
-    /// Network that runs already; a whole network is started for each run.
+    /// A running network. A whole network is instead started for each run.
     target: Option<Arc<Target>>,
     runs: u64,
 }
 
 impl Loader<'_> {
-    /// Doubles the rate until a limit breaks, then halves the distance.
+    /// Doubles the rate until a limit breaks, then bisects.
     async fn search(&mut self, scenario: &Scenario) -> anyhow::Result<Vec<Probe>> {
         let seconds = scenario.seconds();
         let (mut kept, mut broken): (Option<f64>, Option<f64>) = (None, None);
@@ -237,7 +237,7 @@ impl Loader<'_> {
         Ok(probes)
     }
 
-    /// One run of a scenario, and the checks behind it.
+    /// Runs a scenario once, then the checks.
     async fn once(&mut self, scenario: &Scenario) -> anyhow::Result<Run> {
         self.runs += 1;
         let (args, seed) = (self.args, self.args.seed.wrapping_add(self.runs));
@@ -307,7 +307,7 @@ impl Loader<'_> {
     }
 }
 
-/// Loads a whole network while people work in it and its events happen; then everything is brought to its end and read back.
+/// Loads a whole network while its staff work and the scenario's events happen. Then finishes all work, and reads the state back.
 async fn at_work(
     network: &mut Network,
     floor: &Floor,
@@ -339,7 +339,7 @@ async fn at_work(
     Ok(result)
 }
 
-/// With no cart left, no unit may be kept for one.
+/// Checks that no unit is reserved once no cart is left.
 fn kept_for_nobody(result: &DemoResult) -> Option<String> {
     let held: i64 = result.evidence.cells.iter().map(|cell| cell.held).sum();
     (held != 0).then(|| format!("{held} units are kept for carts that there are not"))
@@ -355,7 +355,7 @@ async fn wrong_at_the_end(target: &Target, orders: &Orders, measured: &Measured)
     Ok(broken)
 }
 
-/// A run that is dropped sends no more.
+/// Stops the sending when a run is dropped.
 struct StopOnDrop(Arc<Progress>);
 
 impl Drop for StopOnDrop {

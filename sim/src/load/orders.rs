@@ -15,36 +15,36 @@ use super::scenario::OrderShape;
 use super::schedule::CARTS_FROM;
 use crate::streams::places::{self, Destination};
 
-/// Price of so many units of whatever it is.
+/// Price of `quantity` units of any item.
 #[must_use]
 pub fn price(quantity: i64) -> LinePrice {
     LinePrice { sales_minor: 1_000 * quantity, ..LinePrice::default() }
 }
 
-/// Draws orders, and items to look at.
+/// Draws orders, and items for availability reads.
 pub struct Orders {
     shape: OrderShape,
     items: Vec<String>,
     popularity: Zipf<f64>,
-    /// Of order ids: runs must not repeat each other's.
+    /// Prefix of the order ids, unique to the run.
     prefix: String,
     seed: u64,
-    /// Customers live in cities of their country; else no more is known than the country.
+    /// Customers are located in cities; otherwise only their country is known.
     in_cities: bool,
 }
 
 impl Orders {
-    /// Of these items, the most popular first.
+    /// Draws from `items`, listed most popular first.
     ///
     /// # Errors
-    /// No items, or an exponent that is none.
+    /// No items, or an invalid exponent.
     pub fn new(shape: &OrderShape, items: Vec<String>, prefix: String, seed: u64) -> anyhow::Result<Self> {
         anyhow::ensure!(!items.is_empty(), "the catalog has no items: create some, and give nodes stock");
         let popularity = Zipf::new(items.len() as f64, shape.zipf)?;
         Ok(Self { shape: shape.clone(), items, popularity, prefix, seed, in_cities: false })
     }
 
-    /// The same from customers in cities, as far as those of the country are known: which node is near then counts.
+    /// Locates customers in cities, if the country's cities are known, so that the distance to nodes matters.
     #[must_use]
     pub fn with_cities(self) -> Self {
         Self { in_cities: true, ..self }
@@ -87,7 +87,7 @@ impl Orders {
         Reservation { reservation_id: self.cart_id(number), channel, ship_to, lines, ..Default::default() }
     }
 
-    /// One item, by popularity, and a draw for whatever else there is to choose.
+    /// One item, by popularity, and a random number for any other choice.
     #[must_use]
     pub fn item(&self, number: u64) -> (StockKey, u64) {
         let mut random = self.random(number, 3);
@@ -141,7 +141,7 @@ impl Orders {
         }
     }
 
-    /// Items of a look at availability, each once.
+    /// Distinct items for an availability read.
     #[must_use]
     pub fn looked_at(&self, number: u64, count: u32) -> Vec<StockKey> {
         let mut random = self.random(number, 2);

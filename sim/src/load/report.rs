@@ -23,11 +23,11 @@ use crate::report::{grouped, json as report_json, summary};
 pub struct Run {
     /// Outcomes of its requests.
     pub measured: Measured,
-    /// Observations from outside meanwhile: events, and how far nodes and books were behind.
+    /// Observations during the run: events, and the lag of nodes and books.
     pub seen: Seen,
-    /// On the scenario's limits.
+    /// Verdicts on the scenario's limits.
     pub verdicts: Vec<Verdict>,
-    /// Faults at the end: orders that were acknowledged and are not there, replicas that differ.
+    /// Faults found at the end: acknowledged orders that are missing, replicas that differ.
     pub broken: Vec<String>,
     /// Verdicts of the demo's checks on a whole network; empty where only a group was loaded.
     pub checks: Vec<checks::Verdict>,
@@ -40,7 +40,7 @@ impl Run {
         self.wrong().is_empty()
     }
 
-    /// Everything that is wrong, in a line each; limits apart.
+    /// Every problem except broken limits, one line each.
     fn wrong(&self) -> Vec<String> {
         let failed = self.checks.iter().filter(|verdict| !verdict.findings.passed()).map(|verdict| {
             let first = verdict.findings.violations.first().map_or("", String::as_str);
@@ -69,7 +69,7 @@ pub struct Probe {
 pub struct Beside {
     /// Its version.
     pub postgresql: String,
-    /// Orders a second, at the number of clients that gave most.
+    /// Orders a second, at the best number of clients.
     pub best: f64,
 }
 
@@ -77,7 +77,7 @@ impl Beside {
     /// Reads the figures of a file.
     ///
     /// # Errors
-    /// A file that can't be read, or has others.
+    /// A file that can't be read, or has other content.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
         let text = std::fs::read_to_string(path).with_context(|| format!("{} can't be read", path.display()))?;
         let read: Self = serde_json::from_str(&text)
@@ -86,7 +86,7 @@ impl Beside {
         Ok(read)
     }
 
-    /// In words, beside a rate of ours.
+    /// A sentence that compares these figures with our rate.
     fn said(&self, knee: f64) -> String {
         let Self { postgresql, best } = self;
         format!(
@@ -110,7 +110,7 @@ pub struct Report {
     pub runs: Vec<Run>,
     /// Steps of the search for the knee, by rate.
     pub probes: Vec<Probe>,
-    /// Figures that the knee is shown beside.
+    /// PostgreSQL's figures, to compare with the knee.
     pub beside: Option<Beside>,
 }
 
@@ -119,7 +119,7 @@ fn rate_of(measured: &Measured, seconds: f64, kind: Kind) -> (f64, f64) {
     (figures.offered as f64 / seconds, figures.done as f64 / seconds)
 }
 
-/// How far the nodes of a whole network, and its books, were behind.
+/// Shows the lag of a whole network's nodes and books.
 fn behind(seen: &Seen, marks: &[Mark]) -> Markup {
     let line = |part: fn(&Sample) -> u64| {
         seen.samples.iter().map(|sample| (sample.at, part(sample) as f64)).collect::<Vec<_>>()
@@ -143,7 +143,7 @@ fn behind(seen: &Seen, marks: &[Mark]) -> Markup {
 }
 
 impl Report {
-    /// Every run passed; of a search for the knee, some rate did.
+    /// Whether every run passed or, in a search for the knee, some rate did.
     #[must_use]
     pub fn passed(&self) -> bool {
         self.runs.iter().all(Run::passed)
@@ -294,7 +294,7 @@ impl Report {
         })
     }
 
-    /// One page that needs nothing from elsewhere.
+    /// One self-contained page.
     #[must_use]
     pub fn page(&self) -> String {
         let Hardware { processor, processors, memory_gib, kernel, build } = &self.hardware;

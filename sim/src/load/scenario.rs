@@ -30,7 +30,7 @@ const BUILT_IN: [(&str, &str); 13] = [
 const MAX_RATE: f64 = 100_000.0;
 /// The longest scenario, seconds.
 const MAX_SECONDS: f64 = 24.0 * 3_600.0;
-/// Requests with an effect on the stock or books of a whole network, at most: at the end all of them are read back and checked.
+/// Maximum requests that change the stock or books of a whole network, because all of them are read back and checked at the end.
 const MAX_EFFECTS: f64 = 200_000.0;
 
 /// A load test.
@@ -47,21 +47,21 @@ pub struct Scenario {
     pub warm_up_seconds: f64,
     /// Shape of orders.
     pub orders: OrderShape,
-    /// Other requests for each order, on average.
+    /// Other requests per order, on average.
     #[serde(default)]
     pub mix: Mix,
     /// Carts that are extended or ordered.
     #[serde(default)]
     pub carts: Carts,
-    /// A whole network of our own, with nodes, people at work in them, and finance; without it a coordinator group is loaded.
+    /// Starts a whole network, with nodes, their staff, and finance. Without it, only a coordinator group is loaded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub network: Option<WholeNetwork>,
-    /// One after the other.
+    /// Phases, in sequence.
     pub phases: Vec<Phase>,
-    /// Events meanwhile.
+    /// Events during the phases.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub events: Vec<Event>,
-    /// Limits that must hold, or the exit status says so.
+    /// Limits that must hold. A broken limit sets the exit status.
     #[serde(default)]
     pub limits: Limits,
 }
@@ -77,7 +77,7 @@ pub struct OrderShape {
     /// Exponent of Zipf's law by which items are chosen; 0: all alike.
     #[serde(default)]
     pub zipf: f64,
-    /// Orders of a hundred whose first line is for the most popular item.
+    /// Percentage of orders whose first line is for the most popular item.
     #[serde(default)]
     pub hot_percent: f64,
     /// Country that they are sent to, ISO 3166-1 alpha-2.
@@ -101,7 +101,7 @@ fn channel() -> String {
     "web".to_owned()
 }
 
-/// A whole network, as a scenario finds it.
+/// The initial state of a whole network.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct WholeNetwork {
@@ -119,7 +119,7 @@ impl Default for WholeNetwork {
     }
 }
 
-/// A stretch of time.
+/// A phase of a scenario.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Phase {
@@ -129,10 +129,10 @@ pub struct Phase {
     pub seconds: f64,
     /// Orders a second at its beginning.
     pub rate: f64,
-    /// And at its end; the same when it is left out.
+    /// Orders a second at its end; defaults to `rate`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rate_to: Option<f64>,
-    /// Other requests for each order of this phase, in place of the scenario's.
+    /// Other requests per order in this phase, replacing the scenario's mix.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub mix: Option<Mix>,
 }
@@ -141,7 +141,7 @@ pub struct Phase {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Limits {
-    /// Orders: half are answered within so many milliseconds of their intended start.
+    /// Median latency of orders from their intended start, milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub p50_ms: Option<f64>,
     /// 99 of 100.
@@ -150,25 +150,25 @@ pub struct Limits {
     /// 999 of 1,000.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub p999_ms: Option<f64>,
-    /// Looks at availability: 99 of 100.
+    /// 99th percentile latency of availability reads.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub read_p99_ms: Option<f64>,
-    /// Sales over counters: 99 of 100.
+    /// 99th percentile latency of counter sales.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub counter_p99_ms: Option<f64>,
-    /// Requests of a hundred that may end without an answer, or turned away.
+    /// Maximum percentage of requests that go unanswered or are turned away.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failed_percent: Option<f64>,
-    /// Orders of a hundred intended that are placed before the end, at least.
+    /// Minimum percentage of intended orders that are placed before the end.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub achieved_percent: Option<f64>,
 }
 
 impl Scenario {
-    /// By the name of one that comes with the program, or from a file.
+    /// Loads a built-in scenario by name, or a file.
     ///
     /// # Errors
-    /// No such name and no such file, TOML that says something else, values out of their range: all of them.
+    /// No such name or file, invalid TOML, or values out of range (all are listed).
     pub fn named(name: &str) -> anyhow::Result<Self> {
         let text = match BUILT_IN.iter().find(|(built_in, _)| *built_in == name) {
             Some((_, text)) => (*text).to_owned(),
@@ -184,23 +184,23 @@ impl Scenario {
         toml::from_str::<Self>(text)?.checked()
     }
 
-    /// The same, if it can be run.
+    /// Returns the scenario if it can be run.
     ///
     /// # Errors
-    /// Values out of their range: all of them.
+    /// Values out of range; all are listed.
     pub fn checked(self) -> anyhow::Result<Self> {
         let problems = self.problems();
         anyhow::ensure!(problems.is_empty(), "{}", problems.join("; "));
         Ok(self)
     }
 
-    /// The texts of those that come with the program.
+    /// The texts of the built-in scenarios.
     #[must_use]
     pub fn built_in() -> &'static [(&'static str, &'static str)] {
         &BUILT_IN
     }
 
-    /// Everything that is out of its range.
+    /// Describes every value that is out of range.
     fn problems(&self) -> Vec<String> {
         let mut problems = Vec::new();
         let mut check = |holds: bool, what: &str| {
@@ -276,7 +276,7 @@ impl Scenario {
         std::iter::once(&self.mix).chain(self.phases.iter().filter_map(|phase| phase.mix.as_ref()))
     }
 
-    /// Other requests for each order of a phase.
+    /// The request mix of a phase.
     #[must_use]
     pub fn mix_of<'a>(&'a self, phase: &'a Phase) -> &'a Mix {
         phase.mix.as_ref().unwrap_or(&self.mix)
@@ -286,7 +286,7 @@ impl Scenario {
         self.mix_of(phase).effects_of_order(&self.carts)
     }
 
-    /// The same with every rate multiplied.
+    /// The scenario with every rate multiplied.
     #[must_use]
     pub fn scaled(mut self, by: f64) -> Self {
         for phase in &mut self.phases {
@@ -296,7 +296,7 @@ impl Scenario {
         self
     }
 
-    /// The same at one even rate, with nothing going wrong.
+    /// The scenario at one steady rate, without faults.
     #[must_use]
     pub fn at_rate(&self, rate: f64, seconds: f64) -> Self {
         let phase = Phase { name: format!("{rate:.0} orders/s"), seconds, rate, rate_to: None, mix: None };

@@ -1,4 +1,4 @@
-//! Intended start of each request, fixed before the first is sent. So no slow answer hides the delay of later requests.
+//! The intended start of each request, fixed before the first is sent, so that a slow answer can't hide the delay of later requests.
 //!
 //! Arrivals are a Poisson process whose rate changes linearly within a phase, drawn by inverting its integral. Pure: one seed, one
 //! schedule.
@@ -14,30 +14,30 @@ use rand::{RngExt, SeedableRng};
 use super::mix::{Carts, Mix};
 use super::scenario::Scenario;
 
-/// Orders are asked about when they are at least so old, microseconds: their answer should have come.
+/// Minimum age of an order before requests refer to it, microseconds. Its answer should have come by then.
 const SETTLED_US: u64 = 3_000_000;
 
-/// Orders that carts become are numbered from here on.
+/// First number of the orders made from carts.
 pub const CARTS_FROM: u64 = 1 << 48;
 
 /// A request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Ask {
-    /// The order with this number.
+    /// Place the order with this number.
     Place(u64),
-    /// The same order once more.
+    /// Send the same order again.
     Repeat(u64),
-    /// To cancel its units that have not shipped.
+    /// Cancel the order's unshipped units.
     Cancel(u64),
-    /// The order's state.
+    /// Look up the order's state.
     LookUp(u64),
-    /// Availability of so many items; the first number picks them.
+    /// Read availability. The first number picks the items, and the second is their count.
     Read(u64, u32),
-    /// To keep the units of the order with this number.
+    /// Reserve the units of the order with this number.
     FillCart(u64),
-    /// To keep it longer.
+    /// Extend that reservation.
     ExtendCart(u64),
-    /// The order, made of the units that were kept for it.
+    /// Place the order from its reservation.
     OrderCart(u64),
     /// A sale over a counter; the number picks node and items.
     Sell(u64),
@@ -45,7 +45,7 @@ pub enum Ask {
     Receive(u64),
     /// A correction of recorded stock, likewise.
     Correct(u64),
-    /// To take back something of the order with this number.
+    /// Return goods of the order with this number.
     Return(u64),
 }
 
@@ -68,12 +68,12 @@ struct Stretch {
 }
 
 impl Stretch {
-    /// Requests expected in it.
+    /// Requests expected in the stretch.
     fn expected(self) -> f64 {
         (self.from + self.to) / 2.0 * self.seconds
     }
 
-    /// When so many of them are expected to have come: the inverse of the rate's integral.
+    /// The time by which `count` requests are expected: the inverse of the rate's integral.
     fn time_of(self, count: f64) -> f64 {
         let slope = (self.to - self.from) / self.seconds;
         let within = if slope.abs() < 1e-9 {
@@ -92,16 +92,16 @@ pub struct Schedule {
     random: StdRng,
     carts: Carts,
     stretches: Vec<Stretch>,
-    /// Of each stretch.
+    /// The mix of each stretch.
     mixes: Vec<Mix>,
     /// The stretch that is drawn from, and requests expected in it up to the last arrival.
     at: (usize, f64),
     orders: u64,
-    /// Of all that has numbers of its own: looks, carts, sales, deliveries, corrections.
+    /// Counter of the requests with their own numbers: reads, carts, sales, deliveries, corrections.
     others: u64,
-    /// When each of the last orders was meant to start: as many as may be asked about.
+    /// Intended starts of the recent orders that requests may refer to.
     recent: VecDeque<(u64, u64)>,
-    /// The same of orders of which nothing came back yet, where customers bring goods back.
+    /// Intended starts of the orders without a return yet. Set only if the scenario has returns.
     returnable: Option<VecDeque<(u64, u64)>>,
     /// Requests that follow from carts, the next first.
     later: BinaryHeap<Reverse<(u64, Ask)>>,
@@ -109,9 +109,9 @@ pub struct Schedule {
     upcoming_us: Option<u64>,
 }
 
-/// Orders that may be asked about.
+/// Maximum recent orders that requests may refer to.
 const RECENT: usize = 4_096;
-/// Orders of which something may come back; of more, the oldest are forgotten.
+/// Maximum returnable orders. Beyond it the oldest are forgotten.
 const RETURNABLE: usize = 65_536;
 
 fn remember(list: &mut VecDeque<(u64, u64)>, most: usize, order: (u64, u64)) {
@@ -122,7 +122,7 @@ fn remember(list: &mut VecDeque<(u64, u64)>, most: usize, order: (u64, u64)) {
 }
 
 impl Schedule {
-    /// Of a scenario and a seed.
+    /// The schedule of a scenario and a seed.
     #[must_use]
     pub fn new(scenario: &Scenario, seed: u64) -> Self {
         let mut begins = 0.0;
@@ -178,7 +178,7 @@ impl Schedule {
         (settled > 0).then(|| self.recent[self.random.random_range(0..settled)].0)
     }
 
-    /// The oldest order that should have reached its customer, if anything came back of it yet; each is given once.
+    /// The oldest order that should have reached its customer and has no return yet. Each order is chosen once.
     fn returned(&mut self, at_us: u64) -> Option<u64> {
         let returnable = self.returnable.as_mut()?;
         returnable.pop_front_if(|(_, placed_us)| *placed_us + SETTLED_US <= at_us).map(|(order, _)| order)

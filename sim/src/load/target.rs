@@ -1,4 +1,4 @@
-//! The network under load: a running one, or a coordinator group that this program starts.
+//! The network under load: a running network, or a coordinator group that this program starts.
 //!
 //! Must not know: requests and their times.
 
@@ -19,22 +19,22 @@ use stockmesh_service::{Cluster, Dialer, Security, TlsFiles};
 use crate::bench::Group;
 use crate::network::Network;
 
-/// Nodes of a group of our own.
+/// Nodes of a group that this program starts.
 const NODES: u32 = 20;
-/// Items of a group of our own, unless it is said.
+/// Default number of items of such a group.
 const ITEMS: u32 = 1_000;
 /// Items of the catalog that orders are for, at most.
 const MAX_ITEMS: usize = 100_000;
-/// How long replicas may take to hold the same at the end.
+/// How long replicas may take to converge at the end.
 const REST: Duration = Duration::from_secs(30);
 
-/// Description of a whole network of our own.
+/// Description of a whole network that this program starts.
 pub const WHOLE: &str = "a whole network of our own on this machine, over mTLS: three replicas, two distribution centers, three stores, a 3PL with people at work, and finance";
 
 /// Network to load.
 #[derive(clap::Args, Clone, Debug)]
 pub struct TargetArgs {
-    /// Replicas of a running coordinator group, host:port [default: three replicas of our own on this machine]
+    /// Replicas of a running coordinator group, host:port [default: start three replicas on this machine]
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
     pub address: Vec<String>,
     /// No TLS: loopback only, and nobody is authenticated
@@ -42,10 +42,10 @@ pub struct TargetArgs {
     insecure_dev: bool,
     #[command(flatten)]
     tls: TlsFiles,
-    /// Items of a network of our own [default: 1000, or the number of the scenario's network]
+    /// Items of a network that this command starts [default: 1000, or the number of the scenario's network]
     #[arg(long, value_name = "N", conflicts_with = "address", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub items: Option<u32>,
-    /// Folder of the processes of our own, on the disk to be measured [default: a temporary one]
+    /// Folder of the started processes, on the disk to be measured [default: a temporary one]
     #[arg(long, value_name = "DIR", conflicts_with = "address")]
     pub dir: Option<PathBuf>,
 }
@@ -59,12 +59,12 @@ pub struct Target {
     pub items: Vec<String>,
     /// Description, for reports.
     pub what: String,
-    /// Ours; dropping it ends it.
+    /// The group that this program started. Dropping it stops the replicas.
     _group: Option<Group>,
 }
 
 impl Target {
-    /// Starts a group, or looks at the one that runs.
+    /// Starts a group, or connects to a running group.
     ///
     /// # Errors
     /// Nobody answers, certificates that can't be read, a process that does not start.
@@ -86,7 +86,7 @@ impl Target {
         Ok(target)
     }
 
-    /// A whole network of our own.
+    /// Targets a whole network that this program started.
     #[must_use]
     pub fn of(network: &Network, items: Vec<String>) -> Self {
         let clients = network.clients();
@@ -119,7 +119,7 @@ impl Target {
         }
     }
 
-    /// Status of each replica; one that does not answer in time is left out.
+    /// Status of each replica that answers in time.
     pub async fn statuses(&self) -> Vec<GetClusterStatusResponse> {
         let ask = |address: String| async move {
             let mut client = ClusterServiceClient::new(self.dialer.channel(&address).ok()?);
@@ -129,8 +129,7 @@ impl Target {
         futures::future::join_all(self.addresses.iter().cloned().map(ask)).await.into_iter().flatten().collect()
     }
 
-    /// Replicas that have applied the same log hold the same state. `Err` with the difference, or when they do not come
-    /// to rest.
+    /// Checks that replicas with the same applied log have the same state. Returns `Err` if they differ or do not come to rest.
     pub async fn agrees(&self) -> Result<(), String> {
         let end = tokio::time::Instant::now() + REST;
         loop {
@@ -158,7 +157,7 @@ impl Target {
         }
     }
 
-    /// Of these orders, those that nobody knows.
+    /// The orders among `ids` that the network does not know.
     ///
     /// # Errors
     /// A call that fails for another reason.

@@ -1,5 +1,5 @@
-//! A whole network of our own to load: three replicas, six nodes, finance, all in real processes with mTLS; its stock;
-//! and the effects of a scenario's events.
+//! Starts and stocks a whole network to load, and applies a scenario's events to it. The network has three replicas, six nodes and finance, all in
+//! real processes with mTLS.
 //!
 //! Must not know: requests of customers, and their outcomes.
 
@@ -25,7 +25,7 @@ use crate::network::{Layout, Network, NetworkError, NetworkOptions, NodeSpec};
 use crate::streams::items::StreamItem;
 use crate::streams::{LeftOut, Stream};
 
-/// How long a node may take to say what is open.
+/// How long a node may take to report its open work.
 const GLANCE: Duration = Duration::from_millis(500);
 
 /// Names of the items of a network.
@@ -42,10 +42,10 @@ fn layout(shape: &WholeNetwork) -> Layout {
     layout
 }
 
-/// Every so many items, one is kept by 3PLs and not by distribution centers: else nothing would be left for them, who cost more.
+/// One item in this many is kept by 3PLs and not by distribution centers. Otherwise the 3PLs, which cost more, would get no work.
 const KEPT_BY_3PLS: usize = 4;
 
-/// Warehouses share the items, stores have all of them, and a tenth of the units.
+/// Warehouses split the items between them. Stores have every item, with a tenth of the units.
 fn stock(shape: &WholeNetwork, layout: &Layout) -> StockPlan {
     let units = i64::from(shape.units);
     let items = 0..usize::try_from(shape.items).unwrap_or(0);
@@ -121,7 +121,7 @@ pub async fn start(
     Ok((network, context))
 }
 
-/// Does a scenario's steps to a network, each at its second after `from`, and reports them.
+/// Applies a scenario's steps to a network, each at its second after `from`, and reports them.
 ///
 /// # Errors
 /// A process does not come up again.
@@ -167,7 +167,7 @@ pub async fn happen(
     Ok(())
 }
 
-/// Of a node, or finance: events name nothing else.
+/// The process of a node or of finance. Events name nothing else.
 fn process(network: &Network, node: &str) -> String {
     network.process_of_node(node).unwrap_or(FINANCE_PROCESS).to_owned()
 }
@@ -176,7 +176,7 @@ fn signal(network: &mut Network, process: &str, signal: Signal) -> Result<(), Ne
     Ok(network.process(process)?.signal(signal)?)
 }
 
-/// Work that a carrier does not get.
+/// Describes the work that misses the carrier's cut-off.
 async fn cut_off(context: &Context) -> String {
     let clients = context.clients.with_deadline(GLANCE);
     let open = context.layout.nodes.iter().map(|node| {

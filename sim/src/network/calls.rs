@@ -40,7 +40,7 @@ coordinator_calls! {
     cancel_order orders CancelOrderRequest CancelOrderResponse,
     /// A page of carts.
     list_reservations reservations ListReservationsRequest ListReservationsResponse,
-    /// Gives a cart up.
+    /// Releases a cart's reservation.
     release_reservation reservations ReleaseReservationRequest ReleaseReservationResponse,
     /// Creates items.
     create_items catalog CreateItemsRequest CreateItemsResponse,
@@ -92,7 +92,7 @@ node_calls! {
     receive_return ReceiveReturnRequest ReceiveReturnResponse,
     /// Corrects recorded stock.
     adjust_stock AdjustStockRequest AdjustStockResponse,
-    /// Decides on them.
+    /// Decides the disposition of returned goods.
     inspect_return InspectReturnRequest InspectReturnResponse,
     /// A page of stock.
     list_stock ListStockRequest ListStockResponse,
@@ -156,7 +156,7 @@ impl Clients {
         all_pages!(self, list_orders, request, orders)
     }
 
-    /// Every cart that keeps units.
+    /// Every open reservation.
     ///
     /// # Errors
     /// As [`Self::list_reservations`].
@@ -184,7 +184,7 @@ impl Clients {
         all_pages!(self, list_nodes, request, nodes)
     }
 
-    /// All work of a node, or what is open.
+    /// All tasks of a node, or only the open tasks.
     ///
     /// # Errors
     /// As [`Self::list_tasks`].
@@ -221,7 +221,7 @@ impl Clients {
         all_pages!(self, list_suspense, request, items)
     }
 
-    /// Every journal entry, handed to `each` in the order of their numbers: a long journal is never held whole.
+    /// Passes every journal entry to `each`, in number order, so that a long journal is never held in memory whole.
     ///
     /// # Errors
     /// As [`Self::list_journal_entries`].
@@ -237,7 +237,7 @@ impl Clients {
         }
     }
 
-    /// The books in beancount's format, or another, whole.
+    /// Exports the whole books, in beancount's format or another.
     ///
     /// # Errors
     /// Finance's refusal.

@@ -1,4 +1,4 @@
-//! Certificates of a network's processes and of the simulator itself, from a development CA of its own.
+//! Certificates of a network's processes and of the simulator, issued by the network's own development CA.
 
 use std::path::Path;
 
@@ -17,7 +17,7 @@ fn principal(kind: PrincipalKind, id: &str) -> Principal {
     Principal { kind, id: id.to_owned() }
 }
 
-/// Makes the CA and a certificate for each process, named like it; those that are there stay.
+/// Creates the CA and a certificate named after each process. Existing certificates are kept.
 ///
 /// # Errors
 /// See [`CertsError`].

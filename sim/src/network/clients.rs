@@ -28,7 +28,7 @@ use super::process::ServiceKind;
 
 /// Largest answer that is taken: pages of long orders are large.
 const MAX_ANSWER_BYTES: usize = 64 * 1024 * 1024;
-/// How long a call goes on trying: longer than any process is away in a demo.
+/// How long a call keeps retrying: longer than any process is down in a demo.
 const DEADLINE: Duration = Duration::from_secs(60);
 /// How long a replica may take to say where a feed ends.
 const AUDIT_DEADLINE: Duration = Duration::from_secs(5);
@@ -129,7 +129,7 @@ impl Clients {
         })
     }
 
-    /// The same, but each call ends within `deadline`.
+    /// A copy whose calls each end within `deadline`.
     #[must_use]
     pub fn with_deadline(&self, deadline: Duration) -> Self {
         let of = |(node, cluster): (&String, &Cluster)| (node.clone(), cluster.with_deadline(deadline));
@@ -190,15 +190,15 @@ impl Clients {
         futures::future::join_all(calls).await
     }
 
-    /// Raft id of the leader: the one that itself says so, in the highest term.
+    /// Raft id of the replica that claims to lead in the highest term.
     pub async fn leader(&self) -> Option<u64> {
         let statuses = self.replica_statuses().await;
         let leaders = statuses.into_iter().filter_map(|(_, status)| status).filter(|s| s.leader_id == s.replica_id);
         leaders.max_by_key(|status| status.term).map(|status| status.replica_id)
     }
 
-    /// Where the coordinator's feed to finance ends, asked as finance would ask: from the position that finance has. Of the
-    /// replicas' answers, the furthest.
+    /// The head of the coordinator's feed to finance, requested from finance's position as finance would. Takes the furthest of the replicas'
+    /// answers.
     ///
     /// # Errors
     /// When no replica answers.
@@ -238,13 +238,13 @@ async fn feed_head(
     }
 }
 
-/// How long a network that is overloaded is given.
+/// How long an overloaded network is retried.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Asks again after the stated delay what was turned away because too much waits already, or because a node takes nothing on just now.
+/// Retries, after the stated delay, a request that was turned away because of overload or because a node accepts nothing just now.
 ///
 /// # Errors
-/// Any other answer, and the last one when it is still so after a minute.
+/// Any other error, or the last refusal after a minute of retries.
 pub async fn patiently<T, F, Fut>(ask: F) -> Result<T, Status>
 where
     F: Fn() -> Fut,

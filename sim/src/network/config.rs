@@ -35,9 +35,9 @@ pub fn node_process_name(host: &str) -> String {
     format!("node-{host}")
 }
 
-/// One process to be.
+/// A planned process.
 pub struct Planned {
-    /// Name: of its certificate, config, log and data too.
+    /// Name of the process, and of its certificate, config, log and data.
     pub name: String,
     /// Service.
     pub kind: ServiceKind,
@@ -159,7 +159,7 @@ struct MailConfig {
     from: &'static str,
     folder: PathBuf,
     url: String,
-    /// Sites as customers read them.
+    /// Names of the sites as customers see them.
     sites: BTreeMap<&'static str, &'static str>,
 }
 
@@ -191,8 +191,8 @@ fn tls(files: TlsFiles) -> Tls {
 }
 
 impl Plan {
-    /// Plans the processes of a layout; `ports` has one for each, and with a desk two more at the end. A process with a relay to another dials
-    /// that.
+    /// Plans the processes of a layout. `ports` has one port per process, and two more at the end if there is a desk. A process dials its relay to a
+    /// peer, if it has one.
     #[must_use]
     pub fn new(
         dir: &Path,
@@ -295,7 +295,7 @@ impl Plan {
         Self { processes, pages, certificates }
     }
 
-    /// Has the process of a node serve pages for handhelds.
+    /// Configures a node's process to serve pages for handhelds.
     pub fn open_floor(&mut self, floor: &Floor) {
         for planned in self.processes.iter_mut().filter(|planned| planned.nodes.contains(&floor.node)) {
             if let Config::Node(config) = &mut planned.text {
@@ -304,7 +304,7 @@ impl Plan {
         }
     }
 
-    /// Has the desk get labels from a simulated carrier.
+    /// Configures the desk to get labels from a simulated carrier.
     pub fn simulate_carrier(&mut self) {
         for planned in &mut self.processes {
             if let Config::Desk(config) = &mut planned.text {
@@ -352,8 +352,8 @@ impl Plan {
     }
 }
 
-/// Every link of a network, with the address that is dialled: replicas among each other, nodes and finance to each replica, nodes to
-/// finance. `ports` as for [`Plan::new`].
+/// Every link of a network, with the dialled address: between replicas, from nodes and finance to each replica, and from nodes to finance. `ports` is
+/// as for [`Plan::new`].
 #[must_use]
 pub fn links(layout: &Layout, ports: &[u16]) -> Vec<(Link, String)> {
     let address = |at: usize| format!("127.0.0.1:{}", ports.get(at).copied().unwrap_or_default());

@@ -12,7 +12,7 @@ pub struct Floor {
     /// Node that serves them.
     #[serde(skip)]
     pub node: String,
-    /// The desk's price list binds: counters need a reason for another price, and orders with others wait.
+    /// The desk's price list is enforced: counters need a reason for a different price, and orders with different prices wait.
     #[serde(skip)]
     pub governed: bool,
     /// Address of the pages.
@@ -64,7 +64,7 @@ impl Printer {
     }
 }
 
-/// Takes a print job, and says that it is done; gives its document.
+/// Accepts a print job, reports it done, and returns its document.
 async fn job(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
     let mut read = Vec::new();
     loop {
@@ -85,7 +85,7 @@ async fn job(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
     Ok(read.split_off(begin))
 }
 
-/// Writes each document that comes to a file of its own in `folder`, until the process ends.
+/// Writes each received document to its own file in `folder`, until the process ends.
 ///
 /// # Errors
 /// A port that is taken, a folder that can't be made.

@@ -10,7 +10,7 @@ use stockmesh_desk::prices::public_key;
 use super::config::{DESK_PROCESS, Planned};
 use super::{NetworkError, ServiceKind};
 
-/// Adds them to the config files of the desk and the replicas.
+/// Adds the settings to the config files of the desk and the replicas.
 pub(super) fn govern(dir: &Path, processes: &[Planned]) -> Result<(), NetworkError> {
     let io = |source| NetworkError::Io { what: "the price list can't be made binding".to_owned(), source };
     let data = dir.join("data").join(DESK_PROCESS);

@@ -29,9 +29,9 @@ pub struct NodeSpec {
 /// The nodes.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Layout {
-    /// In the order of their registration.
+    /// Nodes, in registration order.
     pub nodes: Vec<NodeSpec>,
-    /// Legal entity of all of them.
+    /// Legal entity of all nodes.
     pub legal_entity: String,
 }
 
@@ -83,7 +83,7 @@ impl Layout {
         }
     }
 
-    /// The same two kinds of warehouses in the United States, and the stores of a stream, several to a process.
+    /// Distribution centers and a 3PL in the United States, and the stores of a stream, several to a process.
     #[must_use]
     pub fn with_stores(stores: &[StreamStore]) -> Self {
         use NodeKind::{DistributionCenter, Store, ThirdPartyLogistics};
@@ -123,7 +123,7 @@ impl Layout {
             .collect()
     }
 
-    /// The stores, in the order of the layout: counters of a stream are counted from 0 over them.
+    /// The stores, in layout order. A stream's counter numbers index this list from 0.
     #[must_use]
     pub fn stores(&self) -> Vec<&NodeSpec> {
         self.nodes.iter().filter(|node| node.kind == NodeKind::Store).collect()
@@ -131,7 +131,7 @@ impl Layout {
 }
 
 impl NodeSpec {
-    /// As the coordinator registers it.
+    /// The node's registration at the coordinator.
     #[must_use]
     pub fn registration(&self, legal_entity: &str) -> Node {
         Node {

@@ -1,8 +1,7 @@
 //! A whole network in real processes on this machine: certificates, configs, ports, processes, clients.
 //!
-//! Each service is this program (or another that dispatches to [`crate::service_main`]) started again, so that one
-//! build is enough. A [`Network`] starts all of it, kills and restarts parts of it, and hands out clients. It does not
-//! know the load: no streams, no checks.
+//! Each service is another instance of this program (or of any program that dispatches to [`crate::service_main`]), so one build is enough. A
+//! [`Network`] starts all services, kills and restarts them, and hands out clients. It knows nothing of the load: no streams, no checks.
 //!
 //! ```text
 //!   layout.rs        which nodes stand where, in which process
@@ -99,7 +98,7 @@ pub struct NetworkOptions {
     pub relayed: bool,
     /// With a desk.
     pub desk: bool,
-    /// The folder is of a network that ran there before, or will be: its ports and certificates stay.
+    /// The folder is reused across runs, so its ports and certificates are kept.
     pub kept: bool,
     /// Pages for handhelds at one node; `None`: there are none.
     pub floor: Option<floor::Floor>,
@@ -108,7 +107,7 @@ pub struct NetworkOptions {
 }
 
 impl NetworkOptions {
-    /// With this program's own binary as the services.
+    /// Options that run this program's own binary as the services.
     ///
     /// # Errors
     /// When the system does not tell where this program is.
@@ -139,7 +138,7 @@ pub struct Network {
     ready_within: Duration,
     relays: Relays,
     pages: Option<String>,
-    /// Disks of single processes, by name. They go after the processes, and before the folder.
+    /// Disks of single processes, by name. They are dropped after the processes, and before the folder.
     pub small_disks: BTreeMap<String, small_disk::SmallDisk>,
     /// Removes the folder when it is dropped; `None` when the folder was given, or is kept.
     temporary: Option<TempDir>,
@@ -210,7 +209,7 @@ impl Network {
         &self.layout
     }
 
-    /// Clients; they stay good over restarts.
+    /// Clients, which stay valid across restarts.
     #[must_use]
     pub fn clients(&self) -> &Clients {
         &self.clients
@@ -247,7 +246,7 @@ impl Network {
         self.processes.get_mut(name).ok_or_else(|| NetworkError::UnknownProcess(name.to_owned()))
     }
 
-    /// `kill -9`, and waits until it is gone.
+    /// Sends `kill -9`, and waits until the process is gone.
     ///
     /// # Errors
     /// [`NetworkError::UnknownProcess`], [`ProcessError`].
@@ -263,7 +262,7 @@ impl Network {
         Ok(self.process(name)?.stop(Duration::from_secs(20)).await?)
     }
 
-    /// Starts it again on its data, and waits until it serves.
+    /// Restarts a process on its data, and waits until it serves.
     ///
     /// # Errors
     /// [`NetworkError::UnknownProcess`], [`ProcessError`].
@@ -279,7 +278,7 @@ impl Network {
         self.processes.values_mut().filter_map(ServiceProcess::died_by_itself).collect()
     }
 
-    /// The leader's process, once there is one other than `other_than`.
+    /// Waits for a leader other than `other_than`, and returns its process.
     ///
     /// # Errors
     /// [`NetworkError::NoLeader`].
@@ -328,10 +327,10 @@ impl Network {
     }
 }
 
-/// The ports that stand in a file, or fresh ones that are noted there: members of a group find each other by them.
+/// Reads ports from a file, or picks fresh ports and records them there. Members of a group find each other by these ports.
 ///
 /// # Errors
-/// As [`ports::free`]; a file that can't be read or written, or is of another network.
+/// As [`ports::free`]; a file that can't be read or written, or belongs to another network.
 pub(crate) fn kept_ports(file: &Path, count: usize) -> std::io::Result<Vec<u16>> {
     if !file.exists() {
         let ports = ports::free(count)?;

@@ -1,5 +1,4 @@
-//! Free ports on loopback, outside the range from which the system draws ports for outgoing connections: an outgoing connection could
-//! otherwise take the port of a process that is being restarted.
+//! Free loopback ports outside the system's ephemeral range. Within that range, an outgoing connection could take the port of a restarting process.
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::sync::{Mutex, PoisonError};
@@ -7,14 +6,13 @@ use std::sync::{Mutex, PoisonError};
 const LOWEST: u16 = 15_000;
 const COUNT: u16 = 15_000;
 
-/// Where this process looks next: a port that it has given away stays given, also before anybody listens there and while who
-/// does is down.
+/// The next port to try. A port that was handed out stays taken, even before its process listens and while that process is down.
 static NEXT: Mutex<Option<u16>> = Mutex::new(None);
 
-/// So many ports that are free now, and that this process did not give before (until it has given all).
+/// Finds `count` free ports. This process repeats no port until it has handed out the whole range.
 ///
 /// # Errors
-/// When the range has not as many.
+/// The range has too few free ports.
 pub fn free(count: usize) -> std::io::Result<Vec<u16>> {
     let mut next = NEXT.lock().unwrap_or_else(PoisonError::into_inner);
     let mut at = next.unwrap_or_else(|| rand::random_range(0..COUNT));

@@ -22,7 +22,7 @@ use super::config::Planned;
 
 /// Lines of a log that an error shows.
 const TAIL_LINES: usize = 15;
-/// Bytes at the end of a log among which those lines are looked for.
+/// Bytes at the end of a log that are searched for those lines.
 const TAIL_BYTES: u64 = 16 * 1024;
 
 /// Kind of a service.
@@ -51,10 +51,10 @@ impl ServiceKind {
     }
 }
 
-/// Why a process is not as wanted.
+/// Errors of a service process.
 #[derive(Debug, thiserror::Error)]
 pub enum ProcessError {
-    /// It can't be started.
+    /// The process can't be started.
     #[error("{name} can't be started from {program}: {source}")]
     Spawn {
         /// Process.
@@ -72,7 +72,7 @@ pub enum ProcessError {
         /// Error of the system.
         source: std::io::Error,
     },
-    /// It ended before it served.
+    /// The process ended before it served.
     #[error("{name} ended ({status}) before it served. The end of its log, {log}:\n{tail}")]
     Ended {
         /// Process.
@@ -84,7 +84,7 @@ pub enum ProcessError {
         /// Its last lines.
         tail: String,
     },
-    /// It does not serve.
+    /// The process does not serve.
     #[error("{name} did not serve within {seconds} s ({last}). The end of its log, {log}:\n{tail}")]
     NotReady {
         /// Process.
@@ -121,7 +121,7 @@ impl ServiceProcess {
     /// Prepares a process; [`Self::spawn`] starts it.
     ///
     /// # Errors
-    /// [`ProcessError::Io`] when there can be no log.
+    /// [`ProcessError::Io`] when the log can't be created.
     pub fn new(
         planned: &Planned,
         program: &Path,
@@ -181,7 +181,7 @@ impl ServiceProcess {
         self.child.as_ref().and_then(Child::id)
     }
 
-    /// Starts it; the log goes on where it was.
+    /// Starts the process, appending to its log.
     ///
     /// # Errors
     /// [`ProcessError::Spawn`], [`ProcessError::Io`].
@@ -206,7 +206,7 @@ impl ServiceProcess {
         Ok(())
     }
 
-    /// Waits until it serves.
+    /// Waits until the process serves.
     ///
     /// # Errors
     /// [`ProcessError::Ended`], [`ProcessError::NotReady`], each with the end of the log.
@@ -233,7 +233,7 @@ impl ServiceProcess {
         Err(ProcessError::NotReady { name, seconds: within.as_secs(), last, log, tail })
     }
 
-    /// `kill -9`, and waits until it is gone.
+    /// Sends `kill -9`, and waits until the process is gone.
     ///
     /// # Errors
     /// [`ProcessError::Io`].
@@ -244,7 +244,7 @@ impl ServiceProcess {
         Ok(())
     }
 
-    /// SIGTERM; after the limit `kill -9`.
+    /// Sends SIGTERM, then `kill -9` after the time limit.
     ///
     /// # Errors
     /// [`ProcessError::Io`].
@@ -270,7 +270,7 @@ impl ServiceProcess {
         Ok(())
     }
 
-    /// Sends a signal: SIGSTOP and SIGCONT make it hang and go on.
+    /// Sends a signal. SIGSTOP pauses the process, and SIGCONT resumes it.
     ///
     /// # Errors
     /// [`ProcessError::Io`].
@@ -282,7 +282,7 @@ impl ServiceProcess {
         }
     }
 
-    /// `Some` with the end of its log when it ended though nobody killed or stopped it.
+    /// The end of the log, if the process ended without being killed or stopped.
     pub fn died_by_itself(&mut self) -> Option<String> {
         let status = self.try_wait().ok().flatten()?;
         Some(format!("{} ended by itself ({status}); the end of {}:\n{}", self.name, self.log.display(), self.tail()))

@@ -28,12 +28,12 @@ impl Drop for Relay {
     }
 }
 
-/// Relays by link; without any, processes dial each other directly.
+/// Relays by link. Without relays, processes dial each other directly.
 #[derive(Debug, Default)]
 pub struct Relays(BTreeMap<Link, Relay>);
 
 impl Relays {
-    /// Starts one for each link; `links` name the address that is dialled in the end.
+    /// Starts a relay for each link. `links` gives each relay's target address.
     ///
     /// # Errors
     /// No port is free.
@@ -48,7 +48,7 @@ impl Relays {
         Ok(Self(relays))
     }
 
-    /// Where a process finds another.
+    /// The address at which `from` reaches `to`.
     #[must_use]
     pub fn address(&self, from: &str, to: &str) -> Option<String> {
         let link = |from: &str| (from.to_owned(), to.to_owned());

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Room for the store of a node, its ballast and what must stay free.
+/// Room for a node's store, its ballast, and the space that must stay free.
 const SIZE: &str = "size=320m";
-/// Bytes that a write of the filler has.
+/// Bytes per write of the filler file.
 const PIECE: usize = 1 << 20;
 
 /// A mounted disk; unmounted when it is dropped.
@@ -13,10 +13,10 @@ const PIECE: usize = 1 << 20;
 pub struct SmallDisk(PathBuf);
 
 impl SmallDisk {
-    /// Mounts one at an empty folder.
+    /// Mounts a disk at an empty folder.
     ///
     /// # Errors
-    /// Why not, for people: it takes root.
+    /// The reason, for people. Mounting needs root.
     pub fn mount(at: &Path) -> Result<Self, String> {
         let mount = Command::new("mount").args(["-t", "tmpfs", "-o", SIZE, "stockmesh-small-disk"]).arg(at).output();
         let output = mount.map_err(|error| format!("mount can't be run: {error}"))?;
@@ -42,7 +42,7 @@ impl SmallDisk {
         Ok(())
     }
 
-    /// Gives the room back.
+    /// Frees the space again.
     ///
     /// # Errors
     /// The file can't be removed.

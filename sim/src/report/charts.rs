@@ -73,7 +73,7 @@ fn frame(title: &str, top: f64, span: f64, unit: &str, marks: &[Mark], body: &Ma
     }
 }
 
-/// Bars of equal width over time, each for so many seconds.
+/// Bars of equal width over time, each covering `seconds_each`.
 #[must_use]
 pub fn bars_over_time(title: &str, values: &[u64], seconds_each: f64, marks: &[Mark]) -> Markup {
     let span = values.len().max(1) as f64 * seconds_each;
@@ -100,7 +100,7 @@ pub fn line_over_time(title: &str, points: &[(f64, f64)], marks: &[Mark]) -> Mar
     frame(title, top, span, " s", marks, &body)
 }
 
-/// Bars with names, sideways.
+/// Horizontal bars with names.
 #[must_use]
 pub fn named_bars(title: &str, unit: &str, rows: &[(String, f64)]) -> Markup {
     let top = rows.iter().map(|(_, value)| *value).fold(1.0, f64::max);

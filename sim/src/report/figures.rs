@@ -20,7 +20,7 @@ pub struct Units {
     pub received: i64,
     /// Sellable.
     pub on_hand: i64,
-    /// Part of it whose rights the coordinator has.
+    /// Units on hand whose rights the coordinator has.
     pub outstanding: i64,
     /// Quarantined.
     pub quarantined: i64,
@@ -40,7 +40,7 @@ pub struct Units {
     pub disposed: i64,
 }
 
-/// One node's part.
+/// Figures of one node.
 #[derive(Clone, Debug, Default)]
 pub struct NodeFigures {
     /// Node.
@@ -62,19 +62,19 @@ pub struct NodeFigures {
 pub struct OrderFigures {
     /// Acknowledged.
     pub placed: usize,
-    /// Shipped from more than one node, by the first answer.
+    /// Orders shipped from more than one node, according to the first answer.
     pub split: usize,
-    /// With a line that could not be filled at once.
+    /// Orders with a line that could not be filled at once.
     pub short: usize,
     /// Lines.
     pub lines: usize,
-    /// Lines short at once.
+    /// Lines that could not be filled at once.
     pub short_lines: usize,
     /// Lines with units of several nodes.
     pub split_lines: usize,
     /// Units ordered.
     pub units: i64,
-    /// Units short at once.
+    /// Units that could not be promised at once.
     pub short_units: i64,
     /// Units cancelled, for whatever reason.
     pub cancelled_units: i64,
@@ -86,7 +86,7 @@ pub struct OrderFigures {
 
 /// Every number.
 pub struct Figures {
-    /// Of the stream as placed.
+    /// Totals of the stream as placed.
     pub stream: Totals,
     /// Digits of the currency's minor unit.
     pub exponent: u32,
@@ -113,7 +113,7 @@ pub struct Figures {
 }
 
 impl Figures {
-    /// Computes them; runs the checks.
+    /// Computes the figures, and runs the checks.
     #[must_use]
     pub fn of(result: &DemoResult) -> Self {
         let acks = &result.acks;

@@ -1,4 +1,4 @@
-//! The report as one page: light and dark, printable, nothing from elsewhere.
+//! The report as one self-contained, printable page, with light and dark themes.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 

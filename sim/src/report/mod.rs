@@ -10,7 +10,7 @@ pub mod summary;
 
 pub use figures::Figures;
 
-/// An amount of minor units with its decimals, thousands apart: `1,958,751.16`.
+/// Formats minor units with decimals and thousands separators: `1,958,751.16`.
 #[must_use]
 pub fn money(minor: i64, exponent: u32) -> String {
     let unit = 10u64.pow(exponent);
@@ -23,7 +23,7 @@ pub fn money(minor: i64, exponent: u32) -> String {
     format!("{sign}{whole}.{:0width$}", absolute % unit, width = exponent as usize)
 }
 
-/// A number with its thousands apart.
+/// Formats a number with thousands separators.
 #[must_use]
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
@@ -37,7 +37,7 @@ pub fn grouped(number: u64) -> String {
     text
 }
 
-/// The same, with its sign.
+/// Formats a signed number with thousands separators.
 #[must_use]
 pub fn signed(number: i64) -> String {
     format!("{}{}", if number < 0 { "-" } else { "" }, grouped(number.unsigned_abs()))

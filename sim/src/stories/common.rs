@@ -32,7 +32,7 @@ pub(super) fn price(sales_minor: i64, discount_minor: i64, tax_minor: i64) -> Li
     LinePrice { sales_minor, discount_minor, taxes: vec![tax], ..LinePrice::default() }
 }
 
-/// A price that the customer saw, with VAT of 20 % in it.
+/// A price as the customer saw it, including VAT of 20 %.
 pub(super) fn seen(minor: i64) -> Result<LinePrice, Broken> {
     let mut price = LinePrice { sales_minor: minor, taxes_inside: true, ..LinePrice::default() };
     let regime = TaxRegime::Vat.into();
@@ -41,13 +41,13 @@ pub(super) fn seen(minor: i64) -> Result<LinePrice, Broken> {
     taxed.map(|()| price).map_err(|reject| Broken { invariant: "the story goes on", what: reject.message })
 }
 
-/// A refund at the coordinator of units of line 1 of an order: amount of their price, 0 for all.
+/// A coordinator refund for units of line 1 of an order. The amount is part of their price; 0 means all of it.
 pub(super) fn refund(id: &str, order: &str, quantity: i64, with_return: bool, amount_minor: i64) -> RequestRefund {
     let (refund_id, order_id) = (id.into(), order.into());
     RequestRefund { refund_id, order_id, line: 1, quantity, with_return, amount_minor, ..RequestRefund::default() }
 }
 
-/// A unit of line 1 of an order may come back.
+/// Authorises the return of a unit of line 1 of an order.
 pub(super) fn authorise(stage: &mut Stage, id: &str, order: &str) -> Result<(), Broken> {
     let lines = vec![ReturnAuthorisationLine { line: 1, quantity: 1, received: 0 }];
     let (authorisation_id, order_id) = (id.into(), order.into());
@@ -55,7 +55,7 @@ pub(super) fn authorise(stage: &mut Stage, id: &str, order: &str) -> Result<(), 
     stage.ask(Kind::AuthoriseReturn(AuthoriseReturn { authorisation }))
 }
 
-/// Checks the open amount of an order, at the coordinator as in finance: below 0 it is owed to the customer.
+/// Checks an order's open amount at the coordinator and in finance. A negative amount is owed to the customer.
 pub(super) fn open(stage: &mut Stage, order: &str, minor: i64) -> Result<(), Broken> {
     let account = stage.account(order)?;
     if account.open_minor == minor {
@@ -69,7 +69,7 @@ pub(super) fn item() -> Result<StockKey, Broken> {
     key(ITEM).ok_or(Broken { invariant: "the story goes on", what: "no such item".into() })
 }
 
-/// So many units of an order leave `dc-1`.
+/// Ships units of an order from `dc-1`.
 pub(super) fn ship(stage: &mut Stage, shipment: &str, order: &str, quantity: i64) -> Result<(), Broken> {
     let allocation = stage.work("dc-1", order).first().map(|(id, _)| *id);
     let missing = || Broken { invariant: "the story goes on", what: format!("dc-1 has no work of order {order}") };

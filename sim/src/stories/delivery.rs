@@ -1,4 +1,4 @@
-//! Delivery is paid beside the goods: earned with the first parcel, and refunded separately because it was late.
+//! Delivery is charged on top of the goods. The charge is earned with the first parcel, and refunded separately because the delivery was late.
 
 use stockmesh_proto::common::v1::{ChargeKind, OrderCharge};
 use stockmesh_proto::feed::v1::PayoutLineKind;

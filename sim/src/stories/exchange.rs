@@ -1,4 +1,4 @@
-//! Units of an order are replaced by other goods: the refund of the old ones pays for them, and only the difference changes hands.
+//! Units of an order are exchanged for other goods. The refund of the old goods pays for the new, and only the difference changes hands.
 
 use stockmesh_proto::feed::v1::{Disposition, PayoutLineKind};
 use stockmesh_proto::raft::v1::RequestRefund;
@@ -17,7 +17,7 @@ pub(super) const DEARER: Story = Story {
     ends: Ending { vat: &[("uk", 450)], units: &[("dc-1", -2)] },
 };
 
-/// Goods for 9.50 are ordered once those for 12.00 are back.
+/// Goods for 9.50 are ordered once the goods for 12.00 are back.
 pub(super) const CHEAPER: Story = Story {
     name: "exchange-cheaper",
     about: "a unit for 12.00 comes back, and one for 9.50 is sent in its place",

@@ -1,4 +1,5 @@
-//! Bought online from one legal entity, exchanged in a store of another: each keeps its own books, and they owe each other the goods.
+//! Goods are bought online from one legal entity, and exchanged in a store of another. Each entity keeps its own books, and they owe each other for
+//! the goods.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::Sell;

@@ -1,4 +1,4 @@
-//! A unit of a counter sale is scratched: the customer keeps it for a part of its price, and brings it back after all.
+//! A unit of a counter sale is scratched. The customer keeps it for a partial refund, and later returns it after all.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::{AllowAtCounter, CounterTerms, Sell};

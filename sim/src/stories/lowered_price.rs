@@ -36,7 +36,7 @@ fn lowered(amount_minor: i64) -> VoucherLine {
     }
 }
 
-/// Two people hand a voucher in.
+/// Two people submit a voucher.
 fn hand_in(stage: &mut Stage, line: VoucherLine) -> Result<(), Broken> {
     let voucher = VoucherRecorded {
         voucher_id: "v-1".into(),

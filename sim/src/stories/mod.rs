@@ -1,4 +1,4 @@
-//! Cases that retailers name as hard. Each story is played on a simulated network and checked in the books to the cent.
+//! Cases that retailers consider hard. Each story is played on a simulated network and checked in the books to the cent.
 //!
 //! Each story has its own file, with figures that were worked out by hand from the posting rules. Nothing is random: a story goes the same
 //! way each time.
@@ -32,7 +32,7 @@ use crate::chaos::{Broken, Stage};
 pub struct Story {
     /// Name.
     pub name: &'static str,
-    /// In one sentence.
+    /// Summary in one sentence.
     pub about: &'static str,
     /// Tells it.
     pub tell: fn(&mut Stage) -> Result<(), Broken>,
@@ -71,13 +71,13 @@ pub const ALL: [Story; 24] = [
 /// Stories to tell.
 #[derive(clap::Args, Clone, Debug)]
 pub struct StoriesArgs {
-    /// Names; none: all of them
+    /// Names of the stories; none: all of them
     #[arg(value_name = "NAME", value_parser = clap::builder::PossibleValuesParser::new(ALL.map(|story| story.name)))]
     names: Vec<String>,
 }
 
 impl StoriesArgs {
-    /// Tells them, with the figures of the books. True when every figure was as worked out.
+    /// Plays the stories, and prints the figures of the books. Returns true if every figure was as expected.
     #[must_use]
     pub fn run(&self) -> bool {
         let wanted = |story: &&Story| self.names.is_empty() || self.names.iter().any(|name| name == story.name);
@@ -97,10 +97,10 @@ impl StoriesArgs {
     }
 }
 
-/// Tells a story; gives its events, in words and figures.
+/// Plays a story, and returns its events in words and figures.
 ///
 /// # Errors
-/// The step that did not go as told.
+/// The step that did not go as expected.
 pub fn told(story: &Story) -> Result<Vec<String>, Broken> {
     let mut stage = Stage::open()?;
     (story.tell)(&mut stage)?;
@@ -112,7 +112,7 @@ pub fn told(story: &Story) -> Result<Vec<String>, Broken> {
 mod tests {
     use super::*;
 
-    /// One test for each story, and one that none is left out.
+    /// Defines a test for each story, and a test that no story is left out.
     macro_rules! stories {
         ($($test:ident: $story:expr,)*) => {
             $(#[test]

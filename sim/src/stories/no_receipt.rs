@@ -1,4 +1,4 @@
-//! A customer has no receipt: the lowest recent price of the store is paid back, and no VAT is taken back for it.
+//! A customer has no receipt. The store refunds its lowest recent price, and reclaims no VAT.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::{CounterTerms, ReturnWithoutReceipt, Sell};

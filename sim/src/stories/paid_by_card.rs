@@ -1,4 +1,5 @@
-//! A card pays at the desk: it is charged for the shipped goods, and finance hears of each capture and refund before the provider pays out.
+//! A customer pays by card at the desk. The card is charged for the shipped goods, and finance hears of each capture and refund before the provider
+//! pays out.
 
 use stockmesh_desk_core::payments::Kind as Tender;
 use stockmesh_proto::common::v1::{ChargeKind, OrderCharge, PaymentTerms};
@@ -27,7 +28,7 @@ pub(super) const DEARER: Story = Story {
     ends: Ending { vat: &[("uk", 250)], units: &[("dc-1", -1)] },
 };
 
-/// The same exchange, whose new goods come back as well.
+/// The same exchange, but the new goods come back as well.
 pub(super) const UNDONE: Story = Story {
     name: "exchange-returned",
     about: "a unit for 12.00 is exchanged for one at 15.00, which comes back too: both cards get their money",

@@ -1,4 +1,4 @@
-//! One of two units of a promotion comes back: its discount goes back with it, to the cent.
+//! One of a promotion's two units is returned. Its share of the discount is reversed with it, to the cent.
 
 use stockmesh_proto::feed::v1::Disposition;
 

@@ -1,5 +1,4 @@
-//! A price with tax in it is booked as the customer saw it: 9.99 is 8.33 net and 1.66 tax, at the sale and at the
-//! refund.
+//! A tax-inclusive price is booked as the customer saw it: 9.99 is 8.33 net and 1.66 tax, at the sale and at the refund.
 
 use stockmesh_proto::feed::v1::Disposition;
 

@@ -1,4 +1,4 @@
-//! VAT was declared too low: one person prepares the correction, another approves it, and only then it counts.
+//! VAT was underdeclared. One person prepares the correction, and it counts only once another approves it.
 
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{JournalApproved, JournalLine, JournalPrepared};

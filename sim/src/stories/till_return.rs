@@ -1,4 +1,4 @@
-//! Goods of one till come back to another legal entity, less a restocking fee, and are not paid back a second time.
+//! Goods sold at one till are returned to another legal entity. They are refunded less a restocking fee, and only once.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::{AskSaleRefund, Sell};

@@ -1,8 +1,8 @@
-//! Amounts of the files: exact decimals in, minor units out. No float comes near money.
+//! Converts the files' amounts from exact decimals to minor units. Money is never a float.
 
 use rust_decimal::{Decimal, RoundingStrategy};
 
-/// Hundredths of an amount, rounded half to even; `None` beyond what one line may be worth.
+/// Hundredths of an amount, rounded half to even; `None` above the maximum value of a line.
 #[must_use]
 pub fn hundredths(amount: Decimal) -> Option<i64> {
     let exact = amount.checked_mul(Decimal::ONE_HUNDRED)?;

@@ -1,17 +1,17 @@
 //! Complete Journey (84.51°): grocery baskets of households at stores.
 //!
-//! Exact rules of the replay, so that anyone can recompute it. A line is taken when, in this order, it
+//! These are the exact rules of the replay, so that anyone can recompute it. Checked in this order, a line is taken when it
 //! 1. can be read: ten columns, integer ids and quantity (at most 1,000,000,000), decimal amounts, a time;
 //! 2. has a quantity of 1 or more;
-//! 3. is no fuel: fuel is sold by thousandths of a gallon, which shows as 100 units or more at less than a cent each;
+//! 3. is not fuel: fuel is sold by thousandths of a gallon, which shows as 100 units or more at less than a cent each;
 //! 4. has a value: no amount is negative, and sales value and retail discount are not both zero.
 //!
 //! Amounts are taken to the cent, half to even. `sales_value` is the retailer's takings: sales before discount = sales_value + retail_disc,
 //! net revenue = sales_value. `coupon_disc` is the manufacturer's coupon. It pays part of the sales value, and is capped at that value.
 //! Groceries are taxed at 0 %.
 //!
-//! The largest stores by lines become nodes; a seeded share of their baskets is sold at the counter, all others are orders
-//! sent home. With a limit of N, reading stops at the line that begins basket N + 1.
+//! The largest stores by lines become nodes. A seeded share of their baskets is sold at the counter, and all other baskets are orders for home
+//! delivery. With a limit of N, reading stops at the line that begins basket N + 1.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -46,7 +46,7 @@ pub const FILE: Columns = Columns {
 
 /// Share of a hosted store's baskets that are sold at its counter, percent.
 const COUNTER_PERCENT: u64 = 50;
-/// Share of baskets with a return, per mille: the file has none, so they are drawn.
+/// Share of baskets with a return, per mille. The file has no returns, so they are generated.
 const RETURNS_PER_MILLE: u64 = 20;
 /// Lines that one counter sale may have.
 const MAX_COUNTER_LINES: usize = 200;
@@ -174,7 +174,7 @@ impl Reader {
         self.baskets[at].lines.push(StreamLine { item, quantity: row.quantity, price });
     }
 
-    /// The stores with most lines, ties to the lower number.
+    /// The stores with the most lines. Ties go to the lower store number.
     fn largest_stores(&self, most: usize) -> Vec<u64> {
         let mut lines: BTreeMap<u64, usize> = BTreeMap::new();
         for basket in &self.baskets {

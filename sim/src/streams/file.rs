@@ -8,7 +8,7 @@ use flate2::read::MultiGzDecoder;
 
 use super::StreamError;
 
-/// How gzip begins, whatever the file's name.
+/// Magic bytes of gzip, recognised whatever the file's name.
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 
 /// A file that was read.

@@ -1,6 +1,6 @@
-//! A generated stream in the shape of the real ones: line counts, quantities and prices from the quantiles of the UCI file
-//! (median 13 lines, 43 % of orders with at most 10, a tail beyond 600), items by Zipf, a tenth of the orders from abroad.
-//! The same seed gives the same stream.
+//! Generates a stream shaped like the real streams. Line counts, quantities and prices follow the quantiles of the UCI file (median 13 lines, 43 % of
+//! orders with at most 10, a tail beyond 600). Items follow Zipf's law, and a tenth of the orders come from abroad. The same seed gives the same
+//! stream.
 
 use std::collections::HashSet;
 
@@ -96,9 +96,9 @@ pub struct GenerateOptions {
 const COUNTER_PERCENT: usize = 25;
 /// Share of orders and counter sales with a return, percent.
 const RETURN_PERCENT: u32 = 4;
-/// Zipf's exponent of item popularity, as near as one number comes to the UCI file.
+/// Zipf's exponent of item popularity: the closest fit to the UCI file.
 const ZIPF: f64 = 0.85;
-/// 2020-01-06 08:00 UTC: the first order. The longest stream ends in 2022: orders of the future are refused.
+/// 2020-01-06 08:00 UTC: the first order. The longest stream ends in 2022, because orders dated in the future are refused.
 const START_MS: i64 = 1_578_297_600_000;
 
 fn draw(quantiles: &Quantiles, rng: &mut StdRng) -> i64 {

@@ -30,7 +30,7 @@ pub struct ItemBook {
 }
 
 impl ItemBook {
-    /// The item's place in the stream's list; its first description that is not empty stays.
+    /// The item's index in the stream's list. Keeps its first non-empty description.
     pub fn intern(&mut self, item: &str, description: &str) -> usize {
         if let Some(&at) = self.index.get(item) {
             if self.items[at].1.is_empty() {

@@ -1,4 +1,4 @@
-//! Lines that a replay leaves out of a file, and the reasons: counted, never dropped silently.
+//! Lines that a replay leaves out of a file, and the reasons. Such lines are counted, never dropped silently.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 pub enum LeftOutReason {
     /// The line can't be read.
     Malformed,
-    /// The stock code is no good.
+    /// The stock code does not name merchandise.
     NotAGood,
     /// The invoice is neither a sale nor a credit note.
     OtherDocument,
@@ -78,7 +78,7 @@ pub struct LeftOutClass {
     pub units: i64,
     /// Amount of the lines in minor units, with the file's sign; 0 where it can't be read.
     pub amount_minor: i64,
-    /// Lines by stock code, in classes that tell them apart.
+    /// Lines by stock code, for classes that distinguish codes.
     pub names: BTreeMap<String, u64>,
     /// The first few, each with its line number.
     pub examples: Vec<String>,

@@ -1,8 +1,8 @@
 //! Any table of order lines, read by a mapping of its columns: `sim/mappings/example.toml` documents each field.
 //!
-//! A line is taken when it can be read, its unit price is above zero, and its quantity is not zero. Sales: lines with the same order number
-//! are one order, of up to 2,000 lines. Lines with a quantity below zero are returns, matched as in the UCI file: [`super::uci_returns`].
-//! Net amounts are rounded half to even, for the whole line.
+//! A line is taken when it can be read, its unit price is above zero, and its quantity is not zero. Sale lines with the same order number form one
+//! order, of up to 2,000 lines. Lines with a negative quantity are returns, matched as in the UCI file: [`super::uci_returns`]. Net amounts are
+//! rounded half to even, for the whole line.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -33,7 +33,7 @@ pub struct Mapping {
     pub name: String,
     /// ISO 4217 code.
     pub currency: String,
-    /// Order of the numbers in a date with slashes, where the dates of the file don't tell.
+    /// Order of the numbers in a date with slashes, if the file's dates are ambiguous.
     pub dates: Option<Order>,
     /// Headings.
     pub columns: Headings,
@@ -85,7 +85,7 @@ pub struct Tax {
     pub regime: Regime,
     /// Percent, a decimal.
     pub rate_percent: String,
-    /// Prices have it in them.
+    /// Prices include the tax.
     pub included: bool,
 }
 
@@ -113,7 +113,7 @@ struct Reader {
 }
 
 impl Headings {
-    /// Columns that the file must have: a mapping names only what is there.
+    /// Columns that the file must have: every column that the mapping names.
     fn needed(&self) -> Vec<&str> {
         let Self { order, time, item, quantity, unit_price, discount, description, customer, country } = self;
         let others = [discount, description, customer, country].into_iter().flatten();
@@ -130,7 +130,7 @@ struct Row {
     quantity: i64,
     customer: Option<String>,
     country: String,
-    /// Of the whole line without its sign, tax excluded, before and as discount; minor units.
+    /// The whole line's amount before discount, and its discount. Both are unsigned minor units, tax excluded.
     amounts: (i64, i64),
     priced: bool,
 }
@@ -193,16 +193,16 @@ pub fn read(source: Source, mapping: &str, options: ReadOptions) -> Result<Strea
     Ok(reader.finish(&name))
 }
 
-/// How amounts of the file become net ones.
+/// Converts the file's amounts to net amounts.
 struct Net {
     currency: Currency,
     rate_ppm: u32,
-    /// They have the tax in them.
+    /// The amounts include the tax.
     included: bool,
 }
 
 impl Net {
-    /// Minor units of an amount, without the tax that may be in it.
+    /// Minor units of an amount, less any included tax.
     fn minor(&self, amount: Decimal) -> Option<i64> {
         let factor = Decimal::from(10_i64.pow(self.currency.exponent()));
         let exact = amount.checked_mul(factor)?;

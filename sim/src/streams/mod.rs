@@ -30,7 +30,7 @@ pub use left_out::{LeftOut, LeftOutReason};
 pub use model::{Counter, Event, Stream, StreamOrder, StreamReturn, Totals};
 use stockmesh_tables::{DateOrder, Fault};
 
-/// Fault for which a stream can't be read at all. Faults of single lines are counted in [`LeftOut`] instead.
+/// An error that makes a whole stream unreadable. Errors in single lines are counted in [`LeftOut`] instead.
 #[derive(Debug, thiserror::Error)]
 pub enum StreamError {
     /// The file can't be opened or read.
@@ -41,7 +41,7 @@ pub enum StreamError {
         /// Error of the system.
         source: std::io::Error,
     },
-    /// The first line is no header of a stream that is known.
+    /// The first line is not the header of a known stream.
     #[error(
         "{path} is no order stream that this program knows.\n  It begins with: {found}\n  Expected, as CSV or .csv.gz, one of:\n    UCI Online Retail: {}\n    Complete Journey:  {}\n  Any other file takes a mapping: `stockmesh-sim replay --show-mapping` prints one to change.",
         uci::COLUMNS.join(","),
@@ -84,7 +84,7 @@ pub struct ReadOptions {
     pub seed: u64,
 }
 
-/// Reads either of the known streams; which one it is shows in its header.
+/// Reads either of the known streams, recognised by its header.
 ///
 /// # Errors
 /// See [`StreamError`].
@@ -126,7 +126,7 @@ fn told(faults: &[Fault]) -> String {
     faults.iter().map(Fault::told).collect::<Vec<_>>().join("; ")
 }
 
-/// A stable 64-bit hash of a text (FNV-1a with a final mix): the same place for the same customer on every machine.
+/// A stable 64-bit hash of a text (FNV-1a with a final mix), so that a customer gets the same place on every machine.
 #[must_use]
 pub fn stable_hash(text: &str) -> u64 {
     let mut hash = 0xcbf2_9ce4_8422_2325u64;

@@ -10,7 +10,7 @@ use super::left_out::LeftOut;
 /// One line of an order or counter sale.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamLine {
-    /// Place of the item in [`Stream::items`].
+    /// Index of the item in [`Stream::items`].
     pub item: usize,
     /// Base units, 1 or more.
     pub quantity: i64,
@@ -42,11 +42,11 @@ pub struct StreamOrder {
 pub struct Counter {
     /// Till document.
     pub sale_id: String,
-    /// Place of the store in [`Stream::stores`].
+    /// Index of the store in [`Stream::stores`].
     pub store: usize,
     /// When, milliseconds since 1970, as the file says.
     pub sold_time_ms: i64,
-    /// Customer reference, should the goods have to be sent after them.
+    /// Customer reference, in case the goods must be shipped instead.
     pub customer: String,
     /// Lines.
     pub lines: Vec<StreamLine>,
@@ -59,9 +59,9 @@ pub struct StreamReturn {
     pub return_id: String,
     /// Order (or till document) they were bought on.
     pub bought_on: String,
-    /// Line of it, from 1.
+    /// Line of that order or document, from 1.
     pub line: u32,
-    /// Place of the item in [`Stream::items`].
+    /// Index of the item in [`Stream::items`].
     pub item: usize,
     /// Base units.
     pub quantity: i64,
@@ -110,7 +110,7 @@ pub struct Stream {
     pub assumptions: Vec<String>,
 }
 
-/// Sums of a stream: what an independent reading of the same file must find.
+/// Sums of a stream, which an independent reader of the same file must reproduce.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Totals {
     /// Orders.

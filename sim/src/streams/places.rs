@@ -120,17 +120,17 @@ const COUNTRIES: [Known; 45] = [
     ("turkey", "TR", 4101, 2898),
 ];
 
-/// The jurisdiction of the United Kingdom, in whose VAT all sales of the UCI file fall.
+/// The tax jurisdiction of all sales in the UCI file: the United Kingdom.
 pub const UK: &str = "GB";
 
-/// How the reader took a customer's country.
+/// How the reader classified a customer's country.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Destination {
     /// The United Kingdom: the standard rate of VAT applies.
     Uk,
     /// Another country: zero-rated.
     Abroad,
-    /// A name that the table does not have: zero-rated, and placed in London for want of better.
+    /// A name missing from the table: zero-rated, and placed in London by default.
     Unknown,
 }
 
@@ -197,7 +197,7 @@ pub fn by_country(country: &str, customer: &str) -> (Place, Destination) {
     }
 }
 
-/// The same, by name or ISO code; in any country of the table.
+/// Where a customer lives, by the name or ISO code of any country in the table.
 #[must_use]
 pub fn by_name_or_code(country: &str, customer: &str) -> (Place, Destination) {
     let code = Country::entered(country).map_or("", Country::code);

@@ -1,4 +1,4 @@
-//! Taxes of the streams: which rate a sale has, by its date and where it goes.
+//! Tax rates of the streams, by a sale's date and destination.
 
 use stockmesh_proto::common::v1::{LinePrice, TaxLine, TaxRegime};
 use stockmesh_types::{BusinessDate, Reject, money};

@@ -1,17 +1,16 @@
 //! The UCI Online Retail file (Daqing Chen et al., doi 10.1057/dbm.2012.17): invoice lines of a wholesaler of gifts.
 //!
-//! Exact rules of the replay, so that anyone can recompute it. A line is taken when, in this order, it
+//! These are the exact rules of the replay, so that anyone can recompute it. Checked in this order, a line is taken when it
 //! 1. can be read: eight columns, an invoice number, an integer quantity of at most 1,000,000,000 either way, a time,
 //!    a decimal price;
 //! 2. has an invoice number of digits (a sale), or `C` and digits (a credit note), in either case;
 //! 3. names a good: the stock code, trimmed and in capitals, begins with five digits or with `DCGS`;
 //! 4. has a unit price above zero;
-//! 5. is a sale with a quantity above zero, or a credit note with one below.
+//! 5. is a sale with a quantity above zero, or a credit note with a quantity below zero.
 //!
-//! Sales: each invoice is an order, each line a line of it (an item may come twice); more than 2,000 lines are split into
-//! orders `<invoice>-2`, `-3`. Net amount of a line = quantity x unit price, in pence, half to even; prices are taken as
-//! net of VAT. VAT of a line = net x rate, half to even: the United Kingdom's rate on the invoice's day for customers
-//! there (and of country "Unspecified"), zero for all others.
+//! Each sale invoice is an order, and each of its lines an order line (an item may come twice). More than 2,000 lines are split into orders
+//! `<invoice>-2`, `-3`. Net amount of a line = quantity x unit price, in pence, half to even; prices are taken as net of VAT. VAT of a line = net x
+//! rate, half to even. Customers in the United Kingdom (and of country "Unspecified") pay its rate on the invoice's day; all others pay zero.
 //!
 //! Credit notes are matched in [`super::uci_returns`]. With a limit of N, reading stops at the line that begins sale
 //! invoice N + 1.
@@ -37,7 +36,7 @@ pub const COLUMNS: [&str; 8] =
 const INVOICE: &str = "InvoiceNo|Invoice";
 const PRICE: &str = "UnitPrice|Price";
 
-/// The same, with their spellings in both editions of the file.
+/// The columns, with their spellings in both editions of the file.
 pub const FILE: Columns = Columns {
     needed: &[INVOICE, "StockCode", "Description", "Quantity", "InvoiceDate", PRICE, "CustomerID", "Country"],
     optional: &[],
@@ -101,7 +100,7 @@ impl Row {
         }
     }
 
-    /// A good by its code: what the shop calls five digits and a variant, or its own gift range.
+    /// Whether the code names merchandise: five digits and a variant, or the shop's own gift range.
     fn is_good(&self) -> bool {
         let sku = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-' | '/');
         let shape = self.code.len() <= 64 && self.code.chars().all(sku);

@@ -1,8 +1,7 @@
 //! Credit notes of the UCI file, matched to the sales that they take back.
 //!
-//! A credit line takes its units from earlier lines (in the file) of the same customer and stock code, the latest
-//! first, as far as they were not taken back before; it may span several. Units without a sale are left out by the
-//! caller.
+//! A credit line takes its units from earlier lines in the file with the same customer and stock code, the latest first. It skips units that were
+//! already taken back, and may span several lines. The caller leaves out units without a sale.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -20,7 +19,7 @@ pub struct CreditLine<'a> {
     pub quantity: i64,
 }
 
-/// A sale line with what is left to bring back.
+/// A sale line with its returnable units.
 struct SaleLine {
     order_id: String,
     line: u32,
@@ -42,7 +41,7 @@ impl Returns {
         lines.push(SaleLine { order_id: order_id.to_owned(), line, left: quantity });
     }
 
-    /// Takes goods back; gives the units for which there is no sale.
+    /// Takes goods back, and returns the units that match no sale.
     pub fn take_back(&mut self, credit: &CreditLine<'_>) -> i64 {
         let mut wanted = credit.quantity;
         let Some(lines) = self.sales.get_mut(&(credit.customer.to_owned(), credit.item)) else {
