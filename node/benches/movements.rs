@@ -38,12 +38,12 @@ use tonic::transport::{Channel, Endpoint};
 
 const ITEMS: usize = 1_000;
 const CALLERS: [usize; 3] = [1, 8, 64];
-/// Callers that fill the store that is opened.
+/// Concurrent callers that fill the store for the opening benchmark.
 const FILLERS: usize = 512;
 /// Connections that callers share.
 const CONNECTIONS: usize = 8;
 const NODE: &str = "bench";
-/// Bytes that a sync of the disk's own measurement writes: about what a movement writes.
+/// Bytes written before each sync in the raw disk measurement: about the size of one movement.
 const SYNCED_BYTES: usize = 1_024;
 
 #[derive(Parser)]
@@ -54,10 +54,10 @@ struct Args {
     /// Length of each run, seconds
     #[arg(long, default_value_t = 5)]
     seconds: u64,
-    /// Movements of the store that is opened; 0 leaves that out
+    /// Movements in the store whose opening is timed; 0 skips that measurement
     #[arg(long, default_value_t = 1_000_000)]
     movements: usize,
-    /// The figures as JSON
+    /// Write the figures to this file as JSON
     #[arg(long)]
     json: Option<PathBuf>,
     /// Flag that cargo gives to every benchmark
@@ -159,7 +159,7 @@ fn request(item: String) -> ReceiveStockRequest {
     }
 }
 
-/// Lets callers ask, one call after the other each, until the time is over or all is done; gives calls a second.
+/// Runs concurrent callers, each making one call at a time, until the time is up or all calls are done. Returns calls per second.
 async fn rate<F, Fut>(callers: usize, run: Duration, most: usize, ask: F) -> anyhow::Result<f64>
 where
     F: Fn(usize, usize) -> Fut + Clone + Send + 'static,
@@ -238,7 +238,7 @@ async fn through_grpc(dir: &Path, callers: usize, run: Duration) -> anyhow::Resu
     Ok(rate)
 }
 
-/// Times that a file of this disk is synced in a second, each behind a small write at its end.
+/// Measures the disk's syncs per second. Each sync follows a small append to a file.
 fn syncs(dir: &Path, run: Duration) -> anyhow::Result<f64> {
     let mut file = File::create(dir.join("synced"))?;
     let (begun, mut count) = (Instant::now(), 0_u32);

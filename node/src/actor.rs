@@ -1,4 +1,4 @@
-//! The actor: a node's mailbox. It queues a bounded number of asks, and hands them in order to the node's [writer](crate::writer).
+//! The actor: a node's mailbox. It queues a bounded number of requests ("asks"), and hands them in order to the node's [writer](crate::writer).
 //!
 //! Excess asks are answered OVERLOADED, never dropped.
 //!
@@ -19,10 +19,10 @@ use crate::tail::FeedTail;
 pub use crate::writer::{By, View};
 use crate::writer::{Question, RecoveryStep, RefusedChange, Reply, WriterHandle, going_down, overloaded};
 
-/// Asks that may be in the actor's mailbox.
+/// Capacity of the actor's mailbox.
 const MAILBOX: usize = 1_024;
 
-/// Something that an actor is asked.
+/// A request to the actor.
 pub struct Ask(Question);
 
 impl Message for Ask {
@@ -57,7 +57,7 @@ impl Handler<Ask> for NodeActor {
     }
 }
 
-/// A node as its callers know it.
+/// The callers' handle to a node.
 #[derive(Clone, Debug)]
 pub struct NodeHandle {
     address: Addr<NodeActor>,
@@ -65,7 +65,7 @@ pub struct NodeHandle {
 }
 
 impl NodeHandle {
-    /// Has a command worked out; the answer comes once it is durable.
+    /// Executes a command, and answers once its effect is durable.
     ///
     /// # Errors
     /// A reject, or `OVERLOADED`, `SHUTTING_DOWN`.
@@ -79,7 +79,7 @@ impl NodeHandle {
         self.ask(|reply| Question::Command { by, request, command: Box::new(command), reply }).await
     }
 
-    /// Takes entries of the coordinator's feed; answers with the cursor once their effects are durable.
+    /// Applies entries of the coordinator's feed. Returns the cursor once their effects are durable.
     ///
     /// # Errors
     /// As [`Engine::follow`](crate::engine::Engine::follow), and as [`Self::command`].
@@ -87,7 +87,7 @@ impl NodeHandle {
         self.ask(|reply| Question::Follow { feed, entries, reply }).await
     }
 
-    /// How far a feed to this node took effect.
+    /// Returns the node's cursor in an incoming feed.
     ///
     /// # Errors
     /// As [`Engine::cursor`](crate::engine::Engine::cursor), and as [`Self::command`].
@@ -95,7 +95,7 @@ impl NodeHandle {
         self.ask(|reply| Question::Cursor { feed, reply }).await
     }
 
-    /// Takes a step of a recovery; answers with the head of the own feed once it is durable.
+    /// Runs a recovery step. Returns the head of the node's feed once the step is durable.
     ///
     /// # Errors
     /// [`NOT_RECOVERING`](stockmesh_types::Reason::NotRecovering), a reject of the step, or as [`Self::command`].
@@ -103,7 +103,7 @@ impl NodeHandle {
         self.ask(|reply| Question::Recover { step, reply }).await
     }
 
-    /// Has the feed wait no longer for a consumer.
+    /// Retires a consumer, so that the feed no longer retains entries for it.
     ///
     /// # Errors
     /// [`UNKNOWN_CONSUMER`](stockmesh_types::Reason::UnknownConsumer), or as [`Self::command`].
@@ -111,7 +111,7 @@ impl NodeHandle {
         self.ask(|reply| Question::Retire { peer, reply }).await
     }
 
-    /// Keeps a refused step of a handheld, or takes it away once a person has put it right.
+    /// Stores a handheld's refused step, or removes the step once a person has resolved it.
     ///
     /// # Errors
     /// As [`Engine::keep_refused`](crate::engine::Engine::keep_refused) and
@@ -120,7 +120,7 @@ impl NodeHandle {
         self.ask(|reply| Question::Refused { change, reply }).await
     }
 
-    /// Reads the state. Everything that it saw is durable when the answer comes.
+    /// Reads the state. Answers only once all the state that was read is durable.
     ///
     /// # Errors
     /// A reject of `look`, or as [`Self::command`].
@@ -140,7 +140,7 @@ impl NodeHandle {
         &self.tail
     }
 
-    /// Grants what the policy allows now, in case that it changed since the last run.
+    /// Grants the rights that the policy allows now, in case the policy changed since the last run.
     ///
     /// # Errors
     /// As [`Self::command`].
@@ -156,7 +156,7 @@ impl NodeHandle {
         }
     }
 
-    /// Refuses lower incarnations of the coordinator group from here on, durably.
+    /// Durably records the coordinator group's incarnation, and refuses lower incarnations from then on.
     ///
     /// # Errors
     /// As [`Self::command`].
@@ -165,7 +165,7 @@ impl NodeHandle {
         self.command(principal, None, Command::MeetIncarnation(incarnation)).await.map(|_| ())
     }
 
-    /// Takes lots that are past their last day out of sellable stock.
+    /// Takes expired lots out of sellable stock.
     ///
     /// # Errors
     /// As [`Self::command`].
@@ -181,7 +181,7 @@ impl NodeHandle {
         }
     }
 
-    /// Ends pickups whose time is over: their goods go back to stock.
+    /// Ends expired pickups, and returns their goods to stock.
     ///
     /// # Errors
     /// As [`Self::command`].
@@ -197,7 +197,7 @@ impl NodeHandle {
         Ok(())
     }
 
-    /// Says in the feed that the business days before today are over, once for each.
+    /// Records in the feed, once per day, that the business days before today are over.
     ///
     /// # Errors
     /// As [`Self::command`].

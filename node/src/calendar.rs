@@ -9,12 +9,12 @@ use tokio::sync::watch;
 
 use crate::actor::NodeHandle;
 
-/// How often it is looked at: a pickup that is over takes units from those who would buy them.
+/// Interval between checks. It is short because an expired pickup keeps units from other buyers.
 const PERIOD: Duration = Duration::from_secs(60);
-/// Lots end with a day: every so many looks will do.
+/// Lots are checked only once in this many intervals, because they expire at the end of a day.
 const LOOKS_FOR_LOTS: u32 = 15;
 
-/// Does what is due, at the start and from then on every so often, until the process goes down.
+/// Runs the work that is due, at start-up and then periodically until shutdown.
 pub async fn follow(node: NodeHandle, id: NodeId, mut stopping: watch::Receiver<bool>) {
     let name = id.as_str();
     for look in (0..LOOKS_FOR_LOTS).cycle() {

@@ -1,37 +1,37 @@
-//! Built-in carriers, for sites whose desk has none: a carrier gives a tracking number for the label. Real carriers are
-//! the desk's ([`crate::recipients`]).
+//! Built-in carriers, for sites whose desk has no carrier. A carrier supplies the tracking number for a label. Real carriers are reached through the
+//! desk ([`crate::recipients`]).
 //!
-//! The only one is [`TestCarrier`]. Its numbers follow from the shipment, so that a repeat gets the same number.
+//! The only built-in carrier is [`TestCarrier`]. It derives tracking numbers from the shipment, so a repeated request gets the same number.
 //!
 //! Must not know: stock, gRPC.
 
 use sha2::{Digest, Sha256};
 use stockmesh_types::{NodeId, OrderId, Reason, Reject};
 
-/// A parcel that a carrier is asked to take on.
+/// A parcel to book with a carrier.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Parcel {
     /// Node that sends it.
     pub node: NodeId,
-    /// Shipment: the same parcel whenever it is asked about.
+    /// Shipment id, which identifies the parcel across repeated requests.
     pub shipment_id: OrderId,
     /// Order.
     pub order_id: OrderId,
-    /// Name and address that it goes to, a line each; country and postal code where the node knows no more.
+    /// Lines of the recipient's name and address; only country and postal code if the node knows no more.
     pub to: Vec<String>,
     /// Weight, grams.
     pub weight_grams: i64,
 }
 
-/// Takes parcels on.
+/// Books parcels.
 pub trait Carrier: Send + Sync {
     /// Its name.
     fn name(&self) -> &'static str;
 
-    /// The parcel's tracking number. Asked again for the same shipment, it is the same.
+    /// Books a parcel and returns its tracking number. A repeat for the same shipment returns the same number.
     ///
     /// # Errors
-    /// Why the carrier does not take it.
+    /// The carrier's reason for refusing the parcel.
     fn take_on(&self, parcel: &Parcel) -> Result<String, Reject>;
 }
 
@@ -61,10 +61,10 @@ impl Carrier for TestCarrier {
     }
 }
 
-/// The carrier with a name; empty: the first.
+/// Finds a carrier by name. An empty name selects the first carrier.
 ///
 /// # Errors
-/// [`Reason::InvalidValue`] for one that is not built in.
+/// [`Reason::InvalidValue`] for a carrier that is not built in.
 pub fn named(name: &str) -> Result<&'static dyn Carrier, Reject> {
     match name {
         "" | "test" => Ok(&TestCarrier),

@@ -17,7 +17,7 @@ use stockmesh_types::{Currency, Group, MAX_QUANTITY, NodeId, PartyId, Reject};
 pub struct Config {
     /// Where the API listens.
     pub listen: SocketAddr,
-    /// Where monitoring reads `GET /metrics`, plain HTTP. None: nowhere.
+    /// Address for `GET /metrics`, plain HTTP. None: no metrics are served.
     #[serde(default)]
     pub metrics_listen: Option<SocketAddr>,
     /// Folder for the stores: a folder and a marker file for each node, and a lock file.
@@ -34,30 +34,29 @@ pub struct Config {
     /// Addresses of finance. None: no link.
     #[serde(default)]
     pub finance: Vec<String>,
-    /// Addresses of the desk, and of its copy: names and addresses of orders come from there. None: papers show country and postal
+    /// Addresses of the desk and its standby copy, which supply the names and addresses for orders. None: documents show only country and postal
     /// code.
     #[serde(default)]
     pub desk: Vec<String>,
     /// Days that entries of a node's feed are kept after every registered consumer has them.
     #[serde(default = "month")]
     pub feed_retention_days: u32,
-    /// Every start waits for the coordinator's record of the nodes' feeds: for machines whose whole disk, markers
-    /// included, may be put back to an earlier state.
+    /// Every start waits for the coordinator's record of the nodes' feeds. For machines whose whole disk, markers included, may be rolled back.
     #[serde(default)]
     pub start_fenced: bool,
     /// Pages for people with handhelds. None: none are served.
     #[serde(default)]
     pub floor: Option<crate::floor::settings::FloorSettings>,
-    /// The company's identity provider: people who come by way of a desk need its signed token. None: the desk's word is enough.
+    /// The company's identity provider. People who call through a desk need a token that the provider signed. None: the desk is trusted.
     #[serde(default)]
     pub identity_provider: Option<stockmesh_service::access::provider::ProviderSettings>,
     /// Certificates.
     #[serde(default)]
     pub tls: TlsFiles,
-    /// Up to how much each role refunds of one order without a second person, where the defaults don't fit.
+    /// Overrides of the default limits: how much each role may refund on one order without a second person.
     #[serde(default)]
     pub refund_limits: Vec<RefundLimitRow>,
-    /// Reasons of returns and refunds beyond those of the list, and other terms of those.
+    /// Additional reasons for returns and refunds, and changed terms for the default reasons.
     #[serde(default)]
     pub return_reasons: Vec<ReturnReasonRow>,
     /// The nodes that this process hosts, 1 or more.
@@ -84,7 +83,8 @@ fn main_finance() -> String {
 pub struct NodeSettings {
     /// Name, as registered with the coordinator.
     pub id: NodeId,
-    /// Units of every stock key that stay on display. Neither this nor `walk_in_reserve` set: a store keeps one in four, other nodes none.
+    /// Units of every stock key that stay on display. If neither this nor `walk_in_reserve` is set, a store keeps one unit in four, and other nodes
+    /// keep none.
     pub floor: Option<i64>,
     /// Units of every stock key that are kept for walk-in sales.
     pub walk_in_reserve: Option<i64>,
@@ -92,7 +92,7 @@ pub struct NodeSettings {
     pub time_zone: Option<String>,
     /// How long a business day goes on after midnight, minutes; not set: it ends at midnight.
     pub day_ends_minutes_after_midnight: Option<u16>,
-    /// Counts that differ by more base units than this in all must be approved by somebody who did not count.
+    /// A count whose total difference exceeds this many base units must be approved by somebody who did not count.
     #[serde(default)]
     pub count_threshold: i64,
     /// Days between two counts of an item of class A, B and C.
@@ -111,27 +111,27 @@ fn count_days() -> [u32; 3] {
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RulesSettings {
-    /// Minutes after work was taken on in which it may be rejected because of the site; not set: 1,440, a day.
+    /// Minutes after accepting work during which the site may reject it for its own reasons; not set: 1,440, a day.
     pub reject_within_minutes: Option<u32>,
     /// Refunds that may be paid on one day without asking; not set: none.
     pub refund_offline: Option<RefundLimit>,
     /// Hours that goods wait for a customer where a pickup states no time; not set: 168.
     pub pickup_wait_hours: Option<u32>,
-    /// How far the weight of a weighed item may be from what was ordered, parts per million; not set: 50,000 (5 %).
+    /// Allowed deviation of a weighed item from the ordered weight, parts per million; not set: 50,000 (5 %).
     pub weight_tolerance_ppm: Option<u32>,
-    /// Seconds by which the clock of a device may be ahead of the node's; not set: 300. A node that lost its disk opens this much
-    /// later than its recovery began.
+    /// Seconds by which a device's clock may be ahead of the node's; not set: 300. A node that lost its disk opens this long after its recovery
+    /// began.
     pub devices_ahead_seconds: Option<u32>,
-    /// Units that one person who is no manager may correct on a day by themselves (lost, found, worthless); not set: 5. The loss of
-    /// more waits for a manager, and its units are not sold meanwhile.
+    /// Units that a non-manager may correct alone in a day (lost, found, worthless); not set: 5. A larger loss waits for a manager, and its units are
+    /// not sold meanwhile.
     pub correction_units: Option<u32>,
-    /// Units of one receipt that such a person may book in without an expected receipt; not set: 10,000.
+    /// Units that a non-manager may book in on one receipt without an expected receipt; not set: 10,000.
     pub unannounced_units: Option<u32>,
     /// Difference of a drawer, in minor units, above which a second person signs its count; not set: 500.
     pub cash_difference_minor: Option<u32>,
 }
 
-/// An amount on one day.
+/// A daily limit.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RefundLimit {
@@ -169,7 +169,7 @@ impl NodeSettings {
         GrantPolicy { floor: self.floor.unwrap_or(0), walk_in_reserve: self.walk_in_reserve.unwrap_or(0) }
     }
 
-    /// How its business days lie in time.
+    /// The time zone and end of the node's business days.
     ///
     /// # Errors
     /// [`SettingsError::Days`].
@@ -233,7 +233,7 @@ impl NodeSettings {
     }
 }
 
-/// A setting that can't be.
+/// An invalid setting.
 #[derive(Debug, thiserror::Error)]
 pub enum SettingsError {
     /// Nothing to host.
@@ -252,7 +252,7 @@ pub enum SettingsError {
         /// Value.
         value: i64,
     },
-    /// A rule that can't be.
+    /// An invalid rule.
     #[error("rules of node {node}: {message}")]
     Rules {
         /// Node.
@@ -260,7 +260,7 @@ pub enum SettingsError {
         /// Fault.
         message: String,
     },
-    /// A time zone or an end of the day that can't be.
+    /// An invalid time zone or end of day.
     #[error("business days of node {node}: {message}")]
     Days {
         /// Node.
@@ -268,22 +268,22 @@ pub enum SettingsError {
         /// Fault.
         message: String,
     },
-    /// A name that can't be.
+    /// An invalid name for finance.
     #[error("finance_id: {0}")]
     Finance(#[from] Reject),
-    /// A limit that can't be.
+    /// An invalid refund limit.
     #[error(transparent)]
     RefundLimits(Reject),
-    /// A reason that can't be.
+    /// An invalid return reason.
     #[error(transparent)]
     ReturnReasons(Reject),
-    /// Pages that can't be served.
+    /// Invalid settings for the floor's pages.
     #[error(transparent)]
     Floor(Reject),
 }
 
 impl Config {
-    /// Checks what the types don't.
+    /// Checks the constraints that the types don't enforce.
     ///
     /// # Errors
     /// [`SettingsError`].

@@ -1,8 +1,8 @@
 //! Handles a node that still serves after the coordinator ended its epoch. Either two people gave the node up as lost, or another store
 //! runs under its name.
 //!
-//! A node that was given up goes on selling its own stock, and its status says how to bring it back. Once it is
-//! reinstated, it is fenced and begins a recovery. So does a node whose name another store uses.
+//! A node that was given up keeps selling its own stock, and its status says how to bring it back. Once reinstated, the node is fenced and begins a
+//! recovery. A node whose name another store uses is also fenced and recovers.
 //!
 //! Must not know: the steps of a recovery.
 
@@ -18,7 +18,7 @@ use crate::actor::NodeHandle;
 use crate::grpc::PeerLinks;
 use crate::writer::RecoveryStep;
 
-/// Between two questions about a node that was given up.
+/// Polling interval while the node is given up as lost.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
 /// Meaning of the coordinator's answer for a node in epoch `own`.
@@ -28,7 +28,7 @@ enum Verdict {
     GoesOn,
     /// Two people gave the node up, and nobody has reinstated it.
     Lost,
-    /// The node is in this epoch now, and takes a recovery.
+    /// The coordinator has moved the node to this epoch, so the node needs a recovery.
     Over(u64),
 }
 
@@ -50,7 +50,7 @@ async fn halted(link: &LinkState) {
     }
 }
 
-/// Completes when the node was fenced, because its epoch is over. `links` are those to the coordinator.
+/// Completes once the node is fenced because its epoch is over. `links` are the links to the coordinator.
 pub async fn fence(node: &NodeHandle, id: &NodeId, coordinator: &Cluster, links: &PeerLinks) {
     // A node that has nothing to say hears of it by its work.
     let pull = links.pull.as_ref().unwrap_or(&links.push);

@@ -1,6 +1,6 @@
 //! The node's own feed in pages, for people and exports. Links read the feed separately.
 //!
-//! Pages are read on the writer's thread, a bounded stretch at a time, so that other requests never wait long.
+//! Pages are read on the writer's thread, a bounded range at a time, so that other requests never wait long.
 //!
 //! Must not know: the purpose of entries, apart from their movements.
 
@@ -16,9 +16,9 @@ use crate::writer::View;
 
 /// Bytes of entries in one page, about.
 const PAGE_BYTES: usize = 256 * 1024;
-/// Blocks of the feed whose notes are looked at for one page of movements.
+/// Most index blocks that are examined for one page of movements.
 const BLOCKS_AT_ONCE: usize = 1_000;
-/// Entries that are looked at in one step back.
+/// Entries examined in one step of a backward search.
 const STEP_BACK: u64 = 500;
 
 /// A page of entries.
@@ -26,7 +26,7 @@ const STEP_BACK: u64 = 500;
 pub struct FeedPage {
     /// Entries, in order.
     pub entries: Vec<FeedEntry>,
-    /// Epoch that they are of.
+    /// Epoch of the entries.
     pub epoch: u64,
     /// Last entry of the feed.
     pub head_seq: u64,
@@ -41,7 +41,7 @@ pub struct MovementPage {
     pub next_after: Option<u64>,
 }
 
-/// Entries after `after` up to `upto`; from the first that is kept when `after` is 0.
+/// Entries after `after` up to `upto`. If `after` is 0, starts at the oldest retained entry.
 ///
 /// # Errors
 /// [`Reason::FeedTrimmed`] when entries after `after` are no longer kept.
@@ -70,8 +70,8 @@ pub fn entries(view: &View<'_>, after: u64, upto: u64) -> Result<FeedPage, Rejec
     Ok(FeedPage { entries, epoch, head_seq })
 }
 
-/// Movements after entry `after`, at most about `limit`: those of one entry stay together. Notes of each block spare
-/// reading its other entries.
+/// Returns up to about `limit` movements after entry `after`. The movements of one entry stay together. Each block's index note avoids reading the
+/// block's other entries.
 ///
 /// # Errors
 /// As [`entries`]; [`Reason::UnknownFact`] for an entry that can't be read.
@@ -105,7 +105,7 @@ pub fn movements(
     Ok(MovementPage { movements: page.movements, next_after: Some(page.after).filter(|last| *last < head_seq) })
 }
 
-/// A page of movements in the making.
+/// A page of movements being built.
 struct Collected<'a> {
     filter: &'a movements::Filter,
     limit: usize,
@@ -116,7 +116,7 @@ struct Collected<'a> {
 }
 
 impl Collected<'_> {
-    /// Takes the entries of a block that are noted; `false`: the page is full.
+    /// Adds the indexed entries of a block; `false`: the page is full.
     fn take_noted(&mut self, view: &View<'_>, epoch: u64, noted: &[u64]) -> Result<bool, Reject> {
         let from = self.after;
         for seq in noted.iter().copied().filter(|seq| *seq > from) {
@@ -162,7 +162,7 @@ pub enum Back<T> {
     Nowhere,
 }
 
-/// Looks for a fact, from the entry before `before` towards the first, back to a time; one stretch at once.
+/// Searches the feed backwards for a fact, from the entry before `before` back to the time `since`. Each call covers a bounded range.
 pub fn back<T>(view: &View<'_>, before: u64, since: LogTime, find: impl Fn(&Fact) -> Option<T>) -> Back<T> {
     let epoch = view.state.identity().epoch.0;
     let key = |seq: u64| Key::FeedEntry { epoch, seq }.encode();

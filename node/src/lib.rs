@@ -6,8 +6,8 @@
 //!   pages of reads ─┘    (mailbox)     (NodeState, store) └──> then: answers leave, entries show to links (push)
 //! ```
 //!
-//! The writer drains the queue, runs all requests on the [core](stockmesh_node_core)'s state, and writes the changes as one group. No
-//! answer or feed entry leaves until the group is synced and marked.
+//! The writer drains the queue, runs all requests on the [core](stockmesh_node_core)'s state, and writes the changes as one group. No answer or feed
+//! entry leaves until the group is synced and the marker file records its feed position.
 //!
 //! Must not be here: decisions about stock or rights; the core makes them.
 //!

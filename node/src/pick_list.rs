@@ -58,7 +58,7 @@ fn places(view: &View<'_>, key: &StockKey, mut before: Quantity, quantity: Quant
     places
 }
 
-/// Bins in their order, then units outside of bins.
+/// Sort key: bins in walk order, then units outside bins.
 fn walk(place: &PickPlace) -> (bool, u32, &str) {
     (place.bin.is_empty(), place.walk_order, &place.bin)
 }
@@ -68,7 +68,7 @@ fn walk(place: &PickPlace) -> (bool, u32, &str) {
 pub struct Stop<'a> {
     /// Line of the list.
     pub line: &'a PickListLine,
-    /// Where; `None`: the node does not have these units.
+    /// Location; `None`: the node does not have these units.
     pub place: Option<&'a PickPlace>,
     /// Base units to take.
     pub quantity: Quantity,

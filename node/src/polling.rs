@@ -8,10 +8,10 @@ use std::time::Duration;
 use stockmesh_types::NodeId;
 use tokio::sync::watch;
 
-/// Polling interval: a badge that is taken back, or an old price, counts for so long at most while the link is up.
+/// Polling interval. While the link is up, a revoked badge or an old price stays valid for at most this long.
 const PERIOD: Duration = Duration::from_secs(5);
 
-/// Asks until the process goes down. The inner error of `ask` is the desk's: the node goes on with `data` as it has them.
+/// Polls until shutdown. The inner error of `ask` comes from the desk; the node then keeps using its current `data`.
 pub async fn poll<E: Display, Asked: Future<Output = Result<Result<(), String>, E>>>(
     node: &NodeId,
     data: &str,

@@ -1,5 +1,5 @@
-//! Drives a recovery: fetches the old history from finance, sends consumers their missing entries, ends the epoch at the coordinator, and
-//! fetches the welcome. People then do the audit.
+//! Drives a recovery: fetches the old history from finance, sends consumers their missing entries, ends the epoch at the coordinator, and fetches the
+//! coordinator's Welcome into the new epoch. People then audit the stock.
 //!
 //! Every step may be repeated: an interrupted recovery begins anew, with a fresh id.
 //!
@@ -37,10 +37,10 @@ const PAGE_ENTRIES: i32 = 1_000;
 const LOOK: Duration = Duration::from_millis(50);
 /// Delay between two questions to a coordinator that does not answer.
 const ASK_AGAIN: Duration = Duration::from_millis(200);
-/// Polls until consumers must have caught up.
+/// Most polls while waiting for consumers to catch up.
 const MAX_LOOKS: u32 = 12_000;
 
-/// How far a recovery is, for people.
+/// Progress of a recovery, for display.
 #[derive(Clone, Debug)]
 pub struct Progress {
     /// Stage.
@@ -49,7 +49,7 @@ pub struct Progress {
     pub recovery_id: String,
     /// Entries that were fetched and replayed.
     pub replayed: u64,
-    /// Error that holds it up; empty: none.
+    /// Error that blocks the recovery; empty: none.
     pub last_error: String,
 }
 
@@ -86,7 +86,7 @@ impl Recovery {
         self.lock().stage = stage;
     }
 
-    /// A person has it begin.
+    /// Begins the recovery at a person's request.
     ///
     /// # Errors
     /// [`Reason::NotRecovering`], [`Reason::RecoveryUnderWay`].
@@ -114,7 +114,7 @@ impl Recovery {
         Ok(progress.recovery_id.clone())
     }
 
-    /// The node was opened.
+    /// Signals that the node was opened.
     pub fn open(&self) {
         self.set_stage(RecoveryStage::None);
         self.opened.notify_one();
@@ -158,8 +158,8 @@ impl From<Status> for Trouble {
     }
 }
 
-/// Asks the coordinator for its cursor in the feed of a fenced node, until it answers. Returns whether the node is
-/// open; otherwise it had another store before, and waits for people.
+/// Asks the coordinator for its cursor in a fenced node's feed, until it answers. Returns whether the node is open. If not, the node had another
+/// store before, and waits for an operator.
 pub async fn lift_fence(recovery: &Recovery, node: &NodeHandle, id: &NodeId, coordinator: &Cluster) -> bool {
     let mut told = false;
     loop {
@@ -204,8 +204,8 @@ pub async fn lift_fence(recovery: &Recovery, node: &NodeHandle, id: &NodeId, coo
     }
 }
 
-/// Drives the recovery whenever a person begins it, until the audit is reached. `push` runs the links that push the node's feed while
-/// it is polled: to the coordinator too if it says so.
+/// Drives the recovery up to the audit, each time a person begins it. `push` returns a future that pushes the node's feed while it is polled. Its
+/// argument says whether to push to the coordinator too.
 pub async fn drive<F: Future<Output = ()>>(
     recovery: Arc<Recovery>,
     node: NodeHandle,
@@ -294,7 +294,7 @@ impl Driver<'_> {
         Ok(())
     }
 
-    /// Reports this store to a restored group, however long the group waits for others first.
+    /// Reports this store to a restored coordinator group, however long the group waits for other nodes first.
     async fn report(&self) {
         while let Err(why) = reporting::settle(self.node, &self.peers.node, &self.peers.coordinator, true).await {
             self.recovery.lock().last_error = why;
@@ -363,7 +363,7 @@ impl Driver<'_> {
         }
     }
 
-    /// Sends consumers the entries that they lack of the epoch to be sealed.
+    /// Sends consumers their missing entries of the epoch that is to be sealed.
     async fn deliver<F: Future<Output = ()>>(
         &self,
         own: Head,
@@ -422,7 +422,7 @@ impl Driver<'_> {
     }
 }
 
-/// A Welcome in the making: its pages, as they come.
+/// Collects the pages of a Welcome.
 #[derive(Clone, Debug)]
 pub struct Collected {
     incarnation: Incarnation,
@@ -435,7 +435,7 @@ pub struct Collected {
 }
 
 impl Collected {
-    /// Nothing so far, of a group in this incarnation.
+    /// An empty Welcome from a group in this incarnation.
     #[must_use]
     pub fn new(incarnation: Incarnation) -> Self {
         Self {
@@ -483,7 +483,7 @@ impl Collected {
         Ok(())
     }
 
-    /// All of it; `None` when it names no feed to go on in. The caller adds the sealed epoch.
+    /// The complete Welcome; `None` if it names no feed to resume. The caller adds the sealed epoch.
     #[must_use]
     pub fn finish(self, recovery_id: &str) -> Option<Beginning> {
         let work_feed = FeedId::from(self.work_feed.as_ref()?);

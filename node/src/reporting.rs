@@ -1,8 +1,8 @@
-//! The node's part in a restore of its coordinator group: it durably refuses lower incarnations, reports its cells in pages, and follows
-//! the new feed.
+//! The node's part in a restore of its coordinator group. The node durably refuses lower incarnations of the group, reports its cells (stock and
+//! rights per stock key) in pages, and follows the new feed.
 //!
-//! The pages are the node's cells in order, each with every allocation that the store keeps, closed ones too. An interrupted report begins
-//! again under the next page number: the group skips cells that it already has. Memory: the ids of all kept allocations, during the report.
+//! The pages list the cells in order, each with all its stored allocations, including closed allocations. An interrupted report starts over under the
+//! next page number, and the group skips cells that it already has. The ids of all stored allocations are held in memory during the report.
 //!
 //! Must not know: how the group uses the report.
 
@@ -31,7 +31,7 @@ use crate::links::NodeWork;
 const MAX_CELLS: usize = 64;
 /// Allocations of a page.
 const MAX_ALLOCATIONS: usize = 1_000;
-/// Allocations that one look at the store goes over.
+/// Most allocations scanned in one read of the store.
 const LOOK_OVER: usize = 5_000;
 /// Delay between two questions to a group that does not answer, or waits for others.
 const ASK_AGAIN: Duration = Duration::from_millis(500);
@@ -48,15 +48,15 @@ pub struct Following {
     pub coordinator: Cluster,
     /// Dials them.
     pub dialer: Dialer,
-    /// Group, and its incarnation as met before.
+    /// The group, and its last known incarnation.
     pub hello: HelloInfo,
     /// The link's state.
     pub state: Arc<LinkState>,
-    /// Turns true when the process goes down.
+    /// Turns true at shutdown.
     pub stopping: watch::Receiver<bool>,
 }
 
-/// Follows the coordinator's feed until the process goes down, through every incarnation of its group.
+/// Follows the coordinator's feed until shutdown, through every incarnation of its group.
 pub async fn follow(following: Following) {
     let Following { node, id, peer, coordinator, dialer, hello, state, stopping } = following;
     let mut stop = stopping.clone();
@@ -104,11 +104,11 @@ pub async fn follow(following: Following) {
     }
 }
 
-/// Learns the group's incarnation, refuses lower ones from there on, and reports if the group waits for it. Returns the
-/// incarnation to follow.
+/// Learns the group's incarnation, and refuses lower incarnations from then on. Sends the report if the group waits for it. Returns the incarnation
+/// to follow.
 ///
 /// # Errors
-/// The reason why it is not known yet: ask again.
+/// Why the incarnation is not known yet. The caller retries.
 pub async fn settle(
     node: &NodeHandle,
     id: &NodeId,
@@ -205,25 +205,25 @@ async fn report(
 /// Ids of all allocations that a store keeps, by stock key.
 pub type Kept = BTreeMap<StockKey, Vec<AllocationId>>;
 
-/// A walk over everything that a node knows of its rights, in pages. The node goes on between two pages.
+/// Iterates in pages over the node's data on its rights. The node keeps working between pages.
 #[derive(Debug)]
 pub struct Walk {
     kept: Kept,
     /// Remaining pages.
     pages: VecDeque<Vec<Part>>,
-    /// Units shipped of the cell that is told in parts, as its parts so far told.
+    /// Shipped units reported so far for the cell that is being reported in parts.
     told_shipped: Quantity,
 }
 
 impl Walk {
-    /// Begins: one page at least.
+    /// Begins a walk, which has at least one page.
     #[must_use]
     pub fn new(view: &View<'_>, kept: Kept) -> Self {
         let pages = pages(&lengths(view, &kept)).into();
         Self { kept, pages, told_shipped: 0 }
     }
 
-    /// Over what one view shows of the store, in one go.
+    /// Begins a walk over a single view of the store, scanned in one pass.
     #[must_use]
     pub fn at_once(view: &View<'_>) -> Self {
         let (mut kept, mut from) = (Kept::new(), Some(vec![b'a']));
@@ -243,7 +243,7 @@ impl Walk {
         self.pages.is_empty()
     }
 
-    /// The next page, as the node is now; empty when it is over.
+    /// The next page, from the node's current state; empty after the last page.
     pub fn next_page(&mut self, view: &View<'_>) -> Vec<ReportedCell> {
         let parts = self.pages.pop_front().unwrap_or_default();
         parts.iter().map(|part| reported(view, &self.kept, part, &mut self.told_shipped)).collect()
@@ -267,7 +267,7 @@ async fn allocations(node: &NodeHandle) -> Result<Kept, Reject> {
     }
 }
 
-/// Some allocations, and the key to go on with.
+/// A batch of allocations, and the key at which to resume.
 fn look_over(view: &View<'_>, from: &[u8]) -> (Vec<(StockKey, AllocationId)>, Option<Vec<u8>>) {
     let (mut found, mut next) = (Vec::new(), None);
     view.archive.scan(from, b"b", &mut |key, value| {
@@ -289,7 +289,7 @@ fn look_over(view: &View<'_>, from: &[u8]) -> (Vec<(StockKey, AllocationId)>, Op
     (found, next)
 }
 
-/// How many allocations each cell has that there is something to say about.
+/// The number of allocations in each cell that needs reporting.
 fn lengths(view: &View<'_>, kept: &Kept) -> BTreeMap<StockKey, usize> {
     let granted = view.state.cells().filter(|(_, cell)| cell.granted != 0 || cell.returned != 0 || cell.consumed != 0);
     let mut lengths: BTreeMap<StockKey, usize> = granted.map(|(key, _)| (key.clone(), 0)).collect();
@@ -308,7 +308,7 @@ struct Part {
     more: bool,
 }
 
-/// Cuts cells into pages; one at least.
+/// Splits cells into at least one page.
 fn pages(lengths: &BTreeMap<StockKey, usize>) -> Vec<Vec<Part>> {
     let (mut pages, mut page, mut room) = (Vec::new(), Vec::new(), MAX_ALLOCATIONS);
     for (key, length) in lengths {
@@ -332,8 +332,8 @@ fn pages(lengths: &BTreeMap<StockKey, usize>) -> Vec<Vec<Part>> {
     pages
 }
 
-/// A cell, or a part of one. The counters of a cell come with its last part; what shipped since earlier parts were told is not
-/// counted in them, because its facts will be heard.
+/// Reports a cell, or a part of a cell. The cell's counters come with its last part. They exclude units shipped since the earlier parts were
+/// reported, because the group will receive the facts of those shipments.
 fn reported(view: &View<'_>, kept: &Kept, part: &Part, told_shipped: &mut Quantity) -> ReportedCell {
     let cell = view.state.cell(&part.key).copied().unwrap_or_default();
     let ids = kept.get(&part.key).map(Vec::as_slice).unwrap_or_default();

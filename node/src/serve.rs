@@ -45,17 +45,17 @@ use crate::store::space;
 use crate::store::{Mark, MarkerFile, SledStore, Store, StoreError};
 use crate::writer::{self, OnFault, Parts, WriterHandle};
 
-/// The epoch of a store's first life. Later ones begin by recovery, and stand in the store.
+/// The first epoch of a store. Later epochs begin with a recovery, and are recorded in the store.
 const FIRST_EPOCH: Epoch = Epoch(1);
 /// Milliseconds of a day.
 const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
-/// How long a recovery's request may take before it is said that nobody answers.
+/// How long a recovery's request may take before the peer is reported as not answering.
 const ASK: Duration = Duration::from_secs(30);
 /// How long a question to the desk may take.
 const ASK_DESK: Duration = Duration::from_secs(3);
 /// How long links may take to end at shutdown.
 const LINK_SHUTDOWN: Duration = Duration::from_secs(5);
-/// Status of a process that a fault ended (EX_IOERR).
+/// Exit status after a fault (EX_IOERR).
 const FAULT_EXIT: i32 = 74;
 
 /// Runs until SIGTERM or SIGINT.
@@ -73,7 +73,7 @@ pub fn run(config: Config, security: Security) -> anyhow::Result<()> {
     system.block_on(host(config, security))
 }
 
-/// A panic is a fault wherever it happens: an actor that is gone while its process lives would lose asks silently.
+/// Makes every panic end the process. If an actor died while its process lived on, requests would be lost silently.
 fn end_process_on_panic() {
     let default = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
@@ -83,7 +83,7 @@ fn end_process_on_panic() {
     }));
 }
 
-/// Two processes on one store would both be its one writer.
+/// Locks the data folder, so that a store has only one writing process.
 pub(crate) fn lock(data_dir: &Path) -> anyhow::Result<DataFolder> {
     Ok(DataFolder::lock(data_dir, "lock")?)
 }
@@ -170,7 +170,7 @@ async fn host(config: Config, security: Security) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The names and addresses of a node's orders, and what fetches them from the desk. A node without a desk keeps none.
+/// Opens the recipients of a node's orders, and starts fetching them from the desk. A node without a desk keeps none.
 fn recipients_of(
     config: &Config,
     settings: &NodeSettings,
@@ -193,7 +193,7 @@ fn recipients_of(
     Ok(Some(recipients))
 }
 
-/// The badges of a node's people, and what fetches them from the desk. A node without a desk has none.
+/// Opens the badges of a node's staff, and starts fetching them from the desk. A node without a desk has none.
 fn badges_of(
     config: &Config,
     settings: &NodeSettings,
@@ -213,7 +213,7 @@ fn badges_of(
     Ok(badges)
 }
 
-/// The price list of a node's counter, and its way from the desk. A node without a desk, or with a table of its own, has none.
+/// Opens the price list of a node's counter, and starts fetching it from the desk. A node without a desk, or with its own price table, has none.
 fn prices_of(
     config: &Config,
     settings: &NodeSettings,
@@ -238,7 +238,7 @@ fn prices_of(
     Ok(prices)
 }
 
-/// Takes decisions of office people from the desk, where the node has one.
+/// Follows the office staff's decisions, if the node has a desk.
 fn take_decisions(
     config: &Config,
     node: &NodeId,
@@ -264,7 +264,7 @@ fn take_decisions(
     Ok(())
 }
 
-/// Links first, then actors; their stores end when nobody can ask them any more.
+/// Stops the links, then the actors. Their stores close once nobody can send them requests.
 async fn shut_down(
     stop: watch::Sender<bool>,
     mut links: JoinSet<()>,
@@ -293,7 +293,7 @@ struct Started {
     node: NodeHandle,
     store: WriterHandle,
     thread: JoinHandle<()>,
-    /// How far its recovery is; `None`: it is not recovering.
+    /// Stage of the node's recovery; `None`: it is not recovering.
     recovering: Option<RecoveryStage>,
     /// Mark of its marker file.
     marked: Option<Mark>,
@@ -382,9 +382,9 @@ async fn start_node(
 /// Links to start.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Wanted {
-    /// All of a node that serves.
+    /// All links of a serving node.
     All,
-    /// Links that push the own feed.
+    /// Links that push the node's feed.
     Pushes,
     /// The push to finance.
     PushToFinance,
@@ -401,8 +401,8 @@ struct Linking {
     stopping: watch::Receiver<bool>,
 }
 
-/// Follows a node while the process lives: its recovery, if it has one to go through, and its links. When the coordinator ends its
-/// epoch, it is fenced and recovers again.
+/// Supervises a node until shutdown: runs its recovery if needed, then its links. When the coordinator ends the node's epoch, the node is fenced and
+/// recovers again.
 async fn follow(linking: Linking, recovery: Arc<Recovery>, peers: Links, mut driven: JoinSet<()>) {
     let Linking { config, id, node, security, .. } = &linking;
     let coordinator = Cluster::new(Dialer::new(security.clone()), config.coordinator.clone(), ASK);
@@ -426,8 +426,7 @@ async fn follow(linking: Linking, recovery: Arc<Recovery>, peers: Links, mut dri
     while driven.join_next().await.is_some() {}
 }
 
-/// A node that recovers: its recovery is driven when a person begins it, and its links start once it is opened. Gives false when
-/// the process goes down before.
+/// Drives a node's recovery once a person begins it. The node's links start once it is opened. Returns false if the process shuts down first.
 async fn recover(linking: &Linking, recovery: &Arc<Recovery>, peers: &Links, driven: &mut JoinSet<()>) -> bool {
     let Linking { config, id, node, security, stopping, .. } = linking;
     let cluster = |addresses: &Vec<String>| Cluster::new(Dialer::new(security.clone()), addresses.clone(), ASK);

@@ -12,11 +12,11 @@ use rusqlite::Connection;
 pub struct Kind {
     /// Statements that make its tables.
     pub tables: &'static str,
-    /// `PRAGMA user_version`; a file with another one is replaced.
+    /// `PRAGMA user_version`. A file with a different version is replaced.
     pub format: i64,
     /// Contents, for the log: `names and addresses`.
     pub contents: &'static str,
-    /// Each change is on the disk before it is answered: others delete what is here.
+    /// Each change is synced before it is acknowledged, because the sender then deletes its own copy.
     pub durable: bool,
 }
 
@@ -45,10 +45,10 @@ fn opened<E: From<rusqlite::Error> + From<std::io::Error>>(path: &Path, kind: &K
     Ok(prepared(connection, kind)?)
 }
 
-/// Opens a file, or begins it.
+/// Opens or creates a file.
 ///
 /// # Errors
-/// SQLite's, or the disk's under it.
+/// SQLite or the disk failed.
 pub fn open<E>(path: &Path, kind: &Kind) -> Result<Connection, E>
 where
     E: From<rusqlite::Error> + From<std::io::Error> + std::fmt::Display,
@@ -64,7 +64,7 @@ where
     }
 }
 
-/// The same without a disk.
+/// Creates the database in memory.
 ///
 /// # Errors
 /// SQLite's.
@@ -72,7 +72,7 @@ pub fn in_memory(kind: &Kind) -> rusqlite::Result<Connection> {
     prepared(Connection::open_in_memory()?, kind)
 }
 
-/// Truncates the write-ahead log, which still has what was deleted.
+/// Truncates the write-ahead log, which still contains deleted data.
 ///
 /// # Errors
 /// SQLite's.
@@ -80,7 +80,7 @@ pub fn scrub(connection: &Connection) -> rusqlite::Result<()> {
     connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()))
 }
 
-/// Removes a file with what SQLite keeps beside it.
+/// Removes a database and SQLite's auxiliary files.
 ///
 /// # Errors
 /// The disk's.

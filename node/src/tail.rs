@@ -1,8 +1,8 @@
 //! The durable end of a node's feed, shared between its actor (which adds to it) and its links (which read it).
 //!
-//! Holds the last [`MAX_ENTRIES`] entries in at most [`MAX_BYTES`], so that links that keep up never touch the disk; a
-//! link that is further behind reads from the store. Entries appear here only when they are durable. Notes the
-//! acknowledgements of each peer, so that the store knows which entries it may trim.
+//! The tail holds the last [`MAX_ENTRIES`] entries in at most [`MAX_BYTES`], so links that keep up never touch the disk. A link that is further
+//! behind reads from the store. Entries appear here only once they are durable. The tail also records each peer's acknowledgements, so that the store
+//! knows which entries it may trim.
 //!
 //! Must not know: facts.
 
@@ -37,12 +37,12 @@ struct Inner {
     acknowledged: BTreeMap<String, u64>,
 }
 
-/// Where entries can be had.
+/// Where the requested entries are.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Found {
-    /// Here they are; empty: there are none after that.
+    /// In memory; empty: there are no later entries.
     Here(Vec<FeedEntry>),
-    /// In the store only, up to this one.
+    /// Only in the store, up to this entry.
     InStore(u64),
 }
 
@@ -109,7 +109,7 @@ impl FeedTail {
         self.seq.send_replace(head.seq);
     }
 
-    /// Entries after `after`, about `max_bytes` of them, one at least.
+    /// Entries after `after`: about `max_bytes` of them, and at least one.
     #[must_use]
     pub fn after(&self, after: u64, max_bytes: usize) -> Found {
         let inner = self.inner();

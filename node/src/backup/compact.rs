@@ -1,5 +1,4 @@
-//! Compacts the store of a node that is stopped. The engine appends, and reuses little space. Removed data occupies
-//! disk until the store is compacted.
+//! Compacts the store of a stopped node. The storage engine appends and reuses little space, so removed data occupies the disk until compaction.
 //!
 //! Must not know: what keys mean.
 
@@ -14,10 +13,10 @@ use super::rewrite::rewrite;
 use crate::engine::{Engine, Opened, open};
 use crate::store::{MarkerFile, SledStore};
 
-/// A store that was compacted.
+/// Result of a compaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Compacted {
-    /// Bytes of its files before.
+    /// Size of the store's files before compaction, in bytes.
     pub before_bytes: u64,
     /// And now.
     pub after_bytes: u64,
@@ -25,7 +24,7 @@ pub struct Compacted {
     pub keys: u64,
 }
 
-/// Opens the store of a node in `data_dir`, which is locked and in which no node runs.
+/// Opens a node's store in `data_dir`. The folder must be locked, with no node running in it.
 ///
 /// # Errors
 /// [`BackupError`].
@@ -44,7 +43,7 @@ pub fn open_stopped(data_dir: &Path, identity: Identity) -> Result<(SledStore, B
     }
 }
 
-/// Compacts the store of a node in `data_dir`, into segments of `segment_bytes`; `progress` hears how many keys were copied.
+/// Compacts a node's store in `data_dir` into segments of `segment_bytes`. Calls `progress` with the number of keys copied.
 ///
 /// # Errors
 /// [`BackupError`]: the store is as it was then.

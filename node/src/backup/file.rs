@@ -1,4 +1,4 @@
-//! The backup file, byte by byte. Numbers are big-endian.
+//! The format of a backup file. Numbers are big-endian.
 //!
 //! | | |
 //! |---|---|
@@ -14,7 +14,7 @@
 //! | 2 | records: length of the key u32, key, length of the value u32, value; 2^32 - 1 for a key that was removed |
 //! | 3 | [`End`]: the last frame, once; its hash covers every byte before it |
 //!
-//! A later record of a key replaces an earlier one. A file without its end, with bytes behind it, or with another hash is refused.
+//! A later record of a key replaces an earlier record. A file is refused if it lacks the end frame, has trailing bytes, or has the wrong hash.
 //!
 //! Must not know: the meaning of keys, the destination of bytes.
 
@@ -28,9 +28,9 @@ use super::BackupError;
 const MAGIC: &[u8; 8] = b"SMNODEBK";
 /// Version of the layout of the file.
 pub const VERSION: u32 = 1;
-/// Bytes of records in one frame, about.
+/// Approximate size of the records in one frame.
 pub const FRAME_BYTES: usize = 256 * 1024;
-/// Longest payload that is read: a frame and one more record.
+/// Longest payload accepted: a full frame plus one record.
 const MAX_PAYLOAD: usize = 2 * 1024 * 1024;
 const REMOVED: u32 = u32::MAX;
 
@@ -50,7 +50,7 @@ pub struct Head {
     /// Format of the store.
     #[prost(uint32, tag = "3")]
     pub format: u32,
-    /// When it was begun, milliseconds since 1970.
+    /// Start of the backup, milliseconds since 1970.
     #[prost(int64, tag = "4")]
     pub begun_time_ms: i64,
 }
@@ -78,7 +78,7 @@ pub struct End {
 /// A key with its value; `None` when it was removed.
 pub type Record = (Vec<u8>, Option<Vec<u8>>);
 
-/// Makes the bytes of a file, piece by piece.
+/// Encodes a backup file incrementally.
 #[derive(Debug)]
 pub struct Encoder {
     hash: Sha256,
@@ -117,7 +117,7 @@ impl Encoder {
         self.flush()
     }
 
-    /// Bytes of the records that wait.
+    /// Returns the encoded bytes of the buffered records.
     pub fn flush(&mut self) -> Option<Vec<u8>> {
         if self.payload.len() == 1 {
             return None;
@@ -164,7 +164,7 @@ impl<R> std::fmt::Debug for Decoder<R> {
 pub enum Part {
     /// Records.
     Records(Vec<Record>),
-    /// The file is whole.
+    /// The end frame: the file is complete.
     End(End),
 }
 
@@ -199,10 +199,10 @@ impl<R: Read> Decoder<R> {
         self.read
     }
 
-    /// The next part. After [`Part::End`] there is none.
+    /// Reads the next part. [`Part::End`] is the last part.
     ///
     /// # Errors
-    /// [`BackupError::File`] for anything that is not as it was written.
+    /// [`BackupError::File`] if the file differs in any way from the file that was written.
     pub fn read_part(&mut self) -> Result<Part, BackupError> {
         let before = self.hash.clone();
         let payload = self.payload()?;

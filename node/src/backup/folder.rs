@@ -1,5 +1,5 @@
-//! Folders of a node's store: the store itself, copies beside it while it is replaced, and the choice between them
-//! after a crash.
+//! Folders of a node's store: the store itself, and the temporary copies that exist while it is replaced. After a crash, this module picks the valid
+//! copy.
 //!
 //! | name below the data folder | |
 //! |---|---|
@@ -43,7 +43,7 @@ pub struct Folder {
     pub restoring: PathBuf,
     /// Of a copy.
     pub compacting: PathBuf,
-    /// Of the store that a copy replaces.
+    /// The old store, while a copy replaces it.
     pub before: PathBuf,
 }
 
@@ -66,7 +66,7 @@ impl Folder {
         }
     }
 
-    /// Whether there is no store: no folder, or nothing in it.
+    /// Whether the store's folder is missing or empty.
     ///
     /// # Errors
     /// [`StoreError`].
@@ -78,8 +78,8 @@ impl Folder {
         }
     }
 
-    /// Ends what a crash interrupted: the store that was replaced comes back unless its replacement is in place, and unfinished ones
-    /// are removed. To be called while the data folder is locked.
+    /// Cleans up after a crash: puts the old store back unless its replacement is in place, and removes unfinished stores. The caller must hold the
+    /// lock on the data folder.
     ///
     /// # Errors
     /// [`StoreError`].
@@ -105,7 +105,7 @@ impl Folder {
         Ok(())
     }
 
-    /// Puts a store that a restore made, and that is closed, in its place, where nothing is.
+    /// Moves a restored store into place. The store must be closed, and the destination empty.
     ///
     /// # Errors
     /// [`StoreError`].
@@ -115,7 +115,7 @@ impl Folder {
         sync_dir(&self.data)
     }
 
-    /// Puts a copy of the store, which is closed, in the place of the one that it was made of.
+    /// Replaces the store with its copy. The copy must be closed.
     ///
     /// # Errors
     /// [`StoreError`].

@@ -1,4 +1,4 @@
-//! Backups of a node's store: one file with the store as it was at one moment, taken while the node keeps serving.
+//! Backups of a node's store. A backup is one file with a point-in-time image of the store, taken while the node keeps serving.
 //!
 //! ```text
 //!   scan of all keys, piece by piece ──┐
@@ -6,8 +6,8 @@
 //!   groups written meanwhile (a tap) ──┘
 //! ```
 //!
-//! A scan beside the writer sees keys of different moments. Each group that is written meanwhile follows in the file. So the last value of
-//! every key is the store at the moment of the last group. The file ends once that group is durable.
+//! The scan runs concurrently with the writer, so it sees keys from different moments. Each group of writes made meanwhile is appended to the file.
+//! The last values of all keys therefore give the store as of the last group. The file ends once that group is durable.
 //!
 //! A restored store lacks the node's later work: it opens RECOVERING.
 //!
@@ -29,7 +29,7 @@ pub enum BackupError {
     /// Storage failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The file is not a backup, or not a whole one.
+    /// The file is not a backup, or is incomplete.
     #[error("{0}")]
     File(String),
     /// The request is not possible in the present state.
@@ -40,7 +40,7 @@ pub enum BackupError {
         "the backup is received too slowly: {0} bytes of newer writes wait. Write it to a faster disk, or when less is done"
     )]
     TooSlow(usize),
-    /// The receiver is gone, or the node is going down.
+    /// The receiver is gone, or the node is shutting down.
     #[error("the backup was broken off")]
     BrokenOff,
 }

@@ -1,7 +1,7 @@
 //! Restores a store from a backup file, while no process uses its folder.
 //!
-//! The store is built in a sibling folder. It is checked as at any start, and against the fold of its own feed. It is moved into place
-//! last, so an interrupted restore leaves nothing that a node would open. The restored store opens RECOVERING.
+//! The store is built in a sibling folder. It gets the usual start-up checks, and is compared with the state recomputed from its own feed. It is
+//! moved into place last, so an interrupted restore leaves nothing that a node would open. The restored store opens RECOVERING.
 //!
 //! Must not know: how a node recovers.
 
@@ -20,12 +20,12 @@ use super::folder::{Folder, bytes_of};
 use crate::engine::{Opened, RecoveryReason, RecoveryValue, Verified, open, verify_stopped};
 use crate::store::{Batch, SledStore, Store, StoreError};
 
-/// A store that was restored.
+/// Result of a restore.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Restored {
     /// Node.
     pub node: String,
-    /// Where its store is.
+    /// Folder of the store.
     pub dir: PathBuf,
     /// Epoch of the store.
     pub epoch: u64,
@@ -35,13 +35,13 @@ pub struct Restored {
     pub records: u64,
     /// Bytes of the store.
     pub bytes: u64,
-    /// When the backup was begun, milliseconds since 1970.
+    /// Start of the backup, milliseconds since 1970.
     pub begun_time_ms: i64,
     /// Result of the check against the node's own feed.
     pub verified: Verified,
 }
 
-/// Restores the store of a node into `data_dir`; `progress` hears how many bytes of the file were read, and how many it has.
+/// Restores a node's store into `data_dir`. Calls `progress` with the bytes read so far and the size of the file.
 ///
 /// # Errors
 /// [`BackupError`]: nothing is at the store's place then.

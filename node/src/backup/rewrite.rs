@@ -13,7 +13,7 @@ use crate::store::{Batch, SledStore, Store, space};
 /// Bytes of keys and values that are copied at once.
 const STEP_BYTES: usize = 1024 * 1024;
 
-/// Rewrites the store with segments of `segment_bytes`; `progress` hears how many keys were copied. Returns that of all.
+/// Rewrites the store with segments of `segment_bytes`. Calls `progress` with the number of keys copied so far, and returns the total.
 ///
 /// # Errors
 /// [`BackupError`]: the store is as it was then.
@@ -45,8 +45,8 @@ pub fn rewrite(folder: &Folder, segment_bytes: usize, mut progress: impl FnMut(u
     Ok(keys)
 }
 
-/// Gives a store of build a2b3cba segments of today's size, once; to be called before a node opens it. Where the disk has no room for
-/// that, the store stays as it is, and the next start tries again.
+/// Converts a store of build a2b3cba to the current segment size, once. Call this before a node opens the store. If the disk lacks space, the store
+/// stays unchanged and the next start tries again.
 ///
 /// # Errors
 /// [`BackupError`].

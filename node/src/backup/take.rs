@@ -35,7 +35,8 @@ impl From<StoreGone> for BackupError {
     }
 }
 
-/// Takes a backup; `send` gets the bytes of the file in order, and says whether anybody still wants them. Blocks: not on an executor.
+/// Takes a backup. `send` gets the bytes of the file in order, and returns whether the receiver still wants more. Blocks, so don't call it on an
+/// executor.
 ///
 /// # Errors
 /// [`BackupError`]: the bytes sent are not a backup then.
@@ -84,7 +85,7 @@ fn add_groups(encoder: &mut Encoder, tapping: &Tapping) -> Result<Vec<u8>, Backu
     Ok(bytes)
 }
 
-/// A group that is lost in a crash must not live on in a backup: its entries would be of another history.
+/// A backup must not contain a group that a crash could still lose: the group's entries would belong to a diverged history.
 fn wait_until_durable(tail: &FeedTail, epoch: u64, position: Position) -> Result<(), BackupError> {
     let until = Instant::now() + PATIENCE;
     while tail.feed().epoch < epoch || (tail.feed().epoch == epoch && tail.head().seq < position.seq) {

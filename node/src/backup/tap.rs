@@ -1,4 +1,4 @@
-//! The tap: passes a running backup the groups that are written meanwhile. Only one backup runs at a time.
+//! The tap: copies each group of writes to the running backup. Only one backup runs at a time.
 //!
 //! The tap is bounded. A backup that falls behind is aborted, so the writer never waits.
 //!
@@ -11,7 +11,7 @@ use stockmesh_types::{Reason, Reject};
 use super::BackupError;
 use crate::store::Batch;
 
-/// Bytes of writes that may wait for a backup.
+/// Most bytes of writes that are queued for a backup.
 pub const MAX_BYTES: usize = 64 * 1024 * 1024;
 
 #[derive(Debug, Default)]
@@ -28,7 +28,7 @@ pub struct Tap {
     open: Mutex<Option<Open>>,
 }
 
-/// A tap that is open until this is dropped.
+/// Guard that keeps the tap open until dropped.
 #[derive(Debug)]
 pub struct Tapping(Arc<Tap>);
 
@@ -38,7 +38,7 @@ impl Tap {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Opens the tap: every group that becomes visible from now on is noted.
+    /// Opens the tap, which records every group that becomes visible from now on.
     ///
     /// # Errors
     /// [`Reason::BackupUnderWay`].
@@ -52,7 +52,7 @@ impl Tap {
         Ok(Tapping(Arc::clone(self)))
     }
 
-    /// Notes a group after it was written: a scan that follows a drain sees every drained group.
+    /// Records a group after it was written, so that a scan after a drain sees every drained group.
     pub fn note(&self, batch: Batch) {
         let mut open = self.open();
         let Some(open) = open.as_mut().filter(|open| !open.ended) else { return };
@@ -76,7 +76,7 @@ impl Tap {
 }
 
 impl Tapping {
-    /// Groups noted since the last call.
+    /// Returns the groups recorded since the last call.
     ///
     /// # Errors
     /// [`BackupError::TooSlow`].

@@ -16,19 +16,19 @@ use crate::polling::poll;
 pub struct Fetching {
     /// The node.
     pub id: NodeId,
-    /// The desk, and its copy.
+    /// The desk and its standby copy.
     pub desk: Cluster,
     /// Store of the badges.
     pub badges: Badges,
 }
 
-/// Fetches until the process goes down.
+/// Fetches until shutdown.
 pub async fn follow(fetching: Fetching, stopping: watch::Receiver<bool>) {
     poll(&fetching.id, "badges", || fetching.round(), stopping).await;
 }
 
 impl Fetching {
-    /// Asks once. The inner error is the desk's.
+    /// Polls once. The inner error comes from the desk.
     async fn round(&self) -> Result<Result<(), String>, BadgesError> {
         let Some(version) = self.badges.with(|file| file.version()).await? else { return Ok(Ok(())) };
         let request = &FetchBadgesRequest { node: self.id.to_string(), version };

@@ -1,4 +1,4 @@
-//! File of badges: SQLite beside the node's store. The desk has all of it except the counts of wrong PINs.
+//! The badge file: an SQLite database beside the node's store. The desk has the same data, except for the counts of wrong PINs.
 //!
 //! Must not know: how badges are fetched.
 
@@ -46,21 +46,21 @@ type Outcome<T> = Result<T, BadgesError>;
 /// The file.
 pub struct File {
     connection: Mutex<Connection>,
-    /// Marks of all badges, because every request of a page asks for one; `None`: the desk has not answered yet.
+    /// The marks (fingerprints) of all badges, cached because every page request checks one; `None`: the desk has not answered yet.
     marks: RwLock<Option<BTreeSet<String>>>,
 }
 
-/// A badge that somebody tries.
+/// Result of looking up a badge at sign-in.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Tried {
-    /// No person of this site has it.
+    /// No person at this site has the badge.
     Unknown,
     /// Locked after wrong PINs.
     Locked {
-        /// For how long, milliseconds.
+        /// Remaining lockout, milliseconds.
         wait_ms: i64,
     },
-    /// The try is counted, and its PIN may be compared.
+    /// The attempt is counted, and the PIN may now be compared.
     Begun(SiteBadge),
 }
 
@@ -86,7 +86,7 @@ impl File {
         Ok(Self { connection: Mutex::new(connection), marks })
     }
 
-    /// Whether the desk has taken back or changed the badge with this mark.
+    /// Whether the desk has revoked or changed the badge with this mark.
     pub fn is_gone(&self, mark: &str) -> bool {
         let marks = self.marks.read().unwrap_or_else(PoisonError::into_inner);
         marks.as_ref().is_some_and(|marks| !marks.contains(mark))
@@ -102,7 +102,7 @@ impl File {
         Ok(self.connection().query_row("SELECT version FROM desk", [], |row| row.get(0))?)
     }
 
-    /// Takes an answer of the desk in place of the one before. Wrong PINs stay counted until the badge gets a new PIN.
+    /// Replaces the stored badges with the desk's answer. A badge keeps its count of wrong PINs until it gets a new PIN.
     pub fn take(&self, answer: &FetchBadgesResponse) -> Outcome<()> {
         let FetchBadgesResponse { version, unchanged, key, badges } = answer;
         if *unchanged {
@@ -127,7 +127,7 @@ impl File {
         Ok(side_file::scrub(&connection)?)
     }
 
-    /// Finds the badge with a code, and counts a try.
+    /// Finds a badge by its code, and counts an attempt.
     pub fn begin_try(&self, code: &str, now_ms: i64) -> Outcome<Tried> {
         let mut connection = self.connection();
         let transaction = connection.transaction()?;
@@ -148,19 +148,19 @@ impl File {
         Ok(self.connection().query_row(sql, [name], |row| row.get(0)).optional()?)
     }
 
-    /// A person chooses a language.
+    /// Stores a person's choice of language.
     pub fn speak(&self, name: &str, tag: &str) -> Outcome<()> {
         self.connection().execute("INSERT OR REPLACE INTO language (name, tag) VALUES (?1, ?2)", [name, tag])?;
         Ok(())
     }
 
-    /// The PIN was right: wrong ones before it no longer count.
+    /// Resets the count of wrong PINs after a correct PIN.
     pub fn was_right(&self, code: &[u8]) -> Outcome<()> {
         note(&self.connection(), code, Tries::default())
     }
 }
 
-/// Stands for a badge with its code, PIN and roles, and tells none of them.
+/// A badge's mark: a fingerprint of its code, PIN and roles that reveals none of them.
 pub fn mark(badge: &SiteBadge) -> String {
     let digest = ring::digest::digest(&ring::digest::SHA256, &badge.encode_to_vec());
     digest.as_ref().iter().take(12).map(|byte| format!("{byte:02x}")).collect()

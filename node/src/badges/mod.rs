@@ -1,7 +1,7 @@
-//! Badges: people of this site sign in at its devices by badge and PIN, even with the link to the desk cut.
+//! Badges: staff sign in at the site's devices by badge and PIN, even while the link to the desk is down.
 //!
-//! The desk issues badges and PINs. The node fetches their hashes, with the person's roles at this site, and keeps them in a file of its
-//! own, outside state, feed and backups. A revoked badge is removed with the next fetch.
+//! The desk issues badges and PINs. The node fetches their hashes, with each person's roles at this site. It keeps them in a separate file, outside
+//! the state, the feed and backups. The next fetch removes a revoked badge.
 //!
 //! ```text
 //!   fetch ◀── desk (FetchBadges)          page, device ──▶ sign_in ──▶ name and roles, as a certificate gives them
@@ -28,13 +28,13 @@ use tokio::sync::Semaphore;
 pub use fetch::{Fetching, follow};
 use file::{File, Tried};
 
-/// PINs that are hashed at a time: each takes some 19 MiB.
+/// Most PINs hashed concurrently. Each hash takes about 19 MiB.
 const AT_ONCE: usize = 2;
 
-/// Failure of the file.
+/// An error of the badge file.
 #[derive(Debug, thiserror::Error)]
 pub enum BadgesError {
-    /// SQLite, or the disk under it.
+    /// SQLite or the disk failed.
     #[error("the file of badges: {0}")]
     Sqlite(#[from] rusqlite::Error),
     /// The file can't be removed.
@@ -43,7 +43,7 @@ pub enum BadgesError {
     /// A PIN can't be hashed.
     #[error(transparent)]
     Hash(#[from] HashError),
-    /// The process is going down.
+    /// The process is shutting down.
     #[error("the process is going down")]
     GoingDown,
 }
@@ -76,7 +76,7 @@ impl Badges {
         Self(Some(Arc::new(Kept { file, hashing: Arc::new(Semaphore::new(AT_ONCE)) })))
     }
 
-    /// Opens or creates the file. An unreadable one is replaced, because the desk has all of it.
+    /// Opens or creates the file. An unreadable file is replaced, because the desk has all the badges.
     ///
     /// # Errors
     /// See [`BadgesError`].
@@ -84,7 +84,7 @@ impl Badges {
         Ok(Self::kept(File::open(path)?))
     }
 
-    /// Badges of these people, in memory: for tests.
+    /// Creates in-memory badges for these people, for tests.
     ///
     /// # Errors
     /// See [`BadgesError`].
@@ -124,7 +124,7 @@ impl Badges {
         self.with(move |file| file.language(&name)).await.ok().flatten().flatten()
     }
 
-    /// A person chooses a language. Where that can't be kept, it lasts until they sign out.
+    /// Stores a person's choice of language. If storing fails, the choice lasts until they sign out.
     pub async fn speak(&self, name: &str, tag: &str) {
         let (name, tag) = (name.to_owned(), tag.to_owned());
         if let Err(error) = self.with(move |file| file.speak(&name, &tag)).await {
@@ -132,7 +132,7 @@ impl Badges {
         }
     }
 
-    /// Signs a person in: their name, and their roles at this site.
+    /// Signs a person in. Returns their name and their roles at this site.
     ///
     /// # Errors
     /// [`Reason::UnknownBadge`], [`Reason::WrongPin`], [`Reason::BadgeLocked`]; [`Reason::ShuttingDown`] when the file can't be read.
@@ -140,13 +140,13 @@ impl Badges {
         self.begin_session(badge, pin).await.map(|(credentials, _)| credentials)
     }
 
-    /// Whether the badge with this mark was taken back, or got another code, PIN or role.
+    /// Whether the badge with this mark was revoked, or its code, PIN or roles changed.
     #[must_use]
     pub fn is_gone(&self, mark: &str) -> bool {
         self.0.as_ref().is_some_and(|kept| kept.file.is_gone(mark))
     }
 
-    /// Signs a person in, and gives the mark of their badge as well.
+    /// Signs a person in, and also returns their badge's mark (its fingerprint).
     ///
     /// # Errors
     /// As [`Self::sign_in`].
@@ -192,7 +192,7 @@ fn credentials(badge: SiteBadge) -> Credentials {
     Credentials { caller: Arc::new(Caller { principals: vec![principal] }), roles }
 }
 
-/// Result of a badge and a PIN.
+/// Result of checking a badge and a PIN.
 enum Checked {
     Unknown,
     Locked { minutes: i64 },

@@ -1,6 +1,6 @@
 //! Consecutive wrong PINs for one badge, and the resulting lockout.
 //!
-//! A PIN is short, yet guessing it must take years. So only the right PIN or a new PIN resets the delay; time never does.
+//! A PIN is short, yet guessing it must take years. Only the correct PIN or a new PIN therefore resets the lockout delay. Waiting never resets it.
 //! Must not know: PINs.
 
 /// Wrong PINs in a row before the badge is locked.
@@ -14,12 +14,12 @@ const LONGEST_WAIT_MS: i64 = 24 * 3_600_000;
 pub struct Tries {
     /// Number.
     pub wrong: u32,
-    /// Time of the last one, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time of the last wrong PIN, milliseconds since 1970-01-01T00:00:00Z.
     pub last_ms: i64,
 }
 
 impl Tries {
-    /// How long the badge is still locked, milliseconds; 0: it is not.
+    /// Remaining lockout, milliseconds; 0: the badge is not locked.
     pub fn wait_ms(self, now_ms: i64) -> i64 {
         if self.wrong < FREE {
             return 0;

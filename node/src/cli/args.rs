@@ -38,8 +38,8 @@ pub(crate) enum ClientVerb {
         target: Target,
         #[command(flatten)]
         once: Once,
-        /// Goods: ITEM=QTY@COST, the cost of the whole line; with :damaged or :quarantined at the end for goods in that
-        /// condition. An item may be ITEM+refurbished+owner:NAME+life:CLASS, or a code that was scanned
+        /// Goods: ITEM=QTY@COST, with the cost of the whole line. Append :damaged or :quarantined for goods in that condition. An item may be
+        /// ITEM+refurbished+owner:NAME+life:CLASS, or a scanned code
         #[arg(long = "line", value_name = "ITEM=QTY@COST", required = true, value_parser = goods_line)]
         lines: Vec<TypedLine>,
         /// Currency of the costs
@@ -59,7 +59,7 @@ pub(crate) enum ClientVerb {
     },
     /// Sell retained units at the counter
     ///
-    /// When too few units are kept for the counter, those that no order holds are asked for first.
+    /// If too few units are retained for the counter, the node first asks for units that no order holds.
     ///
     /// Examples: sell --item 85123A=2@2.55 --currency GBP --tax GB:20 --tender card
     ///           sell --line 85123A=2@5.10 --currency GBP
@@ -84,14 +84,14 @@ pub(crate) enum ClientVerb {
         /// Only tasks of this order
         #[arg(long, default_value = "")]
         order: String,
-        /// Only tasks whose goods the customer fetches here
+        /// Only tasks that the customer picks up here
         #[arg(long)]
         pickup: bool,
         /// At most this many
         #[arg(long, default_value_t = 1_000)]
         limit: usize,
     },
-    /// Pick units of an allocation; which lots, bins and serial numbers leave is said by `ship` and `pickup hand-over`
+    /// Pick units of an allocation; name lots, bins and serial numbers later, in `ship` or `pickup hand-over`
     Pick {
         #[command(flatten)]
         target: Target,
@@ -113,7 +113,7 @@ pub(crate) enum ClientVerb {
         /// Units
         quantity: i64,
     },
-    /// Ship: one parcel of one order leaves
+    /// Ship one parcel of one order
     ///
     /// Examples: ship --order o-1 --serial 4711    ship --line k1-153-0=2 --line k1-153-1=1 --carrier DHL --tracking 42
     #[command(group = clap::ArgGroup::new("what").required(true))]
@@ -128,7 +128,7 @@ pub(crate) enum ClientVerb {
         /// Substitute for an allocation's own goods, where the order allows it (may be repeated)
         #[arg(long, value_name = "ALLOCATION=ITEM", value_parser = substitute)]
         substitute: Vec<(AllocationId, StockKey)>,
-        /// Everything that is left of this order here
+        /// Ship all remaining units of this order at this node
         #[arg(long, group = "what")]
         order: Option<String>,
         #[command(flatten)]
@@ -165,7 +165,7 @@ pub(crate) enum ClientVerb {
         target: Target,
         #[command(flatten)]
         once: Once,
-        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a code that was scanned
+        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a scanned code
         #[arg(value_parser = item)]
         item: Named,
         /// Change of sellable units
@@ -185,7 +185,7 @@ pub(crate) enum ClientVerb {
         #[command(subcommand)]
         step: ReturnStep,
     },
-    /// The counter: sell with a recall, record, void, take back
+    /// The counter: sell with a recall, record a sale, void a sale, take a return
     Counter {
         #[command(subcommand)]
         step: CounterVerb,
@@ -200,7 +200,7 @@ pub(crate) enum ClientVerb {
         #[command(subcommand)]
         step: Box<WorkVerb>,
     },
-    /// Goods that wait for customers
+    /// Pickups: goods that wait for customers
     Pickup {
         #[command(subcommand)]
         step: PickupVerb,
@@ -215,7 +215,7 @@ pub(crate) enum ClientVerb {
         #[command(subcommand)]
         step: RefundVerb,
     },
-    /// Drawers of tills: float, payments beside sales, the count at the end of the day
+    /// Till drawers: float, pay-ins and pay-outs, end-of-day count
     Drawer {
         #[command(subcommand)]
         step: DrawerVerb,
@@ -249,7 +249,7 @@ pub(crate) enum ReturnStep {
         target: Target,
         #[command(flatten)]
         once: Once,
-        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a code that was scanned
+        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a scanned code
         #[arg(value_parser = item)]
         item: Named,
         /// Units
@@ -266,7 +266,7 @@ pub(crate) enum ReturnStep {
         /// Node of that counter sale [default: this one]
         #[arg(long, requires = "sale")]
         sale_node: Option<NodeId>,
-        /// Shipment that brought the goods to the customer: needed where another node shipped more of the line than this one
+        /// Shipment that delivered the goods; required if another node shipped more of the line than this node
         #[arg(long, requires = "shipment_node")]
         shipment: Option<String>,
         /// Node of that shipment
@@ -275,7 +275,7 @@ pub(crate) enum ReturnStep {
         /// Return number, unique at the node [default: the request id]
         #[arg(long, default_value = "")]
         return_id: String,
-        /// Number that the customer was given for the return: R-3J4FT8R7
+        /// The customer's return authorisation number, like R-3J4FT8R7
         #[arg(long, default_value = "", hide_default_value = true, requires = "order")]
         authorisation: String,
         #[command(flatten)]
@@ -340,9 +340,9 @@ values!(DeclineArg => feed::DeclineReason {
     NotFound,
     /// Damaged
     Damaged,
-    /// There, but not to be done
+    /// The goods are there, but the site has no capacity
     NoCapacity,
-    /// There, and the site is closed
+    /// The goods are there, but the site is closed
     Closed,
 });
 values!(AdjustArg => feed::AdjustReason {

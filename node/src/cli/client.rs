@@ -1,4 +1,4 @@
-//! The connection of client verbs to a node: one request at a time, repeated with the same id until it is answered.
+//! The connection from client verbs to a node. It sends one request at a time, and retries with the same id until the request is answered.
 //!
 //! Must not know: what a verb means.
 
@@ -16,14 +16,14 @@ use super::Failure;
 use super::args::Target;
 use super::show::{levels_json, levels_table, tasks_json, tasks_table};
 
-/// A node that is asked.
+/// A connection to a node.
 pub(crate) struct Client {
     pub(crate) cluster: Cluster,
     node: Option<NodeId>,
     pub(crate) output: OutputFormat,
 }
 
-/// Says that losses wait for a manager, where they do.
+/// Prints a notice if losses wait for a manager.
 pub(crate) fn tell_reported(exception_ids: &[String]) {
     for exception in exception_ids.iter().filter(|id| !id.is_empty()) {
         hint!(
@@ -38,7 +38,7 @@ impl Client {
         Ok(Self { cluster: call.cluster(vec![address])?, node, output: call.output })
     }
 
-    /// The node that is meant: the one named, or the only one.
+    /// The target node: the named node, or the process's only node.
     pub(crate) async fn node(&self) -> Result<String, Failure> {
         if let Some(node) = &self.node {
             return Ok(node.to_string());
@@ -50,7 +50,7 @@ impl Client {
         }
     }
 
-    /// The node has a link to the coordinator just now.
+    /// Whether the node is connected to the coordinator now.
     pub(crate) async fn hears_coordinator(&self) -> Result<bool, Failure> {
         let status =
             ask!(self.cluster, NodeServiceClient, get_node_status, GetNodeStatusRequest { node: self.node().await? })?;
@@ -61,7 +61,7 @@ impl Client {
         self.levels_and(id, value, levels, json!({ id: value, "levels": levels_json(levels) }));
     }
 
-    /// The same after a sale, with the customer's price.
+    /// Prints stock levels after a sale, with the price that the customer pays.
     pub(crate) fn sold(&self, sale_id: &str, levels: &[StockLevel], paid: &str) {
         let json = json!({ "sale_id": sale_id, "levels": levels_json(levels), "customer_pays": paid });
         self.levels_and("sale_id", sale_id, levels, json);
@@ -70,7 +70,7 @@ impl Client {
         }
     }
 
-    /// The same after a return, with the amount that the customer gets, and words about the fee. No amount: nothing is paid.
+    /// Prints stock levels after a return, with the customer's refund and a note on the fee. Without an amount, nothing is paid.
     pub(crate) fn returned(
         &self,
         (return_ids, refund_id): (&str, &str),
@@ -88,7 +88,7 @@ impl Client {
         }
     }
 
-    /// The same after a correction, which may wait for a manager.
+    /// Prints stock levels after a correction, which may wait for a manager.
     pub(crate) fn corrected(&self, id: &str, value: &str, levels: &[StockLevel], exception_id: &str) {
         let json = json!({ id: value, "levels": levels_json(levels), "exception_id": exception_id });
         self.levels_and(id, value, levels, json);

@@ -1,4 +1,4 @@
-//! Verbs of the drawers of tills.
+//! Verbs for till drawers.
 //!
 //! Must not know: the cash in a drawer.
 
@@ -19,24 +19,24 @@ use super::args::{Once, Target, values};
 use super::client::Client;
 use super::outbound::money;
 
-/// Drawers of tills: opened with a float, counted at the end of the day.
+/// Till drawers: opened with a float, counted at the end of the day.
 #[derive(Debug, Subcommand)]
 pub(crate) enum DrawerVerb {
     /// Open a drawer with its float
     ///
-    /// Cash of sales and refunds counts in it whose numbers begin with its name and a point: counter sell --sale-id till-1.0077
+    /// The drawer counts the cash of sales and refunds whose ids begin with its name and a dot: counter sell --sale-id till-1.0077
     ///
     /// Example: drawer open till-1 100.00 --currency GBP
     Open(FoundCash),
-    /// Put money in beside sales
+    /// Put in money that is not from a sale
     In(MovedCash),
-    /// Take money out beside refunds
+    /// Take out money that is not a refund
     ///
     /// Example: drawer out till-1 4.20 --currency GBP --reason purchase --note stamps
     Out(MovedCash),
-    /// Enter what was counted at the end of the day; the expected amount is shown afterwards
+    /// Enter the end-of-day count; the expected amount is shown afterwards
     Count(FoundCash),
-    /// Sign a difference above the node's limit: another person than the one who counted
+    /// Sign off a difference above the node's limit; the signer must not be the person who counted
     Sign {
         #[command(flatten)]
         target: Target,
@@ -68,7 +68,7 @@ pub(crate) struct FoundCash {
     currency: Currency,
 }
 
-/// Money that comes or goes beside sales.
+/// A pay-in or pay-out that is not part of a sale.
 #[derive(Debug, clap::Args)]
 pub(crate) struct MovedCash {
     #[command(flatten)]
@@ -93,9 +93,9 @@ pub(crate) struct MovedCash {
 values!(CashArg => feed::CashReason {
     /// From the site's safe, or into it
     Safe,
-    /// Something was bought for the site, or money of it came back
+    /// A purchase for the site, or a refund of such a purchase
     Purchase,
-    /// Anything else that came from outside or went there
+    /// Any other money from or to outside the site
     Other,
 });
 

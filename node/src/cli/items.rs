@@ -1,5 +1,5 @@
-//! Items as people name them: by stock key, or by a code that was scanned. The node resolves a code, which may also
-//! give pack, lot, expiry and serial number.
+//! Items on the command line, given by stock key or by scanned code. The node resolves a code, which may also carry a pack, lot, expiry and serial
+//! number.
 //!
 //! Must not know: what happens to the item.
 
@@ -19,11 +19,11 @@ use super::site::args::{PlacedUnits, UnitArgs};
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Named {
     text: String,
-    /// The item, if the text is no code.
+    /// The stock key, unless the text is a code.
     key: Option<StockKey>,
 }
 
-/// Details of a code beside its item.
+/// The details that a code carries besides its item.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Scan(pub(super) ResolveScanResponse);
 
@@ -36,7 +36,7 @@ pub(crate) fn item(text: &str) -> Result<Named, Reject> {
 }
 
 impl Scan {
-    /// Base units of a quantity that was typed for it.
+    /// Converts a typed quantity to base units.
     pub(crate) fn units(&self, quantity: i64) -> i64 {
         quantity.saturating_mul(self.0.base_units.max(1))
     }
@@ -46,7 +46,7 @@ impl Scan {
         Some(self.0.pack.clone()).filter(|pack| !pack.is_empty())
     }
 
-    /// Says which units are meant, where the command line does not and the item is kept so.
+    /// Identifies the units from the scan, if the command line does not and the item is tracked that way.
     pub(crate) fn place(&self, units: &mut PlacedUnits) {
         let ResolveScanResponse { lot, expiry_date, serial, track_lots, track_serials, .. } = &self.0;
         if *track_lots && units.lot.is_empty() {
@@ -57,13 +57,13 @@ impl Scan {
         }
     }
 
-    /// The same, with the pack.
+    /// As `place`, and also fills in the pack.
     pub(crate) fn fill(&self, units: &mut UnitArgs) {
         units.pack = units.pack.take().or_else(|| self.pack());
         self.place(&mut units.named);
     }
 
-    /// The same for units that have no place.
+    /// As `place`, for units without a location.
     pub(crate) fn name(&self, names: UnitNames) -> UnitNames {
         let mut units = PlacedUnits::from(names);
         self.place(&mut units);
@@ -72,7 +72,7 @@ impl Scan {
 }
 
 impl Client {
-    /// The item, and other details of its code.
+    /// Resolves an item to its stock key and the other details of its code.
     pub(crate) async fn find(&self, item: Named) -> Result<(StockKey, Scan), Failure> {
         let Named { text, key } = item;
         let code = key.as_ref().map_or(text, |key| key.item.to_string());
@@ -93,7 +93,7 @@ impl Client {
         Ok(ask!(self.cluster, StockServiceClient, resolve_scan, request)?)
     }
 
-    /// The name of an item that a list is to be of; empty: of all.
+    /// Resolves the item that filters a list; empty: all items.
     pub(crate) async fn find_name(&self, text: String) -> Result<String, Failure> {
         if text.is_empty() {
             return Ok(text);
@@ -101,14 +101,14 @@ impl Client {
         Ok(self.find(item(&text)?).await?.0.item.to_string())
     }
 
-    /// A line of goods as it is meant.
+    /// Resolves the item of a typed line.
     pub(crate) async fn find_line(&self, line: TypedLine) -> Result<GoodsLine, Failure> {
         let TypedLine { item, quantity, amount, condition } = line;
         let (stock_key, scan) = self.find(item).await?;
         Ok(GoodsLine { stock_key, scan, quantity, amount, condition })
     }
 
-    /// Lines of goods as they are meant.
+    /// Resolves the items of typed lines.
     pub(crate) async fn find_lines(&self, lines: Vec<TypedLine>) -> Result<Vec<GoodsLine>, Failure> {
         let mut found = Vec::with_capacity(lines.len());
         for line in lines {

@@ -1,7 +1,7 @@
 //! Lines and stock keys as people type them.
 //!
-//! A stock key is `ITEM[+refurbished][+owner:NAME][+life:CLASS]`, as the node prints it. A line of goods is `KEY=QTY`, with an
-//! amount `@12.50` for the whole line where there is one, in units of the currency.
+//! A stock key is `ITEM[+refurbished][+owner:NAME][+life:CLASS]`, as the node prints it. A line of goods is `KEY=QTY`. An optional `@12.50` gives the
+//! amount for the whole line, in major units of the currency.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use stockmesh_types::{AllocationId, Currency, Grade, ItemId, Reason, Reject, Sto
 
 use super::items::{Named, Scan, item};
 
-/// `KEY=QTY`, `KEY=QTY@AMOUNT`, `KEY=QTY@AMOUNT:damaged`, as it was typed. The item may be a code that was scanned.
+/// A line as typed: `KEY=QTY`, `KEY=QTY@AMOUNT` or `KEY=QTY@AMOUNT:damaged`. The item may be a scanned code.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct TypedLine {
     pub item: Named,
@@ -20,7 +20,7 @@ pub(crate) struct TypedLine {
     pub condition: Condition,
 }
 
-/// The same with the item, and other details of its code.
+/// A line with its item resolved, and with the other details of its code.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct GoodsLine {
     pub stock_key: StockKey,
@@ -37,7 +37,8 @@ impl GoodsLine {
     }
 }
 
-/// Units of one line that are typed or scanned piece by piece: as they were entered while all are in the same pack, else in base units.
+/// The sum of a line's units that are typed or scanned piece by piece. The sum is in packs while all pieces use the same pack, and otherwise in base
+/// units.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct AddedUp {
     packs: BTreeSet<Option<String>>,
@@ -116,7 +117,7 @@ pub(crate) fn sold_line(text: &str) -> Result<TypedLine, Reject> {
     Ok(line)
 }
 
-/// `KEY=QTY` of goods that have their price already.
+/// `KEY=QTY` of goods that already have a price.
 pub(crate) fn counted_line(text: &str) -> Result<TypedLine, Reject> {
     let line = sold_line(text)?;
     match &line.amount {
@@ -131,13 +132,13 @@ pub(crate) fn allocation_line(text: &str) -> Result<AllocationLine, Reject> {
     Ok(AllocationLine { allocation: allocation.parse()?, quantity: quantity(units)? })
 }
 
-/// Minor units of an amount like `12.50`: never rounded, an amount with more decimals than the currency has is refused.
+/// Converts an amount like `12.50` to minor units. An amount with more decimals than the currency has is refused, never rounded.
 pub(crate) fn minor_units(text: &str, currency: Currency) -> Result<i64, Reject> {
     let minor = typed::amount(text, currency).map_err(wrong)?;
     if minor < 0 { Err(wrong(format!("{text:?} is below 0"))) } else { Ok(minor) }
 }
 
-/// Parts per million of a rate like `17.5` (per cent).
+/// Converts a percentage like `17.5` to parts per million.
 pub(crate) fn rate_ppm(text: &str) -> Result<u32, Reject> {
     typed::percent(text).map_err(wrong)
 }

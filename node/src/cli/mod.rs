@@ -1,4 +1,4 @@
-//! The command line: `serve`, and a client verb for each thing that people do at a site.
+//! The command line: `serve`, and a client verb (subcommand) for each task at a site.
 //!
 //! Exit codes: 0 done, 1 refused, 2 the command line or config is wrong, 3 no node answered.
 //!
@@ -143,7 +143,7 @@ struct ServeArgs {
     /// Address of the desk (may be repeated): names and addresses of orders come from there
     #[arg(long, value_name = "ADDRESS:PORT")]
     desk: Vec<String>,
-    /// A node to host (may be repeated); replaces those of the file
+    /// A node to host (may be repeated); replaces the nodes in the config file
     #[arg(long = "node", value_name = "ID")]
     nodes: Vec<NodeId>,
     /// Units of every stock key that stay on display, for the nodes given by --node
@@ -152,8 +152,7 @@ struct ServeArgs {
     /// Units of every stock key that are kept for walk-in sales, for the nodes given by --node
     #[arg(long, requires = "nodes")]
     walk_in_reserve: Option<i64>,
-    /// Wait at the start until the coordinator said what it knows of the nodes: for machines whose whole disk may be put back to
-    /// an earlier state
+    /// At start-up, wait for the coordinator's record of the nodes; for machines whose whole disk may be rolled back
     #[arg(long)]
     start_fenced: bool,
     #[command(flatten)]

@@ -16,7 +16,7 @@ pub(crate) struct NamedUnits {
     /// Serial number of a unit, for items that have them (may be repeated)
     #[arg(long = "serial", value_name = "ITEM=NUMBER", value_parser = of_item)]
     serials: Vec<(StockKey, String)>,
-    /// Lot that the units of an item are of, with its last day where the node does not know it (L7@2027-01-31)
+    /// Lot of an item's units, with its expiry date if the node does not know it (L7@2027-01-31)
     #[arg(long = "lot", value_name = "ITEM=LOT[@DATE]", value_parser = of_item)]
     lots: Vec<(StockKey, String)>,
 }
@@ -27,10 +27,10 @@ pub(crate) struct UnitNames {
     /// Serial number of a unit, for an item that has them (may be repeated)
     #[arg(long = "serial", value_name = "NUMBER")]
     serials: Vec<String>,
-    /// Lot that the units are of
+    /// Lot of the units
     #[arg(long, default_value = "")]
     lot: String,
-    /// Last day of the lot, like 2027-01-31, where the node does not know it
+    /// Expiry date of the lot, like 2027-01-31, if the node does not know it
     #[arg(long, value_name = "DATE", default_value = "", requires = "lot")]
     expiry: String,
 }
@@ -42,7 +42,7 @@ fn of_item(text: &str) -> Result<(StockKey, String), Reject> {
 }
 
 impl NamedUnits {
-    /// The units of the next line, which is of so many: the first serial numbers of its item that no line has taken.
+    /// Names the units of the next line. The line gets its item's first unused serial numbers, up to its quantity.
     pub(crate) fn of_line(&mut self, line: &GoodsLine) -> Vec<common::UnitGroup> {
         let quantity = line.units();
         line.scan.name(self.next(&line.stock_key, quantity)).groups(quantity)
@@ -62,7 +62,7 @@ impl NamedUnits {
         UnitNames { serials, lot: lot.to_owned(), expiry: expiry.to_owned() }
     }
 
-    /// Every serial number belongs to a line.
+    /// Checks that every serial number belongs to a line.
     pub(crate) fn finish(self) -> Result<(), Failure> {
         match self.serials.first() {
             None => Ok(()),
@@ -86,7 +86,7 @@ impl From<PlacedUnits> for UnitNames {
 }
 
 impl UnitNames {
-    /// As requests take them.
+    /// Converts the names to the unit groups of a request.
     pub(crate) fn groups(self, quantity: i64) -> Vec<common::UnitGroup> {
         let Self { serials, lot, expiry: expiry_date } = self;
         if serials.is_empty() && lot.is_empty() {

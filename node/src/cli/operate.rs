@@ -1,4 +1,4 @@
-//! Verbs of operators: the store, and the recovery of a node.
+//! Operator verbs: store maintenance and node recovery.
 //!
 //! Must not know: how either is done.
 
@@ -23,19 +23,19 @@ use super::store_files::{self, StoppedVerb};
 /// Work on a store while its node serves.
 #[derive(Debug, Subcommand)]
 pub(crate) enum StoreVerb {
-    /// How the store is, and which consumers its feed waits for
+    /// Show the state of the store, and the consumers that its feed waits for
     Status {
         #[command(flatten)]
         target: Target,
     },
-    /// Compute the feed's hash chain again, fold its facts, and compare the outcome with the stock. Exit status 1: something differs
+    /// Recompute the feed's hash chain, replay its facts, and compare the result with the stock. Exit status 1: something differs
     Verify {
         #[command(flatten)]
         target: Target,
     },
-    /// Write a backup of the store into a file, as it is at one moment, while the node goes on
+    /// Write a point-in-time backup of the store to a file while the node keeps running
     ///
-    /// The file has checksums and its version. It is brought back by `store restore`.
+    /// The file carries checksums and a version. Restore it with `store restore`.
     Backup {
         #[command(flatten)]
         target: Target,
@@ -45,7 +45,7 @@ pub(crate) enum StoreVerb {
     },
     #[command(flatten)]
     Stopped(StoppedVerb),
-    /// No longer keep entries for a consumer that is gone for good
+    /// Stop keeping entries for a consumer that is permanently gone
     RetireConsumer {
         #[command(flatten)]
         target: Target,
@@ -57,15 +57,15 @@ pub(crate) enum StoreVerb {
 /// The recovery of a node whose store was restored, replaced, or is behind its marker.
 #[derive(Debug, Subcommand)]
 pub(crate) enum RecoveryVerb {
-    /// How far the recovery is
+    /// Show the progress of the recovery
     Status {
         #[command(flatten)]
         target: Target,
     },
-    /// Begin: the store is taken as it is. Put a newer one back instead if there is one
+    /// Begin the recovery from the store as it is. If a newer store exists, restore that store instead
     ///
-    /// Fetches from finance what the store lacks, seals the old epoch at the coordinator, and begins a new one. Then record what
-    /// manifests show (audit-shipment) and what lies on the shelves (audit-stock), and open the node.
+    /// Fetches the store's missing entries from finance, seals the old epoch at the coordinator, and begins a new epoch. Then record the shipments on
+    /// the manifests (audit-shipment) and the stock on the shelves (audit-stock), and open the node.
     Begin {
         #[command(flatten)]
         target: Target,
@@ -89,7 +89,7 @@ pub(crate) enum RecoveryVerb {
         #[arg(long, default_value = "")]
         tracking: String,
     },
-    /// Record how many sellable units lie on the shelf, picked and packed ones included
+    /// Record how many sellable units are on the shelf, including picked and packed units
     AuditStock {
         #[command(flatten)]
         target: Target,
@@ -101,7 +101,7 @@ pub(crate) enum RecoveryVerb {
         /// Units counted
         sellable: i64,
     },
-    /// End the recovery: the node answers requests to cancel, reports shortfalls, and serves again
+    /// End the recovery: the node answers cancellation requests, reports shortfalls, and serves again
     Open {
         #[command(flatten)]
         target: Target,

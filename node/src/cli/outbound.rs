@@ -27,9 +27,9 @@ mod pickups;
 mod refunds;
 mod returns;
 
-/// Said of a sale for which units were asked back.
+/// Message for a sale whose units were recalled from the coordinator.
 const ASKED: &str = "not sold yet: free units were asked for; sell again with the same document in a moment";
-/// The same where nobody can answer.
+/// Message for such a sale when the coordinator is unreachable.
 const NO_LINK: &str = "not sold: the other units may be promised to orders, and there is no link to the coordinator to ask for them. Sell \
 again once it is up (`status`); if the customer has the goods already, book that as a fact with `counter record`";
 
@@ -45,7 +45,7 @@ pub(super) fn money(text: &str, currency: Currency) -> Result<common::Money, Fai
     Ok(common::Money { currency_code: currency.code().to_owned(), minor: minor_units(text, currency)? })
 }
 
-/// One row of names and values, and the same as JSON.
+/// Prints one row of names and values, as a table or as JSON.
 fn show(client: &Client, rows: &[(&str, String)]) {
     let mut table = Table::new(&["", ""]);
     let mut json = serde_json::Map::new();
@@ -223,7 +223,7 @@ impl TransferVerb {
     }
 }
 
-/// The form that a file's name asks for.
+/// The document format that a file name implies.
 fn format_of(file: &Path) -> Result<DocumentFormat, Failure> {
     match file.extension().and_then(|ending| ending.to_str()) {
         Some("pdf") => Ok(DocumentFormat::Pdf),
@@ -233,7 +233,7 @@ fn format_of(file: &Path) -> Result<DocumentFormat, Failure> {
     }
 }
 
-/// Writes a paper, and prints where it is after what there is to say `about` it.
+/// Writes a document to a file. Prints the `about` details, then the path.
 fn write(client: &Client, file: &Path, content: &[u8], about: &[(&str, String)]) -> Result<(), Failure> {
     std::fs::write(file, content)
         .map_err(|error| Failure::Other(anyhow::anyhow!("{} can't be written: {error}", file.display())))?;

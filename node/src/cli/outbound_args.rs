@@ -19,7 +19,7 @@ use super::site::args::UnitArgs;
 /// A counter sale as people type it.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct SaleArgs {
-    /// Goods: ITEM=QTY@PRICE, the price of one, tax excluded (may be repeated)
+    /// Goods: ITEM=QTY@PRICE, the unit price, tax excluded (may be repeated)
     #[arg(long = "item", value_name = "ITEM=QTY@UNIT_PRICE", required_unless_present = "lines", value_parser = sold_line)]
     pub(crate) items: Vec<TypedLine>,
     /// Goods: ITEM=QTY@PRICE, the price of the whole line, tax excluded (may be repeated)
@@ -34,7 +34,7 @@ pub(crate) struct SaleArgs {
     /// The tax is a sales tax
     #[arg(long, requires = "tax")]
     pub(crate) sales_tax: bool,
-    /// Prices have the tax in them: what the customer sees
+    /// Prices include tax, as the customer sees them
     #[arg(long, requires = "tax")]
     pub(crate) tax_included: bool,
     /// How the customer pays
@@ -42,17 +42,17 @@ pub(crate) struct SaleArgs {
     pub(crate) tender: TenderArg,
     #[command(flatten)]
     pub(crate) units: NamedUnits,
-    /// Why prices are others than those of the price list
+    /// Why the prices differ from the price list
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub(crate) price_reason: String,
 }
 
-/// Work at a counter beside selling.
+/// Counter operations.
 #[derive(Debug, Subcommand)]
 pub(crate) enum CounterVerb {
-    /// Sell, and ask the coordinator for free units when too few are kept here
+    /// Sell, and ask the coordinator for free units when too few are retained here
     ///
-    /// Goods without @PRICE get that of the price list: counter sell --item 85123A=2 --currency GBP
+    /// Goods without @PRICE get the list price: counter sell --item 85123A=2 --currency GBP
     ///
     /// Example: counter sell --item 85123A=2@2.55 --currency GBP --recall
     Sell {
@@ -65,7 +65,7 @@ pub(crate) enum CounterVerb {
         /// Till document, unique at the node [default: the request id]
         #[arg(long, default_value = "")]
         sale_id: String,
-        /// When the units don't come in time, leave the request for them standing: sell again in a moment
+        /// If the units don't arrive in time, leave the recall open; sell again in a moment
         #[arg(long)]
         recall: bool,
     },
@@ -79,13 +79,13 @@ pub(crate) enum CounterVerb {
         once: Once,
         /// Till document: it takes effect once, however often it is sent
         sale_id: String,
-        /// When it took place, with its offset from UTC (2026-11-22T17:30:00Z)
+        /// Time of the sale, with its offset from UTC (2026-11-22T17:30:00Z)
         #[arg(long, value_name = FORMS, value_parser = parse_ms)]
         time: i64,
         #[command(flatten)]
         sale: SaleArgs,
     },
-    /// Take a whole sale back, as if it had not been; give its lines again
+    /// Void a whole sale; give its lines again
     ///
     /// Example: counter void t-77 --line 85123A=2@5.10 --currency GBP --reason "wrong customer"
     Void {
@@ -101,10 +101,10 @@ pub(crate) enum CounterVerb {
         #[arg(long)]
         reason: String,
     },
-    /// Take goods back, and pay what is due for them
+    /// Take goods back, and pay the refund that is due
     ///
-    /// The receipt names the store where another one sold them: it is asked while the customer waits. Above the limit of your role a second
-    /// person decides, and nothing is booked before.
+    /// If another store sold the goods, the receipt names it, and that store is asked while the customer waits. A refund above your role's limit
+    /// needs a second person, and nothing is booked until they decide.
     ///
     /// Examples:
     ///
@@ -116,10 +116,10 @@ pub(crate) enum CounterVerb {
     ///
     /// counter return t-77 --line 85123A --kept --refund 3.00 --currency GBP --reason damaged
     Return(Box<super::return_args::CounterReturnArgs>),
-    /// Take sales and returns from the file of a till: each receipt once, however often it is given
+    /// Import sales and returns from a till's file; each receipt is booked once, however often it is imported
     ///
-    /// A row for each line of a receipt, as CSV or workbook: receipt, time, item (or barcode), quantity (below 0: it came back), paid (of the
-    /// whole line, tax included). It may have tax_percent, tender, serials, cashier, and for goods that came back the sale and its store.
+    /// The file is a CSV or workbook with one row for each receipt line: receipt, time, item (or barcode), quantity (negative for a return), paid
+    /// (for the whole line, tax included). Optional columns are tax_percent, tender, serials, cashier, and for returns the sale and its store.
     ///
     /// Example: counter import monday.csv --currency GBP --tax GB:20 --time-zone Europe/London
     Import(Box<TillFileArgs>),
@@ -135,22 +135,22 @@ pub(crate) struct TillFileArgs {
     /// Currency of its amounts
     #[arg(long, value_name = "CODE", value_parser = Currency::new)]
     pub(crate) currency: Currency,
-    /// Authority that taxes the sales, and the rate in per cent of rows without one, like GB:20
+    /// Tax authority, and the rate in per cent for rows without a rate, like GB:20
     #[arg(long, value_name = "JURISDICTION[:RATE]")]
     pub(crate) tax: Option<String>,
     /// The tax is a sales tax
     #[arg(long, requires = "tax")]
     pub(crate) sales_tax: bool,
-    /// Payment of rows that name none
+    /// Tender for rows that name none
     #[arg(long, value_enum, default_value_t = TenderArg::Card)]
     pub(crate) tender: TenderArg,
     /// Time zone of the till's clock, like Europe/London [default: UTC]
     #[arg(long, value_name = "NAME")]
     pub(crate) time_zone: Option<String>,
-    /// Beginning of the numbers here, when several tills have the same ones: till-1.
+    /// Prefix for receipt numbers, when several tills use the same numbers: till-1.
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub(crate) prefix: String,
-    /// Goods that came back are on the shelf again; without it they wait for their inspection
+    /// Put returned goods back on the shelf; without this flag they wait for inspection
     #[arg(long)]
     pub(crate) resale: bool,
 }
@@ -221,7 +221,7 @@ pub(crate) enum WorkVerb {
         /// Order
         order: String,
     },
-    /// Have the work for an order wait: it is not picked, packed or shipped
+    /// Hold the work for an order: it is not picked, packed or shipped
     Hold {
         #[command(flatten)]
         target: Target,
@@ -242,7 +242,7 @@ pub(crate) enum WorkVerb {
         /// Order
         order: String,
     },
-    /// Give all that is left of it back
+    /// Give back all remaining work for an order
     Reject {
         #[command(flatten)]
         target: Target,
@@ -250,11 +250,11 @@ pub(crate) enum WorkVerb {
         once: Once,
         /// Order
         order: String,
-        /// Reason; no-capacity and closed are accepted within the node's time only
+        /// Reason; no-capacity and closed are accepted only within the node's time limit
         #[arg(long, value_enum)]
         reason: DeclineArg,
     },
-    /// Say that fewer units were found than are to pick
+    /// Report a short pick: fewer units were found than are to be picked
     ///
     /// Example: work short k1-153-0 --found 1 --reason some-missing
     Short {
@@ -264,14 +264,14 @@ pub(crate) enum WorkVerb {
         once: Once,
         /// Allocation, like k1-153-0
         allocation: AllocationId,
-        /// Units found; they are picked by this
+        /// Units found; this command picks them
         #[arg(long, default_value_t = 0)]
         found: i64,
-        /// Fault of the rest
+        /// Why the other units can't be picked
         #[arg(long, value_enum)]
         reason: ShortArg,
     },
-    /// Pick all that is left of a weighed item
+    /// Pick all remaining units of a weighed item
     Weigh {
         #[command(flatten)]
         target: Target,
@@ -282,16 +282,16 @@ pub(crate) enum WorkVerb {
         /// Weight on the scales, grams
         grams: i64,
     },
-    /// Put open work together for one walk
+    /// Group open work into a wave, picked in one walk
     Wave {
         #[command(flatten)]
         target: Target,
         #[command(flatten)]
         once: Once,
-        /// When its parcels must have left, with its offset from UTC (2026-11-22T17:30:00Z)
+        /// Cut-off for the wave's parcels, with its offset from UTC (2026-11-22T17:30:00Z)
         #[arg(long, value_name = FORMS, value_parser = parse_ms)]
         cut_off: i64,
-        /// Only work taken on until this time [default: all]
+        /// Only work accepted up to this time [default: all]
         #[arg(long, value_name = FORMS, value_parser = parse_ms, default_value_t = 0)]
         accepted_until: i64,
         /// At most this many allocations
@@ -319,11 +319,11 @@ pub(crate) enum WorkVerb {
         /// Order
         #[arg(long, group = "of", default_value = "", hide_default_value = true)]
         order: String,
-        /// Write it to this file, as PDF or text by its name's ending
+        /// Write the list to this file, as PDF or text according to the extension
         #[arg(long)]
         file: Option<std::path::PathBuf>,
     },
-    /// Print the packing slip of a parcel, as PDF or text by the file's ending: of what is packed, or else of what left last
+    /// Print the packing slip for the packed goods, or else for the last shipment; PDF or text according to the file's extension
     PackingSlip {
         #[command(flatten)]
         target: Target,
@@ -336,7 +336,7 @@ pub(crate) enum WorkVerb {
         #[arg(long)]
         file: std::path::PathBuf,
     },
-    /// Have a carrier take a parcel on, and print its label: as PDF, ZPL or text by the file's ending
+    /// Book a parcel with a carrier and print its label; PDF, ZPL or text according to the file's extension
     ///
     /// Example: work label s-1 --order o-1 --file s-1.zpl
     Label {
@@ -347,24 +347,24 @@ pub(crate) enum WorkVerb {
         /// Order
         #[arg(long)]
         order: String,
-        /// Carrier: `test` is built in [default: the desk's, where it has one]
+        /// Carrier: `test` is built in [default: the desk's carrier, if any]
         #[arg(long, default_value = "")]
         carrier: String,
-        /// Weight, grams [default: that of the packed goods]
+        /// Weight, grams [default: weight of the packed goods]
         #[arg(long, default_value_t = 0, hide_default_value = true)]
         grams: i64,
-        /// Print it though the desk has not said who gets the order: name and address come from elsewhere
+        /// Print the label although the desk has not named the recipient; name and address come from elsewhere
         #[arg(long)]
         without_recipient: bool,
         /// File
         #[arg(long)]
         file: std::path::PathBuf,
     },
-    /// Set how much can be picked on a day; without --day-units: list days
+    /// Set the picking capacity of a day; without --day-units: list days
     ///
-    /// Waves are cut to it (`work wave`); `planned` is what they took, and what was picked without one. It stops no promise and no pick: how many
-    /// parcels a site is promised a day is `shipments_per_day` in the coordinator's network data.
-    /// Example: work capacity --date 2026-11-21 --day-units 900 --hour 9=120 --hour 10=120
+    /// The capacity limits waves (`work wave`). `planned` counts the units in waves and the units picked without a wave. The capacity blocks no
+    /// promise and no pick: `shipments_per_day` in the coordinator's network data limits the parcels promised for a site each day. Example: work
+    /// capacity --date 2026-11-21 --day-units 900 --hour 9=120 --hour 10=120
     Capacity {
         #[command(flatten)]
         target: Target,
@@ -389,18 +389,18 @@ fn hour(text: &str) -> Result<(u32, i64), String> {
 }
 
 values!(ShortArg => api::ShortPickReason {
-    /// Nothing was there: all are lost
+    /// No units were there: all are lost
     NothingThere,
-    /// Some were there: the others are lost
+    /// Some units were there: the others are lost
     SomeMissing,
-    /// They are there, and damaged
+    /// The units are there, but damaged
     Damaged,
 });
 
 /// Goods that wait for customers.
 #[derive(Debug, Subcommand)]
 pub(crate) enum PickupVerb {
-    /// Set everything picked of an order aside
+    /// Set aside all picked units of an order
     ///
     /// Example: pickup stage o-1 --code 493027
     Stage {
@@ -410,16 +410,16 @@ pub(crate) enum PickupVerb {
         once: Once,
         /// Order
         order: String,
-        /// Code that the customer will bring: 6 to 12 digits [default: the one that the desk sends them]
+        /// Code that the customer will bring: 6 to 12 digits [default: the code that the desk sends them]
         #[arg(long, default_value = "", hide_default_value = true)]
         code: String,
         /// Pickup, unique at the node [default: the request id]
         #[arg(long, default_value = "")]
         pickup_id: String,
-        /// From when the customer may come, with its offset from UTC (2026-11-22T17:30:00Z) [default: now]
+        /// Earliest pickup time, with its offset from UTC (2026-11-22T17:30:00Z) [default: now]
         #[arg(long, value_name = FORMS, value_parser = parse_ms, default_value_t = 0, hide_default_value = true)]
         ready: i64,
-        /// Until when the goods wait [default: the node's usual time]
+        /// Latest pickup time [default: the node's usual time]
         #[arg(long, value_name = FORMS, value_parser = parse_ms, default_value_t = 0, hide_default_value = true)]
         expires: i64,
     },
@@ -445,7 +445,7 @@ pub(crate) enum PickupVerb {
         once: Once,
         /// Pickup
         pickup_id: String,
-        /// The code that was brought
+        /// Code that the customer brought
         #[arg(long)]
         code: String,
         /// Units of an allocation [default: everything]
@@ -453,17 +453,17 @@ pub(crate) enum PickupVerb {
         lines: Vec<AllocationLine>,
         #[command(flatten)]
         units: LeavingUnits,
-        /// Someone else fetches it for the customer
+        /// Someone else collects the goods for the customer
         #[arg(long)]
         proxy: bool,
-        /// The age of the person who fetches it was checked
+        /// The age of the person who collects the goods was checked
         #[arg(long)]
         age_checked: bool,
         /// Shipment number, unique at the node [default: the request id]
         #[arg(long, default_value = "")]
         shipment_id: String,
     },
-    /// Put goods that were not fetched in time back to stock
+    /// Return goods that were not collected in time to stock
     Expire {
         #[command(flatten)]
         target: Target,
@@ -474,7 +474,7 @@ pub(crate) enum PickupVerb {
     List {
         #[command(flatten)]
         target: Target,
-        /// Only goods that were not fetched in time
+        /// Only goods that were not collected in time
         #[arg(long)]
         overdue: bool,
         /// At most this many
@@ -486,10 +486,10 @@ pub(crate) enum PickupVerb {
 /// Kits.
 #[derive(Debug, Subcommand)]
 pub(crate) enum KitVerb {
-    /// Put kits together, of components that no order holds
+    /// Assemble kits from components that no order holds
     ///
-    /// Missing components are asked back from the coordinator. Kits are promised to orders once they are put together, not before.
-    /// Example: kit assemble GIFT-1 10 --scan 4006381333931 --scan 4006381333948
+    /// Missing components are recalled from the coordinator. Kits are promised to orders only once they are assembled. Example: kit assemble GIFT-1
+    /// 10 --scan 4006381333931 --scan 4006381333948
     Assemble {
         #[command(flatten)]
         target: Target,
@@ -500,7 +500,7 @@ pub(crate) enum KitVerb {
         kit: Named,
         /// Kits
         kits: i64,
-        /// A code that was scanned, as often as it was read [default: not confirmed by scans]
+        /// A scanned code; repeat it for each scan [default: not confirmed by scans]
         #[arg(long = "scan")]
         scans: Vec<String>,
     },

@@ -1,7 +1,7 @@
 //! Content of a parcel on the command line: allocations or a whole order, lots, bins and serial numbers.
 //!
-//! A lot or a bin applies to one line. A serial number goes to the line whose item has it here, so that a parcel of several lines can name
-//! all of its units at once.
+//! A lot or a bin applies to one line. A serial number is matched to the line whose item has that serial number at this node. A parcel of several
+//! lines can therefore name all its units at once.
 //!
 //! Must not know: the shipment.
 
@@ -32,10 +32,10 @@ pub(crate) struct LeavingUnits {
     pub(crate) serials: Vec<String>,
 }
 
-/// A line of a parcel in the making.
+/// A parcel line being built.
 struct Leaving {
     line: ShipLine,
-    /// Where it is known.
+    /// The line's item, if known.
     item: Option<String>,
 }
 
@@ -53,7 +53,7 @@ impl Leaving {
     }
 }
 
-/// Everything that is left of an order here.
+/// The remaining lines of an order at this node.
 pub(crate) async fn lines_of_order(client: &Client, order: &str) -> Result<Vec<AllocationLine>, Failure> {
     let open = client.all_tasks(true, order.to_owned(), false, 200).await?;
     if open.is_empty() {
@@ -67,7 +67,7 @@ pub(crate) async fn lines_of_order(client: &Client, order: &str) -> Result<Vec<A
     open.iter().map(line).collect()
 }
 
-/// Lines as requests take them, with the units that were named.
+/// Builds the request's lines, with the units that were named.
 pub(crate) async fn ship_lines(
     client: &Client,
     lines: Vec<AllocationLine>,
@@ -105,7 +105,7 @@ pub(crate) async fn ship_lines(
     Ok(leaving.into_iter().map(|leaving| leaving.line).collect())
 }
 
-/// Gives each serial number to a line whose item has it here.
+/// Assigns each serial number to a line whose item has that serial number at this node.
 async fn share_out(client: &Client, leaving: &mut [Leaving], serials: &[String]) -> Result<(), Failure> {
     let tasks = client.all_tasks(true, String::new(), false, usize::MAX).await?;
     for leaving in leaving.iter_mut().filter(|leaving| leaving.item.is_none()) {

@@ -30,7 +30,7 @@ pub(crate) enum RefundVerb {
         /// Line of that order
         #[arg(long)]
         line: u32,
-        /// Units that it is for
+        /// Units to refund
         #[arg(long)]
         units: i64,
         /// Reason: `return` for goods that came back, or a code of `refund reasons`
@@ -45,17 +45,17 @@ pub(crate) enum RefundVerb {
         /// Currency of the amount
         #[arg(long, value_name = "CODE", value_parser = Currency::new)]
         currency: Option<Currency>,
-        /// Pay at once without asking, this way
+        /// Pay at once with this tender, without asking the coordinator
         #[arg(long, value_enum, requires = "amount")]
         pay: Option<TenderArg>,
         /// Refund, unique at the node [default: the request id]
         #[arg(long, default_value = "")]
         refund_id: String,
-        /// Cashier, where a till asks for several people
+        /// Cashier, if several people share a till
         #[arg(long, value_name = "NAME", default_value = "")]
         cashier: String,
     },
-    /// Approve a refund above the limit of its caller: another person, whose own limit covers it
+    /// Approve a refund above its requester's limit; the approver must be another person, whose own limit covers it
     Approve {
         #[command(flatten)]
         target: Target,
@@ -79,7 +79,7 @@ pub(crate) enum RefundVerb {
         #[command(flatten)]
         target: Target,
     },
-    /// Show where a refund stands
+    /// Show the status of a refund
     Show {
         #[command(flatten)]
         target: Target,
@@ -107,7 +107,7 @@ pub(crate) enum RefundVerb {
         #[command(flatten)]
         units: UnitNames,
     },
-    /// Show how far a return got
+    /// Show the status of a return
     Return {
         #[command(flatten)]
         target: Target,

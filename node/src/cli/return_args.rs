@@ -9,7 +9,7 @@ use super::args::{DispositionArg, Once, Target, TenderArg};
 use super::lines::{TypedLine, counted_line};
 use super::named::NamedUnits;
 
-/// Goods that come back over the counter.
+/// A counter return.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct CounterReturnArgs {
     #[command(flatten)]
@@ -22,13 +22,13 @@ pub(crate) struct CounterReturnArgs {
     /// Store that sold the goods, as the receipt names it [default: this one]
     #[arg(long, visible_alias = "store", value_name = "NODE", conflicts_with = "no_receipt")]
     pub(crate) sale_node: Option<NodeId>,
-    /// The customer has no receipt: the lowest recent price of this store goes back
+    /// The customer has no receipt: refund this store's lowest recent price
     #[arg(long, conflicts_with = "sale_id")]
     pub(crate) no_receipt: bool,
     /// Goods: ITEM, or ITEM=QTY (may be repeated)
     #[arg(long = "line", value_name = "ITEM[=QTY]", required = true, value_parser = returned_line)]
     pub(crate) lines: Vec<TypedLine>,
-    /// Pay what is due for the goods, this way
+    /// Pay the refund that is due, with this tender
     #[arg(long, value_enum, conflicts_with = "refund")]
     pub(crate) pay: Option<TenderArg>,
     /// Reason: `refund reasons` lists them
@@ -40,7 +40,7 @@ pub(crate) struct CounterReturnArgs {
     /// Disposition of all units [default: they wait for inspection]
     #[arg(long, value_enum)]
     pub(crate) disposition: Option<DispositionArg>,
-    /// Amount paid back, tax included, in place of what is due
+    /// Amount to refund, tax included, instead of the amount due
     #[arg(long, requires = "currency")]
     pub(crate) refund: Option<String>,
     /// Currency of the refund
@@ -49,7 +49,7 @@ pub(crate) struct CounterReturnArgs {
     /// How the refund is paid
     #[arg(long, value_enum, default_value_t = TenderArg::Card)]
     pub(crate) tender: TenderArg,
-    /// Cashier, where a till has several people
+    /// Cashier, if several people share a till
     #[arg(long, value_name = "NAME", default_value = "", hide_default_value = true)]
     pub(crate) cashier: String,
     /// Return number, unique at the node [default: the request id]
@@ -59,7 +59,7 @@ pub(crate) struct CounterReturnArgs {
     pub(crate) units: NamedUnits,
 }
 
-/// One unit, where no quantity is given.
+/// Parses a returned line. The quantity defaults to one unit.
 fn returned_line(text: &str) -> Result<TypedLine, Reject> {
     if text.contains('=') { counted_line(text) } else { counted_line(&format!("{text}=1")) }
 }

@@ -100,7 +100,7 @@ pub(crate) fn tasks_table(tasks: &[Task]) -> Table {
     table
 }
 
-/// Way of delivery: in a parcel, by the customer who fetches it here, or to another node.
+/// Delivery method: parcel, customer pickup, or transfer to another node.
 fn kind(task: &Task) -> &'static str {
     match &task.plan {
         _ if !task.transfer_id.is_empty() => "transfer",
@@ -109,7 +109,7 @@ fn kind(task: &Task) -> &'static str {
     }
 }
 
-/// Latest time for its carrier, or that the customer comes for it.
+/// The carrier's cut-off, or a note that the customer collects the goods.
 fn leaves(task: &Task) -> String {
     let Some(plan) = &task.plan else { return String::new() };
     match plan.cut_off_time_ms {

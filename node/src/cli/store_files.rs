@@ -26,10 +26,10 @@ use crate::store::segments::{SEGMENT_BYTES, SMALL_SEGMENT_BYTES};
 /// Work on the files of a store that no process uses.
 #[derive(Debug, Subcommand)]
 pub(crate) enum StoppedVerb {
-    /// Make a store from a backup, while the node is stopped
+    /// Restore a store from a backup, while the node is stopped
     ///
-    /// Never overwrites a store. The node opens RECOVERING: what it did since the backup was taken is fetched from finance, and a new
-    /// epoch begins (stockmesh-node recovery begin).
+    /// Never overwrites a store. The node opens RECOVERING. The recovery fetches its work since the backup from finance, and begins a new epoch
+    /// (stockmesh-node recovery begin).
     Restore {
         /// Backup
         #[arg(long)]
@@ -44,21 +44,21 @@ pub(crate) enum StoppedVerb {
         #[arg(long, value_enum, default_value_t = OutputFormat::Table)]
         output: OutputFormat,
     },
-    /// Write the store anew, without the room that removed entries left, while the node is stopped
+    /// Rewrite the store to reclaim the space of removed entries, while the node is stopped
     ///
-    /// The copy is compared with the store before it takes its place; needs as much room on the disk again.
+    /// The copy is compared with the store before it replaces the store. Needs free disk space equal to the store's size.
     Compact {
         #[command(flatten)]
         stopped: Stopped,
-        /// Write a store that this earlier build can open, to go back to it
+        /// Write a store that this earlier build can open, for a downgrade
         #[arg(long = "for", value_name = "BUILD", value_enum)]
         earlier: Option<EarlierBuild>,
     },
-    /// Verify a store while the node is stopped: as `verify`, without limits of time. Exit status 1: something differs
+    /// Verify a store while the node is stopped: as `verify`, without time limits. Exit status 1: something differs
     VerifyFiles(Stopped),
 }
 
-/// A build that a store can go back to.
+/// An earlier build that a store can be downgraded to.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 pub(crate) enum EarlierBuild {
     #[value(name = "a2b3cba")]
@@ -122,7 +122,7 @@ fn verified(of: &Verified) -> Vec<(&'static str, String)> {
     ]
 }
 
-/// Says on a terminal how far something is, now and then.
+/// Prints occasional progress on a terminal.
 struct Meter {
     what: &'static str,
     shown: u64,
@@ -214,7 +214,7 @@ impl StoppedVerb {
     }
 }
 
-/// Writes a backup of a node that serves into a file.
+/// Writes a backup of a running node to a file.
 pub(crate) async fn backup(client: &Client, file: &Path) -> Result<(), Failure> {
     let io = |error: std::io::Error| Failure::Other(anyhow::Error::new(error).context(file.display().to_string()));
     if file.exists() {

@@ -1,7 +1,7 @@
-//! Sales and returns from the file of a till: a row for each line of a receipt.
+//! Imports sales and returns from a till's file, which has one row for each receipt line.
 //!
-//! All parse errors are reported before anything is sent. The node knows each receipt by its number, so a file may be given again, and may
-//! overlap the one before it. Sales are sent first: a return may be listed before its sale.
+//! All parse errors are reported before anything is sent. The node deduplicates receipts by number, so a file may be imported again, and may overlap
+//! the previous file. Sales are sent first, because a return may be listed before its sale.
 //!
 //! Must not know: bookings.
 
@@ -29,9 +29,9 @@ use super::items::{Scan, item};
 use super::lines::rate_ppm;
 use super::outbound_args::TillFileArgs;
 
-/// Receipts under way: the node syncs once for all that wait.
+/// Receipts in flight. The node covers all waiting receipts with one sync.
 const AT_ONCE: usize = 16;
-/// Receipts that are listed with what is wrong.
+/// Most receipts that are listed with their errors.
 const MAX_LISTED: usize = 1_000;
 
 const RECEIPT: &str = "receipt|document|transaction";
@@ -55,24 +55,24 @@ struct Line {
     receipt: String,
     time_ms: i64,
     item: String,
-    /// Below 0: it came back.
+    /// Negative for a return.
     quantity: i64,
     paid_minor: i64,
     tax_ppm: Option<u32>,
     tender: Option<common::Tender>,
-    /// Receipt that returned goods were bought on; empty: none. And its node; empty: this one.
+    /// The original receipt of returned goods (empty: none), and its node (empty: this node).
     sale: (String, String),
     serials: Vec<String>,
     cashier: String,
 }
 
-/// A receipt, or the part of it that came back.
+/// The sold lines or the returned lines of a receipt.
 struct Document {
     at: u64,
     lines: Vec<Line>,
 }
 
-/// A receipt with what became of it.
+/// A receipt and its outcome.
 struct Done {
     at: u64,
     receipt: String,
@@ -118,7 +118,7 @@ impl Reading<'_> {
         }
     }
 
-    /// The price that a customer paid, with its tax in it.
+    /// The price that a customer paid, tax included.
     fn price(&self, line: &Line) -> Result<common::LinePrice, Failure> {
         let mut price = common::LinePrice { sales_minor: line.paid_minor, taxes_inside: true, ..Default::default() };
         let Some(tax) = &self.args.tax else {
@@ -166,7 +166,7 @@ impl Reading<'_> {
         })
     }
 
-    /// All sales, before the first one is sent: a receipt that is booked without its tax can't be booked again with it.
+    /// Builds all sales before any is sent, because a receipt that is booked without its tax can't be booked again with tax.
     fn sales(&self, node: &str, sold: &[Document], keys: &Keys) -> Result<Vec<RecordSaleRequest>, Failure> {
         sold.iter().map(|document| self.sale(node, document, keys)).collect()
     }
@@ -205,7 +205,7 @@ fn units(line: &Line) -> Vec<common::UnitGroup> {
     (!line.serials.is_empty()).then_some(group).into_iter().collect()
 }
 
-/// Goods by what the till calls them.
+/// Stock keys by the till's names for them.
 struct Keys(BTreeMap<String, (StockKey, Scan)>);
 
 impl Keys {
@@ -223,13 +223,13 @@ impl Keys {
         self.0.get(&line.item).map(|(key, _)| key.into())
     }
 
-    /// Base units of a line: its code may be that of a pack.
+    /// Base units of a line, whose code may stand for a pack.
     fn units(&self, line: &Line) -> i64 {
         self.0.get(&line.item).map_or(line.quantity, |(_, scan)| scan.units(line.quantity))
     }
 }
 
-/// Puts the lines of each receipt together: those that were sold, and those that came back.
+/// Groups lines by receipt, into sales and returns.
 fn documents(lines: Vec<(u64, Line)>) -> (Vec<Document>, Vec<Document>) {
     let mut known: BTreeMap<(bool, String), usize> = BTreeMap::new();
     let (mut sold, mut back) = (Vec::<Document>::new(), Vec::<Document>::new());
@@ -245,7 +245,7 @@ fn documents(lines: Vec<(u64, Line)>) -> (Vec<Document>, Vec<Document>) {
     (sold, back)
 }
 
-/// Outcome of a receipt; an error where the node may not have heard of it.
+/// Outcome of a receipt; an error if the node may not have received it.
 fn outcome(document: &Document, answer: Result<(RecordOutcome, String), Failure>) -> Result<Done, Failure> {
     let outcome = match answer {
         Ok((RecordOutcome::Conflict, exception_id)) => {

@@ -260,7 +260,7 @@ pub(super) struct Tax {
     jurisdiction: String,
     rate_ppm: u32,
     regime: common::TaxRegime,
-    /// Prices have it in them.
+    /// Prices include the tax.
     inside: bool,
 }
 
@@ -279,8 +279,7 @@ impl Tax {
     }
 }
 
-/// The lines of a sale as they were typed: first those with prices of one, then those with prices of the whole line. Others get that of the
-/// price list.
+/// The lines of a typed sale: first the lines with unit prices, then the lines with line totals. Lines without a price get the list price.
 pub(super) async fn sale_lines(client: &Client, sale: &SaleArgs) -> Result<Vec<feed::CounterSaleLine>, Failure> {
     let tax = sale.tax.as_deref().map(|text| Tax::parse(text, sale.sales_tax, sale.tax_included)).transpose()?;
     let mut units = sale.units.clone();
@@ -297,7 +296,7 @@ pub(super) async fn sale_lines(client: &Client, sale: &SaleArgs) -> Result<Vec<f
     listed::priced(client, lines, sale.currency).await
 }
 
-/// Total of a sale to the customer, tax included, in words.
+/// Formats the customer's total for a sale, tax included.
 pub(super) fn paid(lines: &[feed::CounterSaleLine], currency: Currency) -> String {
     let of_line =
         |price: &common::LinePrice| price.sales_minor + price.taxes.iter().map(|tax| tax.tax_minor).sum::<i64>();

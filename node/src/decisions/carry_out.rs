@@ -1,4 +1,4 @@
-//! Executes a decision through the node's own method, as if the person had called it here.
+//! Executes a decision by calling the node's own API method, as if the person who decided had called it directly.
 //!
 //! Must not know: rules of refunds, counts and losses.
 
@@ -36,7 +36,7 @@ const KEYS_MS: i64 = 60_000;
 /// Resolution of a loss without a note.
 const DECIDED: &str = "decided in the office";
 
-/// A request of the person who decided, as the layer of access would hand it on.
+/// Builds a request from the person who decided, as the access layer would pass it on.
 pub(super) fn request<T>(credentials: &Arc<Credentials>, path: &str, message: T) -> Result<Request<T>, Reject> {
     let site = judge(path, credentials)?;
     let mut request = Request::new(message);
@@ -60,7 +60,7 @@ fn receipt_line(line: OpeningStockLine) -> ReceiptLine {
     ReceiptLine { stock_key, quantity, condition, cost, units, ..ReceiptLine::default() }
 }
 
-/// Whether the node gives another answer soon.
+/// Whether a refusal is temporary.
 fn is_passing(reason: Reason, waited_ms: i64) -> bool {
     match reason {
         Reason::Overloaded | Reason::ShuttingDown | Reason::ReadOnly | Reason::Recovering | Reason::Fenced => true,
@@ -94,7 +94,7 @@ impl Following {
     /// Carries a decision out.
     ///
     /// # Errors
-    /// Why it is given again later.
+    /// The reason why the decision must be retried later.
     pub(super) async fn outcome(&self, waiting: &Waiting) -> Result<DecisionOutcome, String> {
         let Waiting { decision_id, body, taken_ms, begun, .. } = waiting;
         let Some(Fact::SiteDecisionMade(made)) = &body.fact else {

@@ -1,4 +1,4 @@
-//! File of decisions: cursor of the desk's feed, decisions to carry out, and their outcomes.
+//! The decisions file: the cursor in the desk's feed, pending decisions, and their outcomes.
 //!
 //! Must not know: what a decision does.
 
@@ -17,9 +17,9 @@ use stockmesh_types::{ChainHash, FeedId, Reason, Reject};
 use super::DecisionsError;
 use crate::side_file::{self, Kind};
 
-/// The desk deletes what this file has.
+/// The file is durable, because the desk deletes decisions once they are stored here.
 const KIND: Kind = Kind { tables: TABLES, format: 1, contents: "decisions of the office", durable: true };
-/// Decisions are remembered for so long after their report: a desk that goes on from a backup sends some of them again.
+/// How long a decision is remembered after its outcome was reported. A desk that is restored from a backup resends some decisions.
 const KEPT_MS: i64 = 90 * 24 * 3_600_000;
 
 const TABLES: &str = "
@@ -59,7 +59,7 @@ impl File {
         Ok(Self(Mutex::new(side_file::open::<DecisionsError>(path, &KIND)?)))
     }
 
-    /// Runs `work` on it.
+    /// Runs `work` on the connection.
     pub fn with<T>(&self, work: impl FnOnce(&mut Connection) -> Outcome<T>) -> Outcome<T> {
         // Every change is a transaction: a panic left none half done.
         work(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
@@ -73,11 +73,11 @@ pub struct Waiting {
     pub decision_id: String,
     /// Entry that brought it.
     pub body: EntryBody,
-    /// Id of the request by which it is carried out.
+    /// Id of the request that executes the decision.
     pub request_id: String,
     /// When it arrived, milliseconds since 1970-01-01T00:00:00Z.
     pub taken_ms: i64,
-    /// It was given before, and may have taken effect.
+    /// The decision was submitted before, and may have taken effect.
     pub begun: bool,
 }
 
@@ -102,7 +102,7 @@ fn put(connection: &Connection, feed: &FeedId, cursor: Head) -> Outcome<()> {
     Ok(())
 }
 
-/// Follows a feed from now on. `begin`: the desk knows that this node had everything up to there.
+/// Starts following a feed. `begin`: the position up to which the desk knows that this node had all entries.
 pub fn follow(connection: &Connection, feed: &FeedId, begin: Head) -> Outcome<()> {
     match followed(connection)? {
         Some((known, cursor)) if known == *feed && cursor.seq >= begin.seq => Ok(()),
@@ -110,14 +110,14 @@ pub fn follow(connection: &Connection, feed: &FeedId, begin: Head) -> Outcome<()
     }
 }
 
-/// How far a feed is here.
+/// Returns the cursor in a feed.
 pub fn cursor(connection: &Connection, feed: &FeedId) -> Outcome<Result<Head, Reject>> {
     let cursor = followed(connection)?.filter(|(known, _)| known == feed).map(|(_, cursor)| cursor);
     Ok(cursor.ok_or_else(|| Reject::new(Reason::UnknownFeed, format!("{feed} is not followed here"))))
 }
 
-/// Takes entries: decisions and cursor in one transaction. One that is known comes again from a desk that goes on from a backup. Stops at
-/// the first entry that can't be taken; those before it are kept.
+/// Stores the entries' decisions and the cursor in one transaction. A desk that is restored from a backup may resend a known decision. Stops at the
+/// first entry that can't be accepted, and keeps the entries before it.
 pub fn take(
     connection: &mut Connection,
     feed: &FeedId,
@@ -166,7 +166,7 @@ fn refused(error: &ChainError) -> Reject {
     Reject::new(reason, error.to_string())
 }
 
-/// The first decision that was not answered.
+/// The first decision without an outcome.
 pub fn next(connection: &Connection) -> Outcome<Option<Waiting>> {
     let sql = "SELECT decision_id, body, request_id, taken_ms, begun FROM decision WHERE body IS NOT NULL \
                ORDER BY number LIMIT 1";
@@ -184,7 +184,7 @@ pub fn next(connection: &Connection) -> Outcome<Option<Waiting>> {
     Ok(found.optional()?)
 }
 
-/// Notes that a decision is about to be given: from now on it may have taken effect.
+/// Records that a decision is about to be submitted. From now on it may have taken effect.
 pub fn begin(connection: &Connection, decision_id: &str) -> Outcome<()> {
     connection.execute("UPDATE decision SET begun = 1 WHERE decision_id = ?1", [decision_id])?;
     Ok(())
@@ -197,7 +197,7 @@ pub fn set_outcome(connection: &Connection, outcome: &DecisionOutcome) -> Outcom
     Ok(())
 }
 
-/// Outcomes that the desk does not have, the oldest first.
+/// Unreported outcomes, oldest first.
 pub fn outcomes(connection: &Connection, limit: usize) -> Outcome<Vec<DecisionOutcome>> {
     let sql = "SELECT outcome FROM decision WHERE outcome IS NOT NULL ORDER BY number LIMIT ?1";
     let mut find = connection.prepare_cached(sql)?;
@@ -206,7 +206,7 @@ pub fn outcomes(connection: &Connection, limit: usize) -> Outcome<Vec<DecisionOu
     Ok(rows.iter().filter_map(|row| DecisionOutcome::decode(row.as_slice()).ok()).collect())
 }
 
-/// The desk has these outcomes. Decisions of long ago are forgotten.
+/// Marks these outcomes as reported, and deletes old decisions.
 pub fn reported(connection: &mut Connection, decision_ids: &[String], now_ms: i64) -> Outcome<()> {
     let transaction = connection.transaction()?;
     for decision_id in decision_ids {

@@ -61,7 +61,7 @@ fn exception(exception: NodeException) -> Option<SiteMatter> {
     })
 }
 
-/// The largest differences of a count: the person who books them does not see the shelf.
+/// Describes the largest differences of a count, because the person who books them does not see the shelf.
 fn differences(mut lines: Vec<CountLine>) -> String {
     lines.retain(|line| line.variance != 0);
     lines.sort_by_key(|line| std::cmp::Reverse(line.variance.unsigned_abs()));
@@ -75,7 +75,7 @@ fn differences(mut lines: Vec<CountLine>) -> String {
 }
 
 impl Following {
-    /// Lists what waits, refunds first.
+    /// Lists the waiting matters, refunds first.
     pub(super) async fn matters(&self) -> Result<Vec<SiteMatter>, Status> {
         let principal = Principal { kind: PrincipalKind::Node, id: self.node.to_string() };
         let caller = Arc::new(Caller { principals: vec![principal] });

@@ -7,8 +7,9 @@
 //!     └───────────────── report: outcomes, and what waits for a second person ◀── matters ◀─────────────────────────────┘
 //! ```
 //!
-//! A decision keeps the request id assigned here. After a crash it is resubmitted, and gets its first answer. The file is in no backup. A
-//! node that lost its disk resumes after the decisions it had received, and the desk shows the decisions that lack an outcome.
+//! A decision keeps the request id that this node assigns. After a crash the decision is resubmitted, and gets its original answer. Backups do not
+//! include the file. A node that lost its disk resumes after the last decision it had received, and the desk shows the decisions that lack an
+//! outcome.
 //! Must not know: stock, rules of decisions.
 
 mod carry_out;
@@ -36,21 +37,21 @@ use file::File;
 
 /// Longest time between two reports.
 const POLL: Duration = Duration::from_secs(5);
-/// Pause after a decision that can't be carried out yet, and after a fault of the file.
+/// Retry delay after a decision that can't be executed yet, or after a file error.
 const LATER: Duration = Duration::from_secs(1);
 /// Outcomes in one report.
 const AT_ONCE: usize = 500;
 
-/// Failure of the file.
+/// An error of the decisions file.
 #[derive(Debug, thiserror::Error)]
 pub enum DecisionsError {
-    /// SQLite, or the disk under it.
+    /// SQLite or the disk failed.
     #[error("the file of decisions: {0}")]
     Sqlite(#[from] rusqlite::Error),
     /// The file can't be replaced.
     #[error("the file of decisions can't be replaced: {0}")]
     Io(#[from] std::io::Error),
-    /// The process is going down.
+    /// The process is shutting down.
     #[error("the process is going down")]
     GoingDown,
 }
@@ -59,14 +60,14 @@ pub enum DecisionsError {
 #[derive(Clone)]
 pub struct Decisions {
     file: Arc<File>,
-    /// Wakes the one who carries them out.
+    /// Wakes the task that executes decisions.
     taken: Arc<Notify>,
-    /// Wakes the one who reports.
+    /// Wakes the reporting task.
     carried_out: Arc<Notify>,
 }
 
 impl Decisions {
-    /// Opens or creates the file. An unreadable one is replaced.
+    /// Opens or creates the file. An unreadable file is replaced.
     ///
     /// # Errors
     /// See [`DecisionsError`].
@@ -110,17 +111,17 @@ pub struct Following {
     pub node: NodeId,
     /// Its API.
     pub api: NodeApi,
-    /// The desk, and its copy.
+    /// The desk and its standby copy.
     pub desk: Cluster,
     /// How connections are secured.
     pub security: Security,
-    /// Checks the tokens of people; `None`: the desk's word is enough.
+    /// Checks people's tokens; `None`: the desk is trusted.
     pub tokens: Option<Arc<TokenCheck>>,
     /// Store of the decisions.
     pub decisions: Decisions,
 }
 
-/// Pulls decisions, carries them out and reports, until the process goes down.
+/// Pulls decisions, executes them and reports their outcomes, until shutdown.
 pub async fn follow(following: Following, stopping: watch::Receiver<bool>) {
     let (feed, known) = watch::channel(None);
     let mut stop = stopping.clone();
@@ -133,7 +134,7 @@ pub async fn follow(following: Following, stopping: watch::Receiver<bool>) {
 }
 
 impl Following {
-    /// Follows the desk's feed, and the next one when the desk goes on in another life. Ends with the process.
+    /// Follows the desk's feed until shutdown. Switches when the desk begins a new feed.
     async fn pull(&self, mut known: watch::Receiver<Option<FeedId>>, stopping: watch::Receiver<bool>) {
         loop {
             let feed = known.borrow_and_update().clone();
@@ -160,7 +161,7 @@ impl Following {
         }
     }
 
-    /// Carries out what was taken, in its order.
+    /// Executes the received decisions in order.
     async fn carry_out(&self) {
         loop {
             match self.carry_out_next().await {
@@ -174,7 +175,7 @@ impl Following {
         }
     }
 
-    /// Gives false when nothing waits, and an error for a decision that is given again later.
+    /// Returns false when no decision waits, and an error when the decision must be retried later.
     async fn carry_out_next(&self) -> Result<bool, String> {
         let told = |error: DecisionsError| error.to_string();
         let Some(waiting) = self.decisions.with(|connection| file::next(connection)).await.map_err(told)? else {
@@ -188,7 +189,7 @@ impl Following {
         Ok(true)
     }
 
-    /// Tells the desk what waits here and what became of decisions, and learns which feed to follow.
+    /// Reports waiting matters and decision outcomes to the desk, and learns which feed to follow.
     async fn report(&self, feed: &watch::Sender<Option<FeedId>>) {
         let (mut told, mut answers) = (None, true);
         loop {

@@ -1,11 +1,11 @@
 //! Deduplication of handheld steps. Each handheld numbers its steps, and the last accepted number is written together
 //! with the step's effect.
 //!
-//! So a handheld may send a step again after days, and it takes effect once. Remembered requests can't do that: they are forgotten after 24
-//! hours. A refused step changes no stock. It is kept with its number until a person has resolved it.
+//! A handheld may therefore resend a step days later, and the step takes effect once. Request ids can't guarantee that, because they are forgotten
+//! after 24 hours. A refused step changes no stock. It is kept with its number until a person has resolved it.
 //!
-//! A handheld sends one step at a time, so it repeats at most the last one. A lower number, or the last number on a different step, comes
-//! from a second handheld with a copy of its store ([`Taken::is_copied`]).
+//! A handheld sends one step at a time, so it can repeat only its last step. A lower number, or the last number on a different step, comes from a
+//! second handheld with a copy of the first handheld's data ([`Taken::is_copied`]).
 //!
 //! Must not know: what a step does.
 
@@ -16,31 +16,31 @@ use stockmesh_types::{LogTime, Reason, Reject};
 
 use super::Engine;
 
-/// Handhelds whose numbers are kept.
+/// Most handhelds whose step numbers are kept.
 const MOST_HANDHELDS: usize = 1_000;
 /// Refused steps that wait for a person.
 const MOST_REFUSED: usize = 1_000;
-/// A handheld that was quiet for so long is forgotten when its place is needed.
+/// A handheld that was inactive this long is forgotten when its slot is needed.
 const QUIET_MS: i64 = 90 * 86_400_000;
 
 /// A step of a handheld.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// Name that the handheld drew for itself: 1 to 32 of a-z and 0-9.
+    /// Random name that the handheld chose: 1 to 32 of a-z and 0-9.
     pub handheld: String,
-    /// Its number; each is higher than the one before.
+    /// Step number, strictly increasing.
     pub number: u64,
     /// When it was made, by the handheld's clock, milliseconds since 1970-01-01T00:00:00Z.
     pub made_ms: i64,
 }
 
-/// Last step that was taken of a handheld.
+/// The last accepted step of a handheld.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct Taken {
-    /// Its number; 0: none was taken.
+    /// Step number; 0: no step was accepted.
     #[prost(uint64, tag = "1")]
     pub number: u64,
-    /// When, by the node's clock, milliseconds since 1970-01-01T00:00:00Z.
+    /// When the step was accepted, by the node's clock, milliseconds since 1970-01-01T00:00:00Z.
     #[prost(int64, tag = "2")]
     pub taken_time_ms: i64,
     /// When it was made, by the handheld's clock, milliseconds since 1970-01-01T00:00:00Z; 0: not noted.
@@ -49,7 +49,7 @@ pub struct Taken {
 }
 
 impl Taken {
-    /// Whether a step that has no new number is another one than that which took it.
+    /// Whether a step with an already used number differs from the step that used the number.
     #[must_use]
     pub fn is_copied(&self, step: &Step) -> bool {
         step.number < self.number
@@ -81,16 +81,16 @@ pub struct RefusedStep {
     /// The refusal, for people.
     #[prost(string, tag = "7")]
     pub message: String,
-    /// Units that it is about, where the form does not say them; 0: it does, or it is about none.
+    /// Units that the step concerns; 0: the form states them, or the step concerns no units.
     #[prost(int64, tag = "8")]
     pub units: i64,
-    /// When they made it, by the node's clock, milliseconds since 1970-01-01T00:00:00Z; 0: an older release kept it.
+    /// When the step was made, by the node's clock, milliseconds since 1970-01-01T00:00:00Z; 0: stored by an older release.
     #[prost(int64, tag = "9")]
     pub done_time_ms: i64,
 }
 
 impl RefusedStep {
-    /// The one task that two refusals of the same work are: people put three units back at once.
+    /// Merges two refusals of the same work into one task, so that people put three units back at once.
     fn joined(&self, earlier: &Self) -> Option<Self> {
         let work = |step: &Self| (step.handheld.clone(), step.person.clone(), step.form.clone(), step.reason);
         let joins = self.units > 0 && earlier.units > 0 && work(self) == work(earlier);
@@ -98,14 +98,14 @@ impl RefusedStep {
     }
 }
 
-/// Last step that was taken of a handheld.
+/// The last accepted step of a handheld.
 #[must_use]
 pub fn taken(archive: &dyn Archive, handheld: &str) -> Taken {
     let value = archive.get(&Key::Handheld(handheld.to_owned()).encode());
     value.and_then(|value| Taken::decode(value.as_slice()).ok()).unwrap_or_default()
 }
 
-/// Number of the last step that was taken of a handheld; 0: none.
+/// Number of a handheld's last accepted step; 0: none.
 #[must_use]
 pub fn last_step(archive: &dyn Archive, handheld: &str) -> u64 {
     taken(archive, handheld).number
@@ -137,10 +137,10 @@ pub fn refused_steps(archive: &dyn Archive) -> Vec<(u64, RefusedStep)> {
 }
 
 impl Engine {
-    /// Works a command out that is a step of a handheld: its effect and its number go into the same group.
+    /// Executes a command that is a handheld's step. The effect and the step number go into the same group.
     ///
     /// # Errors
-    /// [`Reason::StepTaken`], [`Reason::TooManyHandhelds`], or the business answer that says no; then the number stays free.
+    /// [`Reason::StepTaken`], [`Reason::TooManyHandhelds`], or the command's business refusal. The number then stays unused.
     pub fn handle_step(&mut self, context: &Context, command: Command, step: Option<&Step>) -> Result<Answer, Reject> {
         let Some(step) = step else { return self.handle(context, command) };
         let forgotten = self.room_for(context.now, step)?;
@@ -149,7 +149,7 @@ impl Engine {
         Ok(answer)
     }
 
-    /// Keeps a refused step until a person has put it right.
+    /// Keeps a refused step until a person has resolved it.
     ///
     /// # Errors
     /// [`Reason::StepTaken`], [`Reason::TooManyRefusedSteps`], [`Reason::TooManyHandhelds`].
@@ -175,7 +175,7 @@ impl Engine {
         Ok(())
     }
 
-    /// A person has put a refused step right.
+    /// Removes a refused step that a person has resolved.
     ///
     /// # Errors
     /// [`Reason::UnknownRefusedStep`].
@@ -189,7 +189,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Looks something up. A fault of the store is kept: the open group is never handed out then.
+    /// Runs a lookup. A store fault is recorded, and the open group is then never handed out.
     fn look<T>(&mut self, look: impl FnOnce(&dyn Archive) -> T) -> T {
         let archive = self.archive();
         let found = look(&archive);
@@ -199,7 +199,7 @@ impl Engine {
         found
     }
 
-    /// Checks that a step is new, and that its handheld can be kept. Gives the handheld that makes room for it.
+    /// Checks that a step is new, and that its handheld can be tracked. Returns the handheld to evict, if any.
     fn room_for(&mut self, now: LogTime, step: &Step) -> Result<Option<String>, Reject> {
         let last = self.look(|archive| last_step(archive, &step.handheld));
         if step.number <= last {

@@ -21,7 +21,7 @@ pub const FORMAT: u32 = 2;
 /// Keys written at once.
 const STEP_KEYS: usize = 4_000;
 
-/// Checks the format, gives it to a new store, and migrates an old one.
+/// Checks the store's format. Sets the format of a new store, and migrates an old store.
 pub(super) fn prepare(store: &dyn Store) -> Result<(), OpenError> {
     let found = match store.get(&Key::Format.encode())? {
         Some(bytes) => bytes.try_into().map_or(0, u32::from_be_bytes),
@@ -79,7 +79,7 @@ fn from_1(store: &dyn Store) -> Result<(), OpenError> {
     Ok(store.sync()?)
 }
 
-/// Copies some cells from a key on into the checkpoint; returns the last one, `None` when there is none.
+/// Copies a batch of cells into the checkpoint, starting at `from`. Returns the last key copied; `None`: no cells are left.
 fn checkpoint_cells(store: &dyn Store, from: &[u8]) -> Result<Option<Vec<u8>>, OpenError> {
     let (mut batch, mut last) = (Batch::new(), None);
     store.scan(from, b"d", &mut |bytes, value| {
@@ -96,7 +96,7 @@ fn checkpoint_cells(store: &dyn Store, from: &[u8]) -> Result<Option<Vec<u8>>, O
     Ok(last)
 }
 
-/// Indexes some allocations from a key on; returns the last one looked at, `None` when there is none.
+/// Indexes a batch of allocations, starting at `from`. Returns the last key visited; `None`: no allocations are left.
 fn index_work(store: &dyn Store, from: &[u8]) -> Result<Option<Vec<u8>>, OpenError> {
     let (mut batch, mut last, mut trouble) = (Batch::new(), None, None);
     store.scan(from, b"b", &mut |bytes, value| {

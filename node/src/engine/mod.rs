@@ -1,8 +1,8 @@
-//! The engine: a node's state together with its feed and its cursors, and the group of writes that waits to become durable.
+//! The engine: a node's state, its feed, its cursors, and the open group (the writes that are not yet handed to the store).
 //!
-//! It is synchronous and knows no actor: the actor, and tests with a store that loses unsynced writes, drive the same
-//! struct. Every change and every feed entry of a command goes into the open group; [`Engine::take_group`] hands the
-//! group out as one batch. Until it is durable, nothing of it may be shown to anyone.
+//! The engine is synchronous and independent of the actor. Tests drive the same struct with a store that loses unsynced writes. Every change and
+//! every feed entry of a command goes into the open group. [`Engine::take_group`] hands the group out as one batch. No part of a group may be shown
+//! to anyone until the group is durable.
 //!
 //! Must not know: threads, sockets, clocks.
 
@@ -40,7 +40,7 @@ pub use verify::{Verification, Verified, verify_stopped};
 
 use crate::store::{Batch, Mark, Store, StoreError};
 
-/// Head of the own feed, as the store keeps it.
+/// Head of the node's feed, as stored.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct FeedHeadValue {
     #[prost(uint64, tag = "1")]
@@ -54,7 +54,7 @@ pub(crate) struct FeedHeadValue {
     pub first_seq: u64,
 }
 
-/// Writes that become durable together, and entries that show afterwards.
+/// Writes that become durable together, and the feed entries that are published afterwards.
 #[derive(Debug)]
 pub struct Group {
     /// Writes.
@@ -76,11 +76,11 @@ pub struct Engine {
     batch: Batch,
     entries: Vec<FeedEntry>,
     group_bytes: usize,
-    /// Fault of the store during a lookup: nothing more is handed out.
+    /// A store fault from a lookup. Once it is set, no group is handed out.
     fault: Option<StoreError>,
     retention: Retention,
     notes: moving::Notes,
-    /// Held by readers of the feed from its checkpoint on: nothing is removed meanwhile.
+    /// Held by readers that read the feed from its checkpoint. No entry is removed meanwhile.
     pin: Arc<()>,
 }
 
@@ -118,12 +118,12 @@ impl Engine {
         }
     }
 
-    /// Takes settings of the site over.
+    /// Applies the site's settings.
     pub fn set_site_policy(&mut self, policy: SitePolicy) {
         self.state.set_site_policy(policy);
     }
 
-    /// The state, ahead of the store by the open group.
+    /// The state, including the open group's changes, which the store lacks.
     #[must_use]
     pub fn state(&self) -> &NodeState {
         &self.state
@@ -134,12 +134,12 @@ impl Engine {
         self.state.set_rules(rules);
     }
 
-    /// A store keeps a share of each item for its counter: the configuration says nothing of floors.
+    /// Makes a retail store keep a share of each item for its counter. Used when the configuration sets no floors.
     pub fn keep_share(&mut self) {
         self.state.keep_share();
     }
 
-    /// Sets how the site's days lie in time.
+    /// Sets the boundaries of the site's business days.
     pub fn set_days(&mut self, days: LocalDays) {
         self.state.set_days(days);
     }
@@ -150,7 +150,7 @@ impl Engine {
         &self.feed
     }
 
-    /// Where the own feed ends, with the open group.
+    /// Head of the node's feed, including the open group.
     #[must_use]
     pub fn head(&self) -> Head {
         self.head
@@ -162,16 +162,16 @@ impl Engine {
         self.group_bytes
     }
 
-    /// Records outside of memory: the store with the open group over it.
+    /// Records that are not kept in memory: the store, overlaid with the open group.
     #[must_use]
     pub fn archive(&self) -> Overlay<'_> {
         Overlay::new(&*self.store, &self.batch)
     }
 
-    /// Works a command out, into the open group. The answer of a repeated request is its first one.
+    /// Executes a command into the open group. A repeated request gets its original answer.
     ///
     /// # Errors
-    /// The business answer that says no; it changes nothing.
+    /// A business refusal, which changes nothing.
     pub fn handle(&mut self, context: &Context, command: Command) -> Result<Answer, Reject> {
         let was_audited = self.state.meta().audit.is_some();
         let overlay = Overlay::new(&*self.store, &self.batch);
@@ -206,12 +206,12 @@ impl Engine {
         }
     }
 
-    /// Takes a fault of the store during a lookup: nothing more is handed out.
+    /// Records a store fault from a lookup. No group is handed out afterwards.
     pub(crate) fn failed(&mut self, fault: StoreError) {
         self.fault.get_or_insert(fault);
     }
 
-    /// The first answer of a request.
+    /// The original answer to a request.
     fn remembered(&mut self, id: RequestId) -> Result<Answer, Reject> {
         let overlay = self.archive();
         let value = overlay.get(&Key::Request(id).encode());
@@ -225,10 +225,10 @@ impl Engine {
         })
     }
 
-    /// How far the coordinator's feed to this node took effect, with the open group.
+    /// The node's cursor in the coordinator's feed, including the open group.
     ///
     /// # Errors
-    /// [`Reason::UnknownFeed`] for a feed that is not for this node, [`Reason::StaleIncarnation`] for one that is over.
+    /// [`Reason::UnknownFeed`] for a feed that is not for this node, [`Reason::StaleIncarnation`] for a feed that has ended.
     pub fn cursor(&self, feed: &FeedId) -> Result<Head, Reject> {
         let identity = self.state.identity();
         let group = format!("coordinator/{}", identity.group);
@@ -244,8 +244,8 @@ impl Engine {
         Ok(self.cursors.get(feed).copied().unwrap_or(Head::START))
     }
 
-    /// Takes entries of the coordinator's feed, each exactly once: its effect and the cursor go into the same group. Stops at the
-    /// first one that can't be taken; those before it took effect.
+    /// Applies entries of the coordinator's feed exactly once: an entry's effect and the cursor go into the same group. Stops at the first entry that
+    /// can't be applied. The entries before it stay applied.
     ///
     /// # Errors
     /// [`Reason::FeedGap`], [`Reason::FeedForked`], [`Reason::UnknownFact`], and rejects of the command.
@@ -276,7 +276,8 @@ impl Engine {
         Ok(cursor)
     }
 
-    /// A group that goes on from a backup begins its feed with what this node may lack of the feed before. It may have it.
+    /// Whether the node already applied a carried-over entry. A coordinator group that is restored from a backup begins its new feed with the old
+    /// feed's entries that this node may lack.
     fn took_before(&self, feed: &FeedId, body: &EntryBody) -> bool {
         let before = || FeedId { epoch: body.incarnation.into(), ..feed.clone() };
         body.carried_seq > 0 && self.cursors.get(&before()).is_some_and(|cursor| cursor.seq >= body.carried_seq)
@@ -300,10 +301,10 @@ impl Engine {
         self.batch.insert(key, value);
     }
 
-    /// Closes the open group and hands it out: it is written before anything else is worked out. `None` when nothing is in it.
+    /// Closes the open group and returns it; `None` if it is empty. The group must be written before any other command runs.
     ///
     /// # Errors
-    /// The fault of the store that came up while the group was worked out: none of it may be written.
+    /// A store fault that occurred while the group was built. No part of the group may be written.
     pub fn take_group(&mut self) -> Result<Option<Group>, StoreError> {
         if let Some(fault) = self.fault.take() {
             return Err(fault);
@@ -326,7 +327,7 @@ impl Engine {
         }))
     }
 
-    /// First entry of the own feed that is kept.
+    /// Oldest retained entry of the node's feed.
     #[must_use]
     pub fn first_seq(&self) -> u64 {
         self.first_seq
@@ -339,7 +340,7 @@ impl Engine {
     }
 }
 
-/// Names the entry that could not be taken: the operator finds it in both logs.
+/// Adds the failed entry's position to a reject, so that an operator can find the entry in both logs.
 fn at_entry(feed: &FeedId, seq: u64, reject: Reject) -> Reject {
     Reject { message: format!("entry {seq} of {feed}: {}", reject.message), ..reject }
 }
@@ -353,12 +354,12 @@ fn chain_reject(error: ChainError) -> Reject {
     Reject::new(reason, error.to_string())
 }
 
-/// An entry as the store keeps it; `None` when it is damaged.
+/// Decodes a stored entry; `None` if it is damaged.
 pub(crate) fn decode_entry(value: &[u8]) -> Option<FeedEntry> {
     FeedEntry::decode(value).ok()
 }
 
-/// A cursor as the store keeps it; `None` when it is damaged.
+/// Decodes a stored cursor; `None` if it is damaged.
 pub(crate) fn decode_cursor(value: &[u8]) -> Option<Head> {
     let (seq, hash) = value.split_first_chunk::<8>()?;
     Some(Head { seq: u64::from_be_bytes(*seq), hash: ChainHash::from_bytes(hash)? })

@@ -14,23 +14,23 @@ use super::Engine;
 
 /// Entries of a block. Block `n` begins with entry `n * BLOCK`, the first one with entry 1.
 pub(crate) const BLOCK: u64 = 256;
-/// Items that are noted of one entry; one with more of them is read for every item.
+/// Most items indexed for one entry. An entry with more items is read for every item.
 const MAX_ITEMS: usize = 16;
 /// Stands for every item.
 const ANY_ITEM: u16 = u16::MAX;
 
-/// The note of the block that is being written: entry within the block (u8), item (u16), for each item that an entry moves.
+/// The note of the current block. For each item that an entry moves, it holds the entry's offset in the block (u8) and the item's hash (u16).
 #[derive(Clone, Debug, Default)]
 pub(super) struct Notes {
     epoch: u64,
     next: u64,
-    /// Every entry of the block so far was heard.
+    /// The note covers every entry of the block so far.
     whole: bool,
     value: Vec<u8>,
 }
 
 impl Notes {
-    /// Hears the next entry. The last one of a block closes the note.
+    /// Indexes the next entry. A block's last entry completes the note.
     fn hear(&mut self, epoch: u64, seq: u64, body: &EntryBody) -> Option<Vec<u8>> {
         if seq == 1 || seq.is_multiple_of(BLOCK) {
             (self.value, self.whole) = (Vec::new(), true);
@@ -55,7 +55,7 @@ impl Notes {
 }
 
 impl Engine {
-    /// Notes what an entry moves, in the open group.
+    /// Indexes an entry's movements, in the open group.
     pub(super) fn note_movements(&mut self, seq: u64, body: &EntryBody) {
         if let Some(value) = self.notes.hear(self.feed.epoch, seq, body) {
             self.put(Key::Moving { epoch: self.feed.epoch, block: seq / BLOCK }.encode(), Some(value));
@@ -70,7 +70,7 @@ impl Engine {
     }
 }
 
-/// The entries of a block that may move an item, or any; `None`: the block has no note.
+/// The entries of a block that may move the given item, or any item if none is given; `None`: the block has no note.
 pub(crate) fn moving(archive: &dyn Archive, epoch: u64, block: u64, item: Option<&ItemId>) -> Option<Vec<u64>> {
     let note = archive.get(&Key::Moving { epoch, block }.encode())?;
     let item = item.map(|item| short(item.as_str()));
@@ -84,7 +84,7 @@ pub(crate) fn moving(archive: &dyn Archive, epoch: u64, block: u64, item: Option
     Some(entries)
 }
 
-/// An item in 16 bits (FNV-1a, folded). Two items may share a number: then an entry is read for nothing.
+/// A 16-bit hash of an item (FNV-1a, folded). A collision only costs an unnecessary read.
 fn short(item: &str) -> u16 {
     let hash = item.bytes().fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193));
     let [a, b, c, d] = hash.to_be_bytes();

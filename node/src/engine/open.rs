@@ -1,7 +1,8 @@
-//! Opening a store: the state is rebuilt from its key values, checked against the feed, and compared with the marker.
+//! Opens a store: rebuilds the state from the stored keys, checks it against the feed, and compares it with the marker (the last acknowledged feed
+//! position).
 //!
-//! Damage is a fault: the node does not start. A store behind its marker (restored from an older copy, replaced) is not damage: the node
-//! starts RECOVERING, serves reads, and changes nothing.
+//! Damage is a fault: the node does not start. A store that is behind its marker, because it was restored from an older copy or replaced, is not
+//! damaged. The node then starts RECOVERING, serves reads, and changes nothing.
 //!
 //! Must not know: how a node recovers; that takes the coordinator.
 
@@ -24,8 +25,7 @@ use crate::store::{Batch, Mark, Store, StoreError};
 
 /// Entries at the end of the feed that are checked against the state.
 const CHECKED_ENTRIES: u64 = 1_000;
-/// First bytes of the keys that are looked up when they are named, and not loaded: allocations (but for open ones), documents,
-/// requests, feed entries.
+/// First bytes of the keys that are looked up on demand instead of loaded: allocations (except open ones), documents, requests, feed entries.
 const LEFT_IN_STORE: [u8; 6] = [b'a', b'd', b'e', b'f', b'r', b'z'];
 
 /// Why a store can't be opened.
@@ -40,7 +40,7 @@ pub enum OpenError {
     /// The parts contradict each other.
     #[error("the store is damaged: {0}. Restore it from a backup")]
     Damaged(String),
-    /// Another version wrote it.
+    /// Another version wrote the store.
     #[error("the store has format {found}, this build reads {FORMAT} and lower: use the build that wrote it")]
     Format {
         /// Version found.
@@ -59,7 +59,7 @@ pub enum OpenError {
 /// Why a node is recovering.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecoveryReason {
-    /// It had acknowledged more.
+    /// The node had acknowledged more entries than the store has.
     #[error(
         "the store ends at entry {stored} of epoch {epoch}, and entry {marked} of epoch {marked_epoch} was acknowledged"
     )]
@@ -73,7 +73,7 @@ pub enum RecoveryReason {
         /// Epoch by the marker.
         marked_epoch: u64,
     },
-    /// It is another history.
+    /// The store has a different history than the marker.
     #[error("entry {seq} in the store is not the one that was acknowledged")]
     OtherHistory {
         /// Entry.
@@ -91,12 +91,12 @@ pub enum RecoveryReason {
         /// Epoch.
         epoch: u64,
     },
-    /// It waits for the coordinator's word.
+    /// The node waits for the coordinator's answer.
     #[error(
         "the store is new, or was told to start fenced: it opens once the coordinator says how much it knows of this node"
     )]
     Fenced,
-    /// The coordinator had heard more.
+    /// The coordinator has more entries than the store.
     #[error(
         "the store ends at entry {stored} of epoch {epoch}, and the coordinator has entry {known} of epoch {known_epoch}"
     )]
@@ -110,7 +110,7 @@ pub enum RecoveryReason {
         /// Epoch of the node that the coordinator knows.
         known_epoch: u64,
     },
-    /// It was serving when it heard that.
+    /// The node was serving when it learned that its epoch is over.
     #[error(
         "epoch {epoch} of this store is over, and the coordinator has opened epoch {known}: the node was reinstated, or another \
          store goes on under its name"
@@ -129,13 +129,13 @@ pub enum RecoveryReason {
 /// An opened store.
 #[derive(Debug)]
 pub enum Opened {
-    /// In order: the node serves.
+    /// The store is sound: the node serves.
     Ready(Box<Engine>),
-    /// Behind its marker: the node shows what it has.
+    /// The store is behind its marker: the node only serves reads.
     Recovering(Box<Engine>, RecoveryReason),
 }
 
-/// Opens the store of a node. A new store gets its format version, one of an earlier format is brought to the present one.
+/// Opens a node's store. Sets the format version of a new store, and migrates a store of an earlier format.
 ///
 /// # Errors
 /// [`OpenError`].
@@ -183,7 +183,7 @@ fn stored_epoch(store: &dyn Store) -> Result<Option<Epoch>, OpenError> {
     Ok(Some(Epoch(head.epoch)))
 }
 
-/// Why a store says by itself that it is recovering.
+/// The reason for a recovery that is recorded in the store itself.
 fn recovery(store: &dyn Store, state: &NodeState) -> Result<Option<RecoveryReason>, OpenError> {
     let restored = RecoveryValue::read(store)?.is_some_and(|found| found.recovery_id.is_empty());
     Ok(match state.meta().audit {
@@ -216,7 +216,7 @@ struct Loaded {
 }
 
 impl Loaded {
-    /// Reads what is kept in memory: everything but what may be looked up later.
+    /// Loads the in-memory state: everything except the records that are looked up on demand.
     fn read(&mut self, store: &dyn Store) -> Result<(), OpenError> {
         let mut from = 0;
         for left in LEFT_IN_STORE.into_iter().chain([u8::MAX]) {
@@ -287,7 +287,7 @@ impl Loaded {
     }
 }
 
-/// Checks the end of the feed: its entries are there, chained, and say the same as the state.
+/// Checks that the last entries of the feed exist, form a chain, and agree with the state.
 fn check_feed(
     store: &dyn Store,
     state: &NodeState,
@@ -415,7 +415,7 @@ impl Said {
 }
 
 impl Engine {
-    /// Compares the own feed with what the coordinator has of it.
+    /// Compares the node's feed with the coordinator's cursor in it.
     ///
     /// # Errors
     /// [`StoreError`].

@@ -1,4 +1,4 @@
-//! Lookups of a command: the store, with the open group over it.
+//! The view that a command's lookups use: the store, overlaid with the open group.
 //!
 //! Must not know: the meaning of keys.
 
@@ -9,7 +9,7 @@ use stockmesh_node_core::{Archive, CorruptValue};
 
 use crate::store::{Batch, Store, StoreError};
 
-/// See the module. After a fault every lookup finds nothing: the caller must ask for the fault afterwards.
+/// The store, overlaid with the open group. After a fault every lookup finds nothing, so the caller must check for a fault afterwards.
 pub struct Overlay<'a> {
     store: &'a dyn Store,
     batch: &'a Batch,

@@ -1,4 +1,4 @@
-//! The engine's part of a recovery: it adds the lost end of the old history to feed and state, then begins a new epoch.
+//! The engine's part of a recovery: replays the lost tail of the old history into the feed and the state, then begins a new epoch.
 //!
 //! Must not know: the services that kept the history, links.
 
@@ -24,16 +24,16 @@ pub struct RecoveryValue {
     /// Last entry of the epoch before.
     #[prost(uint64, tag = "2")]
     pub sealed_seq: u64,
-    /// First entry of it that nobody has; 0: none.
+    /// First entry of that epoch that no service has; 0: none.
     #[prost(uint64, tag = "3")]
     pub lost_from_seq: u64,
-    /// When the node was opened after it, milliseconds since 1970-01-01T00:00:00Z; 0: it was not, or an older release did.
+    /// When the node was opened after the recovery, milliseconds since 1970-01-01T00:00:00Z; 0: not opened, or opened by an older release.
     #[prost(int64, tag = "4")]
     pub opened_time_ms: i64,
 }
 
 impl RecoveryValue {
-    /// Of a store; `None` when it was never restored.
+    /// Reads a store's record; `None` if the store was never restored.
     ///
     /// # Errors
     /// [`StoreError`].
@@ -44,22 +44,22 @@ impl RecoveryValue {
     }
 }
 
-/// When the node was opened after its last recovery, milliseconds since 1970-01-01T00:00:00Z; 0: it had none. Work of
-/// people from before that may be in the stock that they counted then.
+/// When the node was opened after its last recovery, milliseconds since 1970-01-01T00:00:00Z; 0: it had no recovery. The stock that was counted then
+/// may already reflect people's earlier work.
 #[must_use]
 pub fn opened_ms(archive: &dyn Archive) -> i64 {
     let value = archive.get(&Key::Recovery.encode());
     value.and_then(|value| RecoveryValue::decode(value.as_slice()).ok()).map_or(0, |value| value.opened_time_ms)
 }
 
-/// The Welcome, with the feed to go on in.
+/// The coordinator's Welcome into a new epoch, with the feed to resume.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Beginning {
     /// Of the core.
     pub welcome: Welcome,
     /// The coordinator's feed to this node.
     pub work_feed: FeedId,
-    /// Where the node goes on in it.
+    /// Position in that feed at which the node resumes.
     pub work_cursor: Head,
 }
 
@@ -69,7 +69,7 @@ impl Engine {
         Context { now, business_date, principal, standing: Standing::Routine, request: None }
     }
 
-    /// Takes entries of an own epoch that others kept, into the open group: those that are here are passed over.
+    /// Replays the node's own entries that other services kept, into the open group. Skips entries that the store already has.
     ///
     /// # Errors
     /// [`Reason::FeedForked`] when they are of another history, [`Reason::FeedGap`], [`Reason::UnknownFact`].
@@ -115,7 +115,7 @@ impl Engine {
     /// Begins a new epoch, into the open group: one durable switch.
     ///
     /// # Errors
-    /// A reject for invalid content; nothing has happened then.
+    /// A reject for invalid content. Nothing changes then.
     pub fn begin_epoch(&mut self, now: LogTime, beginning: Beginning) -> Result<Head, Reject> {
         let Beginning { welcome, work_feed, work_cursor } = beginning;
         let refuse = |what: String| Err(Reject::new(Reason::StaleEpoch, what));
@@ -159,7 +159,7 @@ impl Engine {
         Ok(self.head)
     }
 
-    /// The audit is over: notes when, into the open group.
+    /// Records the time at which the audit ended, in the open group.
     pub(super) fn note_opened(&mut self, now: LogTime) {
         let value = self.archive().get(&Key::Recovery.encode());
         if let Some(Ok(value)) = value.map(|value| RecoveryValue::decode(value.as_slice())) {
@@ -168,7 +168,7 @@ impl Engine {
         }
     }
 
-    /// The feed is folded from here on.
+    /// Writes the checkpoint from which the feed is folded.
     fn put_checkpoint(&mut self) -> Result<(), StoreError> {
         let mut checkpoint: BTreeMap<Vec<u8>, Option<Vec<u8>>> = BTreeMap::new();
         self.store.scan(&[b'z', 3], &[b'z', 5], &mut |key, _| {

@@ -1,9 +1,9 @@
 //! Retention of the node's own feed: entries are kept until every registered consumer has them, and for a set time.
 //!
-//! A consumer is registered durably when it first appears in the config, and is waited for until it is retired. A
-//! consumer that is away for a week costs disk, not memory. Removed entries are folded into a checkpoint first (cells
-//! and open work as of its last entry), so that the state can always be computed again from the checkpoint and the
-//! entries after it. The chain hash at the checkpoint ties it to the feed.
+//! A consumer is registered durably when it first appears in the config. The feed waits for the consumer until it is retired. A consumer that is away
+//! for a week costs disk space, not memory. Before entries are removed, they are folded into a checkpoint: the cells and open work as of the last
+//! removed entry. The state can therefore always be recomputed from the checkpoint and the later entries. The checkpoint's chain hash ties it to the
+//! feed.
 //!
 //! Must not know: links.
 
@@ -22,7 +22,7 @@ use crate::writer::read_feed;
 
 /// Entries that are removed in one step.
 pub const TRIM_STEP: u64 = 1_000;
-/// Acknowledgements are noted durably after so many entries; one that is noted late only keeps entries longer.
+/// Acknowledgements are persisted after this many entries. Persisting them late only keeps entries longer.
 const NOTED_EVERY: u64 = 1_000;
 /// Bytes of entries read at once.
 const READ_BYTES: usize = 1024 * 1024;
@@ -30,9 +30,9 @@ const READ_BYTES: usize = 1024 * 1024;
 /// A consumer that the feed waits for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Consumer {
-    /// Last entry of this epoch that it has, as far as is known.
+    /// Last entry of this epoch that the consumer is known to have.
     pub acknowledged_seq: u64,
-    /// The same, as the store says.
+    /// Last acknowledged entry, as persisted in the store.
     noted_seq: u64,
     /// When it was registered.
     pub registered: LogTime,
@@ -48,18 +48,18 @@ struct ConsumerValue {
     registered_time_ms: i64,
 }
 
-/// Where the checkpoint stands.
+/// Position of the checkpoint.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct CheckpointValue {
     #[prost(uint64, tag = "1")]
     pub(crate) epoch: u64,
-    /// Entries up to this one are in it.
+    /// Last entry that the checkpoint includes.
     #[prost(uint64, tag = "2")]
     pub(crate) seq: u64,
     /// Chain hash of that entry.
     #[prost(bytes = "vec", tag = "3")]
     pub(crate) hash: Vec<u8>,
-    /// Allocations taken on up to it.
+    /// Allocations accepted up to that entry.
     #[prost(uint64, tag = "4")]
     pub(crate) accepted: u64,
 }
@@ -141,11 +141,11 @@ pub(crate) fn checkpoint_change(change: &Change) -> Option<(Vec<u8>, Option<Vec<
     }
 }
 
-/// Retention, as an engine keeps it.
+/// The engine's retention state.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Retention {
     consumers: BTreeMap<String, Consumer>,
-    /// Nothing is old enough before this time.
+    /// No entry is old enough to remove before this time.
     not_before: Option<LogTime>,
 }
 
@@ -168,7 +168,7 @@ impl Engine {
         &self.retention.consumers
     }
 
-    /// Has the feed wait for consumers that are new. They get what is still kept.
+    /// Registers new consumers. They get the entries that are still retained.
     pub fn register_consumers(&mut self, now: LogTime, peers: &[String]) {
         for peer in peers {
             if self.retention.consumers.contains_key(peer) {
@@ -184,7 +184,7 @@ impl Engine {
         }
     }
 
-    /// A new epoch: nobody has anything of its feed.
+    /// Resets retention for a new epoch, of whose feed no consumer has any entry.
     pub(super) fn restart_retention(&mut self) {
         self.retention.not_before = None;
         let peers: Vec<String> = self.retention.consumers.keys().cloned().collect();
@@ -196,14 +196,14 @@ impl Engine {
         }
     }
 
-    /// Entry at which the checkpoint of this epoch stands; 0: at its beginning.
+    /// Last entry in this epoch's checkpoint; 0: the checkpoint is at the start of the epoch.
     #[must_use]
     pub fn checkpoint_seq(&self) -> u64 {
         let known = CheckpointValue::read(&*self.store).ok();
         known.filter(|known| known.epoch == self.feed.epoch).map_or(0, |known| known.seq)
     }
 
-    /// The feed no longer waits for a consumer. `false`: it did not.
+    /// Retires a consumer, so that the feed no longer waits for it. Returns `false` if the consumer was not registered.
     pub fn retire_consumer(&mut self, peer: &str) -> bool {
         let known = self.retention.consumers.remove(peer).is_some();
         if known {
@@ -223,8 +223,8 @@ impl Engine {
         self.put(Key::Consumer(peer.to_owned()).encode(), Some(value.encode_to_vec()));
     }
 
-    /// Notes acknowledgements, and removes a step of entries that all consumers have and that are older than `keep_ms`,
-    /// in the open group.
+    /// Persists acknowledgements, and removes a batch of entries that all consumers have and that are older than `keep_ms`. Both changes go into the
+    /// open group.
     ///
     /// # Errors
     /// [`StoreError`].

@@ -1,8 +1,7 @@
-//! Verification: the feed's chain is computed again, its facts are folded over the checkpoint, and the outcome is
-//! compared with the state. The computation uses nothing that commands wrote, except the feed. Serial numbers are
-//! compared with the units on hand.
+//! Verification: recomputes the feed's hash chain, folds the feed's facts over the checkpoint, and compares the result with the state. The feed is
+//! the only output of commands that the computation uses. Serial numbers are compared with the units on hand.
 //!
-//! Reading runs concurrently with the writer. Only the last stretch and the comparison run while the state cannot change.
+//! Most of the feed is read concurrently with the writer. The state is frozen only for the last entries and the comparison.
 //!
 //! Must not know: threads.
 
@@ -51,7 +50,7 @@ pub struct Verification {
 }
 
 impl Engine {
-    /// Begins a verification; while it lives, no entry is removed.
+    /// Begins a verification. No entry is removed until the verification is dropped.
     ///
     /// # Errors
     /// [`StoreError`].

@@ -1,4 +1,4 @@
-//! Data that a handheld keeps for offline work: the most urgent jobs, codes of goods and bins, and a page that draws them.
+//! Data that a handheld caches for offline work: the most urgent jobs, the codes of goods and bins, and a page that renders them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,9 +24,9 @@ use crate::engine::handhelds::last_step;
 use crate::prices::CounterPrice;
 use crate::writer::View;
 
-/// Orders whose jobs a handheld keeps: more than a shift of one person.
+/// Most orders whose jobs a handheld caches: more than one person handles in a shift.
 const ORDERS: usize = 200;
-/// Orders that are looked up at once: the node has other work too.
+/// Orders looked up in one read, so that the node can do other work in between.
 const AT_ONCE: usize = 20;
 /// Items whose codes a handheld keeps.
 const ITEMS: usize = 3_000;
@@ -43,13 +43,13 @@ struct Known {
     codes: BTreeMap<String, Quantity>,
     #[serde(skip_serializing_if = "Option::is_none")]
     price_minor: Option<i64>,
-    /// Prices of a unit by the quantity from which on they count.
+    /// Unit prices, each with the minimum quantity at which it applies.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     steps: Vec<(i64, i64)>,
     /// Rates of taxes that are added to its prices, parts per million.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     taxes_ppm: Vec<u32>,
-    /// Page that it opens.
+    /// Page that the code opens.
     #[serde(skip_serializing_if = "String::is_empty")]
     url: String,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -63,7 +63,7 @@ struct Bundle {
     orders: Vec<String>,
     codes: BTreeMap<String, Known>,
     pages: [&'static str; 8],
-    /// Last step of the handheld that is in it.
+    /// The handheld's last step that this data reflects.
     taken: u64,
 }
 
@@ -84,7 +84,7 @@ fn known(view: &View<'_>, key: &StockKey, prices: &BTreeMap<String, CounterPrice
     }
 }
 
-/// Jobs of an order, as far as there are any.
+/// The jobs of an order, if any.
 fn jobs_of(view: &View<'_>, t: &Texts, order: &OpenOrder) -> Vec<Job> {
     let id = &order.order_id;
     let pick = (order.stage == Stage::Pick).then(|| out::pick(view, t, &PickListOf::Order(id.clone())).ok()).flatten();
@@ -146,7 +146,7 @@ async fn made(floor: &Floor, person: &Person, headers: &HeaderMap) -> Result<Bun
     })
 }
 
-/// Everything that a handheld keeps.
+/// Serves all the data that a handheld caches.
 pub async fn bundle(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap) -> Response {
     match made(&floor, &person, &headers).await {
         Ok(bundle) => json_answer(&bundle),
@@ -163,7 +163,7 @@ fn lowest(view: &View<'_>, key: &StockKey) -> Option<i64> {
     }
 }
 
-/// Meaning of one code: goods that the handheld does not keep, and goods without a receipt, which have their lowest recent price.
+/// Resolves one code, for goods that the handheld has not cached. Goods returned without a receipt get their lowest recent price.
 pub async fn code(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
     let Ok(today) = floor.today(&person.node).await else { return json_answer(&Known::default()) };
     let is_back = query(&uri, "lowest") == "yes";
@@ -184,7 +184,7 @@ pub async fn code(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> 
     }
 }
 
-/// The page of any job, without the job: scripts draw it from what the handheld keeps.
+/// An empty job page. Scripts fill it from the handheld's cache.
 pub async fn shell(State(floor): State<Arc<Floor>>, person: Person) -> Response {
     let main = html! { div #work {} script #job type="application/json" {} };
     page(&floor, &person, Head { title: "Stockmesh", keep: true, ..Head::default() }, &main, &html! {})

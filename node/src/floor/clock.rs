@@ -15,7 +15,7 @@ pub struct SiteClock {
 }
 
 impl SiteClock {
-    /// Of a time zone that the settings name; none: UTC.
+    /// The clock of the configured time zone; none: UTC.
     #[must_use]
     pub fn of(zone: Option<&str>, now_ms: i64) -> Self {
         let offsets = zone.and_then(|zone| time_zones::offsets(zone, now_ms)).unwrap_or_default();
@@ -34,7 +34,7 @@ impl SiteClock {
         LogTime(self.local_ms(ms)).date().to_string()
     }
 
-    /// Hour and minute: `07:30`; with the date where it is another day than `now_ms`.
+    /// Hour and minute: `07:30`. Includes the date if the day differs from that of `now_ms`.
     #[must_use]
     pub fn time(&self, ms: i64, now_ms: i64, t: &Texts) -> String {
         let local = self.local_ms(ms);

@@ -23,7 +23,7 @@ const PIECES: &[(&str, &[i64])] = &[
     ("USD", &[10_000, 5_000, 2_000, 1_000, 500, 200, 100, 50, 25, 10, 5, 1]),
 ];
 
-/// Values of a currency, minor units, the highest first. One without a row has 1, 2 and 5 of each size, up to 500.
+/// Denominations of a currency in minor units, highest first. A currency without a row gets the 1-2-5 series up to 500.
 #[must_use]
 pub fn pieces(currency: Currency) -> Vec<i64> {
     if let Some((_, pieces)) = PIECES.iter().find(|(code, _)| *code == currency.code()) {

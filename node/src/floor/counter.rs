@@ -1,4 +1,4 @@
-//! The counter: sales, and goods that come back.
+//! The counter: sales and returns.
 
 use std::sync::Arc;
 
@@ -22,10 +22,10 @@ use crate::writer::View;
 
 /// Cookie with the drawer that a handheld uses.
 pub const DRAWER: &str = "floor_drawer";
-/// Method that stands for agreeing to money that is given away: refunds, and prices below the list.
+/// The method whose permission allows approving refunds and prices below the list price.
 pub const APPROVES: &str = "ReturnService/ApproveRefund";
 
-/// Drawer of a handheld: the one that its people chose, or the first.
+/// A handheld's drawer: the drawer that its users chose, or else the first drawer.
 #[must_use]
 pub fn drawer(floor: &Floor, headers: &HeaderMap) -> String {
     let drawers = floor.settings.counter.as_ref().map(|counter| counter.drawers.as_slice()).unwrap_or_default();
@@ -33,10 +33,10 @@ pub fn drawer(floor: &Floor, headers: &HeaderMap) -> String {
     chosen.or_else(|| drawers.first().cloned()).unwrap_or_default()
 }
 
-/// Money of the counter, for a person at a handheld.
+/// The counter's currency and till, for a person at a handheld.
 ///
 /// # Errors
-/// [`Reason::NoPrice`] where nothing is sold.
+/// [`Reason::NoPrice`] at a site that sells nothing.
 pub fn money(floor: &Floor, person: &Person, headers: &HeaderMap) -> Result<JobMoney, Reject> {
     let currency = floor.prices(&person.node).currency()?;
     Ok(JobMoney {
@@ -49,7 +49,7 @@ pub fn money(floor: &Floor, person: &Person, headers: &HeaderMap) -> Result<JobM
     })
 }
 
-/// Why a price may be another than that of the list.
+/// Reasons for overriding a list price.
 #[must_use]
 pub fn price_reasons(t: &Texts) -> Vec<Choice> {
     let reasons = [t.price_damaged, t.price_shelf, t.price_match, t.price_last, t.price_goodwill, t.other_reason];
@@ -69,7 +69,7 @@ pub async fn sell(State(floor): State<Arc<Floor>>, person: Person, headers: Head
     job_page(&floor, &person, found)
 }
 
-/// A second person agrees to prices below the list, by badge and PIN. The proof goes with the sale.
+/// Has a second person approve prices below the list price, by badge and PIN. The proof of approval is sent with the sale.
 pub async fn agree(State(floor): State<Arc<Floor>>, person: Person, form: Form) -> Response {
     let t = person.texts;
     let agreed = async {
@@ -102,7 +102,7 @@ fn terms(floor: &Floor, person: &Person, headers: &HeaderMap) -> Result<Terms, R
     Ok(Terms { money: money(floor, person, headers)?, reasons: reasons.map(choice).collect() })
 }
 
-/// Goods that come back: by a receipt of this store or of another one, by an order or an announced return, or without any.
+/// The returns page. Goods come back with a receipt of this or another store, an order, an announced return, or no proof of purchase.
 pub async fn take_back(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap, uri: Uri) -> Response {
     let t = person.texts;
     let (code, store) = (query(&uri, "sale"), query(&uri, "at"));
@@ -153,7 +153,7 @@ pub async fn take_back(State(floor): State<Arc<Floor>>, person: Person, headers:
     }
 }
 
-/// A number that nothing here has: it may be of another store.
+/// The page for a receipt number that this node does not know. The receipt may be from another store.
 fn unknown(floor: &Floor, person: &Person, sale: &OrderId) -> Response {
     let t = person.texts;
     let main = html! {

@@ -18,7 +18,7 @@ use super::{Floor, handheld};
 use crate::engine::handhelds::{RefusedStep, refused_steps};
 use crate::writer::View;
 
-/// Task of a person after a refused step.
+/// The task that a refused step leaves for a person.
 struct ToDo {
     number: u64,
     head: String,
@@ -29,7 +29,7 @@ struct ToDo {
     made_ms: i64,
 }
 
-/// Goods that were picked and may not leave go back; anything else is looked at and done again.
+/// Picked goods that may not ship are put back. Any other step is checked and done again.
 fn to_do(view: &View<'_>, t: &Texts, number: u64, step: RefusedStep) -> ToDo {
     let form = Form::of(&step.form);
     let work = form.get("allocation").parse::<AllocationId>().ok();
@@ -88,7 +88,7 @@ pub async fn refused(State(floor): State<Arc<Floor>>, person: Person) -> Respons
     page(&floor, &person, Head { title: t.put_right, ..Head::default() }, &main, &foot)
 }
 
-/// Open work at the end of the day: its name, its page, its amount.
+/// Open work at the end of the day, as name, page and count.
 fn open(t: &Texts, waiting: &Waiting, today: &str) -> Vec<(String, &'static str, usize)> {
     // An order that leaves tomorrow is no work of today.
     let end_ms = waiting.now_ms + 6 * 3_600_000;

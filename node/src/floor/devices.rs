@@ -14,7 +14,7 @@ const REMEMBERED: usize = 1_000;
 
 /// Takes money from cards.
 pub trait Terminal: Send + Sync {
-    /// Charges a card for a sale. Asked again for the same sale, it charges nothing more.
+    /// Charges a card for a sale. A repeat for the same sale charges nothing more.
     ///
     /// # Errors
     /// Why no money was taken.
@@ -29,7 +29,7 @@ pub fn terminal(kind: TerminalKind) -> Box<dyn Terminal> {
     }
 }
 
-/// Takes every amount but those that end in 13.
+/// Accepts every amount that does not end in 13.
 #[derive(Debug, Default)]
 pub struct SimulatedTerminal {
     charged: Mutex<BTreeMap<String, i64>>,

@@ -1,4 +1,4 @@
-//! The drawer of a till: opened with its float, counted at the end of the day. The expected amount is shown only after the count.
+//! Pages for a till's drawer, which is opened with a float and counted at the end of the day. The expected amount is shown only after the count.
 //!
 //! Must not know: sums. The node works them out.
 
@@ -24,14 +24,14 @@ use super::steps::Form;
 use super::texts::{Texts, filled};
 use super::{Floor, query};
 
-/// Method that stands for working with a drawer.
+/// The method whose permission allows working with a drawer.
 const METHOD: &str = "DrawerService/CountDrawer";
-/// Method of the second person.
+/// The method whose permission the second person needs.
 const SIGNS: &str = "DrawerService/SignDrawerCount";
-/// How long a handheld keeps its drawer, seconds.
+/// How long a handheld remembers its drawer, seconds.
 const YEAR: u32 = 31_536_000;
 
-/// Drawers of the settings, each as the node knows it.
+/// The configured drawers, with their state at the node.
 pub async fn drawers(floor: &Floor, person: &Person) -> Result<Vec<Drawer>, Reject> {
     let look = |view: &crate::writer::View<'_>| Ok(view.archive.drawers());
     let known = floor.look(person, METHOD, look).await?;
@@ -207,7 +207,7 @@ fn outcome(t: &Texts, count: &DrawerCounted) -> Markup {
     html! { section.plate { h1 { (head) " " (huge(&t.money(amount, &count.currency_code))) } } }
 }
 
-/// How the expected amount comes about.
+/// The breakdown of the expected amount.
 fn sums(t: &Texts, count: &DrawerCounted) -> Markup {
     let rows = [
         (t.float_was, count.float_minor),
@@ -264,7 +264,7 @@ pub async fn sign(State(floor): State<Arc<Floor>>, person: Person, headers: Head
     }
 }
 
-/// The handheld uses a drawer from now on.
+/// Assigns a drawer to the handheld.
 pub async fn choose(State(floor): State<Arc<Floor>>, _: Person, form: Form) -> Response {
     let name = form.get("name");
     let secure = if floor.settings.cert.is_some() { "; Secure" } else { "" };

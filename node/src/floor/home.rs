@@ -15,7 +15,7 @@ use super::texts::{LANGUAGES, Texts, filled};
 use super::waiting::{Stage, Waiting, look};
 use super::{Floor, handheld};
 
-/// A kind of work on the first page.
+/// A kind of work on the home page.
 struct Entry {
     href: &'static str,
     name: &'static str,
@@ -23,7 +23,7 @@ struct Entry {
     count: usize,
 }
 
-/// Orders at a stage that leave with the next van, and those that leave later.
+/// Splits the orders at a stage by whether they leave with the next van or later.
 fn by_van(t: &Texts, waiting: &Waiting, stage: Stage, time: Option<&str>) -> String {
     let next = waiting.next_cut_off_ms();
     let now = waiting.at(stage).filter(|order| order.cut_off_ms.is_some() && order.cut_off_ms <= next).count();
@@ -149,7 +149,7 @@ pub async fn home(State(floor): State<Arc<Floor>>, person: Person, headers: Head
     page(&floor, &person, head, &main, &foot)
 }
 
-/// Everything that is not done all day.
+/// The page of occasional tasks.
 pub async fn more(State(floor): State<Arc<Floor>>, person: Person) -> Response {
     let t = person.texts;
     let pages = [
@@ -179,7 +179,7 @@ pub async fn more(State(floor): State<Arc<Floor>>, person: Person) -> Response {
     page(&floor, &person, Head { title: t.more, keep: true, ..Head::default() }, &main, &foot)
 }
 
-/// Shows what a scanner sends: its end, its letters, and the separator within GS1 codes.
+/// Shows a scanner's raw input: its terminator, its characters, and the separator within GS1 codes.
 pub async fn scanner(State(floor): State<Arc<Floor>>, person: Person) -> Response {
     let t = person.texts;
     let main = html! {

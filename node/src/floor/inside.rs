@@ -1,4 +1,4 @@
-//! Calls the node's own methods in process, as the signed-in person and under the same access table.
+//! Calls the node's own API methods in process, as the signed-in person. The usual access table applies.
 //!
 //! Must not know: pages.
 
@@ -28,16 +28,16 @@ use tower_service::Service;
 use crate::engine::handhelds::Step;
 use crate::prices::Agreed;
 
-/// The channel of a generated client. It is made for one request.
+/// An in-process channel for a generated client. Each request gets its own channel.
 #[derive(Clone, Debug)]
 pub struct Inside {
     /// The node's methods.
     pub routes: Routes,
     /// The person.
     pub credentials: Arc<Credentials>,
-    /// The step of a handheld that the request is.
+    /// The handheld step that the request carries out.
     pub step: Option<Step>,
-    /// Second person who agreed to its prices.
+    /// Second person who approved the request's prices.
     pub agreed: Option<Agreed>,
 }
 
@@ -147,7 +147,7 @@ asked! {
     ReceiveTransferRequest => "TransferService/ReceiveTransfer", ReceiveTransferResponse;
 }
 
-/// The refusal in a status. A fault is none: its outcome is unknown, so the request is repeated.
+/// Extracts the refusal from a status. A fault is not a refusal: its outcome is unknown, so the request is retried.
 fn refusal(status: &Status) -> Reject {
     reject_of(status).unwrap_or_else(|| Reject::new(Reason::ShuttingDown, status.message()))
 }

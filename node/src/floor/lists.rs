@@ -21,7 +21,7 @@ use super::{Floor, handheld, query};
 use crate::engine::handhelds::last_step;
 use crate::writer::View;
 
-/// A page that scripts draw.
+/// A page that scripts render.
 pub fn job_page(floor: &Floor, person: &Person, job: Result<Job, Reject>) -> Response {
     let mut job = match job {
         Ok(job) => job,
@@ -37,7 +37,7 @@ pub fn job_page(floor: &Floor, person: &Person, job: Result<Job, Reject>) -> Res
     page(floor, person, head, &main, &html! {})
 }
 
-/// Looks a job up, with the handheld's last step that is in it.
+/// Looks up a job, with the handheld's last step that the job reflects.
 pub async fn job(
     floor: &Floor,
     person: &Person,
@@ -128,7 +128,7 @@ pub async fn pick(State(floor): State<Arc<Floor>>, person: Person, headers: Head
     page(&floor, &person, head, &main, &foot)
 }
 
-/// Packing: an order, or those that are ready.
+/// Packing: one order, or the list of ready orders.
 pub async fn pack(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap, uri: Uri) -> Response {
     let t = person.texts;
     if let Ok(order) = OrderId::new(&query(&uri, "order")) {
@@ -153,7 +153,7 @@ pub async fn pack(State(floor): State<Arc<Floor>>, person: Person, headers: Head
     page(&floor, &person, head, &main, &html! { a.button href="/" { (t.home) } })
 }
 
-/// Receiving: a delivery, or those that are expected.
+/// Receiving: one delivery, or the list of expected deliveries.
 pub async fn receive(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap, uri: Uri) -> Response {
     let t = person.texts;
     if let Ok(id) = OrderId::new(&query(&uri, "delivery")) {
@@ -186,7 +186,7 @@ pub async fn receive(State(floor): State<Arc<Floor>>, person: Person, headers: H
     page(&floor, &person, head, &main, &html! { a.button href="/" { (t.home) } })
 }
 
-/// Counting: a count, or those that are asked for.
+/// Counting: one count, or the list of requested counts.
 pub async fn count(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap, uri: Uri) -> Response {
     let t = person.texts;
     if let Ok(id) = query(&uri, "id").parse::<CountId>() {
@@ -233,7 +233,7 @@ pub async fn count(State(floor): State<Arc<Floor>>, person: Person, headers: Hea
     page(&floor, &person, head, &main, &html! { a.button href="/" { (t.home) } })
 }
 
-/// Where an order goes on: what is next for it here.
+/// The page of an order's next task at this site.
 #[must_use]
 pub fn next_of(order: &OpenOrder) -> String {
     let path = match order.stage {

@@ -1,17 +1,17 @@
-//! The floor: pages for people who work with handhelds at a site. Every node serves them, even with its links cut.
+//! The floor: web pages for staff who work with handhelds at a site. Every node serves them, even while its links are down.
 //!
 //! ```text
 //!   handheld ── pages, jobs ──> waiting, jobs: one look at the node's state
 //!            ── steps ────────> steps ──> inside: the node's own methods, as the person
 //! ```
 //!
-//! An offline handheld keeps working from its stored data: jobs ([`bundle`]), pages (`static/sw.js`), numbered steps (`static/send.js`).
-//! Its steps take effect in their order and once, even days later.
+//! An offline handheld keeps working from its stored data: jobs ([`bundle`]), pages (`static/sw.js`), and numbered steps, which are people's actions
+//! (`static/send.js`). Its steps take effect in order and exactly once, even days later.
 //!
-//! Must not be here: a decision about stock. The node's methods decide, under the table of access.
+//! Must not be here: a decision about stock. The node's methods decide, under the access table.
 //!
-//! Reading order: [`settings`], [`people`], [`waiting`], [`home`], [`jobs`], [`steps`], [`counter`], [`drawer`], [`scan`], [`bundle`], then
-//! the small ones. Texts are in [`texts`], a file for each language.
+//! Reading order: [`settings`], [`people`], [`waiting`], [`home`], [`jobs`], [`steps`], [`counter`], [`drawer`], [`scan`], [`bundle`], then the small
+//! modules. Texts are in [`texts`], a file for each language.
 
 pub mod bundle;
 pub mod clock;
@@ -76,11 +76,11 @@ use printers::Printer;
 use settings::FloorSettings;
 use tills::Tills;
 
-/// Cookie with the name that a handheld drew for itself.
+/// Cookie with the random name that a handheld chose.
 const HANDHELD: &str = "floor_handheld";
-/// Handhelds that are remembered for the end of the day.
+/// Most handhelds remembered for the end-of-day page.
 const MOST_HANDHELDS: usize = 1_000;
-/// Headers of every answer. Scripts are the site's own; nothing of others is loaded.
+/// Headers of every response. Only the site's own scripts run, and nothing is loaded from third parties.
 const HEADERS: Headers = &[
     (
         "content-security-policy",
@@ -92,7 +92,7 @@ const HEADERS: Headers = &[
     ("cache-control", "no-store"),
 ];
 
-/// A handheld as the node saw it last.
+/// The last known state of a handheld.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Seen {
     /// Person who worked with it.
@@ -115,11 +115,11 @@ pub struct Floor {
     /// Signs tickets.
     pub tickets: Tickets,
     prices: Prices,
-    /// Printer of labels, where there is one.
+    /// The label printer, if any.
     pub printer: Option<Printer>,
-    /// Printer of receipts, where there is one.
+    /// The receipt printer, if any.
     pub office_printer: Option<Printer>,
-    /// Card terminal, where the node talks to one.
+    /// The card terminal, if the node controls one.
     pub terminal: Option<Box<dyn Terminal>>,
     /// The coordinator, for orders of other sites; `None`: the node works alone.
     pub network: Option<Cluster>,
@@ -130,10 +130,10 @@ pub struct Floor {
 }
 
 impl Floor {
-    /// With a key of tickets in `data_dir`.
+    /// Creates the floor, with its ticket key in `data_dir`.
     ///
     /// # Errors
-    /// Settings that can't be, a key of tickets or of a till that can't be read.
+    /// Invalid settings, or an unreadable ticket key or till key.
     pub fn new(
         settings: FloorSettings,
         nodes: &[NodeSettings],
@@ -177,7 +177,7 @@ impl Floor {
         self.api.nodes().get(node).map_or_else(|| self.prices.clone(), |hosted| self.prices.at(&hosted.prices))
     }
 
-    /// The node hears the network, and the network the node.
+    /// Whether the node's links to the coordinator are up in both directions.
     #[must_use]
     pub fn is_linked(&self, node: &NodeId) -> bool {
         self.api.nodes().get(node).is_some_and(Hosted::has_coordinator)
@@ -193,7 +193,7 @@ impl Floor {
     /// Business date of a site.
     ///
     /// # Errors
-    /// When the node is going down.
+    /// When the node is shutting down.
     pub async fn today(&self, node: &NodeId) -> Result<BusinessDate, Reject> {
         self.hosted(node)?.node.read(|view| Ok(view.state.date_of(view.now))).await
     }
@@ -204,13 +204,13 @@ impl Floor {
         Inside { routes: self.routes.clone(), credentials: Arc::clone(&person.credentials), step, agreed: None }
     }
 
-    /// Whether a person may call a method at their site. A page or button stands for a method: it is for those who may call that.
+    /// Whether a person may call a method at their site. Each page or button requires the permission for one method.
     #[must_use]
     pub fn may(&self, person: &Person, method: &str) -> bool {
         self.judged(person, method).is_ok()
     }
 
-    /// Amount that a person may give away alone: refunds of goods that customers keep, prices below the list. `None`: any.
+    /// Amount that a person may give away without approval, as a refund for goods that the customer keeps or as a discount. `None`: any.
     #[must_use]
     pub fn may_give(&self, person: &Person, currency_code: &str) -> Option<i64> {
         self.api.refund_limits().of(&person.roles(), false).map(|limit| limit.minor_in(currency_code))
@@ -220,10 +220,10 @@ impl Floor {
         judge(&format!("{PACKAGE}.{method}"), &person.credentials)?.check(&person.node)
     }
 
-    /// Looks at the node's state for a page that stands for a method.
+    /// Reads the node's state for a page that requires the permission for a method.
     ///
     /// # Errors
-    /// [`Reason::NotAllowed`], or what `look` refuses.
+    /// [`Reason::NotAllowed`], or a reject of `look`.
     pub async fn look<T: Send + 'static>(
         &self,
         person: &Person,
@@ -234,7 +234,7 @@ impl Floor {
         self.hosted(&person.node)?.node.read(look).await
     }
 
-    /// Handhelds of a site, as they were seen last.
+    /// The last known state of a site's handhelds.
     #[must_use]
     pub fn handhelds(&self, node: &NodeId) -> Vec<Seen> {
         let seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
@@ -252,14 +252,14 @@ impl Floor {
     }
 }
 
-/// Name of the handheld that asks; empty: it has none yet.
+/// Name of the requesting handheld; empty: it has none yet.
 #[must_use]
 pub fn handheld(headers: &HeaderMap) -> String {
     let sound = |name: &String| name.len() <= 32 && name.bytes().all(|byte| byte.is_ascii_alphanumeric());
     cookie(headers, HANDHELD).filter(sound).unwrap_or_default()
 }
 
-/// A value behind the question mark; empty: none.
+/// A query parameter; empty: absent.
 #[must_use]
 pub fn query(uri: &Uri, name: &str) -> String {
     let found = pairs(uri.query().unwrap_or_default()).find(|(known, _)| known == name);
@@ -309,10 +309,10 @@ pub fn router(floor: &Arc<Floor>) -> Router {
         .with_state(Arc::clone(floor))
 }
 
-/// Serves until the node goes down.
+/// Serves until shutdown.
 ///
 /// # Errors
-/// An address that is taken, a certificate that can't be used.
+/// The address is in use, or the certificate is unusable.
 pub async fn start(floor: Floor, stopping: watch::Receiver<bool>) -> anyhow::Result<impl Future<Output = ()> + Send> {
     let FloorSettings { listen, cert, key, .. } = &floor.settings;
     let tls = match (cert, key) {
@@ -324,8 +324,8 @@ pub async fn start(floor: Floor, stopping: watch::Receiver<bool>) -> anyhow::Res
     Ok(serve(router(&Arc::new(floor)), HEADERS, listener, tls, stopping))
 }
 
-/// How the node is, for the bar of each page; and how much a handheld has not sent, for the end of the day. A node that lost its store says when it
-/// was opened again.
+/// Returns the node's status for each page's status bar, and records the handheld's unsent steps for the end-of-day page. A node that lost its store
+/// also reports when it was reopened.
 async fn link(State(floor): State<Arc<Floor>>, headers: HeaderMap, uri: Uri) -> Response {
     let Some(person) = signed_in(&floor, &headers) else { return StatusCode::UNAUTHORIZED.into_response() };
     let (name, unsent) = (handheld(&headers), query(&uri, "unsent").parse().unwrap_or(0));
@@ -340,7 +340,7 @@ async fn link(State(floor): State<Arc<Floor>>, headers: HeaderMap, uri: Uri) -> 
     json_answer(&json!({ "linked": floor.is_linked(&person.node), "reopened": reopened }))
 }
 
-/// Has the card terminal take the money of a sale.
+/// Charges a sale at the card terminal.
 async fn pay(State(floor): State<Arc<Floor>>, person: Person, form: steps::Form) -> Response {
     let charged = || {
         floor.judged(&person, "CounterService/Sell")?;

@@ -1,7 +1,7 @@
 //! Looks up orders whose goods are returned here. The coordinator is asked while the customer waits.
 //!
-//! With the link cut, the node answers from its own shipments. Amounts follow when the link is back: only the coordinator knows prices and
-//! all refunds of an order.
+//! While the link is down, the node answers from its own shipments. Amounts follow when the link is back, because only the coordinator knows an
+//! order's prices and all its refunds.
 //!
 //! Must not know: pages.
 
@@ -25,7 +25,7 @@ use super::Floor;
 use super::people::Person;
 use crate::writer::View;
 
-/// A customer stands at the counter.
+/// How long to wait for the coordinator while a customer stands at the counter.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// A line whose units are with the customer.
@@ -54,7 +54,7 @@ pub struct BackOrder {
     pub lines: Vec<BackLine>,
 }
 
-/// The coordinator's answer; `None`: it knows no such thing, or is silent.
+/// The coordinator's answer; `None`: not found, or no answer.
 async fn asked<T>(answer: impl Future<Output = Result<T, Status>>) -> Option<T> {
     match tokio::time::timeout(PATIENCE, answer).await {
         Ok(Ok(answer)) => Some(answer),
@@ -81,7 +81,7 @@ async fn authorised(network: &Cluster, code: &str) -> Result<Option<ReturnAuthor
     Ok(found)
 }
 
-/// Units of an order that may still come back, as the coordinator knows them.
+/// An order's returnable units, according to the coordinator.
 fn left(
     order: &OrderStatus,
     refunds: &GetRefundsResponse,
@@ -108,7 +108,7 @@ fn left(
     Ok(lines)
 }
 
-/// The same of what this node shipped.
+/// An order's returnable units, according to this node's shipments.
 fn shipped_here(view: &View<'_>, order: &OrderId) -> Vec<BackLine> {
     let mut lines: BTreeMap<(u32, StockKey), Quantity> = BTreeMap::new();
     for (_, work) in view.state.work_of_order(order, view.archive).unwrap_or_default() {
@@ -120,10 +120,10 @@ fn shipped_here(view: &View<'_>, order: &OrderId) -> Vec<BackLine> {
     lines.map(|((line, stock_key), quantity)| BackLine { line, stock_key, quantity, due_minor: None }).collect()
 }
 
-/// The order with a number, or the one that a return was announced for; `None`: nobody knows it, or nothing of it is left to come back.
+/// Finds an order by its number or by the number of an announced return; `None`: the order is unknown, or has no returnable units.
 ///
 /// # Errors
-/// [`Reason::AuthorisationEnded`]; [`Reason::NotAllowed`] for people who take no goods of orders back.
+/// [`Reason::AuthorisationEnded`]; [`Reason::NotAllowed`] for people who may not accept returns of orders.
 pub async fn find(floor: &Floor, person: &Person, code: &str) -> Result<Option<BackOrder>, Reject> {
     let Ok(order_id) = OrderId::new(code) else { return Ok(None) };
     let wanted = order_id.clone();
@@ -164,7 +164,7 @@ mod tests {
 
     use super::*;
 
-    /// Three of line 1 were shipped for 30.00, and one is back and refunded; line 2 is still on its way.
+    /// Three units of line 1 were shipped for 30.00, and one was returned and refunded. Line 2 is still on its way.
     #[test]
     fn what_is_with_the_customer_may_come_back() {
         let line = |line, shipped, returned| OrderLineStatus {

@@ -18,11 +18,11 @@ use super::texts::Texts;
 pub struct Head<'a> {
     /// Title in the browser.
     pub title: &'a str,
-    /// It is the first page: it names the site in place of the way back.
+    /// This is the home page, which shows the site's name instead of a back link.
     pub home: bool,
-    /// Number of the handheld's last step that is in it.
+    /// Number of the handheld's last step that the page reflects.
     pub taken: u64,
-    /// A handheld may show it again while the node is out of reach.
+    /// A handheld may show the page from its cache while the node is unreachable.
     pub keep: bool,
 }
 
@@ -87,7 +87,7 @@ pub fn page(floor: &Floor, person: &Person, head: Head<'_>, main: &Markup, foot:
     if keep { ([("x-keep", "yes")], page).into_response() } else { page }
 }
 
-/// A page for somebody who did not.
+/// A page for somebody who is not signed in.
 #[must_use]
 pub fn bare(
     texts: &'static Texts,
@@ -104,7 +104,7 @@ pub fn bare(
     answer(document(title, &Known { texts, ticket: None, linked: true, taken: 0, zone: "", forget }, &body))
 }
 
-/// The largest text of a plate: as large as fits a phone.
+/// The largest text on a page, sized to fit a phone.
 #[must_use]
 pub fn huge(text: &str) -> Markup {
     let letters = text.chars().count();
@@ -127,7 +127,7 @@ pub fn redirect(path: &str) -> Response {
     (StatusCode::SEE_OTHER, [("location", path.to_owned())]).into_response()
 }
 
-/// Hidden fields of a form that is a step: a repeat takes effect once.
+/// Hidden fields that make a form a step, so that a repeat takes effect once.
 #[must_use]
 pub fn step(what: &str, then: &str) -> Markup {
     html! {
@@ -137,7 +137,7 @@ pub fn step(what: &str, then: &str) -> Markup {
     }
 }
 
-/// JSON within a page: nothing in it ends the element that it stands in.
+/// JSON for embedding in a page, escaped so that it can't close the enclosing element.
 #[must_use]
 pub fn json(value: &impl serde::Serialize) -> PreEscaped<String> {
     PreEscaped(serde_json::to_string(value).unwrap_or_default().replace('<', "\\u003c"))

@@ -1,4 +1,4 @@
-//! Labels of parcels: found by their order, opened, printed again.
+//! Parcel labels: finds a label by order, opens it, and reprints it.
 
 use std::sync::Arc;
 
@@ -18,10 +18,10 @@ use crate::feed_pages::{Back, back};
 use crate::recipients::Wanted;
 use crate::writer::View;
 
-/// Stretches of the feed that are searched for a parcel.
+/// Most feed ranges searched for a parcel.
 const STRETCHES: usize = 20;
 
-/// Parcels whose carrier's label came after they were packed, for those who may print it.
+/// Parcels whose carrier label arrived after packing, for people who may print labels.
 pub async fn late_labels(floor: &Floor, person: &Person) -> Vec<Wanted> {
     let hosted = floor.hosted(&person.node).ok().filter(|_| floor.may(person, "FulfillmentService/CreateLabel"));
     let Some(recipients) = hosted.and_then(|hosted| hosted.recipients.as_ref()) else { return Vec::new() };
@@ -31,7 +31,7 @@ pub async fn late_labels(floor: &Floor, person: &Person) -> Vec<Wanted> {
     })
 }
 
-/// Labels of parcels: a form that finds one, and one that prints it.
+/// The labels page: one form finds a label, and another prints it.
 pub async fn parcel(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
     let t = person.texts;
     let (order, shipment) = (query(&uri, "order"), query(&uri, "shipment"));
@@ -93,7 +93,7 @@ pub async fn parcel(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -
     page(&floor, &person, Head { title: t.print_again, ..Head::default() }, &main, &foot)
 }
 
-/// The parcel of an order that left last. Each look goes back a bounded stretch, and the node works between them.
+/// The last parcel shipped for an order. Each read searches a bounded range backwards, and the node works between reads.
 async fn last_shipment(floor: &Floor, person: &Person, order: &str) -> Result<Option<String>, Reject> {
     let order = OrderId::new(order)?;
     let mut before = u64::MAX;

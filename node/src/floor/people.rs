@@ -1,8 +1,8 @@
 //! People at handhelds: they sign in by badge and PIN, and get a ticket that the node signed.
 //!
-//! A ticket carries the person's name and roles. So sessions outlive a restart, and steps that are sent days later still prove who made
-//! them. One ticket opens pages, in a cookie that scripts can't read; a second ticket accompanies steps, and opens no pages. A session ends
-//! with its badge; its steps are still accepted, because their goods have moved.
+//! A ticket carries the person's name and roles. Sessions therefore outlive a restart, and steps that are sent days later still prove their author.
+//! The page ticket is in a cookie that scripts can't read. A second ticket accompanies steps, and opens no pages. A session ends when its badge is
+//! revoked or changed. Its steps are still accepted, because their goods have already moved.
 //!
 //! Must not know: badges; [`crate::badges`] does.
 
@@ -28,15 +28,15 @@ use super::page::{bare, redirect};
 use super::steps::Form;
 use super::texts::{Texts, preferred};
 
-/// First word of a proof of an agreement.
+/// First word of a proof of approval.
 const AGREEMENT: &str = "prices";
 /// Cookie of the ticket for pages.
 const SESSION: &str = "floor_session";
 /// How long a person stays signed in: a shift.
 const SHIFT_MS: i64 = 12 * 3_600_000;
-/// How long steps of a shift are taken after it.
+/// How long after a shift its steps are still accepted.
 const LATE_MS: i64 = 30 * 86_400_000;
-/// By how much the clock of a handheld may differ.
+/// Tolerated error of a handheld's clock.
 const CLOCKS_MS: i64 = 10 * 60_000;
 
 /// Purpose of a ticket.
@@ -64,22 +64,22 @@ pub struct Person {
     pub credentials: Arc<Credentials>,
     /// Site.
     pub node: NodeId,
-    /// Since when, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time of sign-in, milliseconds since 1970-01-01T00:00:00Z.
     pub since_ms: i64,
     /// Their language.
     pub texts: &'static Texts,
-    /// Mark of the badge that they signed in with.
+    /// Mark (fingerprint) of the badge that they signed in with.
     pub badge: String,
 }
 
-/// Agreement of a second person to a sale below the list.
+/// A second person's approval of a sale below the list price.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Agreement {
     /// Name.
     pub second: String,
     /// Till document.
     pub sale: String,
-    /// Amount below the list, minor units.
+    /// Discount from the list price, minor units.
     pub cut_minor: i64,
 }
 
@@ -103,7 +103,7 @@ impl Person {
 pub struct Tickets(hmac::Key);
 
 impl Tickets {
-    /// With the key in a file, which is made when it is not there.
+    /// Loads the key from a file, and creates the file if it is missing.
     ///
     /// # Errors
     /// A file that can't be read or written.
@@ -141,7 +141,7 @@ impl Tickets {
         format!("{text}|{signature}")
     }
 
-    /// Parts of something that this node signed.
+    /// Verifies this node's signature on a ticket, and returns the ticket's parts.
     fn verified(&self, ticket: &str) -> Option<Vec<String>> {
         let (text, signature) = ticket.rsplit_once('|')?;
         let signature: Option<Vec<u8>> = (0..signature.len())
@@ -152,14 +152,14 @@ impl Tickets {
         Some(text.split('|').map(decoded).collect())
     }
 
-    /// Proof of an agreement.
+    /// Issues a proof of approval.
     #[must_use]
     pub fn agree(&self, agreement: &Agreement) -> String {
         let Agreement { second, sale, cut_minor } = agreement;
         self.signed(&[AGREEMENT, second, sale, &cut_minor.to_string()])
     }
 
-    /// The agreement that was proved; `None`: it is no proof.
+    /// The approval that a proof states; `None`: the proof is invalid.
     #[must_use]
     pub fn agreement(&self, proof: &str) -> Option<Agreement> {
         match self.verified(proof)?.as_slice() {
@@ -170,7 +170,7 @@ impl Tickets {
         }
     }
 
-    /// The person whose ticket it is; `None`: it is none, or one for another purpose.
+    /// The holder of a ticket; `None`: the ticket is invalid, or has another purpose.
     #[must_use]
     pub fn read(&self, purpose: Purpose, ticket: &str) -> Option<Person> {
         let parts = self.verified(ticket)?;
@@ -199,7 +199,7 @@ pub fn signed_in(floor: &Floor, headers: &HeaderMap) -> Option<Person> {
     (lasts && !floor.api.nodes().get(&person.node)?.badges.is_gone(&person.badge)).then_some(person)
 }
 
-/// The person who made a step, by the ticket that came with it, and when they made it. `sender` is signed in where it comes from.
+/// The author of a step, from the step's ticket, and the time of the step. `sender` is the person signed in at the sending device.
 pub fn made_by(floor: &Floor, ticket: &str, made_ms: i64, sender: &Person) -> Option<(Person, i64)> {
     let person = floor.tickets.read(Purpose::Steps, ticket)?;
     let now = now_ms();
@@ -227,7 +227,7 @@ impl FromRequestParts<Arc<Floor>> for Person {
     }
 }
 
-/// Where to go on: a path of this site, never another host. Browsers leave tabs and line ends out of an address.
+/// A safe redirect target: a path on this site, never another host. Browsers strip tabs and line breaks from a URL.
 pub(super) fn path(then: &str) -> &str {
     let is_other = then.starts_with("//") || then.contains(|letter: char| letter == '\\' || letter.is_control());
     if then.starts_with('/') && !is_other { then } else { "/" }
@@ -293,12 +293,12 @@ pub async fn enter(State(floor): State<Arc<Floor>>, headers: HeaderMap, form: Fo
     }
 }
 
-/// The language of a browser in which nobody is signed in.
+/// The browser's language, used when nobody is signed in.
 fn spoken(headers: &HeaderMap) -> &'static Texts {
     preferred(headers.get("accept-language").and_then(|value| value.to_str().ok()).unwrap_or_default())
 }
 
-/// Changes a person's language: at this site it goes with their badge.
+/// Changes a person's language. This site stores the choice with their badge.
 pub async fn speak(State(floor): State<Arc<Floor>>, person: Person, form: Form) -> Response {
     let texts = Texts::of(form.get("tag"));
     if let Ok(hosted) = floor.hosted(&person.node) {
@@ -309,7 +309,7 @@ pub async fn speak(State(floor): State<Arc<Floor>>, person: Person, form: Form) 
     (AppendHeaders([kept(&floor, &ticket, left_ms / 1_000)]), redirect("/more")).into_response()
 }
 
-/// A second person at the same handheld, by badge and PIN. Without a badge: the one who is signed in.
+/// Authenticates a second person at the same handheld, by badge and PIN. Without a badge, returns the signed-in person.
 ///
 /// # Errors
 /// As [`crate::badges::Badges::sign_in`].

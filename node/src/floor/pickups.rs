@@ -41,7 +41,7 @@ fn who<'a>(t: &Texts, pickup: &'a Pickup) -> &'a str {
     if pickup.recipient_name.is_empty() { t.customer } else { &pickup.recipient_name }
 }
 
-/// Finds pickups by name, order or number; one that is the only fit opens.
+/// Finds pickups by name, order or number. A single match opens directly.
 pub async fn pickups(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
     let t = person.texts;
     let all = match waiting(&floor, &person).await {
@@ -93,7 +93,7 @@ pub async fn pickups(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) 
     page(&floor, &person, head, &main, &html! { a.button href="/" { (t.home) } })
 }
 
-/// A pickup; `code` is the one that its customer has shown.
+/// The page of one pickup. `code` is the code that the customer has shown.
 async fn one(floor: &Floor, person: &Person, pickup: &Pickup, all: usize, code: &str) -> Response {
     let t = person.texts;
     let ids: Vec<_> = pickup
@@ -142,7 +142,7 @@ async fn one(floor: &Floor, person: &Person, pickup: &Pickup, all: usize, code: 
     page(floor, person, Head { title: t.hand_over, ..Head::default() }, &main, &foot)
 }
 
-/// A new code for the customer of an order; empty: the desk sends them one. `None`: the system gives no random numbers.
+/// A new code for an order's customer; empty: the desk sends the code. `None`: the system's random number source failed.
 async fn code_for(floor: &Floor, person: &Person, order: &str) -> Option<String> {
     let recipients = floor.hosted(&person.node).ok().and_then(|hosted| hosted.recipients.as_ref());
     if let Some(recipients) = recipients

@@ -32,7 +32,7 @@ fn named(view: &View<'_>, holdings: Vec<Holding>) -> Vec<(Holding, String, Strin
     named.collect()
 }
 
-/// Goods that lie in no bin.
+/// Goods that are in no bin.
 pub async fn put_away(State(floor): State<Arc<Floor>>, person: Person) -> Response {
     let t = person.texts;
     let look = |view: &View<'_>| Ok(named(view, super::waiting::loose(view).into_iter().take(100).collect()));
@@ -59,7 +59,7 @@ pub async fn put_away(State(floor): State<Arc<Floor>>, person: Person) -> Respon
     )
 }
 
-/// An item: where it lies, and a form that puts it elsewhere.
+/// The page of an item: its locations, and a form to move it.
 pub async fn item(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
     let t = person.texts;
     let (wanted, from) = (query(&uri, "item"), query(&uri, "from"));

@@ -21,7 +21,7 @@ const COLUMNS: Columns<'_> = Columns {
     dates: &[],
 };
 
-/// Prices at the counter: of a table where one is set, or else of the desk's list. Cheap to clone.
+/// Prices at the counter: from a table if one is configured, or else from the desk's list. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct Prices {
     table: Option<Arc<Kept>>,
@@ -33,7 +33,7 @@ struct Kept {
     path: PathBuf,
     settings: CounterSettings,
     currency: Currency,
-    /// The list, and when its file had been written.
+    /// The list, and the modification time of its file.
     list: Mutex<(Option<SystemTime>, DayPrices)>,
 }
 
@@ -56,10 +56,10 @@ fn written(path: &Path) -> Option<SystemTime> {
 }
 
 impl Prices {
-    /// Of the table in the settings, where there is one.
+    /// Uses the table in the settings, if any.
     ///
     /// # Errors
-    /// A currency that can't be.
+    /// An invalid currency.
     pub fn new(settings: Option<&CounterSettings>) -> Result<Self, Reject> {
         let Some((settings, path)) = settings.and_then(|settings| Some((settings, settings.prices.clone()?))) else {
             return Ok(Self::default());
@@ -71,7 +71,7 @@ impl Prices {
         Ok(Self { table, ..Self::default() })
     }
 
-    /// The same at a site with a list of the desk.
+    /// These prices, combined with a site's list from the desk.
     #[must_use]
     pub fn at(&self, desk: &SitePrices) -> Self {
         Self { table: self.table.clone(), desk: desk.clone() }
@@ -80,13 +80,13 @@ impl Prices {
     /// Currency of all prices.
     ///
     /// # Errors
-    /// [`Reason::NoPrice`] where nothing is sold.
+    /// [`Reason::NoPrice`] at a site that sells nothing.
     pub fn currency(&self) -> Result<Currency, Reject> {
         let none = |_| Reject::new(Reason::NoPrice, "no prices are set up here: sell at the till");
         self.table.as_ref().map_or_else(|| self.desk.currency().map_err(none), |kept| Ok(kept.currency))
     }
 
-    /// The list of a day. A table that can't be read leaves the one before in use.
+    /// The prices for a day. If the table can't be read, the previous table stays in use.
     pub async fn list(&self, day: BusinessDate) -> DayPrices {
         let Some(kept) = self.table.clone() else { return self.desk.of_day(day) };
         let looked = tokio::task::spawn_blocking(move || {

@@ -21,11 +21,11 @@ use stockmesh_types::{Reason, Reject};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
-/// How long a printer may take to take a document.
+/// How long a printer may take to accept a document.
 const PATIENCE: Duration = Duration::from_secs(4);
 /// Port of office printers.
 const PORT: u16 = 631;
-/// Longest answer of one.
+/// Longest response from an office printer.
 const MAX_BYTES: usize = 64 * 1024;
 
 /// A printer.
@@ -50,7 +50,7 @@ impl Printer {
         })
     }
 
-    /// Form in which it takes documents.
+    /// The document format that the printer accepts.
     #[must_use]
     pub fn format(&self) -> DocumentFormat {
         match self {
@@ -59,7 +59,7 @@ impl Printer {
         }
     }
 
-    /// Prints a document. `name`: in the printer's list of jobs.
+    /// Prints a document. `name` appears in the printer's job list.
     ///
     /// # Errors
     /// [`Reason::PrinterSilent`].
@@ -144,7 +144,7 @@ mod tests {
         assert_eq!(printer.print("", b"^XA^XZ").await.unwrap_err().reason, Reason::PrinterSilent);
     }
 
-    /// Takes a job as an office printer does, and answers with a status; gives the body of the request.
+    /// Mocks an office printer: accepts a job, answers with `status`, and returns the request body.
     async fn take(listener: &TcpListener, status: [u8; 2]) -> Vec<u8> {
         let (mut stream, _) = listener.accept().await.unwrap();
         let mut read = Vec::new();

@@ -30,9 +30,9 @@ use crate::writer::View;
 
 /// How long a page waits for the coordinator, which decides refunds of orders.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// Between two looks for its answer.
+/// Polling interval for the coordinator's answer.
 const LOOK: Duration = Duration::from_millis(50);
-/// Refunds of one return: a line of an order each.
+/// Most refunds in one return. Each order line has its own refund.
 const MOST: usize = 100;
 
 /// A refund with its goods.
@@ -40,11 +40,11 @@ const MOST: usize = 100;
 struct Shown {
     refund: Refund,
     goods: Vec<(String, i64)>,
-    /// How it is paid here; `Unspecified`: it goes back as it was paid.
+    /// How the refund is paid here; `Unspecified`: to the original payment method.
     tender: Tender,
 }
 
-/// Goods as people call them.
+/// Display name of the goods.
 #[must_use]
 pub fn named(view: &View<'_>, key: &Option<StockKey>) -> String {
     let key = stockmesh_proto::convert::stock_key(key, "stock_key");
@@ -73,7 +73,7 @@ fn shown(view: &View<'_>, id: &OrderId) -> Result<Shown, Reject> {
     Ok(Shown { refund, goods, tender: Tender::Unspecified })
 }
 
-/// Ids behind the question mark.
+/// Parses the ids in the query string.
 fn ids(text: &str) -> Result<Vec<OrderId>, Reject> {
     text.split(',').filter(|id| !id.is_empty()).take(MOST).map(OrderId::new).collect()
 }
@@ -92,7 +92,7 @@ async fn look(floor: &Floor, person: &Person, ids: &[OrderId]) -> Result<Vec<Sho
     }
 }
 
-/// Refunds that wait, or some that are named.
+/// The page of waiting refunds, or of the named refunds.
 pub async fn refunds(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
     let t = person.texts;
     let id = query(&uri, "id");
@@ -137,7 +137,7 @@ fn list(goods: &[(String, i64)]) -> Markup {
     html! { @if !goods.is_empty() { ul.lines { @for (name, units) in goods { li { span { (name) } " " b { (units) } } } } } }
 }
 
-/// Refunds of one return, as far as they are. `wrong`: a refusal of the last try.
+/// The current state of one return's refunds. `wrong`: the refusal of the last attempt.
 async fn one(floor: &Floor, person: &Person, id: &str, wrong: Option<&Reject>) -> Response {
     let found = async { look(floor, person, &ids(id)?).await }.await;
     let found = match found {
@@ -180,7 +180,7 @@ fn done(floor: &Floor, t: &Texts, id: &str) -> Markup {
     }
 }
 
-/// A refund that waits, with a form for the second person. Somebody else who may approve it and is signed in needs no badge.
+/// A waiting refund, with a form for the second person. If the signed-in person is not the requester and may approve it, no badge is needed.
 fn asks(floor: &Floor, person: &Person, (id, found): (&str, &[Shown]), sum: &Sum) -> (Markup, Markup) {
     let t = person.texts;
     let first = found.first().map(|one| asker(&one.refund)).unwrap_or_default();
@@ -202,7 +202,7 @@ fn asks(floor: &Floor, person: &Person, (id, found): (&str, &[Shown]), sum: &Sum
     (main, foot)
 }
 
-/// The refunds of one return as its receipt says them.
+/// The refunds of one return, as shown on its receipt.
 struct Sum {
     head: &'static str,
     amount: String,
@@ -249,7 +249,7 @@ fn receipt(floor: &Floor, person: &Person, sum: &Sum) -> Markup {
     }
 }
 
-/// The same on paper.
+/// The refund receipt for printing.
 ///
 /// # Errors
 /// [`Reason::UnknownRefund`].

@@ -22,7 +22,7 @@ use super::waiting::{OpenOrder, Stage, deliveries, orders};
 use super::{Floor, query};
 use crate::writer::View;
 
-/// Pickups whose codes are compared with a scanned one: each takes some thousand hashes.
+/// Most pickups whose codes are compared with a scanned code. Each comparison takes thousands of hashes.
 const MOST_CODES: usize = 100;
 
 /// The page of an order that is open here.
@@ -30,14 +30,14 @@ fn of_order(code: &str, open: &[OpenOrder]) -> Option<String> {
     open.iter().find(|order| order.order_id.as_str().eq_ignore_ascii_case(code)).map(next_of)
 }
 
-/// Whether a code is that of a delivery: its number, its reference, its notice, or the tracking number on its boxes.
+/// Whether a code identifies a delivery: by its number, its reference, its ship notice, or the tracking number on its boxes.
 fn is_of(delivery: &Inbound, code: &str) -> bool {
     let names = [&delivery.inbound_id, &delivery.reference].into_iter();
     let noticed = delivery.notices.iter().flat_map(|notice| [&notice.notice_id, &notice.tracking]);
     names.chain(noticed).any(|name| name.eq_ignore_ascii_case(code))
 }
 
-/// The most urgent order that needs an item: one on the packing table before one that is still to be picked.
+/// The most urgent order that needs an item. An order at the packing table comes before an order that is still to be picked.
 fn of_item(view: &View<'_>, item: &ItemId, open: &[OpenOrder]) -> Option<String> {
     let of_item = view.state.open_work().filter(|(_, work)| work.stock_key.item == *item);
     let needing: Vec<_> = of_item.map(|(_, work)| (&work.order_id, work.to_pick(), work.left())).collect();
@@ -58,7 +58,7 @@ fn expected_with(item: &ItemId, deliveries: &[Inbound]) -> Option<String> {
     found.map(|found| format!("/receive?delivery={}", encoded(&found.inbound_id)))
 }
 
-/// Whether a code is like the number of a return that its customer announced.
+/// Whether a code looks like the number of an announced return.
 fn is_return(code: &str) -> bool {
     code.strip_prefix("R-")
         .is_some_and(|rest| !rest.is_empty() && rest.bytes().all(|byte| byte.is_ascii_alphanumeric()))
@@ -125,7 +125,7 @@ async fn of_customer(floor: &Floor, person: &Person, code: &str) -> Option<Strin
     found.await.ok()?.map(|(id, _)| format!("/pickup?id={}&code={given}", encoded(id.as_str())))
 }
 
-/// Opens what was scanned.
+/// Opens the page for a scanned code.
 pub async fn scan(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
     let code = query(&uri, "code");
     if code.is_empty() {

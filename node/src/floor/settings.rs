@@ -17,7 +17,7 @@ use super::printers::Printer;
 pub struct FloorSettings {
     /// Where the pages are served: HTTPS; on loopback HTTP as well.
     pub listen: SocketAddr,
-    /// Certificate that handhelds trust (PEM), never one of the CA that signs services. None: HTTP, on loopback only.
+    /// Certificate that handhelds trust (PEM). It must not come from the CA that signs the services. None: HTTP, on loopback only.
     #[serde(default)]
     pub cert: Option<PathBuf>,
     /// Its key (PEM).
@@ -33,7 +33,7 @@ pub struct FloorSettings {
     /// Prices of the counter. None: the pages sell nothing.
     #[serde(default)]
     pub counter: Option<CounterSettings>,
-    /// Tills of other makers that call by JSON: files with their keys, by their names.
+    /// Third-party tills that call the JSON API: the key file of each till, by till name.
     #[serde(default)]
     pub tills: BTreeMap<String, PathBuf>,
 }
@@ -49,19 +49,19 @@ pub struct CounterSettings {
     pub currency: String,
     /// Authority that taxes sales here, as `GB` or `US-OH`.
     pub tax_jurisdiction: String,
-    /// Sales channel whose prices of the desk's list count.
+    /// Sales channel whose prices in the desk's list apply.
     #[serde(default = "store")]
     pub channel: String,
-    /// Tax on goods whose price in the desk's list names none, parts per million.
+    /// Tax rate for goods whose price in the desk's list names no rate, parts per million.
     #[serde(default)]
     pub tax_ppm: Option<u32>,
-    /// Prices of the table have the tax in them (VAT). Otherwise it is added (sales tax).
+    /// The table's prices include tax (VAT). Otherwise tax is added (sales tax).
     #[serde(default = "yes")]
     pub tax_included: bool,
-    /// Card terminal. None: cards are taken on a device of their own.
+    /// Card terminal. None: cards are taken on a standalone device.
     #[serde(default)]
     pub card_terminal: Option<TerminalKind>,
-    /// Cash drawers. Handhelds use the first one, until their people choose another.
+    /// Cash drawers. A handheld uses the first drawer until its users choose another.
     #[serde(default = "one_drawer")]
     pub drawers: Vec<String>,
 }
@@ -82,12 +82,12 @@ fn yes() -> bool {
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "kebab-case")]
 pub enum TerminalKind {
-    /// Takes every amount but those that end in 13: for trying things out.
+    /// Accepts every amount that does not end in 13. For trials.
     Simulated,
 }
 
 impl FloorSettings {
-    /// Checks what the types don't.
+    /// Checks the constraints that the types don't enforce.
     ///
     /// # Errors
     /// [`Reason::MissingField`] without a certificate beyond loopback, or without prices; [`Reason::InvalidCurrency`].

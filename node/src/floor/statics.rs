@@ -15,7 +15,7 @@ use super::{Floor, texts};
 use crate::paper::barcode::PATTERNS;
 
 const SCRIPT: &str = "text/javascript; charset=utf-8";
-/// The file of a path never changes.
+/// Cache header for a versioned path, whose file never changes.
 const FOR_GOOD: &str = "private, max-age=31536000, immutable";
 
 /// Name, type, content.
@@ -42,7 +42,7 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
     digest.as_ref().iter().take(8).map(|byte| format!("{byte:02x}")).collect()
 });
 
-/// The service worker names all files: browsers install it anew when any of them changes.
+/// The service worker lists all files, so browsers reinstall it when any file changes.
 static WORKER: LazyLock<String> = LazyLock::new(|| {
     let paths: Vec<String> = FILES.iter().map(|(name, ..)| path(name)).collect();
     include_str!("static/sw.js").replace("{{version}}", &VERSION).replace("{{files}}", &paths.join(" "))
@@ -54,7 +54,7 @@ pub fn path(name: &str) -> String {
     format!("/static/{}/{name}", *VERSION)
 }
 
-/// A file by its name. A page of another version gets it as well, but does not keep it.
+/// Serves a file by name. A page of another version also gets the file, but does not cache it.
 async fn file(request: Request) -> Response {
     let asked = request.uri().path();
     let name = asked.rsplit('/').next().unwrap_or_default();
@@ -65,7 +65,7 @@ async fn file(request: Request) -> Response {
     ([("content-type", *kind), ("cache-control", kept)], content.as_str()).into_response()
 }
 
-/// Routes of all of them.
+/// Routes of all static files.
 pub fn routes() -> Router<Arc<Floor>> {
     let worker = || async { ([("content-type", SCRIPT), ("cache-control", "no-cache")], WORKER.as_str()) };
     Router::new()

@@ -1,7 +1,7 @@
 //! The node's methods as JSON, for third-party tills: `POST /v1/CounterService/RecordSale`.
 //!
-//! Each till has a name and a key in the settings, and has a till's permissions. A till may report late: sales and returns are known by
-//! their own numbers, and take effect once.
+//! Each till has a name and a key in the settings, and has a till's permissions. A till may report late: sales and returns are deduplicated by their
+//! own numbers, and take effect once.
 //!
 //! Must not know: the meaning of methods.
 
@@ -46,10 +46,10 @@ fn hash(key: &str) -> Vec<u8> {
 }
 
 impl Tills {
-    /// Reads their keys. `files`: where they stand, by the names of the tills.
+    /// Reads the tills' keys. `files`: the key files, by till name.
     ///
     /// # Errors
-    /// A file that can't be read, a name that can't be, a key that is too short or that another till has.
+    /// An unreadable file, an invalid name, or a key that is too short or shared with another till.
     pub fn open(files: &BTreeMap<String, PathBuf>) -> anyhow::Result<Self> {
         let mut tills = BTreeMap::new();
         for (name, file) in files {

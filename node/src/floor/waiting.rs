@@ -20,7 +20,7 @@ use crate::writer::View;
 /// Rows of one list.
 const MOST: usize = 500;
 
-/// Where an order is on its way out.
+/// The outbound stage of an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stage {
     /// Something is to be picked.
@@ -46,11 +46,11 @@ pub struct OpenOrder {
     pub cut_off_ms: Option<i64>,
     /// Units left to ship.
     pub units: Quantity,
-    /// Its customer fetches it.
+    /// The customer picks the order up.
     pub fetched: bool,
-    /// Node that it goes to; empty: to a customer.
+    /// Destination node; empty: the order goes to a customer.
     pub destination: String,
-    /// Its place in the order in which work was taken on.
+    /// Position in the sequence in which work was accepted.
     number: u64,
 }
 
@@ -86,24 +86,24 @@ impl OpenOrder {
         self.cut_off_ms = self.cut_off_ms.into_iter().chain(cut_off_ms).min();
     }
 
-    /// Orders by urgency: first what a carrier collects first, then in the order in which they were taken on.
+    /// Sort key for urgency: earliest carrier cut-off first, then by sequence of acceptance.
     fn urgency(&self) -> (i64, u64) {
         (self.cut_off_ms.unwrap_or(i64::MAX), self.number)
     }
 }
 
-/// Everything that waits.
+/// All waiting work.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Waiting {
     /// The node's clock.
     pub now_ms: i64,
     /// Orders, the most urgent first.
     pub orders: Vec<OpenOrder>,
-    /// Deliveries of which something is still to come.
+    /// Deliveries with outstanding goods.
     pub deliveries: Vec<Inbound>,
     /// Goods that wait for customers.
     pub pickups: Vec<Pickup>,
-    /// Counts that people are to make.
+    /// Counts to be done.
     pub counts: Vec<Count>,
     /// Sellable goods in no bin, at a site with bins.
     pub loose: Vec<Holding>,
@@ -115,7 +115,7 @@ pub struct Waiting {
     pub open_drawers: usize,
     /// Drawers whose count waits for a second person.
     pub unsigned_drawers: usize,
-    /// Last step that was taken of the handheld that asks.
+    /// Last accepted step of the requesting handheld.
     pub taken: u64,
 }
 
@@ -138,7 +138,7 @@ pub fn orders(view: &View<'_>) -> Vec<OpenOrder> {
     orders
 }
 
-/// Deliveries of which something is still to come.
+/// Deliveries with outstanding goods.
 #[must_use]
 pub fn deliveries(view: &View<'_>) -> Vec<Inbound> {
     let today = view.state.date_of(view.now);
@@ -148,7 +148,7 @@ pub fn deliveries(view: &View<'_>) -> Vec<Inbound> {
     found
 }
 
-/// Sellable goods that lie in no bin, where the site has bins.
+/// Sellable goods that are in no bin, if the site has bins.
 #[must_use]
 pub fn loose(view: &View<'_>) -> Vec<Holding> {
     if view.state.site().list_bins(None, 1, None).entries.is_empty() {
@@ -161,7 +161,7 @@ pub fn loose(view: &View<'_>) -> Vec<Holding> {
     found
 }
 
-/// Looks at everything.
+/// Reads all waiting work.
 #[must_use]
 pub fn look(view: &View<'_>, handheld: &str) -> Waiting {
     let counting = [CountState::Requested, CountState::Counting, CountState::Recount].map(i32::from);
@@ -191,7 +191,7 @@ impl Waiting {
         self.orders.iter().filter(move |order| order.stage == stage)
     }
 
-    /// The order that is to be ready next: a carrier collects it, or its customer comes.
+    /// The order that must be ready next, for its carrier or its customer.
     #[must_use]
     pub fn soonest(&self) -> Option<&OpenOrder> {
         let open = self.orders.iter().filter(|order| matches!(order.stage, Stage::Pick | Stage::Pack));
@@ -199,7 +199,7 @@ impl Waiting {
         timed.min_by_key(|order| order.cut_off_ms)
     }
 
-    /// When it is to be ready.
+    /// The time by which the next order must be ready.
     #[must_use]
     pub fn next_cut_off_ms(&self) -> Option<i64> {
         self.soonest().and_then(|order| order.cut_off_ms)

@@ -1,5 +1,5 @@
-//! Asks the coordinator for rights that no order holds, before a counter sale or the reversal of a receipt is refused:
-//! the units are on the shelf, and only the rights to them are elsewhere.
+//! Before a counter sale or a receipt reversal is refused, asks the coordinator for promise rights that no order holds. The units are on the shelf;
+//! only the rights to them are at the coordinator.
 //!
 //! Must not know: access rules, the value of units.
 
@@ -19,9 +19,9 @@ use tonic::{Request, Status};
 use super::prices::Entered;
 use super::{Change, Hosted, NodeApi};
 
-/// A customer stands at the till: the coordinator usually answers within a tenth of it.
+/// How long to wait while a customer stands at the till. The coordinator usually answers in a tenth of this time.
 const PATIENCE: Duration = Duration::from_millis(1_500);
-/// Between two looks for its answer.
+/// Polling interval for the coordinator's answer.
 const LOOK: Duration = Duration::from_millis(20);
 
 /// Units of a sale by stock key.
@@ -35,7 +35,7 @@ fn wanted(lines: &[CounterSaleLine]) -> Result<Wanted, Reject> {
     Ok(wanted)
 }
 
-/// Cells of which the counter may not sell as much as is wanted, with how much it may; `true`: units may come back.
+/// The stock keys with too few retained units, each with the number of missing units; `true`: that many units can be recalled.
 fn lacking(wanted: &Wanted, cell: impl Fn(&StockKey) -> Cell) -> Vec<(StockKey, Quantity, bool)> {
     let lacks = wanted.iter().map(|(key, quantity)| (key, quantity - cell(key).kept(), cell(key).recallable()));
     let lacks = lacks.filter(|(_, lacks, _)| *lacks > 0);
@@ -43,7 +43,7 @@ fn lacking(wanted: &Wanted, cell: impl Fn(&StockKey) -> Cell) -> Vec<(StockKey, 
 }
 
 impl Hosted {
-    /// The coordinator hears the node, and the node the coordinator.
+    /// Whether the links to the coordinator are up in both directions.
     #[must_use]
     pub fn has_coordinator(&self) -> bool {
         let links = self.links.read().unwrap_or_else(PoisonError::into_inner);
@@ -58,8 +58,7 @@ impl Hosted {
 }
 
 impl NodeApi {
-    /// Sells, if need be after the coordinator gave units back that no order holds. A repeat under the same request id is answered as
-    /// ever.
+    /// Sells, if necessary after recalling units that no order holds. A repeat with the same request id gets the original answer.
     pub(super) async fn sell_or_ask<R: Change>(
         &self,
         request: &Request<R>,
@@ -80,7 +79,7 @@ impl NodeApi {
         }
     }
 
-    /// Takes a receipt back, in the same way.
+    /// Reverses a receipt, with the same recall if necessary.
     pub(super) async fn reverse_or_ask(&self, request: &Request<ReverseReceiptRequest>) -> Result<Answer, Status> {
         let refused = match self.change(request).await {
             Err(refused) if known_reason(&refused) == Some(Reason::InsufficientRetained) => refused,
@@ -94,7 +93,7 @@ impl NodeApi {
         self.ask_and_repeat(request, refused, wanted, "reversal").await
     }
 
-    /// Asks the coordinator for the units that are lacking, and repeats the request when they are here. `refused`: its first answer.
+    /// Asks the coordinator for the missing units, and repeats the request once they arrive. `refused`: the request's first answer.
     async fn ask_and_repeat<R: Change>(
         &self,
         request: &Request<R>,

@@ -16,11 +16,12 @@ use tonic::{Request, Response, Status};
 
 use super::{Change, NodeApi};
 
-/// Roles whose word on a return counts, whatever limits say of its refund: the money is gone.
+/// Roles whose reported returns are accepted regardless of refund limits, because the money is already paid.
 const REPORTERS: [Role; 3] = [Role::PointOfSale, Role::StoreManager, Role::LossPrevention];
-/// A customer stands at the counter, and a client waits 5 seconds for an answer. The node of a sale usually needs a tenth of a second.
+/// How long to wait while a customer stands at the counter. A client waits 5 seconds for an answer. The selling node usually needs a tenth of a
+/// second.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// Between two looks for its answer.
+/// Polling interval for the selling node's answer.
 const LOOK: Duration = Duration::from_millis(20);
 
 impl NodeApi {
@@ -60,7 +61,7 @@ impl NodeApi {
         }
     }
 
-    /// Asks the node of a sale about its goods, where that is another one, and waits for its answer. Gives the refund that it was asked about.
+    /// If another node made the sale, asks that node about the goods and waits for its answer. Returns the id of the refund in question.
     async fn ask_sale_node(&self, request: &Request<ReturnAtCounterRequest>) -> Option<OrderId> {
         let body = request.get_ref();
         let is_ours = body.sale_node.is_empty() || body.sale_node == body.node;
@@ -95,7 +96,7 @@ impl NodeApi {
         }
     }
 
-    /// The return was refused after the node of the sale had kept the amount for it: others may ask for it again.
+    /// Releases the amount that the selling node reserved for a return that was then refused, so that others may claim it.
     async fn let_go(&self, request: &Request<ReturnAtCounterRequest>, refund_id: OrderId) {
         let Ok((hosted, _, by)) = self.admit(request, &request.get_ref().node) else { return };
         let reject = RejectRefund { refund_id, note: "the return was refused".to_owned() };
@@ -103,8 +104,8 @@ impl NodeApi {
         let _ = hosted.node.command(by, None, Command::RejectRefund(reject)).await;
     }
 
-    /// A refund that waits for a second person was remembered, so it is no reject of the core; to the caller it is one. A repeat of the
-    /// request gets what became of it.
+    /// Turns a refund that waits for a second person into a reject for the caller. The core stores such a refund, and does not reject it. A repeat of
+    /// the request gets the refund's outcome.
     async fn paid_or_waits(
         &self,
         request: &Request<ReturnAtCounterRequest>,

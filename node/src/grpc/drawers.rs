@@ -1,4 +1,4 @@
-//! Drawers of tills: requests become commands, answers come from the actor.
+//! Till drawers over gRPC: requests become commands, answers come from the actor.
 //!
 //! Must not know: the cash in a drawer.
 
@@ -16,9 +16,9 @@ use tonic::{Request, Response, Status};
 
 use super::{Change, NodeApi, boxed_change_method, changes};
 
-/// Longest purpose of a payment.
+/// Longest note on a payment.
 const MAX_NOTE: usize = 200;
-/// Values of coins and notes in one count: no currency has half as many.
+/// Most denominations in one count. No currency has even half as many.
 const MAX_PIECES: usize = 50;
 
 changes! {
@@ -66,7 +66,7 @@ fn move_cash(request: &MoveCashRequest, stamp: RequestId) -> Result<Command, Rej
     }))
 }
 
-/// Coins and notes are as much as was counted, or none.
+/// Checks that the coins and notes, if listed, add up to the counted amount.
 fn check_pieces(pieces: &[CashPieces], counted: Money) -> Result<(), Reject> {
     let wrong = |message: String| Err(Reject::new(Reason::InvalidValue, message).field("pieces"));
     if pieces.len() > MAX_PIECES {

@@ -1,4 +1,4 @@
-//! Figures of a process and its nodes, for monitoring.
+//! Metrics of a process and its nodes.
 
 use std::sync::PoisonError;
 

@@ -1,6 +1,6 @@
-//! The node's API over gRPC: access, choice of the node, and the form of answers.
+//! The node's gRPC API: checks access, routes each request to its node, and builds the answers.
 //!
-//! People, systems and the node itself may call; the coordinator's facts are taken from its link only.
+//! People, systems and the node itself may call. The coordinator's facts are accepted only over the coordinator link.
 //!
 //! Must not know: stock. Requests become commands in [`parse`], answers come from the actor.
 
@@ -72,7 +72,7 @@ pub struct PeerLinks {
     pub peer: String,
     /// Our feed to it.
     pub push: Arc<LinkState>,
-    /// Its feed to us, where it has one.
+    /// The peer's feed to this node, if any.
     pub pull: Option<Arc<LinkState>>,
 }
 
@@ -107,7 +107,7 @@ pub struct StorePlace {
     pub peers: Vec<String>,
     /// Days that entries are kept.
     pub retention_days: u32,
-    /// Its writer; none in a test without a store.
+    /// The store's writer; none in a test without a store.
     pub writer: Option<WriterHandle>,
 }
 
@@ -118,7 +118,7 @@ impl StorePlace {
         bytes_of(&self.dir)
     }
 
-    /// Bytes that its disk has room for; 0 when that can't be told.
+    /// Free bytes on the store's disk; 0 if unknown.
     #[must_use]
     pub fn free_bytes(&self) -> u64 {
         crate::store::space::disk(self.dir.clone())().unwrap_or(0)
@@ -136,7 +136,7 @@ pub struct NodeApi {
 
 /// Requests that change something.
 trait Change: Message {
-    /// Tells requests with the same bytes apart.
+    /// Distinguishes requests of different methods that have the same bytes.
     const METHOD: &'static str;
     fn node(&self) -> &str;
     fn request_id(&self) -> &str;
@@ -183,7 +183,7 @@ changes! {
     CancelCountRequest => parse_stock::cancel_count,
 }
 
-/// Tells a repeat of a request from another request with the same id.
+/// Builds the stamp that distinguishes a repeated request from a different request with the same id.
 fn stamp(id: &str, method: &str, request: &[u8]) -> Result<RequestStamp, Reject> {
     let id = RequestId::new(id).map_err(|reject| reject.field("request_id"))?;
     let bytes = request.len();
@@ -208,7 +208,7 @@ fn digest(method: &str, request: &[u8]) -> [u8; 16] {
 /// Package of the services that a process answers.
 pub const PACKAGE: &str = "stockmesh.node.v1";
 
-/// Everything that a process answers.
+/// All routes that a process serves.
 #[must_use]
 pub fn routes(api: NodeApi) -> Routes {
     let api = Arc::new(api);
@@ -237,19 +237,19 @@ pub fn routes(api: NodeApi) -> Routes {
 }
 
 impl NodeApi {
-    /// Of the nodes of a process.
+    /// Creates the API for the nodes of a process.
     #[must_use]
     pub fn new(nodes: BTreeMap<NodeId, Hosted>, security: Security) -> Self {
         Self { nodes: Arc::new(nodes), security, refund_limits: Arc::default(), return_reasons: Arc::default() }
     }
 
-    /// With other limits of refunds than the defaults.
+    /// Replaces the default refund limits.
     #[must_use]
     pub fn with_refund_limits(self, limits: RefundLimits) -> Self {
         Self { refund_limits: Arc::new(limits), ..self }
     }
 
-    /// With another list of reasons for returns and refunds than the default.
+    /// Replaces the default reasons for returns and refunds.
     #[must_use]
     pub fn with_return_reasons(self, reasons: ReturnReasons) -> Self {
         Self { return_reasons: Arc::new(reasons), ..self }
@@ -273,7 +273,7 @@ impl NodeApi {
         &self.nodes
     }
 
-    /// The node that a request names, and its caller if they may call.
+    /// Checks that the caller may call, and returns the requested node and the caller.
     fn admit<T>(&self, request: &Request<T>, node: &str) -> Result<(&Hosted, NodeId, By), Reject> {
         self.admit_caller(Caller::of(request, &self.security)?, request.extensions(), node)
     }
@@ -305,7 +305,7 @@ impl NodeApi {
         Ok((hosted, id, By { principal, standing, step: connection.get::<Step>().cloned() }))
     }
 
-    /// Answers a receipt as if it were booked, and books nothing.
+    /// Dry run: answers as if a receipt were booked, and books nothing.
     async fn check_receipt(
         &self,
         request: &Request<ReceiveStockRequest>,
@@ -334,7 +334,7 @@ impl NodeApi {
         }
     }
 
-    /// Whether a request came before: it gets its first answer, whatever else changed since.
+    /// Whether a request is a repeat. A repeat gets its original answer, whatever has changed since.
     async fn is_repeat<R: Change>(&self, request: &Request<R>) -> Result<bool, Status> {
         let body = request.get_ref();
         let id = RequestId::new(body.request_id()).map_err(|reject| to_status(&reject.field("request_id")))?;
@@ -342,7 +342,7 @@ impl NodeApi {
         self.look(request, body.node(), look).await
     }
 
-    /// The reason of a return or refund, as the list has it.
+    /// Looks up the reason for a return or refund in the list.
     async fn return_reason<R: Change>(
         &self,
         request: &Request<R>,
@@ -361,7 +361,7 @@ impl NodeApi {
         self.change_with(request, |_| {}).await
     }
 
-    /// The same where the command needs more of the caller than their name.
+    /// Runs a change whose command needs more than the caller's name.
     async fn change_with<R: Change>(
         &self,
         request: &Request<R>,
@@ -379,7 +379,7 @@ impl NodeApi {
     }
 }
 
-/// Implements a method that changes something: a command's answer of one kind.
+/// Implements a mutating method whose command has one kind of answer.
 macro_rules! change_method {
     ($self:ident, $request:ident, $answer:ident) => {
         match $self.change(&$request).await? {
@@ -389,7 +389,7 @@ macro_rules! change_method {
     };
 }
 
-/// The same for an answer that is kept in a box.
+/// As `change_method`, for a boxed answer.
 macro_rules! boxed_change_method {
     ($self:ident, $request:ident, $answer:ident) => {
         match $self.change(&$request).await? {
@@ -401,7 +401,7 @@ macro_rules! boxed_change_method {
 
 use {boxed_change_method, change_method};
 
-/// The value of an enumeration that a list is narrowed down to; `None`: any.
+/// Parses the enum value that filters a list; `None`: any.
 fn filter<T: TryFrom<i32>>(value: i32, field: &str) -> Result<Option<T>, Reject> {
     if value == 0 { Ok(None) } else { specified(value, field).map(Some) }
 }
@@ -551,7 +551,7 @@ impl NodeService for NodeApi {
     }
 }
 
-/// The desk tells nodes no entries: its link is up or down.
+/// Status of the link to the desk. The link carries no feed entries, so it is only up or down.
 fn desk_status(recipients: &Recipients) -> LinkStatus {
     let LinkSnapshot { connected, last_error, .. } = recipients.link().snapshot();
     LinkStatus { peer: DESK.to_owned(), connected, last_error, ..LinkStatus::default() }

@@ -22,7 +22,7 @@ use crate::backup::take::take;
 
 /// Bytes of one message of a backup, at most.
 const PIECE_BYTES: usize = 1024 * 1024;
-/// Pieces of a backup that wait for its receiver.
+/// Backup messages buffered for the receiver.
 const PIECES: usize = 4;
 /// Lines of an audited shipment.
 const MAX_LINES: usize = 200;

@@ -48,7 +48,7 @@ changes! {
 type Answered<T> = Result<Response<T>, Status>;
 
 impl NodeApi {
-    /// Admits a caller and looks at the state of the node that is named.
+    /// Admits a caller and reads the state of the named node.
     pub(super) async fn look<T, R: Send + 'static>(
         &self,
         request: &Request<T>,
@@ -64,7 +64,7 @@ fn document(text: &str, field: &str) -> Result<OrderId, Status> {
     OrderId::new(text).map_err(|reject| to_status(&reject.field(field)))
 }
 
-/// Where a page begins, by an id, and how long it is.
+/// Parses the id at which a page begins, and the page size.
 fn page_of(list: &str, token: &str, size: i32) -> Result<(Option<OrderId>, usize), Status> {
     let parsed = || {
         let wrong =

@@ -20,13 +20,13 @@ use crate::writer::View;
 pub(super) struct Content {
     /// Shipment, when it has left.
     pub(super) shipment_id: String,
-    /// Lines, with those of which nothing is in it.
+    /// Lines, including lines with no units in the parcel.
     pub(super) lines: Vec<ContentLine>,
     /// Weight of the goods.
     pub(super) grams: i64,
     /// Country and postal code.
     pub(super) ship_to: String,
-    /// Something of the order is still to leave for its customer.
+    /// Units of the order are still to be shipped to its customer.
     pub(super) is_open: bool,
 }
 
@@ -67,7 +67,7 @@ impl Content {
     }
 }
 
-/// Units that would leave now: the packed ones; if none, the picked ones; if none, all that are left.
+/// Units that would ship now: the packed units, or else the picked units, or else all remaining units.
 fn packed_now(view: &View<'_>, work: &[Job]) -> Content {
     let at_hand = |stage: fn(&Allocation) -> Quantity| {
         let units = |allocation: &Allocation| (stage(allocation) - allocation.shipped).min(allocation.left()).max(0);
@@ -89,7 +89,7 @@ fn packed_now(view: &View<'_>, work: &[Job]) -> Content {
     content
 }
 
-/// One line of goods that left.
+/// One line of a shipment.
 struct Gone<'a> {
     allocation: &'a Option<common::AllocationId>,
     line: u32,
@@ -99,7 +99,7 @@ struct Gone<'a> {
     units: &'a [common::UnitGroup],
 }
 
-/// The shipment that a fact tells of, and its lines.
+/// The shipment in a fact, and its lines.
 fn shipment(fact: &Fact) -> Option<(&str, Vec<Gone<'_>>)> {
     macro_rules! gone {
         ($fact:expr) => {{
@@ -121,7 +121,7 @@ fn shipment(fact: &Fact) -> Option<(&str, Vec<Gone<'_>>)> {
     }
 }
 
-/// The content of a shipment, if it is the wanted one and of this work.
+/// The content of a shipment, if the shipment is the wanted one and belongs to this work.
 fn that_left(view: &View<'_>, work: &[Job], wanted: Option<&OrderId>, fact: &Fact) -> Option<Content> {
     let (shipment_id, lines) = shipment(fact)?;
     if wanted.is_some_and(|wanted| wanted.as_str() != shipment_id) {

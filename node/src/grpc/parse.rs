@@ -1,4 +1,4 @@
-//! Requests become commands. Each field is checked by itself, and a refusal names its path (`lines[2].quantity`).
+//! Parses requests into commands. Each field is validated separately, and a refusal names the field's path (`lines[2].quantity`).
 //!
 //! Must not know: the node's state. The core refuses requests that contradict it.
 
@@ -16,7 +16,7 @@ const MAX_LINES: usize = 200;
 /// Longest free text.
 const MAX_TEXT: usize = 64;
 
-/// A business id; the request's own where none is given.
+/// A document id. Defaults to the request id.
 pub(super) fn document_id(text: &str, request: RequestId, field: &str) -> Result<OrderId, Reject> {
     if text.is_empty() {
         return OrderId::new(&request.to_string());
@@ -127,7 +127,7 @@ fn receipt_cost(cost: &common::Money, at: &str) -> Result<Money, Reject> {
     Ok(Money { currency, minor })
 }
 
-/// SellAtCounter: a sale that asks for no units of others.
+/// SellAtCounter: a sale that recalls no units.
 ///
 /// # Errors
 /// A reject that names the invalid field.
@@ -280,7 +280,7 @@ pub fn inspect_return(request: &InspectReturnRequest, id: RequestId) -> Result<C
     Ok(Command::InspectReturn(InspectReturn { inspection_id, return_id, quantity, disposition, units }))
 }
 
-/// Names of units, where a quantity is given beside them.
+/// Parses the identities of units that accompany a quantity.
 pub(super) fn units(
     given: &[common::UnitGroup],
     quantity: Quantity,
@@ -295,7 +295,7 @@ pub(super) fn units(
     Ok(given.to_vec())
 }
 
-/// A stock key in a page token: its parts, apart by a character that no part may hold.
+/// Encodes a stock key for a page token. The separator is a character that no part may contain.
 pub(crate) fn token_of_stock_key(key: &StockKey) -> String {
     let StockKey { item, grade, owner, shelf_life_class } = key;
     let grade = match grade {

@@ -1,4 +1,4 @@
-//! Outbound requests become commands: sales, transfers, work, pickups, kits, labour, returns, refunds.
+//! Parses outbound requests into commands: sales, transfers, work, pickups, kits, labour, returns, refunds.
 //!
 //! Must not know: the node's state; the core checks requests against it.
 
@@ -20,7 +20,7 @@ use super::parse::{document_id, lines, sale_line, text, units};
 
 /// Latest time that a request may name: some 200 years from now. Sums of times stay far within 64 bits.
 pub(super) const MAX_TIME_MS: i64 = 8_000_000_000_000;
-/// Characters of the reason for another price.
+/// Longest reason for a price override, in characters.
 const MAX_PRICE_REASON: usize = 200;
 /// Scans of one kit.
 const MAX_SCANS: usize = 2_000;
@@ -315,7 +315,7 @@ fn code(given: &str) -> Result<String, Reject> {
     Err(Reject::new(Reason::InvalidValue, "a code has 6 to 12 digits").field("code"))
 }
 
-/// A request's id is drawn at random, and comes once: good enough a salt.
+/// A request id is random and used once, so it is good enough as a salt.
 fn salt(stamp: RequestId) -> Vec<u8> {
     stamp.to_string().into_bytes()
 }

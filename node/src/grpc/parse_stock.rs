@@ -1,4 +1,4 @@
-//! Requests about stock, expected receipts, counts and exceptions become commands: every field is checked by itself.
+//! Parses requests about stock, expected receipts, counts and exceptions into commands. Each field is validated separately.
 //!
 //! Must not know: the node's state; the core checks requests against it.
 
@@ -64,7 +64,7 @@ pub fn put_away(request: &PutAwayStockRequest, id: RequestId) -> Result<Command,
     }))
 }
 
-/// A label that must be there.
+/// Parses a required label.
 fn named(text: &str, field: &str) -> Result<Label, Reject> {
     let label = Label::new(text, "bin").map_err(|reject| reject.field(field))?;
     if label.is_none() {
@@ -122,7 +122,7 @@ pub fn set_bins(request: &SetBinsRequest, _: RequestId) -> Result<Command, Rejec
 /// ExpireLots.
 ///
 /// # Errors
-/// None: the id is checked before.
+/// Never fails: the id was checked earlier.
 pub fn expire_lots(_: &ExpireLotsRequest, id: RequestId) -> Result<Command, Reject> {
     Ok(Command::ExpireLots(ExpireLots { movement_id: movement_id(id)? }))
 }
@@ -307,7 +307,7 @@ pub fn cancel_count(request: &CancelCountRequest, _: RequestId) -> Result<Comman
     Ok(Command::CancelCount(CancelCount { count: count_id(&request.count_id)?, note: text(&request.note, "note")? }))
 }
 
-/// Apart from all characters that a stock key may hold, and from those of labels by its place: it stands before them.
+/// Separates the parts of a page token. No stock key may contain this character, and the stock key comes before the labels.
 const SEPARATOR: char = '\u{1e}';
 
 pub(crate) fn token_of_holding(key: &HoldingKey) -> String {

@@ -30,7 +30,7 @@ pub(super) struct Entered<'a> {
     /// 0: now.
     sold_time_ms: i64,
     reason: &'a str,
-    /// Whether it has taken place, whatever is said of its prices.
+    /// The sale has already taken place, so it is booked whatever its prices.
     has_happened: bool,
 }
 
@@ -58,14 +58,14 @@ entered!(SellAtCounterRequest, false, |_| "");
 entered!(SellRequest, false, |request| &request.price_reason);
 entered!(RecordSaleRequest, true, |request| &request.price_reason);
 
-/// Prices of a sale that are not those of the list.
+/// A sale's prices that differ from the list.
 pub(super) struct Overrides {
     prices: SitePrices,
     found: Vec<PriceOverride>,
 }
 
 impl Overrides {
-    /// Has the desk told, after the sale.
+    /// Queues the overrides for the desk, after the sale.
     pub(super) async fn report(self) {
         self.prices.report(self.found).await;
     }
@@ -88,7 +88,7 @@ impl NodeApi {
         priced.map_err(|reject| to_status(&reject))
     }
 
-    /// Sells as it is asked, and has the desk told of prices that are not those of the list.
+    /// Sells as requested, and reports price overrides to the desk.
     pub(super) async fn sell_once<R: Change>(&self, request: &Request<R>) -> Result<Answer, Status>
     where
         for<'a> Entered<'a>: From<&'a R>,
@@ -101,7 +101,7 @@ impl NodeApi {
         Ok(sold)
     }
 
-    /// Compares a sale with the list. A price that needs a reason and has none is refused, unless the sale has happened.
+    /// Compares a sale with the price list. An override that lacks a required reason is refused, unless the sale has already happened.
     pub(super) async fn overrides<T>(&self, request: &Request<T>, entered: Entered<'_>) -> Result<Overrides, Status> {
         let Entered { node, request_id, sale_id, currency_code, lines, sold_time_ms, reason, has_happened } = entered;
         let (hosted, _, by) = self.admit(request, node).map_err(|reject| to_status(&reject))?;

@@ -26,7 +26,7 @@ fn format_of(given: i32) -> Result<DocumentFormat, Reject> {
     DocumentFormat::try_from(given).map_err(|_| unspecified())
 }
 
-/// A sheet in a form.
+/// Renders a sheet in a format.
 fn printed(sheet: &Sheet, format: DocumentFormat) -> Result<(String, Vec<u8>), Reject> {
     match format {
         DocumentFormat::Unspecified | DocumentFormat::Pdf => Ok(("application/pdf".to_owned(), to_pdf(sheet))),

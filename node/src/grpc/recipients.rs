@@ -1,4 +1,4 @@
-//! Names and addresses on papers and in lists, as the node has them from the desk.
+//! Names and addresses for documents and lists, from the node's copy of the desk's data.
 //!
 //! Must not know: how they are fetched.
 
@@ -13,10 +13,10 @@ use tonic::{Request, Status};
 use super::NodeApi;
 use crate::recipients::{Known, Taken, Wanted};
 
-/// The desk's method that shows customers: its callers see their names here as well.
+/// The desk's method that shows customers. People who may call it also see customers' names here.
 const SHOWS_CUSTOMERS: &str = "stockmesh.desk.v1.CustomerService/GetCustomer";
 
-/// Refuses a label without the name and address that the desk may have.
+/// Refuses to print a label that lacks a name and address that the desk may have.
 pub(super) fn missing(order: &OrderId) -> Status {
     let message = format!(
         "the desk has not told this node yet who gets order {order}: print the label once the link is up (`status` shows it), or \
@@ -26,7 +26,7 @@ pub(super) fn missing(order: &OrderId) -> Status {
 }
 
 impl NodeApi {
-    /// The recipient of an order. Where the desk has not said yet, it is waited for a moment, as long as something is to leave.
+    /// The recipient of an order. While units remain to ship, waits briefly for the desk's answer.
     pub(super) async fn recipient<T>(
         &self,
         request: &Request<T>,
@@ -44,7 +44,7 @@ impl NodeApi {
         Ok(known.pop().filter(|known| *known != Known::NotYet).unwrap_or(Known::Nobody))
     }
 
-    /// The code that the desk sends to the customer of a pickup, where the request names none.
+    /// The code that the desk sends to a pickup's customer. Used when the request names no code.
     pub(super) async fn pickup_code(
         &self,
         request: &Request<StagePickupRequest>,
@@ -72,7 +72,7 @@ impl NodeApi {
         }
     }
 
-    /// Writes the names of those who fetch them to pickups, for a caller who may see customers.
+    /// Adds customers' names to pickups, for a caller who may see customers.
     pub(super) async fn name_pickups<'a, T>(
         &self,
         request: &Request<T>,

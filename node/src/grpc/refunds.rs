@@ -15,7 +15,7 @@ use tonic::{Request, Response, Status};
 use super::NodeApi;
 
 impl NodeApi {
-    /// The caller's roles at a node. One without any (the node itself) counts as a till.
+    /// The caller's roles at a node. A caller without roles (the node itself) counts as a till.
     pub(super) fn roles<T>(&self, request: &Request<T>, node: &str) -> Result<Vec<Role>, Status> {
         let credentials = Credentials::of(request, &self.security).map_err(|reject| to_status(&reject))?;
         let here = credentials.roles.iter().filter(|grant| grant.node.as_ref().is_none_or(|of| of.as_str() == node));

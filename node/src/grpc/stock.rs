@@ -51,7 +51,7 @@ fn label(text: &str, field: &str) -> Result<Option<Label>, Reject> {
 }
 
 impl NodeApi {
-    /// An exception is closed by whom it names, or by somebody who answers for the stock of the site.
+    /// Checks that the caller may close an exception: they need its owner role, or a role that is responsible for the site's stock.
     async fn check_owner(&self, request: &Request<ResolveExceptionRequest>) -> Result<(), Status> {
         let Some(credentials) = request.extensions().get::<Arc<Credentials>>() else { return Ok(()) };
         let roles: Vec<Role> = credentials.roles.iter().map(|grant| grant.role).collect();

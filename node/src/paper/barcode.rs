@@ -1,8 +1,8 @@
-//! Code 128, set B: texts of printable ASCII as bars that every scanner reads.
+//! Encodes printable ASCII as Code 128, set B, which every scanner reads.
 //!
 //! Must not know: what the text stands for.
 
-/// Widths of bars and gaps, in turns, for each value. The last three begin with A, B and C, and the very last one ends.
+/// Alternating widths of bars and gaps for each value. The last four patterns are Start A, Start B, Start C and Stop.
 pub const PATTERNS: &str = "\
 212222 222122 222221 121223 121322 131222 122213 122312 132212 221213 221312 231212 112232 122132 122231 113222 \
 123122 123221 223211 221132 221231 213212 223112 312131 311222 321122 321221 312212 322112 322211 212123 212321 \
@@ -16,7 +16,7 @@ const START: usize = 104;
 /// Value that ends every text.
 const STOP: usize = 106;
 
-/// Widths of bars and gaps, in turns, in modules; `None`: the text is empty, or has characters that bars can't say.
+/// Alternating widths of bars and gaps, in modules; `None`: the text is empty, or has characters that set B can't encode.
 #[must_use]
 pub fn bars(text: &str) -> Option<Vec<u8>> {
     let value = |byte: u8| (0x20..0x7f).contains(&byte).then(|| usize::from(byte - 0x20));

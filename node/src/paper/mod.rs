@@ -13,14 +13,14 @@ use stockmesh_service::text::blanked;
 pub use pdf::to_pdf;
 pub use zpl::Label;
 
-/// A document: its title stands on every page.
+/// A document. Its title appears on every page.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sheet {
     /// Title.
     pub title: String,
-    /// Lines, of any length: longer ones than a page is wide are broken.
+    /// Lines of any length. Lines wider than the page are wrapped.
     pub lines: Vec<String>,
-    /// Text for scanners, as bars on the first page; empty: none.
+    /// Text of a barcode on the first page; empty: none.
     pub code: String,
 }
 

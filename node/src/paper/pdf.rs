@@ -1,4 +1,4 @@
-//! PDF 1.4, as small as it can be: text in Courier on A4, as many pages as it takes.
+//! A minimal PDF 1.4 writer: text in Courier, on as many A4 pages as needed.
 //!
 //! The standard fonts have the characters of Latin-1. Other Latin letters lose their accents; all else becomes a question mark.
 //!
@@ -13,20 +13,20 @@ const COLUMNS: usize = 92;
 /// Lines on a page, below its title.
 const ROWS: usize = 64;
 
-/// Place of bars on a page, in points: from the left, from below, their height, and how wide they may be together.
+/// Position of the barcode, in points: left offset, bottom offset, height, and maximum width.
 const BARS: (f64, u32, u32, f64) = (40.0, 748, 36, 500.0);
-/// Widest module of bars, in points.
+/// Widest barcode module, in points.
 const MODULE: f64 = 1.2;
-/// Lines that bars take the place of.
+/// Lines of text that the barcode displaces.
 const BAR_ROWS: usize = 5;
 
-/// Letters in place of U+0100 to U+017F.
+/// Unaccented replacements for U+0100 to U+017F.
 const WITHOUT_ACCENTS: &str = concat!(
     "AaAaAaCcCcCcCcDdDdEeEeEeEeEeGgGgGgGgHhHhIiIiIiIiIiJjJjKkk",
     "LlLlLlLlLlNnNnNnnNnOoOoOoOoRrRrRrSsSsSsSsTtTtTtUuUuUuUuUuUuWwYyYZzZzZzs",
 );
 
-/// A character as a standard font has it.
+/// Encodes a character for a standard font.
 fn printable(character: char) -> Option<u8> {
     // Characters that the fonts have in places of their own (WinAnsiEncoding).
     let own = [('€', 0x80), ('„', 0x84), ('‘', 0x91), ('’', 0x92), ('“', 0x93), ('”', 0x94), ('–', 0x96), ('−', b'-')];
@@ -82,7 +82,7 @@ pub fn to_pdf(sheet: &Sheet) -> Vec<u8> {
     assemble(&objects)
 }
 
-/// Objects, the table of where they stand, and the trailer.
+/// Joins the objects, the cross-reference table and the trailer.
 fn assemble(objects: &[Vec<u8>]) -> Vec<u8> {
     // The second line says that bytes beyond ASCII may follow.
     let mut file = b"%PDF-1.4\n%\xe2\xe3\xcf\xd3\n".to_vec();
@@ -116,7 +116,7 @@ fn content(title: &str, rows: &[String], page: usize, pages: usize) -> Vec<u8> {
     content
 }
 
-/// Bars of a text, as filled boxes; nothing where bars can't say it.
+/// Draws a barcode as filled boxes. Draws nothing if the text can't be encoded.
 fn bars(code: &str) -> Vec<u8> {
     let Some(widths) = barcode::bars(code) else { return Vec::new() };
     let (left, below, height, room) = BARS;
@@ -135,7 +135,7 @@ fn bars(code: &str) -> Vec<u8> {
     drawn.into_bytes()
 }
 
-/// A string of a standard font, with what has a meaning in strings escaped.
+/// Appends a PDF string, with its special characters escaped.
 fn show(content: &mut Vec<u8>, text: &str) {
     content.push(b'(');
     for character in text.chars() {
@@ -147,7 +147,7 @@ fn show(content: &mut Vec<u8>, text: &str) {
     content.extend_from_slice(b") Tj");
 }
 
-/// A line in pieces that fit; an empty one stays a line.
+/// Wraps a line to the page width. An empty line stays one line.
 fn broken(line: &str) -> Vec<String> {
     let characters: Vec<char> = line.chars().collect();
     if characters.is_empty() {

@@ -1,4 +1,4 @@
-//! Shipping labels: for label printers as ZPL II, for others as a sheet.
+//! Shipping labels: ZPL II for label printers, and a sheet for other printers.
 //!
 //! Must not know: carriers; callers pass in a label's content.
 
@@ -15,7 +15,7 @@ const MARGIN: usize = 40;
 const COLUMNS: usize = 30;
 /// Height of a barcode.
 const TALLEST: usize = 180;
-/// Between two barcodes: the upper one's number stands there.
+/// Gap between two barcodes, which holds the upper barcode's number.
 const BETWEEN: usize = 45;
 /// Lines of the address that there is room for.
 const MAX_LINES: usize = 12;
@@ -25,7 +25,7 @@ const MAX_LINES: usize = 12;
 pub struct Label {
     /// Carrier.
     pub carrier: String,
-    /// Tracking number; printed as a barcode too. Empty: the shipment's number is.
+    /// Tracking number, also printed as a barcode. Empty: the shipment number is printed instead.
     pub tracking: String,
     /// Serial shipping container code, 18 digits; empty: none.
     pub sscc: String,
@@ -33,7 +33,7 @@ pub struct Label {
     pub shipment_id: String,
     /// Order.
     pub order_id: String,
-    /// Name and address that it goes to, a line each.
+    /// Lines of the recipient's name and address.
     pub to: Vec<String>,
     /// Node that it comes from.
     pub node: String,
@@ -97,7 +97,7 @@ impl Label {
     }
 }
 
-/// A line in pieces of so many characters, broken between words where that is possible.
+/// Wraps a line at `columns` characters, between words where possible.
 fn wrapped(line: &str, columns: usize) -> Vec<String> {
     let mut pieces: Vec<String> = Vec::new();
     for word in line.split_whitespace() {
@@ -116,7 +116,7 @@ fn wrapped(line: &str, columns: usize) -> Vec<String> {
     pieces
 }
 
-/// A field's data: what would be read as a command is written in hexadecimal, which `^FH` allows.
+/// Escapes a field's data. Characters that would be read as a command are written in hexadecimal, which `^FH` allows.
 fn field(text: &str) -> String {
     let mut data = String::with_capacity(text.len());
     for character in blanked(text).chars() {

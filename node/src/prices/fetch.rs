@@ -22,13 +22,13 @@ const AT_ONCE: usize = 500;
 pub struct Fetching {
     /// Node.
     pub id: NodeId,
-    /// The desk, and its copy.
+    /// The desk and its standby copy.
     pub desk: Cluster,
     /// Store of the prices.
     pub prices: SitePrices,
 }
 
-/// Fetches until the process goes down.
+/// Fetches until shutdown.
 pub async fn follow(fetching: Fetching, stopping: watch::Receiver<bool>) {
     poll(&fetching.id, "prices", || fetching.round(), stopping).await;
 }
@@ -44,12 +44,12 @@ impl SitePrices {
         worked.map_err(|_| PricesError::GoingDown)?.map(Some)
     }
 
-    /// Overrides that the desk does not have.
+    /// Overrides not yet reported to the desk.
     pub(super) async fn waiting(&self) -> Result<Vec<PriceOverride>, PricesError> {
         Ok(self.with(|file| file.waiting(AT_ONCE)).await?.unwrap_or_default())
     }
 
-    /// Takes answers of the desk, and reads the list anew where they change it.
+    /// Stores the desk's answers, and reloads the list if they change it.
     pub(super) async fn take(&self, fetched: Fetched) -> Result<(), PricesError> {
         let listed = self.with(move |file| {
             file.take(&fetched)?;
@@ -64,7 +64,7 @@ impl SitePrices {
 }
 
 impl Fetching {
-    /// Asks until the desk has told everything. The inner error is the desk's: then nothing changes here.
+    /// Fetches until the desk has sent everything. The inner error comes from the desk; nothing changes here then.
     async fn round(&self) -> Result<Result<(), String>, PricesError> {
         let Some(kept) = &self.prices.0 else { return Ok(Ok(())) };
         let mut position = self.prices.with(File::position).await?.unwrap_or_default();

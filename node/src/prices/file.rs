@@ -1,4 +1,4 @@
-//! File of prices: SQLite beside the stores. The desk has all of it except overrides that it did not confirm yet.
+//! The price file: an SQLite database beside the stores. The desk has the same data, except for overrides that it has not confirmed yet.
 //!
 //! Must not know: how prices are fetched.
 
@@ -40,10 +40,10 @@ CREATE TABLE override (
 
 type Outcome<T> = Result<T, PricesError>;
 
-/// Answers of the desk, put together.
+/// The desk's answers, combined.
 #[derive(Clone, Debug, Default)]
 pub struct Fetched {
-    /// In place of all prices that are here.
+    /// These prices replace all stored prices.
     pub start_over: bool,
     /// Prices that were set.
     pub prices: Vec<Price>,
@@ -51,9 +51,9 @@ pub struct Fetched {
     pub withdrawn: Vec<Price>,
     /// Position of the last answer.
     pub position: String,
-    /// Other prices need a reason.
+    /// An override needs a reason.
     pub needs_reason: bool,
-    /// Overrides that the desk has now.
+    /// Overrides that the desk has confirmed.
     pub confirmed: Vec<String>,
 }
 
@@ -72,7 +72,7 @@ fn name(price: &Price) -> String {
 }
 
 impl File {
-    /// Opens the file; replaces it if it can't be read. Prices of another channel go.
+    /// Opens the file; replaces it if it can't be read. Deletes the prices of another channel.
     pub fn open(path: &Path, channel: &str) -> Outcome<Self> {
         let connection = side_file::open::<PricesError>(path, &KIND)?;
         let known: String = connection.query_row("SELECT channel FROM desk", [], |row| row.get(0))?;
@@ -110,7 +110,7 @@ impl File {
         Ok(self.connection().query_row("SELECT position FROM desk", [], |row| row.get(0))?)
     }
 
-    /// Takes the desk's answers.
+    /// Stores the desk's answers.
     pub fn take(&self, fetched: &Fetched) -> Outcome<()> {
         let Fetched { start_over, prices, withdrawn, position, needs_reason, confirmed } = fetched;
         let mut connection = self.connection();
@@ -132,7 +132,7 @@ impl File {
         Ok(transaction.commit()?)
     }
 
-    /// Keeps overrides, each once.
+    /// Stores overrides, ignoring duplicates.
     pub fn report(&self, overrides: &[PriceOverride]) -> Outcome<()> {
         let mut connection = self.connection();
         let transaction = connection.transaction()?;
@@ -143,7 +143,7 @@ impl File {
         Ok(transaction.commit()?)
     }
 
-    /// Some overrides that the desk does not have.
+    /// A batch of overrides not yet reported to the desk.
     pub fn waiting(&self, size: usize) -> Outcome<Vec<PriceOverride>> {
         let connection = self.connection();
         let mut statement = connection.prepare_cached("SELECT details FROM override ORDER BY override_id LIMIT ?1")?;

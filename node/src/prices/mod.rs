@@ -26,16 +26,16 @@ use stockmesh_types::{BusinessDate, Currency, Principal, Reason, Reject};
 pub use fetch::{Fetching, follow};
 use file::File;
 
-/// Failure of the file.
+/// An error of the price file.
 #[derive(Debug, thiserror::Error)]
 pub enum PricesError {
-    /// SQLite, or the disk under it.
+    /// SQLite or the disk failed.
     #[error("the file of prices: {0}")]
     Sqlite(#[from] rusqlite::Error),
     /// The file can't be replaced.
     #[error("the file of prices can't be replaced: {0}")]
     Io(#[from] std::io::Error),
-    /// The process is going down.
+    /// The process is shutting down.
     #[error("the process is going down")]
     GoingDown,
 }
@@ -43,36 +43,36 @@ pub enum PricesError {
 /// Terms of a counter.
 #[derive(Clone, Debug)]
 pub struct CounterTerms {
-    /// Sales channel whose prices count.
+    /// Sales channel whose prices apply.
     pub channel: String,
     /// Currency.
     pub currency: Currency,
     /// Authority that taxes sales.
     pub tax_jurisdiction: String,
-    /// Rate of prices that name none, parts per million.
+    /// Tax rate for prices that name no rate, parts per million.
     pub tax_ppm: Option<u32>,
 }
 
 /// Price of an item at the counter.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CounterPrice {
-    /// Minor units of a base unit, by the quantity from which on they count. The first is from 1.
+    /// Prices of a base unit in minor units, each with the minimum quantity at which it applies. The first step starts at 1.
     pub steps: Vec<(i64, i64)>,
     /// Rates of its taxes.
     pub taxes: Vec<TaxLine>,
-    /// Customers see it with its taxes in it.
+    /// Customers see the price with taxes included.
     pub taxes_inside: bool,
 }
 
 impl CounterPrice {
-    /// Minor units of a base unit when so many are bought.
+    /// Price of a base unit, in minor units, when `quantity` units are bought.
     #[must_use]
     pub fn each_minor(&self, quantity: i64) -> i64 {
         let reached = self.steps.iter().take_while(|(from, _)| *from <= quantity).last();
         reached.or(self.steps.first()).map_or(0, |(_, minor)| *minor)
     }
 
-    /// Price of a line at so much for a base unit.
+    /// Price of a line at `each_minor` per base unit.
     ///
     /// # Errors
     /// [`Reason::AmountTooLarge`].
@@ -163,12 +163,11 @@ fn none() -> Reject {
     Reject::new(Reason::NoPrice, "this node has no price list: give the price")
 }
 
-/// Second person who agreed to the prices of a sale. The pages of the floor put it beside a request, after badge and PIN; callers from outside
-/// can't.
+/// The second person who approved a sale's prices. The floor's pages attach this to a request after checking badge and PIN. External callers can't.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Agreed(pub Principal);
 
-/// A sale as far as its prices go.
+/// The parts of a sale that concern its prices.
 #[derive(Clone, Copy, Debug)]
 pub struct Sale<'a> {
     /// Till document.
@@ -177,11 +176,11 @@ pub struct Sale<'a> {
     pub lines: &'a [CounterSaleLine],
     /// ISO 4217 code.
     pub currency_code: &'a str,
-    /// Why its prices are others than those of the list.
+    /// Why the prices differ from the list.
     pub reason: &'a str,
-    /// `kind/id` of who sells.
+    /// `kind/id` of the seller.
     pub by: &'a str,
-    /// The same of the second person who agreed to its prices; empty: none.
+    /// `kind/id` of the second person who approved the prices; empty: none.
     pub agreed_by: &'a str,
     /// When, milliseconds since 1970-01-01T00:00:00Z.
     pub time_ms: i64,
@@ -190,7 +189,7 @@ pub struct Sale<'a> {
 }
 
 impl SitePrices {
-    /// Opens or creates the file. An unreadable one is replaced: the desk has the prices.
+    /// Opens or creates the file. An unreadable file is replaced, because the desk has the prices.
     ///
     /// # Errors
     /// See [`PricesError`].
@@ -232,7 +231,7 @@ impl SitePrices {
         kept.counter_price(found.price)
     }
 
-    /// Prices goods. Units of an item count together for its price by quantity.
+    /// Prices goods. All units of an item count together towards its quantity price.
     ///
     /// # Errors
     /// [`Reason::NoPrice`], with the line.
@@ -249,8 +248,8 @@ impl SitePrices {
         priced.map(|(n, line)| price(line).map_err(|reject: Reject| reject.within(&format!("lines[{n}]")))).collect()
     }
 
-    /// Prices of a sale that are others than those of the list. `refuses`: the sale has not happened, and needs a reason where the desk asks for
-    /// one. Goods that the list does not have count only there.
+    /// Finds the prices of a sale that differ from the list. `refuses`: the sale has not happened yet, so it is refused if the desk requires a reason
+    /// and none is given. Unlisted goods count as overrides only if the desk requires reasons.
     ///
     /// # Errors
     /// [`Reason::PriceNeedsReason`], [`Reason::InvalidCurrency`].

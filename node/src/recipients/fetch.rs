@@ -33,7 +33,7 @@ pub struct Fetching {
     pub node: NodeHandle,
     /// Its name.
     pub id: NodeId,
-    /// The desk, and its copy.
+    /// The desk and its standby copy.
     pub desk: Cluster,
     /// Store of the recipients.
     pub recipients: Recipients,
@@ -53,7 +53,7 @@ fn is_over(since: Option<Instant>, period: Duration) -> bool {
     since.is_none_or(|since| since.elapsed() >= period)
 }
 
-/// Fetches until the process goes down.
+/// Fetches until shutdown.
 pub async fn follow(fetching: Fetching, mut stopping: watch::Receiver<bool>) {
     let mut progress = Progress { work: 0, asked: None, tidied: None };
     loop {

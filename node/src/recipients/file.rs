@@ -1,7 +1,7 @@
-//! File of names and addresses: SQLite beside the node's store. Deleted data is overwritten.
+//! The recipients file: names and addresses in an SQLite database beside the node's store. Deleted data is overwritten.
 //!
-//! The desk has all of it: a lost or damaged file is fetched again. Carriers' labels have names and addresses as well, and are deleted with them
-//! ([`super::kept_labels`]).
+//! The desk has the same data, so a lost or damaged file is fetched again. Carriers' labels also show names and addresses, and are deleted with the
+//! recipients ([`super::kept_labels`]).
 //!
 //! Must not know: how it is fetched.
 
@@ -86,7 +86,7 @@ impl File {
         Ok(transaction.commit()?)
     }
 
-    /// Has the desk asked about an order at once, whatever is known here: an address may have been mended since.
+    /// Schedules an immediate query for an order, even if its recipient is known: the address may have been corrected since.
     pub fn ask(&self, order: &OrderId) -> Outcome<()> {
         let connection = self.connection();
         let mut ask = connection.prepare_cached(
@@ -96,7 +96,7 @@ impl File {
         Ok(())
     }
 
-    /// When the desk is asked about an order next: 0 before it was asked, `None` once it has answered.
+    /// Time of the next query for an order: 0 before the first query, `None` once the desk has answered.
     pub fn asks_ms(&self, order: &OrderId) -> Outcome<Option<i64>> {
         let connection = self.connection();
         let mut find = connection.prepare_cached("SELECT ask_ms FROM recipient WHERE order_id = ?1")?;
@@ -153,7 +153,7 @@ impl File {
         if forgets { Ok(side_file::scrub(&connection)?) } else { Ok(()) }
     }
 
-    /// The desk's answer about an order; the inner `None`: nothing is known. The outer one: it has not answered.
+    /// The desk's answer about an order. Outer `None`: the desk has not answered. Inner `None`: the desk knows no recipient.
     fn answer(&self, order: &str) -> Outcome<Option<Option<OrderRecipient>>> {
         let connection = self.connection();
         let mut find = connection.prepare_cached("SELECT answered, details FROM recipient WHERE order_id = ?1")?;
@@ -171,7 +171,7 @@ impl File {
         Ok(named.map_or(Known::Nobody, Known::Recipient))
     }
 
-    /// The code by which the customer of an order fetches it, as its hash.
+    /// The hash of an order's pickup code.
     pub fn pickup_code(&self, order: &str) -> Outcome<Option<PickupCode>> {
         Ok(self.answer(order)?.flatten().and_then(|recipient| recipient.pickup_code))
     }
@@ -186,7 +186,7 @@ impl File {
         Ok(rows.collect::<Result<_, _>>()?)
     }
 
-    /// Notes that nothing is left to ship of these orders.
+    /// Records that these orders have nothing left to ship.
     pub fn set_done(&self, orders: &[String], now_ms: i64) -> Outcome<()> {
         let mut connection = self.connection();
         let transaction = connection.transaction()?;
@@ -320,7 +320,7 @@ mod tests {
         assert_eq!(file.due(0, 10).unwrap(), (vec!["o-1".to_owned()], String::new()));
     }
 
-    /// Its first page is whole, and so is the position of the desk's answer.
+    /// The file's first page is intact, and so is the position of the desk's answer.
     #[test]
     fn a_file_that_is_damaged_in_its_middle_is_begun_anew() {
         let dir = tempfile::tempdir().unwrap();

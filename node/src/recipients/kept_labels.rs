@@ -13,7 +13,7 @@ use super::labels::Wanted;
 /// First delay before the desk is asked again. Each retry doubles it.
 const FIRST_WAIT_MS: i64 = 2_000;
 const LONGEST_WAIT_MS: i64 = 60_000;
-/// Questions about a parcel before its label counts as not wanted any more: two days of them.
+/// Most requests for a parcel's label before the node gives up: two days' worth.
 const MOST_ASKED: i64 = 2_880;
 
 pub(super) const TABLES: &str = "
@@ -74,7 +74,7 @@ impl File {
         Ok(found.flatten().and_then(|label| ParcelLabel::decode(label.as_slice()).ok()))
     }
 
-    /// Keeps a label that the desk gave. `printed`: a person gets it now; otherwise the node's own label may stand on the parcel.
+    /// Stores a label from the desk. `printed`: a person gets the label now; otherwise the parcel may carry the node's own label.
     pub fn keep_label(&self, wanted: &Wanted, label: &ParcelLabel, printed: bool) -> Outcome<()> {
         let connection = self.connection();
         let Wanted { order_id, shipment_id, weight_grams } = wanted;
@@ -93,14 +93,14 @@ impl File {
         Ok(())
     }
 
-    /// Notes that a person got the kept label of a shipment.
+    /// Records that a person got the stored label of a shipment.
     pub fn set_printed(&self, shipment_id: &str) -> Outcome<()> {
         let connection = self.connection();
         connection.prepare_cached("UPDATE label SET own = 0 WHERE shipment_id = ?1")?.execute([shipment_id])?;
         Ok(())
     }
 
-    /// Notes a parcel that goes with the node's own label: the desk is asked for the carrier's until it answers.
+    /// Records a parcel that ships with the node's own label. The desk is asked for the carrier's label until it answers.
     pub fn await_label(&self, wanted: &Wanted, now_ms: i64) -> Outcome<()> {
         let Wanted { order_id, shipment_id, weight_grams } = wanted;
         let connection = self.connection();
@@ -111,14 +111,14 @@ impl File {
         Ok(())
     }
 
-    /// Forgets a parcel without a label: the desk has none for it, or a carrier refuses it.
+    /// Forgets a parcel without a label, because the desk has no label for it or a carrier refuses it.
     pub fn give_label_up(&self, shipment_id: &str) -> Outcome<()> {
         let connection = self.connection();
         connection.prepare_cached("DELETE FROM label WHERE shipment_id = ?1")?.execute([shipment_id])?;
         Ok(())
     }
 
-    /// Parcels to ask the desk about now. Each is asked about again later, unless its label came.
+    /// Parcels to ask the desk about now. Each parcel is retried later, unless its label arrives.
     pub fn labels_due(&self, now_ms: i64, limit: i64) -> Outcome<Vec<Wanted>> {
         let connection = self.connection();
         let sql = "UPDATE label SET asked = asked + 1, ask_ms = CASE WHEN asked < ?3 THEN ?1 + min(?4 << min(asked, 16), ?5) END \
@@ -132,7 +132,7 @@ impl File {
         Ok(rows.collect::<Result<_, _>>()?)
     }
 
-    /// Parcels that went with the node's own label, and have one of the carrier now.
+    /// Parcels that shipped with the node's own label and now have a carrier's label.
     pub fn late_labels(&self, limit: i64) -> Outcome<Vec<Wanted>> {
         let connection = self.connection();
         let sql = "SELECT order_id, shipment_id, weight_grams FROM label WHERE own = 1 AND label IS NOT NULL \

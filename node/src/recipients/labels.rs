@@ -1,4 +1,4 @@
-//! Carriers' labels: the desk gets them, the node keeps them for its printer.
+//! Carriers' labels. The desk obtains them, and the node stores them for printing.
 //!
 //! The desk is asked when a parcel is packed. While neither the desk nor the carrier answers, the parcel gets the node's own label, with
 //! name, address and shipment number. People print the carrier's label as soon as it arrives.
@@ -18,13 +18,13 @@ use tonic::{Code, Status};
 
 use super::{Recipients, RecipientsError};
 
-/// Longest wait of a person at a packing table for a carrier.
+/// How long a person at a packing table waits for a carrier at most.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// Deadline of a call that leaves all of this time to its first attempt: a second question would cost the carrier's time as well.
+/// Call deadline, chosen so that the first attempt gets all of that waiting time. A second attempt would have to wait for the carrier again.
 pub(super) const DEADLINE: Duration = Duration::from_secs(15);
-/// Interval at which labels that are still to come are looked for.
+/// Polling interval for outstanding labels.
 const PERIOD: Duration = Duration::from_secs(1);
-/// Parcels of one look.
+/// Most parcels in one poll.
 const AT_ONCE: i64 = 10;
 /// Late labels that are shown.
 const SHOWN: i64 = 100;
@@ -40,7 +40,7 @@ pub struct Wanted {
     pub weight_grams: i64,
 }
 
-/// The carrier's part in a label.
+/// Whether a carrier supplies the label.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Taken {
     /// The desk has no carrier: the node prints its own label.
@@ -74,10 +74,10 @@ impl Recipients {
         }
     }
 
-    /// The label of a parcel that is packed now, or printed again.
+    /// The label of a parcel, for packing or for a reprint.
     ///
     /// # Errors
-    /// [`Reason::CarrierRefuses`]; a fault of the file is a refusal as well, since nothing is printed then.
+    /// [`Reason::CarrierRefuses`]. A file error is also a refusal, because nothing is printed then.
     pub async fn label(&self, node: &NodeId, wanted: Wanted) -> Result<Taken, Reject> {
         let failed = |error: RecipientsError| {
             tracing::error!(%node, %error, "carriers' labels can't be read");
@@ -116,7 +116,7 @@ impl Recipients {
         Ok(taken)
     }
 
-    /// Parcels that went with the node's own label, and have one of the carrier now.
+    /// Parcels that shipped with the node's own label and now have a carrier's label.
     ///
     /// # Errors
     /// See [`RecipientsError`].
@@ -124,7 +124,7 @@ impl Recipients {
         self.with(|file| file.late_labels(SHOWN)).await
     }
 
-    /// Asks again for a label that is still to come.
+    /// Asks again for an outstanding label.
     async fn ask_again(&self, node: &NodeId, wanted: Wanted) -> Result<(), RecipientsError> {
         match self.ask_for_label(node, &wanted, String::new()).await {
             Ok(Some(RequestLabelResponse { label: Some(label), .. })) => {
@@ -143,7 +143,7 @@ impl Recipients {
     }
 }
 
-/// Tells a refusal of the parcel from a desk that gives no answer now.
+/// Distinguishes a refused parcel from a desk that is temporarily unavailable.
 fn no_label(status: &Status) -> Result<Answer, Reject> {
     match reject_of(status) {
         Some(reject) if reject.reason == Reason::CarrierRefuses => Err(reject),
@@ -158,7 +158,7 @@ fn no_label(status: &Status) -> Result<Answer, Reject> {
     }
 }
 
-/// Gets labels that were not there when their parcels were packed, until the process goes down.
+/// Fetches the labels that were missing when their parcels were packed, until shutdown.
 pub async fn follow_labels(recipients: Recipients, node: NodeId, mut stopping: watch::Receiver<bool>) {
     let following = async {
         loop {

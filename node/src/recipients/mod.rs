@@ -1,8 +1,8 @@
-//! Recipients: names and addresses that this node's orders go to, and hashes of the codes by which customers fetch them.
+//! Recipients: the names and addresses for this node's orders, and the hashes of customers' pickup codes.
 //!
-//! They come from the desk, not from feeds, and are kept in a file of their own, outside state, feed and backups, which never erase data.
-//! Without a link to the desk the node uses the recipients that it has. A recipient is deleted thirty days after its order was done, and at
-//! once when the customer is erased at the desk.
+//! Recipients come from the desk, not from feeds. They are kept in a separate file, because the state, the feed and backups never erase data. While
+//! the desk is unreachable, the node uses the recipients that it has. A recipient is deleted thirty days after its order was done, or at once when
+//! the customer is erased at the desk.
 //!
 //! ```text
 //!   new work ──▶ file: to be asked ──▶ fetch ──▶ desk (FetchRecipients) ──▶ file ──▶ labels, packing slips, pickups
@@ -33,21 +33,21 @@ pub use fetch::{Fetching, follow};
 use file::File;
 pub use labels::{Taken, Wanted, follow_labels};
 
-/// Longest wait of a label for the desk.
+/// How long a label waits for the desk at most.
 const PATIENCE: Duration = Duration::from_secs(3);
 /// Interval between two requests about an order while somebody waits.
 const AGAIN: Duration = Duration::from_millis(200);
 
-/// Failure of the file.
+/// An error of the recipients file.
 #[derive(Debug, thiserror::Error)]
 pub enum RecipientsError {
-    /// SQLite, or the disk under it.
+    /// SQLite or the disk failed.
     #[error("the file of names and addresses: {0}")]
     Sqlite(#[from] rusqlite::Error),
     /// The file can't be removed.
     #[error("the file of names and addresses can't be removed: {0}")]
     Io(#[from] std::io::Error),
-    /// The process is going down.
+    /// The process is shutting down.
     #[error("the process is going down")]
     GoingDown,
 }
@@ -65,7 +65,7 @@ pub enum Known {
 }
 
 impl Known {
-    /// Name and address as they stand on paper, a line each; none when nobody is known.
+    /// Lines of the name and address for printing; none if the recipient is unknown.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {
         let Self::Recipient(recipient) = self else { return Vec::new() };
@@ -79,7 +79,7 @@ impl Known {
 pub struct Recipients {
     file: Arc<File>,
     link: Arc<LinkState>,
-    /// Wakes the fetching when somebody waits for an answer.
+    /// Wakes the fetch task when somebody waits for an answer.
     wanted: Arc<Notify>,
     /// Number of requests to the desk so far.
     rounds: watch::Sender<u64>,
@@ -88,7 +88,7 @@ pub struct Recipients {
 }
 
 impl Recipients {
-    /// Opens or creates the file. An unreadable one is replaced, because the desk has all of it.
+    /// Opens or creates the file. An unreadable file is replaced, because the desk has the same data.
     ///
     /// # Errors
     /// See [`RecipientsError`].
@@ -126,7 +126,7 @@ impl Recipients {
         self.with(move |file| orders.iter().map(|order| file.known(order)).collect()).await
     }
 
-    /// The code that the desk sends to the customer of an order, as its hash; `None`: it sends none, or has not answered yet.
+    /// The hash of the code that the desk sends to an order's customer; `None`: the desk sends no code, or has not answered yet.
     ///
     /// # Errors
     /// See [`RecipientsError`].
@@ -135,8 +135,8 @@ impl Recipients {
         self.with(move |file| file.pickup_code(&order)).await
     }
 
-    /// Recipient of an order that is about to leave, as the desk has it now: it is asked, and awaited for a few seconds. Without an answer the
-    /// recipient is the one that is here.
+    /// The current recipient of an order that is about to ship. Asks the desk and waits a few seconds. Without an answer, returns the stored
+    /// recipient.
     ///
     /// # Errors
     /// See [`RecipientsError`].

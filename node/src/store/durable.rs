@@ -1,7 +1,7 @@
 //! Makes files and folders durable. Every sync of a node goes through here, so that a test can observe each sync and simulate a power cut,
 //! which loses unsynced data.
 //!
-//! A file's bytes are durable after [`sync_file`], its name after [`sync_dir`] of the folder that it is in.
+//! A file's bytes are durable after [`sync_file`]. Its name is durable after [`sync_dir`] on its folder.
 //!
 //! Must not know: what is in a file.
 
@@ -40,7 +40,7 @@ pub(crate) fn sync_dir(dir: &Path) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Makes a folder durable with everything in it. Its own name is its parent's.
+/// Makes a folder and its contents durable. The folder's own name needs a sync of its parent.
 pub(crate) fn sync_tree(dir: &Path) -> Result<(), StoreError> {
     for entry in std::fs::read_dir(dir).map_err(StoreError::file(dir))? {
         let path = entry.map_err(StoreError::file(dir))?.path();

@@ -1,7 +1,8 @@
 //! The marker: the last feed position that a node acknowledged. It is kept outside the store's folder, to detect silent rollbacks.
 //!
-//! The order is: store synced, then the marker, then acknowledgements. So a store ahead of its marker is normal, and a store behind its
-//! marker was restored from an older copy. Two slots are written in turn, each with a checksum: a torn write leaves the other.
+//! The store is synced first, then the marker is written, then acknowledgements are sent. A store ahead of its marker is therefore normal, and a
+//! store behind its marker was restored from an older copy. Two checksummed slots are written alternately, so a torn write leaves the other slot
+//! intact.
 //!
 //! | bytes of a slot | |
 //! |---|---|
@@ -41,12 +42,12 @@ pub struct MarkerFile {
     file: File,
     path: PathBuf,
     next_slot: u64,
-    /// Its name is known to be durable. A process that was killed may have left a mark and not have come to that.
+    /// The file's name is known to be durable. A killed process may have written a mark without syncing the name.
     named: bool,
 }
 
 impl MarkerFile {
-    /// Opens the file and reads the newer of its slots; makes it when there is none, which is `None`.
+    /// Opens the file and reads its newer slot. If the file is missing, creates it and returns no mark.
     ///
     /// # Errors
     /// [`StoreError`].
@@ -75,7 +76,7 @@ impl MarkerFile {
         Ok((Self { file, path: path.to_owned(), next_slot, named: false }, newest.map(|(_, mark)| mark)))
     }
 
-    /// Writes a mark durably; with the first one, the name of the file.
+    /// Writes a mark durably. The first write also makes the file's name durable.
     ///
     /// # Errors
     /// [`StoreError`].

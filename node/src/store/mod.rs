@@ -1,7 +1,7 @@
 //! Durable storage behind one trait, so that tests can run on a store that loses unsynced writes.
 //!
-//! One flat space of keys (see [`stockmesh_node_core::keys`]); a batch is atomic, and durable only after [`Store::sync`].
-//! Errors are sticky and end the process: a store that failed once is not asked again.
+//! The store is one flat key space (see [`stockmesh_node_core::keys`]). A batch is atomic, and durable only after [`Store::sync`]. Errors are sticky
+//! and end the process: a store that failed once is never used again.
 //!
 //! Must not know: the meaning of keys.
 
@@ -20,7 +20,7 @@ pub use sled_store::SledStore;
 /// Writes that become visible together: a value, or `None` to remove the key. A later write of a key replaces an earlier one.
 pub type Batch = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 
-/// Longest value: pages of the store are then short enough to be synced (see [`segments`]).
+/// Longest value. The limit keeps the store's pages short enough to be synced (see [`segments`]).
 pub const MAX_VALUE_BYTES: usize = 100 * 1024;
 
 /// A fault of storage: the process stops.
@@ -55,7 +55,7 @@ impl StoreError {
     }
 }
 
-/// A store of key values. One thread writes; syncing and reading may go on beside it.
+/// A key-value store. One thread writes; syncs and reads may run concurrently.
 pub trait Store: Send + Sync + 'static {
     /// The value of a key.
     ///
@@ -75,7 +75,7 @@ pub trait Store: Send + Sync + 'static {
     /// [`StoreError`].
     fn write(&self, batch: &Batch) -> Result<(), StoreError>;
 
-    /// Makes every write so far durable. One that comes while this runs may be durable or not, as a whole.
+    /// Makes every earlier write durable. A concurrent write becomes durable either entirely or not at all.
     ///
     /// # Errors
     /// [`StoreError`].

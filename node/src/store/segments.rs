@@ -1,12 +1,11 @@
 //! Reads the segment size of sled's data file from sled's files.
 //!
-//! A page of sled's tree that is longer than a quarter of a segment goes to a file of its own in `blobs/`, which sled never syncs.
-//! With [`SEGMENT_BYTES`] the limit is 4,194,284 bytes, and no page reaches it:
+//! sled puts a tree page that is longer than a quarter of a segment into a separate file in `blobs/`, which it never syncs. With [`SEGMENT_BYTES`]
+//! the limit is 4,194,284 bytes, and no page reaches it:
 //!
-//! - A leaf has at most 17 values, because a visit splits one of more than 16. A neighbour that is merged into it brings up to 3, and the
-//!   next visit splits it again. Two threads that read meanwhile could bring 6 more. 26 values of
-//!   [`MAX_VALUE_BYTES`](super::MAX_VALUE_BYTES) with their keys have 2.7 MB.
-//! - An index has at most 320 keys and numbers of pages, and the page of names has one tree: some 100 KB.
+//! - A leaf has at most 17 values, because a visit splits a leaf of more than 16. Merging a neighbour adds up to 3, and the next visit splits the
+//!   leaf again. Two concurrent readers could add 6 more. 26 values of [`MAX_VALUE_BYTES`](super::MAX_VALUE_BYTES) with their keys take 2.7 MB.
+//! - An index page has at most 320 keys and page numbers, and the page of tree names lists one tree: some 100 KB.
 //!
 //! sled refuses a store whose segment size differs from the configured size. The size is in the file `conf`, which sled does not sync, and
 //! rewrites when it is empty. Opening a store that lost `conf` with the wrong size would destroy the store.
@@ -21,13 +20,13 @@ use super::StoreError;
 
 /// Size of segments: the largest that sled takes.
 pub const SEGMENT_BYTES: usize = 16 * 1024 * 1024;
-/// Size of segments up to build a2b3cba, which opens no others.
+/// Segment size up to build a2b3cba. That build opens no other size.
 pub const SMALL_SEGMENT_BYTES: usize = 512 * 1024;
 
 /// Length of the header of a segment: a CRC-32, inverted, and the 16 bytes that it covers.
 const HEADER_BYTES: usize = 20;
 
-/// Size of the segments of the store in `dir`; of a new one [`SEGMENT_BYTES`]. Removes a `conf` that can't be read.
+/// Segment size of the store in `dir`; [`SEGMENT_BYTES`] for a new store. Removes an unreadable `conf`.
 ///
 /// # Errors
 /// [`StoreError`].
@@ -57,8 +56,8 @@ fn stated(conf: &[u8]) -> Option<usize> {
     lines.find_map(|line| line.strip_prefix("segment_size: ")?.parse().ok())
 }
 
-/// Each segment begins with a header: one where only small segments begin tells their size. Data that fits into one small segment
-/// reads as such, whichever it is.
+/// Infers the segment size from the data file. Each segment begins with a header, so a header at an offset where only small segments begin proves the
+/// small size. Data that fits into one small segment is treated as small, whatever its real segment size.
 fn guessed(db: &Path) -> Result<usize, StoreError> {
     let file = match File::open(db) {
         Ok(file) => file,

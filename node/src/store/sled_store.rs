@@ -1,11 +1,11 @@
 //! The store on sled 0.34.7, with measures that make this engine safe:
 //!
-//! - `flush()` is no fsync on Linux (it ends in `sync_file_range`): after it, the data file is synced through a handle of our own.
-//! - The engine takes flushed data for durable, and then overwrites replaced data: [`SledStore::write`] syncs before it can.
+//! - `flush()` is not an fsync on Linux (it ends in `sync_file_range`). After each flush, the data file is synced through a separate handle.
+//! - The engine assumes that flushed data is durable, and then overwrites the data it replaced. [`SledStore::write`] syncs before that can happen.
 //! - A leftover `snap.*.generating` makes the store unopenable: it is removed before opening.
 //! - The background flusher is off: only requested writes become durable.
-//! - Pages stay in the data file, because the engine never syncs `blobs/` (see [`segments`](super::segments)). A store that still has
-//!   small segments has such files: they are synced here.
+//! - Pages stay in the data file, because the engine never syncs `blobs/` (see [`segments`](super::segments)). A store that still has small segments
+//!   does have blob files, and they are synced here.
 //!
 //! Must not know: keys, groups, markers.
 
@@ -19,13 +19,13 @@ use super::durable::{sync_dir, sync_file};
 use super::segments::{SEGMENT_BYTES, segment_bytes};
 use super::{Batch, MAX_VALUE_BYTES, Store, StoreError};
 
-/// Writes whose replaced pages the engine frees in one step, at the least.
+/// The engine frees the replaced pages of at least this many writes in one step.
 const WRITES_FREED: usize = 32;
 
-/// Page cache of one store; its real use is a multiple of it.
+/// Size of one store's page cache. Real memory use is a multiple of this size.
 const CACHE_BYTES: u64 = 16 * 1024 * 1024;
 
-/// How long another holder of the store has to go: a process that ends, or an engine thread that is not quite done.
+/// How long to wait for the store's previous holder: an exiting process, or an engine thread that has not quite finished.
 const LOCK_PATIENCE: Duration = Duration::from_secs(2);
 const LOCK_RETRY: Duration = Duration::from_millis(20);
 
@@ -34,7 +34,7 @@ const LOCK_RETRY: Duration = Duration::from_millis(20);
 pub struct SledStore {
     db: sled::Db,
     dir: PathBuf,
-    /// Own handle on the engine's data file, to sync it for real.
+    /// A separate handle on the engine's data file, for real syncs.
     data: Arc<File>,
     segment_bytes: usize,
     /// Position in the engine's log up to which it is durable.
@@ -83,7 +83,7 @@ impl SledStore {
         self.segment_bytes
     }
 
-    /// Lets go of the store, and waits until nothing writes to its files any more. For the last handle.
+    /// Releases the store, and waits until nothing writes to its files any more. Call this on the last handle.
     ///
     /// # Errors
     /// [`StoreError`].
@@ -101,16 +101,16 @@ impl SledStore {
         data.unlock().map_err(StoreError::file(dir.join("db")))
     }
 
-    /// The engine writes over a segment once everything in it was replaced by what it flushed, at least one whole
-    /// segment earlier. While all unsynced writes begin in the newest segment, it can't overwrite data that a power cut
-    /// would bring back.
+    /// Syncs if the unsynced writes span more than one segment. The engine reuses a segment once all its data was replaced by writes flushed at least
+    /// one whole segment earlier. While all unsynced writes begin in the newest segment, the engine can't overwrite data that a power cut would bring
+    /// back.
     fn sync_before_reuse(&self) -> Result<(), StoreError> {
         let log = &self.db.context.pagecache.log;
         let unsynced = log.iter_from(self.synced.load(Ordering::Acquire) + 1).segments;
         if unsynced.len() > 1 { self.sync() } else { Ok(()) }
     }
 
-    /// Syncs pages that the engine put into files of their own since the last time. Their names are positions in the log.
+    /// Syncs the blob files that the engine wrote since the last sync. Their names are positions in the log.
     fn sync_blobs(&self) -> Result<(), StoreError> {
         let (dir, synced) = (self.dir.join("blobs"), self.synced.load(Ordering::Acquire));
         let mut found = false;
@@ -135,7 +135,7 @@ fn sync_path(path: &Path) -> Result<(), StoreError> {
     sync_file(&file, path)
 }
 
-/// Removes snapshots that sled left unfinished when it was killed: it fails to open a store with one.
+/// Removes snapshots that sled left unfinished when it was killed. sled can't open a store that has such a snapshot.
 fn remove_unfinished_snapshots(dir: &Path) -> Result<(), StoreError> {
     for entry in std::fs::read_dir(dir).map_err(StoreError::file(dir))? {
         let path = entry.map_err(StoreError::file(dir))?.path();
@@ -195,7 +195,7 @@ impl Store for SledStore {
     }
 }
 
-/// Opens the engine, once whoever held it before has let it go.
+/// Opens the engine once its previous holder has released it.
 fn open_when_free(dir: &Path, segment_bytes: usize) -> Result<sled::Db, StoreError> {
     let deadline = Instant::now() + LOCK_PATIENCE;
     loop {

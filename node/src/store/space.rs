@@ -1,6 +1,6 @@
 //! Disk space: a ballast file, and a low-water mark below which a node only reads.
 //!
-//! On a full disk sled fails for good, and even opening it fails. So writes stop while space is left. If the disk fills up anyway, an
+//! On a full disk sled fails permanently, and can't even be opened. Writes therefore stop while space is left. If the disk fills up anyway, an
 //! operator may delete the ballast file to start the node.
 //!
 //! Must not know: what is written.
@@ -13,15 +13,15 @@ use nix::sys::statvfs::statvfs;
 use super::StoreError;
 use super::durable::sync_file;
 
-/// Size of the ballast file for each store: opening one fills its last segment, and writes a snapshot.
+/// Size of the ballast file per store. Opening a store fills its last segment, and writes a snapshot.
 pub const BALLAST_BYTES: u64 = 24 * 1024 * 1024;
-/// Room below which a node only reads.
+/// Free space below which a node is read-only.
 pub const LOW_WATER_BYTES: u64 = 64 * 1024 * 1024;
 
-/// Says how many bytes there is room for.
+/// Returns the free space in bytes.
 pub type Gauge = Box<dyn Fn() -> Result<u64, StoreError> + Send + Sync>;
 
-/// Room on the disk that holds `dir`, for users other than root.
+/// Free space on the disk that holds `dir`, for users other than root.
 #[must_use]
 pub fn disk(dir: PathBuf) -> Gauge {
     Box::new(move || {
@@ -32,7 +32,7 @@ pub fn disk(dir: PathBuf) -> Gauge {
     })
 }
 
-/// Makes the ballast file for so many stores, if it is not there and there is room for it.
+/// Creates the ballast file for `stores` stores, if it is missing and fits on the disk.
 ///
 /// # Errors
 /// [`StoreError`].

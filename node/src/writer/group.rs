@@ -1,7 +1,7 @@
-//! The open group: requests executed one after the other, and their answers, which are sent once the group is durable.
+//! The open group: a batch of requests that are executed in order. Their answers are sent once the group is durable.
 //!
-//! Reads are requests too: they see the state at their turn, and their answers wait with the group, so that no caller sees a change that is
-//! not durable.
+//! Reads are requests too. A read sees the state at its turn, and its answer waits with the group, so that no caller sees a change that is not
+//! durable.
 //!
 //! Must not know: threads, the store's engine.
 
@@ -22,11 +22,11 @@ pub struct View<'a> {
     pub state: &'a NodeState,
     /// The node's clock.
     pub now: LogTime,
-    /// Records outside of memory.
+    /// Records that are not kept in memory.
     pub archive: &'a dyn Archive,
     /// The engine.
     pub engine: &'a Engine,
-    /// Where the own feed ends.
+    /// Head of the node's feed.
     pub head: Head,
     /// Why the node is recovering, if it is.
     pub recovering: Option<&'a RecoveryReason>,
@@ -34,30 +34,30 @@ pub struct View<'a> {
 
 /// Where an answer goes.
 pub type Reply<T> = oneshot::Sender<Result<T, Reject>>;
-/// Lets an answer out.
+/// Sends a held answer.
 pub(super) type Release = Box<dyn FnOnce() + Send>;
-/// Looks at a state, and has the answer ready to be let out.
+/// Reads the state, and returns the closure that sends the answer.
 pub type Look = Box<dyn FnOnce(Result<&View<'_>, Reject>) -> Release + Send>;
 
-/// The giver of a command.
+/// The caller of a command.
 #[derive(Clone, Debug)]
 pub struct By {
-    /// As the connection proved it.
+    /// Identity, as authenticated by the connection.
     pub principal: Principal,
     /// Authority of the caller over stock at this node.
     pub standing: Standing,
-    /// The step of a handheld that the request is; `None`: it comes from elsewhere.
+    /// The handheld step that the request carries out; `None`: the request is not from a handheld.
     pub step: Option<Step>,
 }
 
-/// The node itself, and callers who are judged elsewhere.
+/// For the node itself, and for callers who are authorised elsewhere.
 impl From<Principal> for By {
     fn from(principal: Principal) -> Self {
         Self { principal, standing: Standing::Routine, step: None }
     }
 }
 
-/// A question to a node. Each has one answer, or the caller learns that none came.
+/// A request to a node. Each request gets one answer, or its caller learns that no answer came.
 pub enum Question {
     /// A command.
     Command {
@@ -79,7 +79,7 @@ pub enum Question {
         /// Where the cursor goes.
         reply: Reply<Head>,
     },
-    /// How far a feed to this node took effect.
+    /// Reads the node's cursor in an incoming feed.
     Cursor {
         /// Feed.
         feed: FeedId,
@@ -90,10 +90,10 @@ pub enum Question {
     Recover {
         /// Step.
         step: RecoveryStep,
-        /// Where the head of the own feed goes.
+        /// Receives the head of the node's feed.
         reply: Reply<Head>,
     },
-    /// The feed no longer waits for a consumer.
+    /// Retires a consumer of the feed.
     Retire {
         /// Consumer.
         peer: String,
@@ -107,7 +107,7 @@ pub enum Question {
         /// Where the answer goes.
         reply: Reply<()>,
     },
-    /// A look at the state.
+    /// A read of the state.
     Read(Look),
 }
 
@@ -116,7 +116,7 @@ pub enum Question {
 pub enum RefusedChange {
     /// A step was refused.
     Keep(Box<RefusedStep>),
-    /// A person has put it right.
+    /// A person has resolved the step.
     Settle(u64),
 }
 
@@ -157,7 +157,7 @@ pub(crate) fn release<T: Send + 'static>(reply: Reply<T>, answer: Result<T, Reje
     Box::new(move || drop(reply.send(answer)))
 }
 
-/// A group in the making.
+/// A group being built.
 pub(super) struct Forming {
     now: LogTime,
     disk_is_low: bool,
@@ -209,7 +209,7 @@ impl Forming {
         }
     }
 
-    /// Works out one question; returns the bytes of writes so far.
+    /// Executes one request. Returns the bytes of the group's writes so far.
     pub(super) fn work_out(&mut self, life: &mut Life, question: Question) -> usize {
         let Life { engine, recovering: reason } = life;
         let answer = match question {
@@ -290,19 +290,19 @@ impl Forming {
 /// A step of a recovery.
 #[derive(Debug)]
 pub enum RecoveryStep {
-    /// The coordinator has ended the epoch of a node that serves: from here on it waits for its recovery.
+    /// The coordinator has ended the epoch of a serving node. The node now waits for its recovery.
     Fence {
         /// Epoch of the node that the coordinator knows.
         epoch: u64,
     },
-    /// The coordinator's cursor in the feed of a fenced node, which waits for it.
+    /// The coordinator's cursor in the node's feed, which a fenced node waits for.
     Known {
-        /// Epoch; 0: it never heard of the node.
+        /// Epoch; 0: the coordinator never heard of the node.
         epoch: u64,
-        /// Last entry of it.
+        /// Last entry of that epoch that the coordinator has.
         cursor: Head,
     },
-    /// Entries of an own epoch that others kept.
+    /// The node's own entries that other services kept.
     Replay {
         /// Epoch.
         epoch: u64,

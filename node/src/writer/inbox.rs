@@ -1,8 +1,8 @@
-//! The queue of a node's writer: asks, which become groups, and reads of the store.
+//! The queue of a node's writer. It holds requests ("asks"), which are batched into groups, and reads of the store.
 //!
-//! Group commit lives here, in [`Inbox::next`]. During a sync, asks accumulate until it ends. Otherwise they accumulate briefly, until
-//! there are as many as the last sync answered: callers that were answered together come back together. A large backlog is executed during
-//! a sync, so that neither processor nor disk is idle.
+//! [`Inbox::next`] implements group commit. During a sync, asks accumulate until the sync ends. Otherwise they accumulate briefly, until there are as
+//! many as the last sync answered, because callers that were answered together come back together. A large backlog is executed during a sync, so that
+//! neither processor nor disk is idle.
 //!
 //! Must not know: the content of asks.
 
@@ -18,9 +18,9 @@ pub const MAX_JOBS: usize = 64;
 pub const GROUP_ASKS: usize = 1_024;
 /// Groups that may be written and not yet synced.
 const MAX_GROUPS: usize = 2;
-/// So many asks are worked out while a sync is under way.
+/// A backlog of this many asks is executed even during a sync.
 const AHEAD_ASKS: usize = 128;
-/// Longest time that asks wait for others to come.
+/// How long asks wait at most for more asks.
 const PATIENCE: Duration = Duration::from_micros(800);
 
 /// See the module.
@@ -34,23 +34,23 @@ pub struct Inbox<A, J> {
 struct Waiting<A, J> {
     asks: VecDeque<A>,
     jobs: VecDeque<J>,
-    /// Groups that were handed to be synced, and are not yet.
+    /// Groups that are queued for syncing and not yet synced.
     groups: usize,
     /// Asks that the last sync answered.
     answered: usize,
     closed: bool,
-    /// Nobody takes from it any more.
+    /// The writer no longer reads the inbox.
     abandoned: bool,
 }
 
 /// Next work of the writer.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Next<A, J> {
-    /// Something to read.
+    /// A read of the store.
     Job(J),
     /// Asks that make a group.
     Asks(Vec<A>),
-    /// Nobody can ask any more, and everything is answered.
+    /// The inbox is closed, and every ask is answered.
     End,
 }
 
@@ -77,7 +77,7 @@ impl<A, J> Inbox<A, J> {
     /// Adds an ask.
     ///
     /// # Errors
-    /// The ask, when it can't wait here: the inbox is full, or closed (`true`).
+    /// Returns the ask if the inbox is full or closed (`true`).
     pub fn ask(&self, ask: A) -> Result<(), (A, bool)> {
         let mut waiting = self.waiting();
         if waiting.abandoned || waiting.asks.len() >= MAX_ASKS {
@@ -90,10 +90,10 @@ impl<A, J> Inbox<A, J> {
         Ok(())
     }
 
-    /// Adds something to read.
+    /// Queues a read of the store.
     ///
     /// # Errors
-    /// The job, when it can't wait here: as [`Self::ask`].
+    /// Returns the job if it can't be queued, as [`Self::ask`] does.
     pub fn job(&self, job: J) -> Result<(), (J, bool)> {
         let mut waiting = self.waiting();
         if waiting.abandoned || waiting.jobs.len() >= MAX_JOBS {
@@ -106,19 +106,19 @@ impl<A, J> Inbox<A, J> {
         Ok(())
     }
 
-    /// Puts asks back that did not fit into a group: they are the next ones.
+    /// Returns asks that did not fit into a group to the front of the queue.
     pub fn put_back(&self, asks: impl DoubleEndedIterator<Item = A>) {
         let mut waiting = self.waiting();
         asks.rev().for_each(|ask| waiting.asks.push_front(ask));
     }
 
-    /// Nobody can ask any more.
+    /// Closes the inbox to new asks.
     pub fn close(&self) {
         self.waiting().closed = true;
         self.changed.notify_all();
     }
 
-    /// Nobody takes from it any more: later asks are refused, and waiting ones are dropped, which their callers notice.
+    /// Records that the writer no longer reads the inbox. Later asks are refused. Waiting asks are dropped, which their callers notice.
     pub fn abandon(&self) {
         let mut waiting = self.waiting();
         waiting.abandoned = true;
@@ -128,12 +128,12 @@ impl<A, J> Inbox<A, J> {
         self.changed.notify_all();
     }
 
-    /// A group was handed to be synced.
+    /// Records that a group was queued for syncing.
     pub fn group_begun(&self) {
         self.waiting().groups += 1;
     }
 
-    /// Groups were synced, and so many asks answered.
+    /// Records how many groups were synced and how many asks were answered.
     pub fn groups_done(&self, groups: usize, answered: usize) {
         let mut waiting = self.waiting();
         waiting.groups -= groups;
@@ -142,12 +142,12 @@ impl<A, J> Inbox<A, J> {
         self.changed.notify_all();
     }
 
-    /// Groups that are handed to be synced.
+    /// Number of groups queued for syncing.
     pub fn groups_under_way(&self) -> usize {
         self.waiting().groups
     }
 
-    /// Waits for the next work. `idle`: work that has no caller waits, so this may return with no asks.
+    /// Waits for the next work.
     pub fn next(&self) -> Next<A, J> {
         let mut waiting = self.waiting();
         let mut patient_until: Option<Instant> = None;

@@ -6,9 +6,9 @@
 //!                          +------------- that group is done ------------+
 //! ```
 //!
-//! The order of a group never changes: written, synced, marked, answered. One sync may cover two groups, and the next group may be worked
-//! out and written while a sync is under way: it waits for a sync that began after its write. On the first error both threads stop for good
-//! and report to [`OnFault`], which ends the process.
+//! Each group is written, synced, recorded in the marker, and answered, always in that order. One sync may cover two groups. The next group may be
+//! executed and written during a sync; it then waits for a sync that began after its write. On the first error both threads stop permanently and
+//! report to [`OnFault`], which ends the process.
 //!
 //! Must not know: gRPC, the meaning of commands.
 
@@ -42,32 +42,32 @@ use crate::tail::FeedTail;
 /// Bytes of writes in one group, about.
 const GROUP_BYTES: usize = 4 * 1024 * 1024;
 
-/// Reads a clock. The writer's only one, so that tests can set it.
+/// The writer's only clock, so that tests can set the time.
 pub type Clock = Box<dyn Fn() -> LogTime + Send>;
 
 /// Handler of faults. In production it logs, and ends the process.
 pub type OnFault = Arc<dyn Fn(&StoreError) + Send + Sync>;
 
-/// Something to read from the store.
+/// A read of the store.
 enum Job {
     Get(Vec<u8>, oneshot::Sender<Option<Vec<u8>>>),
     ReadFeed { epoch: u64, after: u64, upto: u64, max_bytes: usize, answer: oneshot::Sender<Vec<FeedEntry>> },
     EndTap(oneshot::Sender<(u64, Head)>),
 }
 
-/// The writer is gone: a fault stopped it, or the process is going down.
+/// The writer is gone: a fault stopped it, or the process is shutting down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the store's thread is gone")]
 pub struct StoreGone;
 
-/// Where a node is in its life.
+/// A node's lifecycle state.
 pub(crate) struct Life {
     pub(crate) engine: Box<Engine>,
     /// Why it is recovering, while it is.
     pub(crate) recovering: Option<RecoveryReason>,
 }
 
-/// Asks a node's writer. When the last handle is dropped, its threads end.
+/// A handle to a node's writer. The writer's threads end when the last handle is dropped.
 #[derive(Clone, Debug)]
 pub struct WriterHandle {
     inbox: Arc<Inbox<Question, Job>>,
@@ -106,7 +106,7 @@ pub struct Parts {
     pub store: Arc<dyn Store>,
     /// Its marker.
     pub marker: MarkerFile,
-    /// Room on its disk.
+    /// Free space on the node's disk.
     pub gauge: Gauge,
     /// Clock.
     pub clock: Clock,
@@ -121,7 +121,7 @@ pub struct Parts {
 /// Starts a node's threads.
 ///
 /// # Panics
-/// When the system has no thread left, which is a start-up fault.
+/// If the system can't create a thread, which is a start-up fault.
 #[must_use]
 pub fn spawn(parts: Parts) -> (WriterHandle, Arc<FeedTail>, JoinHandle<()>) {
     let Parts { name, opened, store, marker, gauge, clock, peers, keep_ms, on_fault } = parts;
@@ -182,7 +182,7 @@ pub fn spawn(parts: Parts) -> (WriterHandle, Arc<FeedTail>, JoinHandle<()>) {
 }
 
 impl WriterHandle {
-    /// Hands a question over. It is answered through itself: refused at once when too many wait, or the writer is gone.
+    /// Queues a request, which is answered through its own reply channel. The request is refused at once if the queue is full or the writer is gone.
     pub(crate) fn ask(&self, question: Question) {
         if let Err((question, gone)) = self.inbox.ask(question) {
             question.refuse(if gone { going_down() } else { overloaded() });
@@ -203,7 +203,7 @@ impl WriterHandle {
         self.read(|answer| Job::Get(key, answer)).await
     }
 
-    /// Reads entries of the own feed after `after`, up to `upto`: about `max_bytes`, one at least.
+    /// Reads entries of the node's feed after `after`, up to `upto`: about `max_bytes`, and at least one entry.
     ///
     /// # Errors
     /// [`StoreGone`].
@@ -225,7 +225,7 @@ impl WriterHandle {
         self.tap.begin()
     }
 
-    /// Ends the notes for a backup, between two groups; returns the end of the feed there. Blocks: not on an executor.
+    /// Closes the backup's tap between two groups, and returns the head of the feed at that point. Blocks, so don't call it on an executor.
     ///
     /// # Errors
     /// [`StoreGone`].
@@ -305,7 +305,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Works asks out into a group, writes it, and hands it over to be synced.
+    /// Executes asks into a group, writes the group, and queues it for syncing.
     fn group(&mut self, asks: Vec<Question>) -> Result<(), StoreError> {
         if self.room.is_low() {
             self.room.look()?;

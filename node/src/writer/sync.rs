@@ -1,4 +1,4 @@
-//! The sync thread: makes written groups durable, moves the marker, and only then lets answers and entries out.
+//! The sync thread: makes written groups durable, advances the marker, and only then releases answers and feed entries.
 //!
 //! Must not know: what is in a group.
 
@@ -16,7 +16,7 @@ use crate::tail::FeedTail;
 
 /// A group that is written and not synced.
 pub(super) struct Written {
-    /// Where the feed ends with it, and what it added; `None`: it wrote nothing, and its answers wait for groups before it.
+    /// The feed's head after the group, and the group's entries; `None`: the group wrote nothing, and its answers wait for earlier groups.
     pub(super) group: Option<(Mark, Vec<FeedEntry>)>,
     /// Answers that leave once it is durable.
     pub(super) waiting: Vec<Release>,
@@ -64,7 +64,7 @@ impl Syncer {
     }
 }
 
-/// Room on the disk, as the threads find it and others read it.
+/// Free disk space, measured by the writer's threads and read by others.
 pub(super) struct Room {
     gauge: Gauge,
     low: Arc<AtomicBool>,

@@ -355,7 +355,7 @@ fn a_nearly_full_disk_is_read_only_until_there_is_room_again() {
     });
 }
 
-/// Megabytes of this process: now, and the most so far.
+/// Memory of this process in megabytes: current and peak.
 fn megabytes() -> [u64; 2] {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     ["VmRSS:", "VmHWM:"].map(|name| {

@@ -1,4 +1,4 @@
-//! The API: every field that can be wrong is named, answers are of the request's kind, pages and status are right.
+//! The API: refusals name each invalid field, answers match their request's kind, and paging and status are correct.
 
 use crate::common;
 use crate::host;

@@ -19,10 +19,10 @@ use stockmesh_node::writer::{self, Parts, WriterHandle};
 use stockmesh_node_core::{GrantPolicy, Key};
 use stockmesh_types::{LogTime, NodeId, Principal, Reason};
 
-/// Receipts that make a store of several frames of a backup.
+/// Enough receipts for a backup of several frames.
 const RECEIPTS: u64 = 1_500;
 
-/// A node that works, on a disk.
+/// A running node with a store on disk.
 struct Working {
     node: NodeHandle,
     writer: WriterHandle,
@@ -66,7 +66,7 @@ impl Working {
         FileHead { group: 1, node: "dc-1".to_owned(), format: FORMAT, begun_time_ms: NOON }
     }
 
-    /// Takes a backup beside what else is going on.
+    /// Takes a backup while other work goes on.
     async fn back_up(&self, file: &Path, mut between: impl FnMut() + Send + 'static) -> Taken {
         let (store, writer, tail) = (self.store.clone(), self.writer.clone(), self.node.tail().clone());
         let (head, file) = (self.head(), file.to_owned());
@@ -95,7 +95,7 @@ fn on_hand(store: &SledStore) -> i64 {
     engine.state().cell(&key("A")).unwrap().on_hand
 }
 
-/// A data folder whose node has received [`RECEIPTS`] units, and a backup of it that was taken while it received as many again.
+/// A data folder whose node has received [`RECEIPTS`] units, and a backup taken while the node received as many again.
 fn with_backup() -> (tempfile::TempDir, PathBuf, Taken) {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("dc-1.backup");
@@ -215,7 +215,7 @@ fn one_backup_at_a_time_and_one_that_nobody_receives_ends() {
     });
 }
 
-/// Writes and removes much, so that there is something to gain.
+/// Writes and removes much data, so that compaction has space to reclaim.
 fn with_garbage(data: &Path) -> Contents {
     run(async {
         let node = working(data);

@@ -1,4 +1,4 @@
-//! Damage of a store's files on a real disk: a full disk, files that are cut short or flipped, a snapshot that was left unfinished.
+//! Damage to a store's files on a real disk: a full disk, truncated files, flipped bits, an unfinished snapshot.
 //!
 //! For any damage, a store opens with exactly the acknowledged work, or is refused or RECOVERING with a stated reason. It never opens with
 //! different stock, or with less than was acknowledged.
@@ -25,7 +25,7 @@ use stockmesh_types::{LogTime, Principal, Reason};
 
 /// Groups of work in the store that is damaged.
 const ROUNDS: u64 = 24;
-/// Cases for each file: so many cuts, and so many flips.
+/// Number of truncations, and of flips, tried on each file.
 const CASES: usize = 100;
 
 fn copy_dir(from: &Path, to: &Path) {
@@ -53,7 +53,7 @@ fn files_below(dir: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// Work, one group after the other, each written, synced and acknowledged.
+/// Runs groups of work in sequence. Each group is written, synced and acknowledged.
 fn history(store: &SledStore, marker: &mut MarkerFile, coordinator: &mut Coordinator) -> Engine {
     let mut engine = ready(store, None);
     for round in 0..ROUNDS {
@@ -82,13 +82,13 @@ fn history(store: &SledStore, marker: &mut MarkerFile, coordinator: &mut Coordin
 /// Result of opening a store.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Outcome {
-    /// With everything that was acknowledged.
+    /// The store has all acknowledged work.
     Whole,
-    /// It knows that it is behind.
+    /// The store knows that it is behind.
     Recovering,
     /// In words.
     Refused,
-    /// It opened with other content than was acknowledged.
+    /// The store opened with content that differs from the acknowledged work.
     Wrong(String),
 }
 
@@ -171,7 +171,7 @@ fn a_damaged_file_is_noticed_or_does_no_harm() {
     assert!(outcomes.keys().len() >= 2, "damage did something: {outcomes:?}");
 }
 
-/// A small disk; `None`, with the reason printed, where one can't be had.
+/// A small disk; `None`, with the reason printed, if it can't be created.
 struct SmallDisk(PathBuf, #[allow(dead_code, reason = "removed when it is dropped")] tempfile::TempDir);
 
 impl SmallDisk {
@@ -194,7 +194,7 @@ impl SmallDisk {
         }
     }
 
-    /// Leaves so many bytes of room.
+    /// Fills the disk until `leave` bytes are free.
     fn fill(&self, leave: u64) -> PathBuf {
         let filler = self.0.join("filler");
         let room = space::disk(self.0.clone())().unwrap();

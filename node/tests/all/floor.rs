@@ -32,7 +32,7 @@ fn person(name: &str, since_ms: i64) -> Person {
     Person { credentials, node: NodeId::new("dc-1").unwrap(), since_ms, texts: Texts::of("en"), badge: String::new() }
 }
 
-/// The pages, with what signs tickets for them.
+/// The pages, and the signer of their tickets.
 struct Pages {
     floor: Arc<Floor>,
     router: Router,
@@ -44,7 +44,7 @@ impl Pages {
         Self::with(api, tempfile::tempdir().unwrap(), "")
     }
 
-    /// With a counter: one of A costs 10.00, and 7.5 % are added.
+    /// Pages with a counter, where a unit of A costs 10.00 plus 7.5 % tax.
     fn with_counter(api: NodeApi) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let prices = dir.path().join("prices.csv");
@@ -59,7 +59,7 @@ impl Pages {
         Self { router: router(&floor), floor, _dir: dir }
     }
 
-    /// Sends a form; the answer is its status and its text. `sender`: who is signed in.
+    /// Sends a form, and returns the response's status and text. `sender`: the signed-in person.
     async fn send(&mut self, sender: Option<&Person>, form: &str) -> (StatusCode, String) {
         let session = sender.map(|sender| self.floor.tickets.issue(Purpose::Pages, sender)).unwrap_or_default();
         let request = Request::post("/do").header("cookie", format!("floor_session={session}"));
@@ -70,7 +70,7 @@ impl Pages {
         (status, String::from_utf8(text.to_vec()).unwrap())
     }
 
-    /// Meaning of a code, as a handheld asks for it.
+    /// Resolves a code as a handheld does.
     async fn code(&mut self, person: &Person, code: &str) -> serde_json::Value {
         let cookie = format!("floor_session={}", self.floor.tickets.issue(Purpose::Pages, person));
         let request = Request::get(format!("/code.json?code={code}")).header("cookie", cookie);
@@ -90,12 +90,12 @@ impl Pages {
     }
 }
 
-/// Runs a test at the present time: tickets are judged by the real clock.
+/// Runs a test at the current time, because tickets are checked against the real clock.
 fn run(test: impl AsyncFnOnce(Pages, NodeHandle)) {
     run_on(Pages::new, test);
 }
 
-/// The same on pages that `open` sets up.
+/// As `run`, on pages that `open` sets up.
 fn run_on(open: impl FnOnce(NodeApi) -> Pages, test: impl AsyncFnOnce(Pages, NodeHandle)) {
     let clock = Arc::new(AtomicI64::new(NOON));
     crate::host::run_by(Arc::clone(&clock), async |api, node| {

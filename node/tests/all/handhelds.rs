@@ -23,7 +23,7 @@ fn refused(handheld: &str, number: u64) -> RefusedStep {
     }
 }
 
-/// Writes what was worked out.
+/// Writes the open group.
 fn written(engine: &mut Engine, disk: &LossyStore) -> Option<Mark> {
     let group = group(engine)?;
     disk.write(&group.batch).unwrap();

@@ -1,10 +1,10 @@
-//! Stores of earlier formats: a fixture that the build of format 1 wrote is opened by this one, with exactly its
-//! contents, even when the migration is interrupted at any point. A store of a later format is refused.
+//! Stores of earlier formats. This build opens a format 1 fixture with exactly its contents, even when the migration is interrupted at any point. A
+//! store of a later format is refused.
 //!
-//! The fixture (`fixtures/format-1`) is the data folder of a node as the last build of format 1 left it: two items; receipts of 40 A and
-//! 10 B; twelve allocations of 3 A, six shipped, one shipped in part, one cancelled, one declined by a unit; two rights taken back, one unit
-//! sold at the counter, two units of B lost. A program of that build's engine, store and marker wrote it, each group synced; files are
-//! compressed.
+//! The fixture (`fixtures/format-1`) is a node's data folder as the last build of format 1 left it. It has two items, receipts of 40 A and 10 B, and
+//! twelve allocations of 3 A: six shipped, one shipped in part, one cancelled, one declined by a unit. Two rights were taken back, one unit was sold
+//! at the counter, and two units of B were lost. A program using that build's engine, store and marker wrote the fixture, and synced each group. The
+//! files are compressed.
 
 use crate::common;
 

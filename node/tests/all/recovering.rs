@@ -17,7 +17,7 @@ use stockmesh_proto::feed::v1::AllocationOpened;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_types::{ChainHash, Epoch, Incarnation, LogTime, OrderId, Reason, RequestId};
 
-/// Writes what was worked out, durably.
+/// Writes the open group durably.
 fn commit(engine: &mut Engine, store: &LossyStore) -> Mark {
     let group = group(engine).unwrap();
     store.write(&group.batch).unwrap();
@@ -201,7 +201,7 @@ fn work_that_was_held_is_held_after_a_recovery() {
     assert_eq!((holds(1).as_str(), holds(2).as_str()), ("address", ""), "order 2 has nothing left to wait");
 }
 
-/// Neither the receipts of what has left are known nor those of what was sold: a manifest and a count are right all the same.
+/// The store knows no receipts for the shipped or the sold units. A manifest and a count are accepted as correct all the same.
 #[test]
 fn what_left_was_there_whatever_the_records_say() {
     let (_, mut engine, _) = worked();

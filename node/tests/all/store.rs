@@ -280,7 +280,7 @@ fn what_a_restored_group_carries_over_takes_effect_unless_it_did_before() {
     assert_eq!((over.reason, engine.state().meta().incarnation), (Reason::StaleIncarnation, Incarnation(3)));
 }
 
-/// Writes some groups of receipts, sales and work, with what consumers acknowledged.
+/// Writes some groups of receipts, sales and work, with the consumers' acknowledgements.
 fn days_of_work(engine: &mut Engine, store: &LossyStore, groups: u64, acknowledged: u64, now: LogTime) -> Mark {
     let mut mark = None;
     for group_number in 0..groups {
@@ -370,7 +370,7 @@ impl Archive for Counting<'_> {
     }
 }
 
-/// All movements page by page: the documents, and how many entries were read for them.
+/// Pages through all movements. Returns their documents, and how many entries were read.
 fn paged(engine: &Engine, item: Option<&str>) -> (Vec<String>, usize) {
     let archive = Counting(engine.archive(), Counter::new(0));
     let (state, now, head) = (engine.state(), LogTime(NOON), engine.head());

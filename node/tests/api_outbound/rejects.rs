@@ -1,4 +1,4 @@
-//! Each request in which one field is wrong: the refusal names the field and the reason, and nothing changes.
+//! Requests with one invalid field: the refusal names the field and the reason, and nothing changes.
 
 // Some requests have no more fields than a row gives.
 #![allow(clippy::needless_update)]
@@ -29,14 +29,14 @@ use crate::{node, sale_lines};
 const NEVER: i64 = i64::MAX;
 const TOO_MANY: i64 = i64::MAX;
 
-/// A request of which one field was spoilt.
+/// A request with one field spoilt.
 fn spoilt<T: Clone>(good: &T, spoil: fn(&mut T)) -> Request<T> {
     let mut request = good.clone();
     spoil(&mut request);
     Request::new(request)
 }
 
-/// A request with the fields given, of this node.
+/// A request to this node with the given fields.
 macro_rules! good {
     ($request:ident { $($field:ident: $value:expr),* $(,)? }) => {
         $request { node: node(), request_id: id(700), $($field: $value,)* ..Default::default() }

@@ -25,7 +25,7 @@ pub(crate) fn run(test: impl AsyncFnOnce(NodeApi)) {
     run_by(Arc::new(AtomicI64::new(NOON)), async |api, _| test(api).await);
 }
 
-/// The same by a clock that the test sets, with the node itself.
+/// Runs a test with a clock that the test sets, and also passes the node's handle.
 pub(crate) fn run_by(clock: Arc<AtomicI64>, test: impl AsyncFnOnce(NodeApi, NodeHandle)) {
     actix_rt::System::new().block_on(async {
         let disk = LossyStore::default();

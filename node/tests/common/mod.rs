@@ -233,7 +233,7 @@ pub fn adjust(item: &str, delta: i64) -> Command {
     })
 }
 
-/// Unpacks a data folder that an earlier build wrote, from `fixtures`: files that end in `.gz` are compressed there.
+/// Unpacks from `fixtures` a data folder that an earlier build wrote. Decompresses files that end in `.gz`.
 pub fn fixture(name: &str, to: &std::path::Path) {
     fn unpack(from: &std::path::Path, to: &std::path::Path) {
         std::fs::create_dir_all(to).unwrap();
@@ -255,7 +255,7 @@ pub fn fixture(name: &str, to: &std::path::Path) {
 /// Keys and values.
 pub type Contents = BTreeMap<Vec<u8>, Vec<u8>>;
 
-/// All that is in a store.
+/// The whole content of a store.
 pub fn contents(store: &impl Store) -> Result<Contents, StoreError> {
     let mut found = BTreeMap::new();
     store.scan(&[], &[u8::MAX], &mut |key, value| {
@@ -265,7 +265,7 @@ pub fn contents(store: &impl Store) -> Result<Contents, StoreError> {
     Ok(found)
 }
 
-/// Numbers from a seed.
+/// Pseudo-random numbers from a seed.
 #[derive(Clone)]
 pub struct Numbers(pub u64);
 

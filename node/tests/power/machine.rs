@@ -1,7 +1,7 @@
 //! Simulates power cuts: tracks the syncs below a folder, and produces the folder as the disk might hold it after a cut.
 //!
-//! A file's bytes and a folder's names are durable as of the node's last sync. So are sled's snapshots, which sled syncs before naming
-//! them. Of everything later, any part may have reached the disk: each block of a file, and all names of a folder or none.
+//! A file's bytes and a folder's names are durable as of the node's last sync. So are sled's snapshots, which sled syncs before naming them. Any part
+//! of the later writes may have reached the disk. Each block of a file survives independently; a folder's names survive all together or not at all.
 //!
 //! Must not know: what is in a file.
 
@@ -14,19 +14,19 @@ use stockmesh_node::store::durable;
 
 use crate::common::Numbers;
 
-/// Bytes that reach a disk as a whole.
+/// Size of an atomic disk write.
 const BLOCK: usize = 4096;
 
 static MACHINES: Mutex<Vec<Machine>> = Mutex::new(Vec::new());
 
-/// A file or folder, whatever its name: numbers are given again, with another time of birth.
+/// Identity of a file or folder, whatever its name. Inode numbers are reused, so the id includes the creation time.
 type Id = (u64, SystemTime);
 
 struct Machine {
     root: PathBuf,
     files: BTreeMap<Id, Vec<u8>>,
     folders: BTreeMap<Id, BTreeMap<String, Id>>,
-    /// After so many more syncs the disk is taken into this folder.
+    /// After this many more syncs, the disk's image is written to this folder.
     trap: Option<(usize, PathBuf, Numbers)>,
 }
 
@@ -34,7 +34,7 @@ fn machines() -> MutexGuard<'static, Vec<Machine>> {
     MACHINES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Watches what is synced below `root`; what is there already counts as synced.
+/// Tracks syncs below `root`. Existing files count as synced.
 pub(crate) fn watch(root: &Path) {
     durable::listen(heard);
     let mut machine = Machine { root: root.to_owned(), files: BTreeMap::new(), folders: BTreeMap::new(), trap: None };
@@ -49,13 +49,13 @@ pub(crate) fn forget(root: &Path) {
     machines().retain(|known| known.root != root);
 }
 
-/// Cuts the power now: the folder as the disk has it afterwards is made at `to`.
+/// Cuts the power now, and writes the surviving state of the folder to `to`.
 pub(crate) fn cut(root: &Path, to: &Path, numbers: &mut Numbers) {
     let machines = machines();
     machines.iter().find(|machine| machine.root == root).unwrap().take(to, numbers);
 }
 
-/// Cuts the power after `syncs` more syncs below the folder; nothing is at `to` if it does not come to that.
+/// Cuts the power after `syncs` more syncs below the folder. If fewer syncs happen, nothing is written to `to`.
 pub(crate) fn cut_later(root: &Path, to: &Path, syncs: usize, numbers: &Numbers) {
     let mut machines = machines();
     let machine = machines.iter_mut().find(|machine| machine.root == root).unwrap();
@@ -81,7 +81,7 @@ fn id(path: &Path) -> Option<Id> {
     Some((found.ino(), found.created().unwrap_or(SystemTime::UNIX_EPOCH)))
 }
 
-/// Names in a folder. One that goes while they are read is not there.
+/// Names in a folder. A name that disappears during the listing is left out.
 fn names(dir: &Path) -> BTreeMap<String, Id> {
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
     entries.filter_map(|entry| Some((entry.file_name().into_string().unwrap(), id(&entry.path())?))).collect()
@@ -146,11 +146,11 @@ impl Machine {
     }
 }
 
-/// How much of what was not synced reached the disk.
+/// How much unsynced data reached the disk.
 enum Lasts {
     Nothing,
     Everything,
-    /// So many of a hundred blocks.
+    /// This percentage of the blocks.
     Some(u64),
     /// The earlier part of each file.
     First,

@@ -50,7 +50,7 @@ fn announced(order: u64, revision: u64) -> Fact {
     })
 }
 
-/// A node at work, as its writer does it: groups are written, synced, marked, acknowledged.
+/// A node that is driven as its writer would drive it: groups are written, synced, marked, acknowledged.
 struct Node {
     dir: PathBuf,
     store: SledStore,
@@ -62,7 +62,7 @@ struct Node {
 }
 
 impl Node {
-    /// Starts in a folder: what was acknowledged is there, and perhaps some of the groups that were waiting.
+    /// Starts in a folder that must hold all acknowledged work, and may hold some of the waiting groups.
     fn start(dir: &Path, acknowledged: Contents, waiting: &[(Batch, Mark)]) -> Self {
         let (marker, mark) = MarkerFile::open(&dir.join("dc-1.marker")).unwrap();
         let store = SledStore::open(&dir.join("dc-1")).unwrap();
@@ -162,7 +162,7 @@ fn nothing_acknowledged_is_lost_when_the_power_is_cut() {
     println!("seed {seed}: {cuts} power cuts in {groups} groups, nothing acknowledged was lost");
 }
 
-/// The engine writes over what was replaced. Much is written between two syncs here, so that it comes to that.
+/// The engine overwrites replaced data. This test writes enough between two syncs to trigger that.
 #[test]
 fn what_was_synced_stays_until_its_replacement_is_synced() {
     let dir = tempfile::tempdir().unwrap();
@@ -195,7 +195,7 @@ fn what_was_synced_stays_until_its_replacement_is_synced() {
     }
 }
 
-/// With the longest values, and neighbours that are merged because most of them go.
+/// Uses the longest values, and removes most of them so that neighbouring pages merge.
 #[test]
 fn no_page_becomes_a_file_that_is_never_synced() {
     let dir = tempfile::tempdir().unwrap();

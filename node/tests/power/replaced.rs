@@ -1,5 +1,4 @@
-//! Stores that are written anew, with the power cut after every sync on the way: whatever reached the disk, the next
-//! start has a whole store, and finishes the replacement.
+//! Rewrites stores, with a power cut after each sync. Whatever reached the disk, the next start finds a complete store and finishes the replacement.
 //!
 //! The fixture (`fixtures/format-2`) is the data folder of a node as build a2b3cba left it: 20 purchase orders of 250 lines, each amended
 //! once, with receipts and shipments between them. Its segments are small, and some of its pages are files of their own.
@@ -21,7 +20,7 @@ fn folder(data: &Path) -> Folder {
     Folder::new(data, &identity().node)
 }
 
-/// Steps of a node with its folder before it opens the store.
+/// Runs the steps that a node performs on its folder before it opens the store.
 fn start(data: &Path) -> Contents {
     let folder = folder(data);
     folder.settle().unwrap();
@@ -103,7 +102,7 @@ fn a_store_goes_back_to_build_a2b3cba() {
     assert!(cut_at_every_sync(moved, back) > 10);
 }
 
-/// sled does not sync its settings, and writes them anew: with the wrong ones it would destroy the store.
+/// sled does not sync its settings, and rewrites lost settings. With the wrong settings it would destroy the store.
 #[test]
 fn a_store_that_lost_its_settings_is_read_with_those_that_it_had() {
     let dir = tempfile::tempdir().unwrap();

@@ -25,7 +25,7 @@ fn write(keys: &mut BTreeMap<Vec<u8>, Vec<u8>>, batch: &Batch) {
 }
 
 impl LossyStore {
-    /// The machine loses power: of the groups that were not synced, the first `kept` are there.
+    /// Cuts the power. The first `kept` unsynced groups survive.
     pub fn crash(&self, kept: usize) {
         let mut disk = self.0.lock().unwrap();
         let unsynced = std::mem::take(&mut disk.unsynced);

@@ -1,10 +1,10 @@
-//! Random histories of a node's engine on a disk that loses unsynced writes, with a coordinator behind a network that loses, repeats and
-//! reorders below the feeds.
+//! Random histories of a node's engine on a disk that loses unsynced writes. The feeds to and from the coordinator run over a network that loses,
+//! duplicates and reorders messages.
 //!
-//! A crash may come between any two durable writes of a group: worked out, written, synced, marked, shown. Another group may be written
-//! behind it. Synced groups are there afterwards, and any prefix of the written ones. After every step and restart the test checks that the
-//! store opens, that answered and shown changes are there, that repeated requests get the same answers, that the node has the stock of an
-//! independent notebook, and I2 to I7. At the end, when everything is delivered, both sides agree and the feed folds into the state.
+//! A crash may come between any two stages of a group: executed, written, synced, marked, published. Another group may be written after it. Synced
+//! groups survive, and so does any prefix of the written groups. After every step and restart, the test checks that the store opens, that answered
+//! and published changes are there, and that repeated requests get the same answers. It also checks invariants I2 to I7, and compares the node's
+//! stock with an independent model, the notebook. At the end, when everything is delivered, both sides agree and the feed folds into the state.
 //! Results of all commands are printed (`--nocapture`).
 //!
 //! `PROPTEST_CASES=100000 cargo test --release -p stockmesh-node --test random_histories` is the long run.
@@ -27,9 +27,9 @@ use world::World;
 /// A step of a history.
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
-    /// Somebody asks for the first of these that is about something.
+    /// Sends the first of these kinds of request that has something to act on.
     Ask([Kind; 3], Dice),
-    /// The coordinator says something of its own accord.
+    /// The coordinator sends an unprompted fact.
     Say(Say, [u16; 3]),
     /// Sends an earlier request again.
     Repeat(usize),
@@ -41,17 +41,17 @@ pub(crate) enum Step {
     Sync,
     /// Synced groups are marked, then answered and shown.
     MarkAndAnswer,
-    /// The marker is written, and torn or not, the process dies before it answers.
+    /// The marker is written, possibly torn, and the process dies before it answers.
     MarkAndDie,
-    /// The machine stops. That many of the groups that are written and not synced are there afterwards.
+    /// The machine stops. This many of the written but unsynced groups survive.
     Crash(usize),
-    /// A message goes out: to the coordinator, or to the node, that many entries from where the reader is thought to be.
+    /// Sends a message to the coordinator or to the node, with this many entries from the reader's assumed position.
     Send(bool, usize),
-    /// A message arrives, the nth of those under way, and stays under way too if it is repeated.
+    /// Delivers the nth message in flight. A duplicated message also stays in flight.
     Deliver(bool, usize, bool),
     /// A message is lost.
     Lose(bool, usize),
-    /// Nothing stops anything for a while: all is written and answered, and both sides hear each other.
+    /// A period without faults: everything is written and answered, and both sides hear each other.
     Calm,
 }
 

@@ -1,4 +1,4 @@
-//! The coordinator's end of the feeds, and messages under way: they may be lost, repeated and overtaken.
+//! The coordinator's end of the feeds, and the messages in flight, which may be lost, duplicated and reordered.
 
 use stockmesh_proto::entry::{ChainError, Head};
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -8,7 +8,7 @@ use stockmesh_types::FeedId;
 use crate::common::NOON;
 use crate::histories::coordinator::Coordinator;
 
-/// The coordinator with its feed to the node, and how far it has the node's.
+/// The coordinator: its feed to the node, and its cursor in the node's feed.
 pub struct Peer {
     pub coordinator: Coordinator,
     pub heard: Head,
@@ -72,11 +72,11 @@ impl Peer {
     }
 }
 
-/// Messages under way in one direction.
+/// Messages in flight in one direction.
 #[derive(Default)]
 pub struct Wire(Vec<Vec<FeedEntry>>);
 
-/// Messages that may be under way.
+/// Most messages in flight.
 const ROOM: usize = 12;
 
 impl Wire {

@@ -1,4 +1,4 @@
-//! The node on its disk, the people who ask it, and their notes.
+//! The node on its disk, its callers, and the notebook that models its stock.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -32,12 +32,12 @@ struct Asked {
     answer: Option<Answer>,
 }
 
-/// A group between being worked out and being answered.
+/// A group that is executed but not yet answered.
 struct UnderWay {
     group: Group,
     /// Requests that it answers.
     answers: Vec<(usize, Answer)>,
-    /// The notebook with it.
+    /// The notebook, including this group.
     book: Notebook,
     synced: bool,
 }
@@ -126,7 +126,7 @@ impl<'a> World<'a> {
         (&overlay as &dyn Archive).allocation(allocation(n))
     }
 
-    /// Draws a command and asks; the node's yes or no must be the notebook's, whether or not the answer leaves in the end.
+    /// Draws a command and sends it. The node must accept or refuse it as the notebook does, even if the answer is never sent.
     fn ask(&mut self, kinds: [Kind; 3], dice: Dice) {
         self.book.now = self.now;
         let Some(command) = draw_one_of(kinds, dice, &self.book, &mut self.numbers) else { return };
@@ -175,12 +175,12 @@ impl<'a> World<'a> {
         self.peer.speak();
     }
 
-    /// A request of this time is remembered, by the time in its id.
+    /// Whether the node still remembers a request, judging by the time in its id.
     fn is_remembered(&self, stamp: &RequestStamp) -> bool {
         stamp.id.time_ms() >= self.now - 24 * HOUR
     }
 
-    /// A caller repeats a request: an answer that was given is given again, and nothing happens twice.
+    /// Repeats a request. An earlier answer must be given again, and nothing may happen twice.
     fn repeat(&mut self, n: usize) {
         if self.asked.is_empty() {
             return;
@@ -280,8 +280,8 @@ impl<'a> World<'a> {
         }
     }
 
-    /// Entries of the coordinator come; those that took effect are noted, and where the feed ended after each: people who count may have
-    /// looked between any two.
+    /// Delivers the coordinator's entries. Records each applied entry and the feed's head after it, because people who count may have looked between
+    /// any two entries.
     fn follow(&mut self, entries: &[FeedEntry]) {
         let now = LogTime(self.now);
         for entry in entries {
@@ -315,7 +315,7 @@ impl<'a> World<'a> {
         assert!(self.peer.heard.seq <= self.shown.len() as u64, "I7");
     }
 
-    /// Everything is written and answered, and each side hears what the other has said so far.
+    /// Writes and answers everything, and delivers each side's entries so far to the other side.
     fn exchange(&mut self) {
         self.write();
         self.sync();

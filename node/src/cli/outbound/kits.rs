@@ -1,4 +1,4 @@
-//! Verbs of kits. When a node keeps too few components, the coordinator is asked to return components that no order holds.
+//! Verbs for kits. When a node retains too few components, it asks the coordinator to return components that no order holds.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use super::*;
 
 /// How long the coordinator may take to give components back.
 const WAIT: Duration = Duration::from_secs(10);
-/// How often it is looked whether they are here.
+/// Polling interval while waiting for the components.
 const AGAIN: Duration = Duration::from_millis(250);
 
 impl KitVerb {
@@ -50,12 +50,12 @@ async fn ask(client: &Client, request: AssembleKitsRequest) -> Result<AssembleKi
     Ok(ask!(client.cluster, kit_service_client::KitServiceClient, assemble_kits, request)?)
 }
 
-/// Too few components are kept at the node.
+/// Whether the failure means that the node retains too few components.
 fn lacks_components(failure: &Failure) -> bool {
     matches!(failure, Failure::Status(status) if known_reason(status) == Some(Reason::InsufficientRetained))
 }
 
-/// Puts kits together, with components that no order holds if too few are kept here.
+/// Assembles kits. If the node retains too few components, recalls components that no order holds.
 async fn assemble(client: &Client, request: &AssembleKitsRequest) -> Result<AssembleKitsResponse, Failure> {
     let refused = match ask(client, request.clone()).await {
         Err(failure) if lacks_components(&failure) => failure,

@@ -1,4 +1,4 @@
-//! Verbs of pickups.
+//! Verbs for pickups.
 //!
 //! Must not know: how arguments are read, how a node is reached.
 
@@ -56,7 +56,7 @@ async fn waiting(client: &Client, overdue_only: bool, limit: usize) -> Result<Ve
     }
 }
 
-/// All that is left of what was set aside, as a handover without lines takes it.
+/// The remaining staged units of a pickup, which a handover without lines takes.
 async fn lines_of(client: &Client, pickup_id: &str) -> Result<Vec<AllocationLine>, Failure> {
     let waiting = waiting(client, false, usize::MAX).await?;
     let Some(pickup) = waiting.into_iter().find(|pickup| pickup.pickup_id == pickup_id) else {

@@ -1,4 +1,4 @@
-//! Verbs of refunds: asked of the coordinator, or paid at the site within its limit.
+//! Verbs for refunds. A refund is either requested from the coordinator, or paid at the site within the site's limit.
 
 use stockmesh_proto::convert::principal_text;
 use stockmesh_service::request::{Approval, Rejection};

@@ -1,4 +1,4 @@
-//! Goods that come back over the counter.
+//! Counter returns.
 
 use super::*;
 use crate::cli::return_args::CounterReturnArgs;

@@ -32,7 +32,7 @@ pub(crate) struct PlacedUnits {
 }
 
 impl PlacedUnits {
-    /// The units that are meant; none: any. One group of all of them.
+    /// The named units, as a single group. No group means any units.
     pub(crate) fn groups(&self) -> Vec<common::UnitGroup> {
         let Self { lot, expiry, bin, serials } = self;
         if lot.is_empty() && bin.is_empty() && serials.is_empty() {
@@ -48,7 +48,7 @@ impl PlacedUnits {
     }
 }
 
-/// How many, and which of them.
+/// The quantity and identity of units.
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct UnitArgs {
     /// The quantity counts packs of this name (case, pallet), not base units
@@ -59,7 +59,7 @@ pub(crate) struct UnitArgs {
 }
 
 impl UnitArgs {
-    /// Base units, and packs, as requests take them.
+    /// Converts a quantity to a request's base units and packs.
     pub(crate) fn quantity(&self, given: i64) -> (i64, Option<common::EnteredQuantity>) {
         match &self.pack {
             None => (given, None),
@@ -83,7 +83,7 @@ pub(crate) enum SiteVerb {
         target: Target,
         #[command(flatten)]
         once: Once,
-        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a code that was scanned
+        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a scanned code
         #[arg(value_parser = item)]
         item: Named,
         /// Units, or packs with --pack
@@ -103,7 +103,7 @@ pub(crate) enum SiteVerb {
         #[command(flatten)]
         units: UnitArgs,
     },
-    /// Take a receipt back: it was booked wrongly, or its goods go back to their supplier
+    /// Reverse a receipt that was booked wrongly, or whose goods go back to their supplier
     ///
     /// Examples: reverse r-17 85123A 216 --reason mistake    reverse r-17 --reason to-supplier --reference RMA-9
     Reverse(Box<ReverseArgs>),
@@ -115,12 +115,12 @@ pub(crate) enum SiteVerb {
         target: Target,
         #[command(flatten)]
         once: Once,
-        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a code that was scanned
+        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a scanned code
         #[arg(value_parser = item)]
         item: Named,
         /// Units, or packs with --pack
         quantity: i64,
-        /// Bin that they go to; left out: out of bins
+        /// Destination bin; left out: the units are in no bin afterwards
         #[arg(long, default_value = "")]
         to: String,
         /// Condition of the units
@@ -161,11 +161,11 @@ pub(crate) enum SiteVerb {
         #[arg(long, default_value_t = 1_000)]
         limit: usize,
     },
-    /// Say which units to take, first expired first out
+    /// Propose units to take, first expired first out
     Propose {
         #[command(flatten)]
         target: Target,
-        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a code that was scanned
+        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a scanned code
         #[arg(value_parser = item)]
         item: Named,
         /// Units
@@ -173,14 +173,14 @@ pub(crate) enum SiteVerb {
     },
     /// Ask the coordinator for units that no order holds, to use them here: at the counter, as substitutes, in kits
     ///
-    /// They are kept here as soon as it gave them back, in a moment; with the link cut, when it is up again.
-    /// Example: recall 85123A 5 --reference kits
+    /// The node retains the units as soon as the coordinator returns them: in a moment, or once a cut link is up again. Example: recall 85123A 5
+    /// --reference kits
     Recall {
         #[command(flatten)]
         target: Target,
         #[command(flatten)]
         once: Once,
-        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a code that was scanned
+        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a scanned code
         #[arg(value_parser = item)]
         item: Named,
         /// Units
@@ -198,7 +198,7 @@ pub(crate) enum SiteVerb {
         /// Code
         code: String,
     },
-    /// Take lots that are past their last day out of sellable stock; the node does it by itself as well
+    /// Take expired lots out of sellable stock; the node also does this automatically
     ExpireLots {
         #[command(flatten)]
         target: Target,
@@ -241,9 +241,9 @@ pub(crate) enum SiteVerb {
     },
     /// Book opening stock in from a table (CSV or .xlsx)
     ///
-    /// The first line names the columns: item, quantity and cost must be there (cost of the whole row, tax excluded); pack, condition
-    /// (sellable, quarantined, damaged), grade (new, refurbished), owner, life, lot, expiry, bin and serials (apart by blanks) may be.
-    /// Try it with --dry-run first: it lists every row that would be refused, and why.
+    /// The first line names the columns. Required: item, quantity and cost (of the whole row, tax excluded). Optional: pack, condition (sellable,
+    /// quarantined, damaged), grade (new, refurbished), owner, life, lot, expiry, bin and serials (separated by spaces). Try --dry-run first: it
+    /// lists every row that would be refused, and why.
     ImportStock {
         #[command(flatten)]
         target: Target,
@@ -252,8 +252,7 @@ pub(crate) enum SiteVerb {
         /// Currency of the costs
         #[arg(long, value_name = "CODE", value_parser = Currency::new)]
         currency: Currency,
-        /// Name of this import, 1 to 40 characters: a repeat books what is missing and nothing twice; another content under the same
-        /// name is refused
+        /// Name of this import, 1 to 40 characters. A repeat books only the missing rows; different content under the same name is refused
         #[arg(long)]
         name: String,
         /// Book nothing; list every bad row
@@ -278,11 +277,11 @@ pub(crate) enum BinStep {
         /// Open to customers
         #[arg(long)]
         accessible: bool,
-        /// Place in the walk through the site
+        /// Position in the walk order of the site
         #[arg(long, default_value_t = 0)]
         walk_order: u32,
     },
-    /// Take an empty bin away
+    /// Remove an empty bin
     Remove {
         #[command(flatten)]
         target: Target,
@@ -307,7 +306,7 @@ pub(crate) enum InboundStep {
     List {
         #[command(flatten)]
         target: Target,
-        /// Only this one, closed or not
+        /// Only this expected receipt, even if closed
         #[arg(long, default_value = "")]
         id: String,
     },
@@ -351,7 +350,7 @@ pub(crate) enum InboundStep {
         target: Target,
         #[command(flatten)]
         once: Once,
-        /// Exception that holds them
+        /// Exception that holds the units
         exception: String,
         /// Decision
         #[arg(long, value_enum)]
@@ -375,7 +374,7 @@ pub(crate) enum CountStep {
         target: Target,
         #[command(flatten)]
         once: Once,
-        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a code that was scanned (may be repeated)
+        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a scanned code (may be repeated)
         #[arg(long = "item", value_parser = item)]
         items: Vec<Named>,
         /// Bin (may be repeated)
@@ -384,7 +383,7 @@ pub(crate) enum CountStep {
         /// Zone
         #[arg(long, default_value = "")]
         zone: String,
-        /// All due items (`count due`), the longest due of the highest class first; in as many counts as it takes
+        /// All due items (`count due`), by highest class and then longest overdue, in as many counts as needed
         #[arg(long, conflicts_with_all = ["items", "bins", "zone"])]
         due: bool,
         /// With --due: only this class
@@ -408,22 +407,22 @@ pub(crate) enum CountStep {
     Record {
         #[command(flatten)]
         count: CountTarget,
-        /// Line; 0 with --item for something that nobody expected
+        /// Line; 0 with --item for an unexpected item
         line: u32,
         /// Units seen, or packs with --pack
         quantity: i64,
-        /// Item that nobody expected
+        /// Unexpected item
         #[arg(long, value_parser = item)]
         item: Option<Named>,
-        /// Entry of the node's feed that was known when the shelf was seen [default: as of now]
+        /// Latest known entry of the node's feed when the shelf was counted [default: as of now]
         #[arg(long, value_name = "SEQ", default_value_t = 0)]
         position: u64,
         #[command(flatten)]
         units: UnitArgs,
     },
-    /// Say that every line has a figure
+    /// Declare that every line is counted
     Finish(CountTarget),
-    /// Decide about a count in review, as another person than the counter
+    /// Decide about a count in review; the reviewer must not be the person who counted
     Review {
         #[command(flatten)]
         count: CountTarget,
@@ -513,10 +512,10 @@ pub(crate) enum ExceptionStep {
         /// Solution, kept with the exception
         #[arg(long)]
         resolution: String,
-        /// Serial number that it asks for (may be repeated)
+        /// Serial number that the exception asks for (may be repeated)
         #[arg(long = "serial", value_name = "NUMBER")]
         serials: Vec<String>,
-        /// Of units that were reported lost: as many as were found again. The others are booked as lost
+        /// How many of the units reported lost were found again. The others are booked as lost
         #[arg(long, value_name = "UNITS")]
         found: Option<i64>,
     },
@@ -528,7 +527,7 @@ pub(crate) enum FeedStep {
     Export {
         #[command(flatten)]
         target: Target,
-        /// Begin after this entry; 0: with the first that is kept
+        /// Begin after this entry; 0: with the oldest retained entry
         #[arg(long, default_value_t = 0)]
         after: u64,
         /// End with this entry; 0: with the last
@@ -568,9 +567,9 @@ values!(MoveArg => feed::MoveReason {
     Release,
     /// Repaired, cleaned or packed anew
     Rework,
-    /// Past its last day
+    /// Past its expiry date
     Expired,
-    /// Called back by maker or authority
+    /// Recalled by the maker or an authority
     ProductRecall,
     /// Destroyed or given away
     WriteOff,

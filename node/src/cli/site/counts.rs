@@ -1,4 +1,4 @@
-//! Verbs of counts.
+//! Verbs for counts.
 //!
 //! Must not know: how arguments are read.
 
@@ -33,7 +33,7 @@ async fn request_count(client: &Client, request: RequestCountRequest) -> Result<
     Ok(ask!(client.cluster, CountServiceClient, request_count, request)?.count)
 }
 
-/// Asks for counts of due items that are in no count yet: one, or several where one would have too many lines.
+/// Requests a count of the due items that are in no count yet. Requests several counts if one would have too many lines.
 async fn request_due(
     client: &Client,
     request: &RequestCountRequest,

@@ -1,4 +1,4 @@
-//! Facts as EPCIS 2.0 events in JSON-LD, by the table of business steps and dispositions.
+//! Exports facts as EPCIS 2.0 events in JSON-LD, with the business steps and dispositions in this table.
 //!
 //! | fact | event | business step | disposition |
 //! |---|---|---|---|
@@ -14,8 +14,8 @@
 //! | the same, of a receipt that is taken back | ObjectEvent | shipping (booked by mistake: cycle_counting) | returned (mismatch_quantity) |
 //! | KitsConverted | TransformationEvent | assembling, disassembling | in_progress |
 //!
-//! Other facts are no visibility events and are left out. Identities are URNs of this network, because a GTIN is not known for every
-//! item; a receiver maps them.
+//! Other facts are not visibility events and are left out. Identifiers are this network's own URNs, because not every item has a known GTIN. The
+//! receiver maps the URNs.
 //!
 //! Must not know: where entries come from.
 
@@ -39,7 +39,7 @@ struct Job {
     packed: i64,
 }
 
-/// A document in the making.
+/// A document being built.
 pub(super) struct Document {
     node: String,
     /// Facts of picking and packing name the allocation, not its goods.
@@ -48,7 +48,7 @@ pub(super) struct Document {
     events: Vec<Value>,
 }
 
-/// Details of an event beside its goods.
+/// The details of an event other than its goods.
 struct Step {
     action: &'static str,
     step: &'static str,
@@ -60,7 +60,7 @@ impl Document {
         Self { node: node.to_owned(), jobs: BTreeMap::new(), created_ms: 0, events: Vec::new() }
     }
 
-    /// Whether the entry is about an allocation that was taken on before the export's first entry.
+    /// Whether the entry is about an allocation that was accepted before the export's first entry.
     pub(super) fn lacks(&self, body: &EntryBody) -> bool {
         match &body.fact {
             Some(Fact::ItemPicked(fact)) => !self.jobs.contains_key(&name_of(&fact.allocation)),
@@ -69,12 +69,12 @@ impl Document {
         }
     }
 
-    /// Takes the goods of an allocation in.
+    /// Records the goods of an allocation.
     pub(super) fn learn(&mut self, allocation: &Option<common::AllocationId>, stock_key: &Option<common::StockKey>) {
         self.jobs.entry(name_of(allocation)).or_default().stock_key.clone_from(stock_key);
     }
 
-    /// Progress of work: the units that were picked or packed now, of a fact that counts all so far.
+    /// Converts a fact's cumulative total into the units newly picked or packed.
     fn progress(&mut self, allocation: &Option<common::AllocationId>, total: i64, picks: bool) -> Goods {
         let id = name_of(allocation);
         let job = self.jobs.entry(id.clone()).or_default();
@@ -268,7 +268,7 @@ fn transaction(kind: &str, id: &str) -> Value {
     })
 }
 
-/// Characters that a URN may hold stay, others are written in per cent.
+/// Percent-encodes the characters that a URN may not contain.
 fn escape(text: &str) -> String {
     let write = |byte: u8| match byte {
         b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' | b'+' => char::from(byte).to_string(),
@@ -303,7 +303,7 @@ mod tests {
         document["epcisBody"]["eventList"].as_array().unwrap().clone()
     }
 
-    /// The standard's words that the table uses (CBV 2.0).
+    /// The CBV 2.0 terms that the table uses.
     const STEPS: [&str; 12] = [
         "receiving",
         "stocking",

@@ -1,4 +1,4 @@
-//! Opening stock from a table: all bad rows are listed with their faults, before anything is booked.
+//! Imports opening stock from a table. All bad rows are listed with their errors before anything is booked.
 //!
 //! A dry run sends the same receipts to the node without booking them, and leaves out refused rows. An import books receipts of up to
 //! [`ROWS_AT_ONCE`] rows. A receipt's number consists of the import's name, a digest of the whole file, and a counter. A second run books
@@ -31,11 +31,11 @@ use crate::cli::client::Client;
 
 /// Rows of one receipt.
 const ROWS_AT_ONCE: usize = 50;
-/// Receipts under way: the node syncs once for all that wait.
+/// Receipts in flight. The node covers all waiting receipts with one sync.
 const RECEIPTS_AT_ONCE: usize = 16;
-/// Longest name: a receipt's number has room for it, the short content and the count.
+/// Longest import name. A receipt number must fit the name, the content digest and the counter.
 const MAX_NAME: usize = 40;
-/// Digits of the content in short.
+/// Digits of the content digest.
 const CONTENT_DIGITS: usize = 12;
 /// Bad rows that are listed.
 const MAX_LISTED: usize = 1_000;
@@ -116,7 +116,7 @@ fn read(file: &Path, currency: Currency, today: BusinessDate) -> Result<(Vec<Goo
     Ok((good, bad.collect()))
 }
 
-/// Digest of the rows: the same for the same content, however the file is written.
+/// Digest of the rows. It depends on their content only, not on the file's format.
 fn content_of(good: &[Good]) -> String {
     let mut hasher = Sha256::new();
     for (_, line) in good {
@@ -129,14 +129,14 @@ fn content_of(good: &[Good]) -> String {
 /// Receipts of an import that were booked before.
 #[derive(Debug, Default, PartialEq)]
 struct Before {
-    /// Of this content, by their count from 1.
+    /// Counters (from 1) of the receipts with this content.
     booked: BTreeSet<usize>,
-    /// One of another content.
+    /// A receipt with different content, if any.
     other: Option<String>,
 }
 
 impl Before {
-    /// Notes a receipt whose number begins with the import's name and a dash; `rest` is what follows.
+    /// Records a receipt whose number begins with the import's name and a dash. `rest` is the part after the dash.
     fn note(&mut self, content: &str, receipt_id: &str, rest: &str) {
         let (of, count) = rest.split_once('-').unwrap_or(("", rest));
         let is_content =
@@ -281,7 +281,7 @@ fn lines_of(part: &[Good]) -> Vec<feed::ReceiptLine> {
     part.iter().map(|(_, row)| row.clone()).collect()
 }
 
-/// Rows of a receipt that the node would refuse, and why: each is left out, and the others are asked about again.
+/// Finds the rows of a receipt that the node would refuse, with the reasons. Drops each refused row and checks the remaining rows again.
 async fn refused(
     client: &Client,
     part: &[Good],
@@ -308,12 +308,12 @@ async fn refused(
     Ok(bad)
 }
 
-/// The line that a path names: `lines[2].quantity`.
+/// The line index in a field path like `lines[2].quantity`.
 fn line_named(field: &str) -> Option<usize> {
     field.split_once("lines[")?.1.split_once(']')?.0.parse().ok()
 }
 
-/// A refusal of the row itself, not of the moment.
+/// Whether the refusal concerns the row itself, rather than a temporary condition.
 fn refuses_row(reason: Reason) -> bool {
     use stockmesh_types::RejectKind;
     !matches!(reason.kind(), RejectKind::Unavailable | RejectKind::ResourceExhausted | RejectKind::PermissionDenied)

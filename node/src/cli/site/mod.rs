@@ -265,7 +265,7 @@ impl InboundStep {
     }
 }
 
-/// The expected receipt of an id, or of the number of a purchase order, as the supplier's papers have it.
+/// Finds an expected receipt by its id, or by the purchase order number on the supplier's papers.
 async fn expected(client: &Client, node: &str, id: String) -> Result<(String, Vec<Inbound>), Failure> {
     for id in [id.clone(), format!("po/{id}")] {
         let request = ListInboundsRequest { node: node.to_owned(), inbound_id: id.clone(), ..Default::default() };

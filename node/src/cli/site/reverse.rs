@@ -1,6 +1,6 @@
 //! `reverse`: reverses a receipt.
 //!
-//! Must not know: which units may go; the node refuses with the figures.
+//! Must not know: which units may be reversed; the node's refusal gives the quantities.
 
 use clap::Args;
 use stockmesh_proto::feed::v1 as feed;
@@ -16,7 +16,7 @@ use crate::cli::client::Client;
 use crate::cli::items::{Named, item};
 use crate::cli::lines::wire;
 
-/// A receipt, and the goods of it that go.
+/// A receipt, and the goods to reverse.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ReverseArgs {
     #[command(flatten)]
@@ -25,18 +25,18 @@ pub(crate) struct ReverseArgs {
     once: Once,
     /// Receipt
     receipt: String,
-    /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a code that was scanned [default: everything that the receipt has left]
+    /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a scanned code [default: all remaining goods of the receipt]
     #[arg(value_parser = item)]
     item: Option<Named>,
-    /// Units, or packs with --pack [default: all that the receipt has left of the item]
+    /// Units, or packs with --pack [default: the receipt's remaining units of the item]
     quantity: Option<i64>,
     /// Reason
     #[arg(long, value_enum)]
     reason: ReversalArg,
-    /// Condition that the units are in now [default: the one that they were booked in]
+    /// Current condition of the units [default: the condition that they were booked in]
     #[arg(long, value_enum, requires = "item")]
     condition: Option<ConditionArg>,
-    /// The supplier sends others for the goods that go back: the purchase order waits for them
+    /// The supplier replaces the returned goods: the purchase order waits for the replacements
     #[arg(long)]
     replaced: bool,
     /// Note, like the supplier's return authorisation
@@ -49,7 +49,7 @@ pub(crate) struct ReverseArgs {
 values!(ReversalArg => feed::ReversalReason {
     /// The units never came
     Mistake,
-    /// They go back to their supplier
+    /// The units go back to their supplier
     ToSupplier,
 });
 

@@ -265,7 +265,7 @@ pub(super) fn counts_table(counts: &[Count]) -> Table {
     table
 }
 
-/// The node has stated expected quantities: it does not before people count, or during a blind count.
+/// Whether the node has revealed the expected quantities. It hides them before counting, and during a blind count.
 fn compared(count: &Count) -> bool {
     use feed::CountState::{Counting, Recount, Requested};
     match count.state() {

@@ -2,7 +2,7 @@
 
 use super::{Choice, Job, JobMoney, Kind};
 
-/// A sale with nothing on it yet. `reasons`: why a price may be another than that of the list.
+/// An empty sale. `reasons`: the reasons for overriding a list price.
 #[must_use]
 pub fn sell(title: &str, money: JobMoney, reasons: Vec<Choice>) -> Job {
     Job {

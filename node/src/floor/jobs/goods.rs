@@ -9,7 +9,7 @@ use super::{Job, Kind, Line, line_of};
 use crate::floor::texts::{Texts, filled};
 use crate::writer::View;
 
-/// The bin in which most sellable units of a stock key lie; empty: they lie in none.
+/// The bin with the most sellable units of a stock key; empty: no bin has any.
 #[must_use]
 pub fn home_bin(view: &View<'_>, key: &StockKey) -> String {
     let filter = HoldingFilter { item: Some(key.item.clone()), bin: None };
@@ -18,10 +18,10 @@ pub fn home_bin(view: &View<'_>, key: &StockKey) -> String {
     here.max_by_key(|holding| holding.quantity).map(|holding| holding.bin).unwrap_or_default()
 }
 
-/// Goods of a delivery that are still to come.
+/// The job of receiving a delivery's outstanding goods.
 ///
 /// # Errors
-/// [`Reason::InvalidValue`] when nobody announced it.
+/// [`Reason::InvalidValue`] for a delivery that was not announced.
 pub fn receive(view: &View<'_>, t: &Texts, id: &OrderId) -> Result<Job, Reject> {
     let today = view.state.date_of(view.now);
     let found = view.state.site().list_inbounds(None, 1, Some(id), today).entries.pop().filter(|found| !found.closed);
@@ -54,7 +54,7 @@ pub fn receive(view: &View<'_>, t: &Texts, id: &OrderId) -> Result<Job, Reject> 
     })
 }
 
-/// Lines of a count that have no figure. The expected number is not told.
+/// The job of counting a count's remaining lines. The expected quantity is hidden.
 ///
 /// # Errors
 /// [`Reason::UnknownCount`].

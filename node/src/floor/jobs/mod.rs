@@ -1,4 +1,4 @@
-//! Jobs: lists of goods that people scan. Scripts draw them, also while the node is out of reach; a browser without script gets a form.
+//! Jobs: lists of goods that people scan. Scripts render them, even while the node is unreachable. A browser without scripts gets a form.
 //!
 //! Must not know: how a scan is processed; [`super::steps`] knows that.
 
@@ -31,40 +31,40 @@ pub struct Job {
     pub title: String,
     /// Site.
     pub site: String,
-    /// Last step of the handheld that is in it.
+    /// The handheld's last step that the job reflects.
     pub taken: u64,
     /// When a carrier collects it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cut_off_ms: Option<i64>,
     /// Lines, in the order in which they are worked on.
     pub lines: Vec<Line>,
-    /// The step that ends it, without its lines.
+    /// The step that finishes the job, without its lines.
     pub finish: Fields,
-    /// The step after that, when something is missing.
+    /// The step that follows `finish` when goods are missing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub close: Option<Fields>,
     /// Page after it.
     pub next: String,
-    /// Text of the button that leads there.
+    /// Label of the button that leads to the next page.
     pub then: &'static str,
-    /// Text of the field for a quantity.
+    /// Label of the quantity field.
     pub field: &'static str,
-    /// Text of the button that ends it; empty: the last scan does.
+    /// Label of the button that finishes the job; empty: the last scan finishes it.
     #[serde(skip_serializing_if = "str::is_empty")]
     pub end: &'static str,
     /// Heading of the list.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub heading: String,
-    /// Text of the receipt that follows; empty: none does.
+    /// Text of the receipt that follows; empty: no receipt.
     #[serde(skip_serializing_if = "str::is_empty")]
     pub receipt: &'static str,
-    /// Money of its prices.
+    /// Currency and till for the job's prices.
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
     pub money: Option<JobMoney>,
-    /// Reasons to choose from: of goods that come back, or of other prices.
+    /// Reasons to choose from, for returns or for price overrides.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub choices: Vec<Choice>,
-    /// How money goes back.
+    /// How refunds are paid.
     pub pays: Pays,
     /// Its kind.
     #[serde(flatten)]
@@ -76,20 +76,20 @@ pub struct Job {
 pub struct JobMoney {
     /// ISO 4217 code.
     pub currency: String,
-    /// Digits behind the point.
+    /// Decimal places.
     pub digits: u32,
     /// A terminal takes cards.
     pub terminal: bool,
     /// The site's office printer prints receipts.
     pub prints: bool,
-    /// Drawer of this handheld: numbers of sales and refunds begin with it. Empty: none.
+    /// This handheld's drawer, whose name prefixes the ids of sales and refunds. Empty: none.
     pub drawer: String,
-    /// Amount below the list that the person may sell for alone, minor units. `None`: any.
+    /// Discount from the list price that the person may give without approval, minor units. `None`: any.
     pub alone_minor: Option<i64>,
 }
 
 impl JobMoney {
-    /// Of a currency; `None`: there is none of this code.
+    /// For a currency; `None`: the code is unknown.
     #[must_use]
     pub fn of(currency_code: &str) -> Option<Self> {
         let currency = Currency::new(currency_code).ok()?;
@@ -100,11 +100,11 @@ impl JobMoney {
 /// A reason to choose.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Choice {
-    /// Code, as steps have it.
+    /// Code of the reason, as sent in steps.
     pub code: String,
     /// Words.
     pub text: String,
-    /// Part of the price that is kept of a refund, parts per million.
+    /// Share of the price that is withheld from a refund, parts per million.
     #[serde(skip_serializing_if = "is_zero")]
     pub fee_ppm: u32,
 }
@@ -113,18 +113,18 @@ fn is_zero(number: &u32) -> bool {
     *number == 0
 }
 
-/// How money goes back for returned goods.
+/// How returned goods are refunded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Pays {
     /// At this counter.
     #[default]
     Here,
-    /// At this counter, as much as another store says.
+    /// At this counter, in the amount that another store states.
     Told,
     /// As it was paid.
     AsPaid,
-    /// As it was paid, once the coordinator says how much.
+    /// To the original payment method, once the coordinator states the amount.
     AsPaidLater,
 }
 
@@ -132,19 +132,19 @@ pub enum Pays {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a word for scripts")]
 pub struct Kind {
-    /// Lines follow each other on a walk, and each is told when it is done.
+    /// Lines follow a walk order, and each line is reported when it is done.
     pub walk: bool,
-    /// The last scan ends it.
+    /// The last scan finishes the job.
     pub auto: bool,
     /// More units than expected may come.
     pub more: bool,
     /// Goods that are not on the list may be added.
     pub open: bool,
-    /// Lines without a scan are 0.
+    /// Unscanned lines count as 0.
     pub counts: bool,
     /// Lines have prices.
     pub priced: bool,
-    /// Money goes back.
+    /// The job pays a refund.
     pub back: bool,
     /// Goods have the lowest recent price.
     pub lowest: bool,
@@ -159,23 +159,23 @@ pub struct Kind {
 /// A line of a job.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Line {
-    /// Its name within the job, as steps use it.
+    /// The line's id within the job, as used in steps.
     pub id: String,
     /// Stock key as text.
     pub key: String,
-    /// Goods as people call them.
+    /// Display name of the goods.
     pub name: String,
     /// Bin.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub place: String,
-    /// Base units; `None`: not said.
+    /// Base units; `None`: not stated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub quantity: Option<Quantity>,
     /// Codes that a scanner reads, with the units that each stands for.
     pub codes: BTreeMap<String, Quantity>,
     /// Pieces of work that the units are for.
     pub parts: Vec<Part>,
-    /// Units that nobody waits for, and that may replace a damaged one.
+    /// Spare units that may replace a damaged unit.
     pub spare: Quantity,
     /// Lots or serial numbers are read from the scans.
     pub tracked: bool,
@@ -201,13 +201,13 @@ pub struct Part {
     pub quantity: Quantity,
 }
 
-/// A stock key as steps have it.
+/// Formats a stock key for steps.
 #[must_use]
 pub fn key_text(key: &StockKey) -> String {
     crate::grpc::parse::token_of_stock_key(key)
 }
 
-/// Codes that stand for an item: its number, and what scanners read.
+/// Codes that identify an item: its number and its scannable codes.
 #[must_use]
 pub fn codes_of(key: &StockKey, item: Option<&Item>) -> BTreeMap<String, Quantity> {
     let mut codes = BTreeMap::from([(lookup_code(key.item.as_str()), 1)]);

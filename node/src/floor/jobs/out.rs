@@ -13,7 +13,7 @@ use crate::floor::texts::Texts;
 use crate::pick_list::{pick_list, stops};
 use crate::writer::View;
 
-/// Pieces of work of a line that the next `quantity` units are for, after `before` of them.
+/// The pieces of work that a line's next `quantity` units are for, skipping the first `before` units.
 fn parts(line: &PickListLine, mut before: Quantity, mut quantity: Quantity) -> Vec<Part> {
     let mut found = Vec::new();
     for part in &line.parts {
@@ -88,7 +88,7 @@ pub fn pick(view: &View<'_>, t: &Texts, of: &PickListOf) -> Result<Job, Reject> 
 /// Goods for the parcel of an order.
 ///
 /// # Errors
-/// [`Reason::UnknownOrder`]; [`Reason::ExceedsAllocation`] when nothing of it is left.
+/// [`Reason::UnknownOrder`]; [`Reason::ExceedsAllocation`] when the order has no units left.
 pub fn pack(view: &View<'_>, t: &Texts, order: &OrderId) -> Result<Job, Reject> {
     let mut work = view.state.work_of_order(order, view.archive)?;
     work.retain(|(_, allocation)| allocation.left() > 0 && allocation.handling.pickup_id.is_empty());

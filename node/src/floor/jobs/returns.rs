@@ -12,7 +12,7 @@ use crate::writer::View;
 /// Terms of every return at a counter.
 #[derive(Clone, Debug)]
 pub struct Terms {
-    /// Money of the counter.
+    /// The counter's currency and till.
     pub money: JobMoney,
     /// Reasons, in the order of the list.
     pub reasons: Vec<Choice>,
@@ -32,7 +32,7 @@ fn back(terms: Terms, pays: Pays) -> Job {
     }
 }
 
-/// Goods of a sale that may come back, with what was paid for them.
+/// The returnable goods of a sale, with the amounts paid.
 ///
 /// # Errors
 /// [`Reason::UnknownSale`].
@@ -61,7 +61,7 @@ pub fn of_sale(view: &View<'_>, t: &Texts, sale_id: &OrderId, terms: Terms) -> R
     })
 }
 
-/// Goods of a sale of another store, which says what was paid for them.
+/// The goods of another store's sale. That store states the amounts paid.
 #[must_use]
 pub fn of_other_store(t: &Texts, sale_id: &OrderId, store: &NodeId, terms: Terms) -> Job {
     let job = back(terms, Pays::Told);
@@ -87,7 +87,7 @@ pub fn without_receipt(t: &Texts, terms: Terms) -> Job {
     }
 }
 
-/// Goods of an order: their refund goes back as it was paid.
+/// The goods of an order. Their refund goes to the original payment method.
 #[must_use]
 pub fn of_order(view: &View<'_>, t: &Texts, order: &BackOrder, terms: Terms) -> Job {
     let line = |back: &BackLine| Line {

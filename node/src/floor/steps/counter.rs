@@ -20,15 +20,15 @@ pub(super) fn tender(doing: &Doing<'_>) -> Result<Tender, Reject> {
     }
 }
 
-/// Reason of a price that is no longer that of the list.
+/// Override reason for a price that no longer matches the list.
 const AS_SHOWN: &str = "the handheld showed this price";
 
 /// Lines of a sale, at the prices that the customer saw.
 struct Priced {
     lines: Vec<CounterSaleLine>,
-    /// Why the list has others; empty: it has not.
+    /// Why the prices differ from the list; empty: they don't.
     reason: String,
-    /// Amount below the list that people typed, minor units.
+    /// Discount from the list price that people typed, minor units.
     cut_minor: i64,
 }
 
@@ -57,7 +57,7 @@ async fn priced(doing: &Doing<'_>) -> Result<Priced, Reject> {
     Ok(priced)
 }
 
-/// The second person who agreed to prices below the list, as far as one is needed.
+/// The second person who approved prices below the list price, if approval is needed.
 fn agreed(doing: &Doing<'_>, currency_code: &str, cut_minor: i64) -> Result<Option<Agreed>, Reject> {
     let proof = doing.floor.tickets.agreement(doing.form.get("agreed"));
     let fits = |one: &Agreement| one.sale == doing.form.get("sale") && one.cut_minor >= cut_minor;
@@ -75,8 +75,8 @@ fn agreed(doing: &Doing<'_>, currency_code: &str, cut_minor: i64) -> Result<Opti
     Err(Reject::new(Reason::PriceNeedsApproval, message).field("price"))
 }
 
-/// Sells what is kept for the counter. Goods that left with their customer before the node could be asked are booked whatever it says, and so
-/// are those that a card was charged for.
+/// Sells units that are retained for the counter. A sale is booked regardless of stock if the customer left with the goods before the node could be
+/// asked, or if a card was charged.
 pub(super) async fn sell(doing: &Doing<'_>) -> Result<Done, Reject> {
     let (tender, Priced { lines, reason: price_reason, cut_minor }) = (tender(doing)?, priced(doing).await?);
     let currency_code = doing.floor.prices(&doing.person.node).currency()?.to_string();

@@ -8,7 +8,7 @@ use stockmesh_types::{Reason, Reject};
 use super::{Doing, Done};
 use crate::floor::texts::filled;
 
-/// Opens a drawer with its float, or moves money beside sales.
+/// Opens a drawer with its float, or books a pay-in or pay-out.
 pub(super) async fn move_cash(doing: &Doing<'_>) -> Result<Done, Reject> {
     let (t, currency) = (doing.t(), doing.floor.prices(&doing.person.node).currency()?);
     let minor = t.read_money(doing.form.get("amount"), currency)?;
@@ -34,7 +34,7 @@ pub(super) async fn move_cash(doing: &Doing<'_>) -> Result<Done, Reject> {
     Done::said(filled(said, &[("amount", &t.money(minor, currency.code()))]))
 }
 
-/// Coins and notes that were found.
+/// Records the counted coins and notes.
 pub(super) async fn count(doing: &Doing<'_>) -> Result<Done, Reject> {
     let currency = doing.floor.prices(&doing.person.node).currency()?;
     let mut found = Vec::new();

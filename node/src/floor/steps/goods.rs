@@ -1,4 +1,4 @@
-//! Steps with goods of the site: receiving, putting away, counting, and steps that were refused.
+//! Steps for the site's goods: receiving, putting away, counting, and resolving refused steps.
 
 use stockmesh_node_core::site::CountId;
 use stockmesh_proto::common::v1::{Condition, UnitGroup};
@@ -22,7 +22,7 @@ async fn expected(doing: &Doing<'_>) -> Result<Inbound, Reject> {
     })
 }
 
-/// Units that arrived in order and damaged, by line.
+/// Units that arrived intact and damaged, by line.
 type Came<'a> = (&'a ExpectedLine, i64, i64, Vec<UnitGroup>);
 
 fn came<'a>(doing: &Doing<'_>, inbound: &'a Inbound) -> Result<Vec<Came<'a>>, Reject> {
@@ -90,7 +90,7 @@ pub(super) async fn receive(doing: &Doing<'_>) -> Result<Done, Reject> {
     Done::said(t.n(if held.is_empty() { t.said_received } else { t.said_received_held }, all))
 }
 
-/// Nothing more comes of a delivery.
+/// Closes a delivery to further goods.
 pub(super) async fn close(doing: &Doing<'_>) -> Result<Done, Reject> {
     let (node, request_id) = (doing.site(), doing.request_id.clone());
     let request = CloseInboundRequest { node, request_id, inbound_id: doing.form.get("delivery").to_owned() };
@@ -98,7 +98,7 @@ pub(super) async fn close(doing: &Doing<'_>) -> Result<Done, Reject> {
     Done::said(doing.t().said_closed)
 }
 
-/// Units go into a bin.
+/// Puts units into a bin.
 pub(super) async fn put(doing: &Doing<'_>) -> Result<Done, Reject> {
     let (quantity, from, to_bin) = (doing.form.number("quantity")?, doing.form.get("from"), doing.form.get("bin"));
     let key = stock_key_of_token(doing.form.get("item"))?;
@@ -123,8 +123,8 @@ pub(super) async fn count_start(doing: &Doing<'_>) -> Result<Done, Reject> {
     Done::said(doing.t().said_counting)
 }
 
-/// Figures of a count. A line that is no number stands for goods that nobody expected. No figure names an entry of the feed as of which it
-/// counts: what the handheld did before it, and sent only now, comes after every entry that the handheld knew.
+/// Records the quantities of a count. A line id that is not a number stands for unexpected goods. Quantities carry no feed position: the handheld's
+/// earlier steps, if sent only now, come after every entry that the handheld knew.
 pub(super) async fn count(doing: &Doing<'_>) -> Result<Done, Reject> {
     let mut figures = Vec::new();
     for (id, counted) in doing.form.lines("line")? {
@@ -168,7 +168,7 @@ pub(super) async fn count_finish(doing: &Doing<'_>) -> Result<Done, Reject> {
     Done::said(if differs { doing.t().said_count_differs } else { doing.t().said_count_fits })
 }
 
-/// A person has put a refused step right.
+/// Marks a refused step as resolved.
 pub(super) async fn put_right(doing: &Doing<'_>) -> Result<Done, Reject> {
     let number = doing.form.number("refused")?.unsigned_abs();
     let node = &doing.floor.hosted(&doing.person.node)?.node;

@@ -39,11 +39,11 @@ use crate::engine::handhelds::{RefusedStep, Step, taken};
 use crate::engine::opened_ms;
 use crate::writer::RefusedChange;
 
-/// Bytes of a form: a delivery of many thousand units, each with its serial number. A longer one would hold up its handheld for good.
+/// Largest form, in bytes. It fits a delivery of many thousand units with serial numbers. A longer form would block its handheld permanently.
 const MAX_FORM: usize = 4 * 1024 * 1024;
-/// Bytes of a refused step that are kept: what it was about comes first.
+/// Most bytes stored of a refused step. The step's subject comes first.
 const MAX_TOLD: usize = 32 * 1024;
-/// Characters of an order's id that the number of its document begins with: more would not leave room for the digits.
+/// Most characters of an order id used as the prefix of a document number. More would leave no room for the digits.
 const OF_DOCUMENT: usize = 53;
 
 /// Fields of a form that a page of this site sent, in their order.
@@ -66,7 +66,7 @@ impl Form {
         text.parse().map_err(|_| Reject::new(Reason::InvalidValue, format!("{text:?} is no number")).field(name))
     }
 
-    /// Numbers by line: `line.7=2` is 2 of line 7. Empty ones are left out.
+    /// Numbers by line: `line.7=2` means 2 for line 7. Empty fields are left out.
     ///
     /// # Errors
     /// [`Reason::InvalidValue`].
@@ -80,7 +80,7 @@ impl Form {
         .collect()
     }
 
-    /// Units of a line as they were scanned, with lot and serial number; none when the scans say neither.
+    /// The scanned units of a line, with lot and serial number; empty if the scans carry neither.
     ///
     /// # Errors
     /// [`Reason::InvalidScan`].
@@ -104,7 +104,7 @@ impl Form {
         Ok(groups)
     }
 
-    /// The fields that tell one step from another, without those of its way here, as far as there is room for them.
+    /// The fields that identify a step, without the transport fields, truncated to the size limit.
     fn told(&self) -> String {
         let way = ["handheld", "number", "made", "now", "ticket", "waits", "request", "then"];
         // The units of picks add up: they are kept apart.
@@ -149,7 +149,7 @@ pub struct Doing<'a> {
     pub form: &'a Form,
     /// Id of its request.
     pub request_id: String,
-    /// Digits of its documents: the same whenever it is sent.
+    /// Digits for the step's document numbers. They are the same each time the step is sent.
     digits: String,
     /// Its number, when it comes from a handheld.
     step: Option<Step>,
@@ -162,9 +162,9 @@ pub struct Doing<'a> {
 /// Result of a step.
 #[derive(Debug, Default)]
 pub struct Done {
-    /// For the person, short.
+    /// A short message for the person.
     pub said: String,
-    /// The page that comes next, where it is another than the page itself knows.
+    /// The next page, if it differs from the current page's default.
     pub go: Option<String>,
 }
 
@@ -175,17 +175,17 @@ impl Done {
 }
 
 impl Doing<'_> {
-    /// The language of its maker.
+    /// The texts in the author's language.
     fn t(&self) -> &'static Texts {
         self.person.texts
     }
 
-    /// Calls the node's methods; the effect takes the number of the step.
+    /// A channel to the node's methods, for the call whose effect consumes the step's number.
     fn node(&self) -> Inside {
         self.floor.inside(self.person, self.step.clone())
     }
 
-    /// Calls them for something that may be repeated without harm.
+    /// A channel to the node's methods, for an idempotent call.
     fn before(&self) -> Inside {
         self.floor.inside(self.person, None)
     }
@@ -195,12 +195,12 @@ impl Doing<'_> {
         self.person.node.to_string()
     }
 
-    /// A number of a document that people can read: the step's digits in short behind `of`.
+    /// A readable document number: `of`, followed by the last of the step's digits.
     fn document(&self, of: &str) -> String {
         document(of, &self.digits)
     }
 
-    /// The same for money that leaves a drawer: its number says which one.
+    /// As `document`, for money that leaves a drawer. The number begins with the drawer's name.
     fn of_drawer(&self, of: &str) -> String {
         match self.form.get("drawer") {
             "" => self.document(of),
@@ -237,14 +237,14 @@ impl Doing<'_> {
     }
 }
 
-/// Digits that follow from a handheld and its number.
+/// Digits derived from the handheld's name and the step number.
 fn digits_of(step: &Step) -> String {
     let digest = ring::digest::digest(&ring::digest::SHA256, format!("{}/{}", step.handheld, step.number).as_bytes());
     digest.as_ref().iter().take(8).map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// When a step was made, by the node's clock: the handheld says by its own how long ago that was. One whose clock went back since, because its
-/// battery was empty, can't say it: the time counts that it had then.
+/// The time of a step by the node's clock, computed from the step's age by the handheld's clock. If the handheld's clock has gone back since, as
+/// after an empty battery, the age is unknown and the step's own timestamp is used.
 fn time_made(form: &Form, made_ms: i64, now_ms: i64) -> i64 {
     match form.number("now") {
         Ok(now) if now >= made_ms => now_ms.saturating_sub(now.saturating_sub(made_ms)),
@@ -258,8 +258,8 @@ fn document(of: &str, digits: &str) -> String {
     format!("{of}-{}", &digits[digits.len().saturating_sub(10)..])
 }
 
-/// The node takes no step now, and this one later as it is. All that the handheld did after it waits as well: so a silent printer is none of
-/// these reasons, nor is a list that people have to shorten.
+/// Whether the node accepts no step now, but will accept this step unchanged later. All later steps of the handheld wait too. A silent printer
+/// therefore does not qualify, nor does a list that people must shorten.
 fn is_later(reject: &Reject) -> bool {
     matches!(
         reject.reason,
@@ -306,7 +306,7 @@ fn told(status: StatusCode, answer: &serde_json::Value) -> Response {
     (status, [(header::CONTENT_TYPE, "application/json")], answer.to_string()).into_response()
 }
 
-/// A form of a page without script: the answer is a page.
+/// Handles a form from a page without scripts, and answers with a page.
 async fn of_form(floor: &Arc<Floor>, headers: &HeaderMap, form: &Form) -> Response {
     let Some(person) = signed_in(floor, headers) else { return redirect("/sign-in") };
     let request_id = Some(form.get("request")).filter(|id| !id.is_empty()).map_or_else(new_request_id, str::to_owned);
@@ -325,7 +325,7 @@ async fn of_form(floor: &Arc<Floor>, headers: &HeaderMap, form: &Form) -> Respon
 enum Sent {
     /// It took effect.
     Now(Done),
-    /// Its number was taken before; `copied`: by the step of another handheld, which has the same name. This one is to draw a new name.
+    /// The step's number was already used. `copied`: another handheld with the same name used it, so this handheld must choose a new name.
     Before { copied: bool },
 }
 

@@ -11,9 +11,9 @@ use crate::floor::printers::Printer;
 use crate::floor::texts::filled;
 use crate::grpc::parse::stock_key_of_token;
 
-/// Longest time that a wave has when no carrier collects its orders.
+/// Time allowed for a wave whose orders have no carrier cut-off.
 const WALK_MS: i64 = 3_600_000;
-/// Pieces of work of one walk: what one person carries.
+/// Most pieces of work in one walk: as much as one person can carry.
 const MOST_OF_A_WALK: u32 = 40;
 
 fn allocation(text: &str) -> Result<Option<WireId>, Reject> {
@@ -39,7 +39,7 @@ pub(super) async fn weigh(doing: &Doing<'_>) -> Result<Done, Reject> {
     Done::said(doing.t().n(doing.t().said_picked, 1))
 }
 
-/// A damaged unit goes aside, and another one is taken for the order.
+/// Sets a damaged unit aside, and takes another unit for the order.
 pub(super) async fn swap(doing: &Doing<'_>) -> Result<Done, Reject> {
     let quantity = doing.form.number("quantity")?;
     let bin = doing.form.get("bin").to_owned();
@@ -71,13 +71,13 @@ async fn decline(doing: &Doing<'_>, reason: DeclineReason) -> Result<(), Reject>
     doing.node().call(request).await.map(|_| ())
 }
 
-/// A damaged unit goes aside, and there is no other for the order.
+/// Sets a damaged unit aside when no other unit is available for the order.
 pub(super) async fn damaged(doing: &Doing<'_>) -> Result<Done, Reject> {
     decline(doing, DeclineReason::Damaged).await?;
     Done::said(doing.t().said_damaged)
 }
 
-/// Units are not there. Where nothing of the work is left to pick after it, the node raises an exception that has the shelf counted.
+/// Reports missing units. If the work then has nothing left to pick, the node raises an exception that triggers a count of the shelf.
 pub(super) async fn missing(doing: &Doing<'_>) -> Result<Done, Reject> {
     let (text, quantity) = (doing.form.get("allocation"), doing.form.number("quantity")?);
     let id: AllocationId = text.parse()?;
@@ -98,7 +98,7 @@ pub(super) async fn missing(doing: &Doing<'_>) -> Result<Done, Reject> {
     Done::said(doing.t().said_missing)
 }
 
-/// The last scan of an order: a carrier takes the parcel on, it leaves, and its label prints.
+/// Handles an order's last scan: books the parcel with a carrier, ships it, and prints its label.
 pub(super) async fn ship(doing: &Doing<'_>) -> Result<Done, Reject> {
     let order_id = doing.form.get("order").to_owned();
     let mut lines = Vec::new();
@@ -197,7 +197,7 @@ pub(super) async fn set_aside(doing: &Doing<'_>) -> Result<Done, Reject> {
     Done::said(doing.t().said_set_aside)
 }
 
-/// The code that was typed. None at all is no wrong one, of which only a few may be tried.
+/// The typed code. An empty code is refused here, so that it does not use up one of the few allowed attempts.
 fn typed_code(text: &str) -> Result<String, Reject> {
     let code: String = text.chars().filter(char::is_ascii_digit).collect();
     if code.is_empty() {
@@ -206,7 +206,7 @@ fn typed_code(text: &str) -> Result<String, Reject> {
     Ok(code)
 }
 
-/// Hands goods over. Somebody who shows who they are needs no code: the pickup gets a new one, which is used at once.
+/// Hands goods over. A customer who shows ID needs no code: the pickup gets a new code, which is used at once.
 pub(super) async fn hand_over(doing: &Doing<'_>) -> Result<Done, Reject> {
     let pickup_id = doing.form.get("pickup").to_owned();
     let is_known = doing.form.get("identity") == "yes";

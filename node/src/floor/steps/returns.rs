@@ -12,7 +12,7 @@ use super::counter::tender;
 use super::{Doing, Done};
 use crate::grpc::parse::stock_key_of_token;
 
-/// Units of a line in order and damaged.
+/// The intact and the damaged units of a line.
 fn units_of(id: &str, good: &[(&str, i64)], bad: &[(&str, i64)]) -> (i64, i64) {
     let of = |list: &[(&str, i64)]| list.iter().find(|(line, _)| *line == id).map_or(0, |(_, units)| *units);
     (of(good), of(bad))
@@ -36,13 +36,13 @@ fn lines_of(
     Ok(good.into_iter().chain((bad > 0).then(|| line(bad, Disposition::Unspecified, Vec::new()))).collect())
 }
 
-/// Part of a refund that its reason keeps, parts per million.
+/// Share of a refund that is withheld for its reason, parts per million.
 fn fee_ppm(doing: &Doing<'_>) -> u32 {
     let reason = doing.form.get("reason");
     doing.floor.api.return_reasons().iter().find(|one| one.code == reason).map_or(0, |one| one.fee_ppm)
 }
 
-/// Refund for goods of a sale of this store, and their lines. `None`: what is due, less the fee of the reason.
+/// The lines and the refund for goods of this store's sale. `None`: the amount due, less the reason's fee.
 async fn of_receipt(doing: &Doing<'_>) -> Result<(Vec<CounterReturnLine>, Option<Money>), Reject> {
     let sale_id = OrderId::new(doing.form.get("of")).map_err(|reject| reject.field("of"))?;
     let (good, bad) = (doing.form.lines("line")?, doing.form.lines("bad")?);
@@ -64,7 +64,7 @@ async fn of_receipt(doing: &Doing<'_>) -> Result<(Vec<CounterReturnLine>, Option
     Ok((lines, refund))
 }
 
-/// The same for goods that no record here is about: they are told by their items, and their prices where people typed them.
+/// The lines and the refund for goods without a record here. The goods are identified by item, with prices if people typed them.
 fn of_items(doing: &Doing<'_>) -> Result<(Vec<CounterReturnLine>, Option<Money>), Reject> {
     let (good, bad, typed) = (doing.form.lines("line")?, doing.form.lines("bad")?, doing.form.lines("typed")?);
     let (prices, mut lines, mut minor) = (doing.form.lines("price")?, Vec::new(), 0_i64);
@@ -85,12 +85,12 @@ fn of_items(doing: &Doing<'_>) -> Result<(Vec<CounterReturnLine>, Option<Money>)
     Ok((lines, (!typed.is_empty() && minor > 0).then_some(Money { currency_code, minor })))
 }
 
-/// The page of refunds: their receipt, once they are decided.
+/// Path of the refunds page, which shows the receipt once the refunds are decided.
 fn receipt(ids: &str) -> String {
     format!("/refund?id={}", encoded(ids))
 }
 
-/// Takes goods back over the counter, and pays. A refund that needs a second person waits: nothing is booked before.
+/// Takes goods back over the counter, and pays the refund. If the refund needs a second person, nothing is booked until they decide.
 pub(super) async fn take_back(doing: &Doing<'_>) -> Result<Done, Reject> {
     let (store, is_without) = (doing.form.get("at"), doing.form.get("none") == "yes");
     let is_here = store.is_empty() && !is_without;
@@ -124,7 +124,7 @@ pub(super) async fn take_back(doing: &Doing<'_>) -> Result<Done, Reject> {
     }
 }
 
-/// The answer to a part of a step; `None`: the part took effect when the step was sent before, and broke off after it.
+/// The answer to one part of a step; `None`: the part took effect in an earlier, interrupted attempt.
 fn once<T>(answer: Result<T, Reject>) -> Result<Option<T>, Reject> {
     match answer {
         Err(reject) if reject.reason == Reason::DocumentIdReused => Ok(None),
@@ -132,8 +132,8 @@ fn once<T>(answer: Result<T, Reject>) -> Result<Option<T>, Reject> {
     }
 }
 
-/// Takes goods of an order back, and asks the coordinator for their refund. Each document has a number that follows from the step's, so a step
-/// that broke off goes on where it was.
+/// Takes goods of an order back, and asks the coordinator for their refund. Document numbers derive from the step's number, so an interrupted step
+/// resumes where it stopped.
 pub(super) async fn of_order(doing: &Doing<'_>) -> Result<Done, Reject> {
     let (order_id, reason) = (doing.form.get("order").to_owned(), doing.form.get("reason").to_owned());
     let (good, bad) = (doing.form.lines("line")?, doing.form.lines("bad")?);

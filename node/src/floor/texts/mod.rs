@@ -18,23 +18,23 @@ use stockmesh_types::{BusinessDate, Reason, Reject};
 
 macro_rules! texts {
     (pages: $($page:ident)+; scripts: $($script:ident)+;) => {
-        /// Texts of a language. Each is named by what it says.
+        /// The texts of one language. Each text is named after its content.
         #[derive(Debug, PartialEq, Eq)]
         #[allow(missing_docs, reason = "the English file shows each text beside its name")]
         pub struct Texts {
             /// Tag of language and region (BCP 47), by which scripts format numbers, money and times.
             pub tag: &'static str,
-            /// Name of the language in itself.
+            /// The language's name in that language.
             pub own_name: &'static str,
-            /// Twelve months in short, with blanks between them.
+            /// The twelve abbreviated month names, separated by spaces.
             pub months: &'static str,
             /// A date without its year.
             pub date: &'static str,
-            /// Form of amounts.
+            /// Format of amounts.
             pub form: money::Form,
-            /// Reasons for returns by their code; those of the settings stay as they were written there.
+            /// Return reasons by code. Reasons from the settings are not translated.
             pub reasons: &'static [(&'static str, &'static str)],
-            /// Refusals in short, in place of the services' own English sentences.
+            /// Short refusals that replace the services' English messages.
             pub refusals: &'static [(Reason, &'static str)],
             $(pub $page: &'static str,)+
             $(pub $script: &'static str,)+
@@ -100,10 +100,10 @@ texts! {
         nothing_to_do scanner_fine no_separator as_of scan_again broken;
 }
 
-/// Languages of the pages. The first one is for people whose own is not among them.
+/// Languages of the pages. The first language is the fallback.
 pub static LANGUAGES: [&Texts; 2] = [&en::TEXTS, &de::TEXTS];
 
-/// A text with its values in their places.
+/// Fills a text's placeholders with values.
 #[must_use]
 pub fn filled(text: &str, values: &[(&str, &dyn Display)]) -> String {
     let value = |name: &str| values.iter().find(|(known, _)| *known == name).map(|(_, value)| value.to_string());
@@ -129,7 +129,7 @@ fn of_tag(tag: &str) -> Option<&'static Texts> {
     LANGUAGES.into_iter().find(|known| language(known.tag) == language(tag))
 }
 
-/// Texts for a browser that prefers these languages: `de-DE,de;q=0.9,en;q=0.8`, the dearest first, as browsers send them.
+/// Chooses texts by a browser's preferred languages, most preferred first: `de-DE,de;q=0.9,en;q=0.8`.
 #[must_use]
 pub fn preferred(accepted: &str) -> &'static Texts {
     let tags = accepted.split(',').map(|one| one.split(';').next().unwrap_or_default());
@@ -149,7 +149,7 @@ impl Texts {
         filled(text, &[("n", &n)])
     }
 
-    /// An ISO 8601 date as people say it; anything else as it is.
+    /// Formats an ISO 8601 date for people. Other text is returned unchanged.
     #[must_use]
     pub fn day(&self, date: &str) -> String {
         let Ok(parsed) = BusinessDate::parse(date) else { return date.to_owned() };
@@ -198,7 +198,7 @@ impl Texts {
         if n == 0 { self.all_done_today.to_owned() } else { self.n(self.still_open, n) }
     }
 
-    /// Headline of a refused step that is no pick.
+    /// Headline of a refused step other than a pick.
     #[must_use]
     pub fn again(&self, step: &str) -> &'static str {
         match step {
@@ -249,7 +249,7 @@ impl Texts {
         }
     }
 
-    /// A reason for a return. `text`: as the service names it.
+    /// The text of a return reason. `text`: the service's name for the reason.
     #[must_use]
     pub fn reason_of<'a>(&self, code: &str, text: &'a str) -> &'a str {
         self.reasons.iter().find(|(known, _)| *known == code).map_or(text, |(_, text)| *text)
@@ -269,7 +269,7 @@ mod tests {
 
     use super::*;
 
-    /// Names of the values that a text has places for.
+    /// Names of a text's placeholders.
     fn places(text: &str) -> BTreeSet<&str> {
         text.split('{').skip(1).filter_map(|part| part.split(['}', ':']).next()).collect()
     }

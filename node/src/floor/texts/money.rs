@@ -6,16 +6,16 @@ use stockmesh_types::{Currency, Money, Reason, Reject};
 
 use super::Texts;
 
-/// Form of amounts.
+/// Format of amounts.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Form {
-    /// Between thousands.
+    /// Thousands separator.
     pub group: char,
-    /// Before the fraction.
+    /// Decimal separator.
     pub point: char,
-    /// The currency stands behind the number.
+    /// The currency follows the number.
     pub behind: bool,
-    /// Signs of currencies; all others stand with their code.
+    /// Currency symbols. Other currencies are shown by their code.
     pub signs: &'static [(&'static str, &'static str)],
 }
 

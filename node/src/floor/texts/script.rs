@@ -1,4 +1,4 @@
-//! The module of texts that scripts import, in every language.
+//! The JavaScript module of texts that scripts import, with every language.
 
 use super::LANGUAGES;
 
