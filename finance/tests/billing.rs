@@ -1,4 +1,4 @@
-//! Invoices to customers at the command line, and as electronic invoices of every kind that EN 16931 knows here.
+//! Customer invoices at the command line, and as electronic invoices of every supported EN 16931 kind.
 //!
 //! `STOCKMESH_INVOICES_OUT=DIR` keeps the XML, for `tests/check_invoices.py`.
 
@@ -42,7 +42,7 @@ fn issuer() -> Issuer {
     Issuer { prefix: text("UK-"), iban: text("GB33BUKB20201555555555"), party }
 }
 
-/// One order of each customer, shipped whole; the first one's goods come back in part.
+/// One order per customer, shipped in full. Some goods of the first order are returned.
 fn books(dir: &Path) {
     let invoicing = [(LegalEntity::new("uk").unwrap(), issuer())].into();
     let mut keeper = Keeper::new(dir, Settings { invoicing, ..Settings::default() });

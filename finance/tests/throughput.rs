@@ -1,5 +1,6 @@
-//! Measures the writer: facts and postings a second from feeds into the file, and raw inserts of the same rows in the same
-//! run for comparison; and the cost of receipts, sales and late costs beside many open receipts. `cargo test --release -p stockmesh-finance --test throughput -- --ignored --nocapture`
+//! Measures the writer: facts and postings per second from feeds into the file, compared with raw inserts of the same rows in the same run. Also
+//! measures the cost of receipts, sales and late costs for an item with many open receipts. `cargo test --release -p stockmesh-finance --test
+//! throughput -- --ignored --nocapture`
 
 mod common;
 
@@ -220,7 +221,7 @@ fn median(mut seconds: Vec<f64>) -> f64 {
     seconds[seconds.len() / 2]
 }
 
-/// Prints the cost of a line of receipts, sales and bills for an item with many open receipts, and beside it for one with none or one.
+/// Prints the cost per line of receipts, sales and bills: for an item with many open receipts, and for an item with at most one.
 fn told(valuation: Valuation, what: &str, beside: Vec<f64>, alone: Vec<f64>) {
     let (beside, alone) = (median(beside), median(alone));
     let line = |seconds: f64| 1e6 * seconds / LINES as f64;
@@ -237,7 +238,7 @@ fn valued(valuation: Valuation) -> Settings {
     Settings { item_classes: [("all".to_owned(), class)].into(), ..Settings::default() }
 }
 
-/// The books alone.
+/// Measures the in-memory books alone.
 fn in_memory(valuation: Valuation) {
     let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
     ledger.books.keep_by(valued(valuation));

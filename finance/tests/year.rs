@@ -1,5 +1,5 @@
-//! A generated year of two legal entities in three currencies, with returns, transfers, landed costs, late invoices and taxes: every month
-//! closes without a waiver, the books are those of the raw feeds, and exports are there for third-party programs.
+//! A generated year of two legal entities in three currencies, with returns, transfers, landed costs, late invoices and taxes. Every month closes
+//! without a waiver, the books match the raw feeds, and exports are written for third-party programs.
 //!
 //! `STOCKMESH_YEAR_SCALE=50` makes it fifty times as large; `STOCKMESH_YEAR_OUT=DIR` keeps the exports, for
 //! `tests/check_books.py`.
@@ -81,18 +81,18 @@ fn months() -> Vec<String> {
     (1..=12).map(|month| format!("{YEAR}-{month:02}")).collect()
 }
 
-/// Expected figures of a year, by the makers of its documents.
+/// Expected figures of a year, from the generators of its documents.
 struct Year {
     owed: Owed,
     /// Gains less losses of exchange rates, each company's in its own currency.
     gains: Vec<(&'static str, i64)>,
-    /// Pence and euro cents for a dollar at its end.
+    /// Pence and euro cents per dollar at the end of the year.
     closing_rates: (i64, i64),
     /// How long its closes took.
     closing: Duration,
 }
 
-/// Lives through the year, and closes every month of it.
+/// Simulates the year, and closes every month.
 fn keep_year(dir: &Path) -> Year {
     let (mut keeper, mut companies, mut dice) = (Keeper::new(dir, settings()), Company::all(), Dice(YEAR as u64));
     found(&mut keeper, &companies, &format!("{YEAR}-01-01"));
@@ -123,8 +123,8 @@ fn keep_year(dir: &Path) -> Year {
     Year { owed, gains, closing_rates, closing }
 }
 
-/// Consolidated statements of the year are in pounds, whatever the books are in: they tie each month, add up over the months, and have
-/// all assets at the rates of the year's end.
+/// Checks the year's consolidated statements, which are in pounds whatever the books' currencies. They tie each month, add up over the months, and
+/// value all assets at the year-end rates.
 fn check_group(reader: &Reader, (pence, cents): (i64, i64)) {
     let statements = |from: &str, to: &str| {
         let months = (Period::parse(from).unwrap(), Period::parse(to).unwrap());

@@ -1,5 +1,5 @@
-//! The raw feeds behind the books: read back as received, enough to recompute the books, and checked for changes of
-//! them and of the books.
+//! The archive of raw feeds behind the books. The feeds read back as received, and suffice to recompute the books. Changes to the feeds or to the
+//! books are detected.
 
 use crate::common;
 
@@ -20,7 +20,7 @@ fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap()
 }
 
-/// Posts entries, each by itself or all of a feed's run at once, in one life of the writer.
+/// Posts entries in one run of the writer, in batches of up to `at_once` consecutive entries of a feed.
 fn post(dir: &Path, settings: Settings, entries: &[(FeedId, FeedEntry)], at_once: usize) {
     let (handle, writer) = common::start_with(dir, settings);
     runtime().block_on(async {
@@ -228,7 +228,7 @@ fn signed_heads_show_a_journal_that_was_written_anew() {
     assert!(findings[0].detail.contains("was signed"), "{findings:?}");
 }
 
-/// Books as an earlier format kept them: the tables of that format, filled from books of today.
+/// Builds books in an earlier format: that format's tables, filled from current books.
 fn of_format(format: i64, schema: &str, from: &Path, to: &Path) {
     std::fs::create_dir_all(to).unwrap();
     let file = Connection::open(to.join(FILE_NAME)).unwrap();

@@ -1,5 +1,5 @@
-//! Backups that were cut or changed, copies that lack a part, and a second place that fails: each is reported, and
-//! nothing is acknowledged that is not safe.
+//! Truncated or altered backups, incomplete copies, and a failing second storage location. Each fault is reported, and only safely stored data is
+//! acknowledged.
 
 use crate::common;
 

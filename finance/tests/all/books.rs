@@ -1,4 +1,4 @@
-//! The file of books: the same books as in memory, whatever the batches and restarts; damage is found.
+//! The books file matches the in-memory books, whatever the batches and restarts. Damage is detected.
 
 use crate::common;
 use crate::world;
@@ -25,7 +25,7 @@ fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_current_thread().build().unwrap()
 }
 
-/// Posts facts in batches, with a restart after each `restart` of them; each batch is sent twice.
+/// Posts facts in batches, with a restart after every `restart` facts. Each batch is sent twice.
 fn keep(dir: &Path, facts: &[Sent], batch: usize, restart: usize) {
     let mut chains = Chains::default();
     let entries: Vec<_> = facts.iter().map(|sent| chains.append(sent)).collect();
@@ -334,8 +334,7 @@ fn exports_have_every_account_and_every_posting() {
     assert_eq!((sum, lines, left), (0, i64::try_from(postings).unwrap(), 8));
 }
 
-/// Costs of a fact become known line by line, and the books are written in between: the entries of one rule are told
-/// apart.
+/// A fact's costs become known line by line, and the books are written in between. The entries of one rule must stay distinct.
 #[test]
 fn facts_that_are_posted_bit_by_bit_are_written() {
     let dir = tempfile::tempdir().unwrap();

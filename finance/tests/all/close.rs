@@ -1,5 +1,5 @@
-//! The close of a month over a real file of books: a checklist that names each fault with its amount, a trial balance
-//! that stands, facts that come late, and opening again.
+//! The month-end close on a real books file: a checklist that names each fault with its amount, a trial balance that stays fixed, late facts, and
+//! reopening.
 
 use crate::common;
 
@@ -25,7 +25,7 @@ use stockmesh_proto::feed::v1::{
 };
 use stockmesh_types::{BusinessDate, LegalEntity, LogTime, Principal, PrincipalKind, Reason};
 
-/// Books that are kept by a writer, and hands for them.
+/// Books kept by a writer, with helpers to operate them.
 struct Office<'a> {
     dir: &'a Path,
     handle: WriterHandle,
@@ -139,7 +139,7 @@ fn balance(version: &CloseVersion, account: &str) -> i64 {
     version.balances.iter().find(|one| one.account == account).map_or(0, |one| one.balance_minor)
 }
 
-/// Goods of a consignor that were sold are billed in time, or hold the close up.
+/// Sold consignment goods are billed in time, or block the close.
 #[test]
 fn a_close_names_consigned_goods_that_nobody_billed() {
     let dir = tempfile::tempdir().unwrap();
@@ -171,7 +171,7 @@ fn a_close_names_consigned_goods_that_nobody_billed() {
     assert_eq!(fold(&open_reader(dir.path()).unwrap(), dir.path(), |_, _| {}).unwrap().findings, []);
 }
 
-/// A node whose clock is ahead stamps a shipment of today with next year. It waits for its order, and holds up this month.
+/// A node whose clock is ahead stamps today's shipment with next year. The shipment waits for its order, and blocks this month's close.
 #[test]
 fn a_close_names_waiting_facts_of_a_clock_that_was_ahead() {
     const YEAR_MS: i64 = 365 * 86_400_000;

@@ -1,5 +1,4 @@
-//! Books of the release before, opened by this one: their errors are corrected once, and recomputed books have the same
-//! corrections.
+//! This release opens the previous release's books. Their errors are corrected once, and recomputed books have the same corrections.
 
 use crate::common;
 
@@ -37,8 +36,8 @@ fn bill_freight(keeper: &mut Keeper, receipt_id: &str) {
     keeper.hand("bob", released_invoice("F-1"));
 }
 
-/// Opening stock in euros waited until now. By the present rules, what was sold behind it has its cost, and so have the goods that came back to a
-/// store: the comparison leaves both as they are.
+/// Opening stock in euros has waited until now. Under the current rules, goods that were sold after it have their cost, and so do goods that were
+/// returned to a store. The comparison changes neither.
 #[test]
 fn goods_behind_a_receipt_that_waited_keep_their_cost_wherever_they_are() {
     let dir = tempfile::tempdir().unwrap();
@@ -65,7 +64,8 @@ fn goods_behind_a_receipt_that_waited_keep_their_cost_wherever_they_are() {
     assert_eq!(of(dir.path(), "Assets:Inventory:St-1"), 16_000);
 }
 
-/// Ten cups for 100.00 are sold, billed for freight of 50.00, and all come back: the release before had 100.00 of stock, and 50.00 of cost of sales.
+/// Ten cups that cost 100.00 are sold, billed 50.00 for freight, and all returned. The previous release showed 100.00 of stock and 50.00 of cost of
+/// sales.
 #[test]
 fn values_of_earlier_books_are_corrected_once() {
     let dir = tempfile::tempdir().unwrap();

@@ -1,5 +1,5 @@
-//! Planted defects: counterparties' documents of a small month, made by a generator that shares no code with finance. The close of a clean
-//! month passes; the close of a month with defects fails on exactly those defects, each named with its amount.
+//! Planted defects. A generator that shares no code with finance makes the counterparties' documents for a small month. A clean month closes. A month
+//! with defects fails on exactly those defects, each named with its amount.
 
 use crate::common;
 #[path = "defects/month.rs"]
@@ -129,7 +129,7 @@ fn ordered(id: &str, lines: &[(&str, i64, Option<stockmesh_proto::common::v1::Li
     common::facts::ordered(id, PaymentTerms::Prepaid, lines)
 }
 
-/// Whether a line of a checklist is no fault: figures that tie, and the progress of participants.
+/// Whether a checklist line is only a note: figures that tie, or the progress of participants.
 fn is_note(detail: &str) -> bool {
     let begins =
         ["goods received and not invoiced: ", "posted invoices to pay: ", "exceptions of payouts: ", "layers are"];

@@ -1,4 +1,5 @@
-//! Files of payment providers, banks and suppliers from the command line: shown first, taken once, however often they are given.
+//! Command-line imports of files from payment providers, banks and suppliers. A file is previewed first, and booked once however often it is
+//! imported.
 
 use crate::common;
 

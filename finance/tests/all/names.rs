@@ -1,4 +1,4 @@
-//! Legal entities and currencies that people name: a mistyped one opens no books beside the right ones.
+//! A mistyped legal entity or currency does not open a second set of books.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Documents of the office over gRPC and the command line, while the service is killed: each counts once.
+//! Office documents are submitted over gRPC and the command line while the service is killed. Each document is booked once.
 
 use crate::common;
 
@@ -19,12 +19,12 @@ fn config(dir: &std::path::Path) {
     std::fs::write(dir.join("finance.toml"), config).unwrap();
 }
 
-/// The service may be down; it refuses nothing.
+/// Asserts that an error means that the service is down, not that it refused.
 fn must_be_gone(n: u64, status: &Status) {
     assert!(reason_of(status).is_none_or(|reason| reason == "SHUTTING_DOWN"), "journal {n}: {status:?}");
 }
 
-/// Asks until the service answers, as a client does that lost its connection: with the same request id.
+/// Retries with the same request id until the service answers, like a client that lost its connection.
 async fn prepare(address: &str, n: u64) {
     let end = Instant::now() + PATIENCE;
     loop {

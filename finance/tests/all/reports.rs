@@ -57,7 +57,7 @@ fn keep(dir: &Path, facts: &[Sent]) {
     writer.join().unwrap();
 }
 
-/// Debits less credits of the accounts whose names begin alike, posted from one day to another.
+/// Debits less credits of the accounts with a common name prefix, posted between two days.
 fn sum(entries: &[Entry], entity: &str, (from, to): (BusinessDate, BusinessDate), roots: &[&str]) -> i64 {
     let of = |entry: &&Entry| entry.entity == entity && (from..=to).contains(&entry.posting_date);
     let postings = entries.iter().filter(of).flat_map(|entry| &entry.postings);
@@ -146,7 +146,7 @@ proptest! {
     }
 }
 
-/// One history, asked for from the command line.
+/// Reads the reports of one history from the command line.
 #[test]
 fn reports_are_read_from_the_command_line() {
     let mut runner = TestRunner::deterministic();

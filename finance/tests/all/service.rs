@@ -1,4 +1,4 @@
-//! The service as a process: feeds over gRPC in both directions, killed in the middle, read by its own API and command line.
+//! The service as a process. It exchanges feeds over gRPC in both directions, is killed midway, and is read through its API and command line.
 
 use crate::common;
 use crate::world;
@@ -29,7 +29,7 @@ use world::World;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// A coordinator, as far as finance sees one.
+/// A mock coordinator, with only the parts that finance uses.
 struct Coordinator {
     source: Arc<MemorySource>,
     shutdown: watch::Receiver<bool>,
@@ -157,7 +157,7 @@ async fn feeds_are_posted_once_though_the_service_is_killed() {
     let _ = stop.send(true);
 }
 
-/// Without the variable `serve` asks for certificates; with it, it says who listens, as the other services do.
+/// Without the variable, `serve` requires certificates. With the variable, it reports where it listens, as the other services do.
 #[test]
 fn the_environment_says_that_nobody_is_authenticated() {
     let dir = tempfile::tempdir().unwrap();
@@ -167,7 +167,7 @@ fn the_environment_says_that_nobody_is_authenticated() {
     assert_eq!(finance.json(&["status"])["journal_entries"], 0);
 }
 
-/// A disk that takes no more: the service says so and ends; nothing is acknowledged that is not in the books.
+/// On a full disk the service reports the error and exits. Only entries that are in the books are acknowledged.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_write_that_fails_ends_the_service_and_loses_nothing() {
     let world = history();

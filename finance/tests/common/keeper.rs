@@ -29,11 +29,11 @@ pub struct Keeper {
     chains: Chains,
     feeds: Feeds,
     requests: u64,
-    /// Facts that are handed over together, as links do.
+    /// Buffered facts, which are handed over in batches as a link would.
     waiting: RefCell<Vec<(FeedId, FeedEntry)>>,
 }
 
-/// Facts that wait at most.
+/// Most buffered facts.
 const BATCH: usize = 2_000;
 
 pub fn day(text: &str) -> BusinessDate {
@@ -76,7 +76,7 @@ impl Keeper {
         }
     }
 
-    /// Hands over what waits, in order: neighbours of one feed together.
+    /// Hands over the buffered facts in order. Consecutive facts of one feed go together.
     pub fn flush(&self) {
         let handle = self.handle.as_ref().unwrap();
         let waiting = self.waiting.take();
@@ -86,7 +86,7 @@ impl Keeper {
         }
     }
 
-    /// A node says, on the day after it, that a day is over.
+    /// Has a node report, on the following day, that a day is over.
     pub fn mark(&mut self, node: &str, over: BusinessDate) {
         let participant = format!("node/{node}");
         let last_seq = self.feeds.last_seq(&participant);
@@ -114,7 +114,7 @@ impl Keeper {
         self.runtime.block_on(handle.hard_close(request_id(self.requests), user(person), entity, period))
     }
 
-    /// Items of a checklist that do not pass, with what they say.
+    /// The failing items of a checklist, with their details.
     pub fn failing(&self, entity: &str, month: &str) -> Vec<(String, Vec<String>)> {
         let (entity, period) = (LegalEntity::new(entity).unwrap(), Period::parse(month).unwrap());
         let found = self.reader().snapshot(|reader| checklist(reader, &entity, period)).unwrap();

@@ -30,7 +30,7 @@ pub fn start_with(dir: &Path, settings: Settings) -> (WriterHandle, Writer) {
     start_beside(dir, settings, None)
 }
 
-/// With a second place of arrivals.
+/// Starts the writer with a second storage location for arrivals.
 pub fn start_beside(dir: &Path, settings: Settings, arrivals: Option<&Path>) -> (WriterHandle, Writer) {
     let store = Store::open(dir, "main").unwrap();
     let signer = Signer::open(&dir.join(KEY_FILE), "main").unwrap();

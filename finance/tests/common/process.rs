@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 
 const BINARY: &str = env!("CARGO_BIN_EXE_stockmesh-finance");
 
-/// An address that stays this test's while its service is down.
+/// An address that stays reserved for this test while its service is down.
 pub fn kept_address() -> String {
     format!("127.0.0.1:{}", ports::free(1).unwrap()[0])
 }
@@ -21,8 +21,7 @@ pub fn offline(args: &[&str]) -> (Option<i32>, String) {
     (output.status.code(), text)
 }
 
-/// Runs a command whose reader has gone before it says anything, like `head` that has seen enough: how it ended, and what it complained
-/// of.
+/// Runs a command whose output pipe is already closed, as after `head` has seen enough. Returns the exit code and the error output.
 pub fn unread(args: &[&str]) -> (Option<i32>, String) {
     let mut child = Command::new(BINARY).args(args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     drop(child.stdout.take());
@@ -37,21 +36,21 @@ pub struct Finance {
 }
 
 impl Finance {
-    /// Starts it, and waits until it says where it listens.
+    /// Starts the service, and waits until it prints its address.
     pub fn start(dir: &Path, listen: &str) -> Self {
         let mut command = Command::new(BINARY);
         command.arg("--insecure-dev");
         Self::start_as(command, dir, listen)
     }
 
-    /// Starts it as containers do: the environment says that nobody is authenticated.
+    /// Starts the service as containers do: the environment turns authentication off.
     pub fn start_by_environment(dir: &Path, listen: &str) -> Self {
         let mut command = Command::new(BINARY);
         command.env("STOCKMESH_INSECURE_DEV", "true");
         Self::start_as(command, dir, listen)
     }
 
-    /// Starts it where no file may grow beyond `kib`: as on a full disk, writes fail.
+    /// Starts the service with a file size limit of `kib`, so that writes fail as on a full disk.
     pub fn start_confined(dir: &Path, listen: &str, kib: u32) -> Self {
         let mut shell = Command::new("sh");
         // POSIX counts blocks of 512 bytes. An ignored signal stays ignored in the service, which sees an error instead.

@@ -1,5 +1,5 @@
-//! The service is killed again and again, at any point, while facts and documents come in; its books are lost with their disk, and
-//! restored. In the end they have the same bytes as the books of an undisturbed run.
+//! The service is killed repeatedly, at any point, while facts and documents arrive. Its books are lost with their disk, and restored. In the end
+//! they have the same bytes as the books of an undisturbed run.
 //!
 //! A few rounds in the test command; `STOCKMESH_KILL_ROUNDS=300` for more.
 
@@ -33,7 +33,7 @@ fn configure(dir: &Path, coordinator: &str, more: &str) {
     std::fs::write(dir.join("finance.toml"), config).unwrap();
 }
 
-/// Compares books row by row with those of the same steps that nobody disturbed.
+/// Compares books row by row with the books of an undisturbed run of the same steps.
 async fn assert_undisturbed(dir: &Path, steps: &[Step]) {
     let reference = dir.join("reference");
     let (to, of) = (reference.clone(), steps.to_owned());

@@ -1,5 +1,5 @@
-//! The disk of the books is lost, again and again, while facts and documents come in: a backup and later arrivals give
-//! the same books. Where the arrivals are lost too, no number of an invoice comes twice.
+//! The disk of the books is lost repeatedly while facts and documents arrive. A backup plus the later arrivals gives the same books. If the arrivals
+//! are lost too, no invoice number is issued twice.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use crate::{assert_undisturbed, configure, rounds};
 /// Facts and documents of a round.
 const ROUND: usize = 24;
 
-/// Somewhere within a round: another moment in every run.
+/// A moment within a round, different in every run.
 fn some_time() -> Duration {
     Duration::from_micros(rand::random_range(0..150_000))
 }
@@ -84,7 +84,7 @@ async fn nothing_that_finance_answered_for_is_missing_after_its_disk_was_lost() 
     assert_undisturbed(dir.path(), &steps).await;
 }
 
-/// Invoices and credit notes by number, without what depends on the order of arrival.
+/// Invoices and credit notes by number, without the fields that depend on arrival order.
 fn bills(dir: &Path) -> BTreeMap<u64, Bill> {
     let page = open_reader(&dir.join("books")).unwrap().office_all("bill:uk:", 100_000).unwrap();
     let bills = page.rows.into_iter().filter_map(|row| match row.record {
@@ -94,8 +94,8 @@ fn bills(dir: &Path) -> BTreeMap<u64, Bill> {
     bills.collect()
 }
 
-/// Balances of all accounts: they don't depend on the order of arrival, as the chain's hash does.
-/// Balances of all accounts. Not their turnover: a cost that comes later than its goods is corrected by an entry more.
+/// Balances of all accounts. Unlike the chain's hash, they don't depend on arrival order. Turnover is left out, because a cost that arrives after its
+/// goods is corrected by an extra entry.
 fn balances(finance: &Finance) -> serde_json::Value {
     let mut balances = finance.json(&["trial-balance"])["balances"].take();
     for account in balances.as_array_mut().unwrap() {

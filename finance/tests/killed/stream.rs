@@ -1,4 +1,4 @@
-//! Arrivals: facts of several feeds and documents of people, in one order; and the network that sends it.
+//! The sequence of arrivals (facts of several feeds, and people's documents), and the network that sends it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -35,7 +35,7 @@ use crate::common::{Chains, MemorySource, start_with};
 use crate::world::{self, World};
 
 pub const PATIENCE: Duration = Duration::from_secs(60);
-/// Facts, one after the other, between two documents.
+/// Consecutive facts between two documents.
 const BETWEEN_DOCUMENTS: usize = 7;
 
 /// A step of the history.
@@ -142,7 +142,7 @@ impl FeedService for Coordinator {
     }
 }
 
-/// Hands a document in until it is taken: a repeat with the same id changes nothing.
+/// Submits a document until it is accepted. A repeat with the same id changes nothing.
 pub async fn insist(address: &str, step: &Step) {
     let end = Instant::now() + PATIENCE;
     loop {
@@ -231,7 +231,7 @@ pub struct Network {
 }
 
 impl Network {
-    /// Serves the feeds of some steps, which have nothing yet.
+    /// Serves the feeds that some steps use. The feeds start empty.
     pub async fn of(steps: &[Step]) -> Self {
         let (stop, stopping) = watch::channel(false);
         let mut sources: BTreeMap<FeedId, Arc<MemorySource>> = BTreeMap::new();
@@ -258,7 +258,7 @@ impl Network {
         Self { sources, stop, coordinator: address.to_string() }
     }
 
-    /// Has the nodes push to finance, wherever it is between its lives.
+    /// Has the nodes push to finance, across its restarts.
     pub fn push_to(&self, finance: &str) {
         for (_, source) in self.sources.iter().filter(|(feed, _)| feed.participant.starts_with("node/")) {
             let hello = HelloInfo { group: 1, incarnation: 0 };
@@ -269,7 +269,7 @@ impl Network {
         }
     }
 
-    /// Sends a fact, or hands a document in, until finance has answered for it.
+    /// Sends a fact or submits a document, and waits until finance has acknowledged it.
     pub async fn take(&self, finance: &str, step: &Step) {
         let Step::Fact(sent) = step else { return insist(finance, step).await };
         let source = &self.sources[&sent.source.feed];

@@ -1,6 +1,6 @@
-//! Sales of a retailer to customers abroad, in a foreign currency: prepaid, with sales tax, paid out to an account in
-//! that currency, from which half goes home each month. Exchange gains and losses are computed here by IAS 21.21 to 28
-//! and IFRIC 22, in whole cents, without finance's own code. Prices are multiples of ten, so that nothing is rounded.
+//! A retailer's sales to customers abroad, in a foreign currency. Sales are prepaid, carry sales tax, and are paid out to an account in that
+//! currency. Half of the account is transferred home each month. Exchange gains and losses are computed here by IAS 21.21 to 28 and IFRIC 22, in
+//! whole cents, without finance's own code. Prices are multiples of ten, so that nothing is rounded.
 
 use stockmesh_proto::common::v1::{PaymentTerms, TaxRegime};
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -19,7 +19,7 @@ const CHANNEL: &str = "web-us";
 const BANK: &str = "Usd";
 const STATE: &str = "US-NY";
 const TAX_PPM: u32 = 100_000;
-/// How many cents more than pence a dollar is worth, on any day.
+/// A dollar is always worth this many more euro cents than pence.
 const EUR_ABOVE_GBP: i64 = 12;
 
 /// The shop abroad of one company.
@@ -57,7 +57,7 @@ impl Abroad {
         (self.closing, self.closing + EUR_ABOVE_GBP)
     }
 
-    /// One month. Returns the amount that came into the account at home, and its reference.
+    /// Simulates one month. Returns the amount transferred to the home account, and its reference.
     pub fn live(
         &mut self,
         keeper: &mut Keeper,
@@ -149,7 +149,7 @@ impl Abroad {
         (brought, id("FX", 0))
     }
 
-    /// The bank's word on the account; the tax of the month before is remitted from it.
+    /// Sends the account's bank statement. The previous month's tax is remitted from this account.
     fn state(&mut self, keeper: &mut Keeper, entity: &str, month: &str, booked: &[(i64, String)]) {
         let remitted = (self.tax_minor != 0).then(|| (-self.tax_minor, "TAX OFFICE".to_owned()));
         let date = format!("{month}-23");

@@ -1,6 +1,5 @@
-//! A year of two retailers of one group, as their nodes, their coordinator and their counterparties would tell it.
-//! Plain figures from a seed: every amount in a document is computed here, so that no mistake of finance gets into its
-//! input.
+//! A year of two retailers in one group, as their nodes, coordinator and counterparties would report it. The figures come from a seed. Every amount
+//! in a document is computed here, so that no mistake of finance gets into its own input.
 
 #[path = "abroad.rs"]
 mod abroad;
@@ -102,7 +101,7 @@ impl Company {
         }
     }
 
-    /// In the currency of this company, on its channel.
+    /// Gives a fact this company's currency and channel.
     fn own(&self, mut fact: Fact) -> Fact {
         match &mut fact {
             Fact::StockReceived(receipt) => {
@@ -123,7 +122,7 @@ impl Company {
     }
 }
 
-/// Numbers that look random, the same for a seed.
+/// Pseudo-random numbers from a seed.
 pub struct Dice(pub u64);
 
 impl Dice {
@@ -350,7 +349,7 @@ pub fn last_day(month: &str) -> String {
     stockmesh_finance_core::period::Period::parse(month).unwrap().last_day().to_string()
 }
 
-/// Output tax less input tax that a company's documents of its last month come to, by currency.
+/// Output tax less input tax in a company's documents of its last month, by currency.
 pub fn owed_tax(company: &Company) -> Vec<i64> {
     std::iter::once(company.tax_minor).chain(company.abroad.as_ref().map(|abroad| abroad.tax_minor)).collect()
 }

@@ -1,7 +1,7 @@
-//! Documents that counterparties of a small retailer send in one month, and their possible defects. Plain figures from
-//! a seed: nothing of it comes from finance, so that neither side can hide a mistake of the other.
+//! Documents that a small retailer's counterparties send in one month, and their possible defects. The figures come from a seed and use no finance
+//! code, so that neither side can hide a mistake of the other.
 
-/// Days after which a missing invoice, payout and bank line count as missing, as the books are told.
+/// Days after which an invoice, a payout and a bank line count as missing, as configured in the books.
 pub const INVOICE_DAYS: u32 = 10;
 pub const PAYOUT_DAYS: u32 = 10;
 pub const BANK_DAYS: u32 = 5;
@@ -27,7 +27,7 @@ pub struct Order {
     pub id: String,
     pub item: String,
     pub units: i64,
-    /// Without VAT, of which it is a fifth.
+    /// Sales excluding VAT, which is a fifth of this amount.
     pub sales: i64,
 }
 
@@ -107,7 +107,7 @@ pub struct BankLine {
     pub text: String,
 }
 
-/// Expected finding of a close: the item that fails, and words of one line of it.
+/// An expected finding of a close: the failing item, and words from one of its lines.
 #[derive(Clone, Debug)]
 pub struct Expected {
     pub defect: usize,
@@ -132,7 +132,7 @@ pub struct Month {
     pub expected: Vec<Expected>,
 }
 
-/// Numbers that look random, the same for a seed.
+/// Pseudo-random numbers from a seed.
 struct Dice(u64);
 
 impl Dice {
@@ -218,25 +218,25 @@ impl Month {
         self.bank.iter_mut().find(|line| line.reference == reference).unwrap()
     }
 
-    /// The bank books what a payout has become.
+    /// Updates the bank's line to match a changed payout.
     fn bank_follows(&mut self, payout: usize) {
         let (id, total) = (self.payouts[payout].id.clone(), self.payouts[payout].total());
         self.bank_line(&id).amount = total;
     }
 
-    /// The invoice of a purchase order is not paid.
+    /// Leaves the invoice of a purchase order unpaid.
     fn not_paid(&mut self, n: usize) {
         let id = format!("PAY-{n}");
         self.payments.retain(|payment| payment.id != id);
         self.bank.retain(|line| line.reference != id);
     }
 
-    /// A line of the payout that has an order.
+    /// The payout and the line that contain an order.
     fn line_of(&self, order: usize) -> (usize, usize) {
         (order / ORDERS_PER_PAYOUT, order % ORDERS_PER_PAYOUT)
     }
 
-    /// Plants a defect in the purchase or order `n` of its own: orders beyond 40 are spare.
+    /// Plants a defect in its own purchase or order `n`. Orders beyond 40 are spare.
     fn plant(&mut self, defect: usize) {
         match defect {
             0..=12 => self.plant_invoice(defect),
