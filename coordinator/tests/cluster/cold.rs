@@ -1,5 +1,5 @@
-//! Orders evicted to disk are read, listed and repeated as before, also after crashes. Damage stops the replica with an error, and a
-//! restart repairs it.
+//! Orders that were evicted to disk can still be read, listed and resubmitted, even after crashes. Damage stops the replica with an error, and a
+//! restart repairs the damage.
 
 use std::path::PathBuf;
 
@@ -15,7 +15,7 @@ fn id(n: usize) -> String {
     format!("COLD-{n}")
 }
 
-/// The files of records that a replica has put away, with their lengths.
+/// A replica's files of evicted records, with their lengths.
 fn files(processes: &Processes, at: usize) -> Vec<(PathBuf, u64)> {
     let folder = processes.group.data_dir(at).join("snapshots/pieces");
     let entries = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap());

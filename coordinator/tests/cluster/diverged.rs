@@ -1,4 +1,4 @@
-//! A replica whose state went wrong: it stops, is not opened again, and the group goes on.
+//! A replica whose state has diverged stops and refuses to reopen. The group keeps working.
 
 use std::path::Path;
 
@@ -15,7 +15,7 @@ use stockmesh_proto::raft::v1::{Command, LogEntry, RecallRights, command};
 
 use super::group::*;
 
-/// Gives a replica a snapshot with checksums that are right, of a state that the log never made.
+/// Gives a replica a snapshot with valid checksums, but with a state that the log never produced.
 fn falsify(data_dir: &Path, replica_id: u64) {
     let identity = Identity { format: FORMAT, group: 1, incarnation: 1, replica_id };
     let opened = driver::open(data_dir, identity, &Beginning::default(), 1).unwrap();

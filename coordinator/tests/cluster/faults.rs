@@ -1,4 +1,4 @@
-//! A disk that is full: its replica stops loudly, the group goes on, and it comes back when there is room.
+//! A replica with a full disk stops with an error, and the group keeps working. The replica comes back once there is space.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,11 +10,11 @@ use super::processes::Processes;
 const STOCK: i64 = 10_000_000;
 const ITEM: &str = "MUG-1";
 
-/// A small file system in memory; gone with this value.
+/// A small in-memory file system, removed on drop.
 struct SmallDisk(PathBuf);
 
 impl SmallDisk {
-    /// `None` where nobody may mount.
+    /// `None` if mounting is not permitted.
     fn mount(at: &Path, mebibytes: u32) -> Option<Self> {
         std::fs::create_dir_all(at).unwrap();
         let size = format!("size={mebibytes}m");
@@ -26,7 +26,7 @@ impl SmallDisk {
         self.0.join("ballast")
     }
 
-    /// Takes all room that is left.
+    /// Fills all remaining space.
     fn fill(&self) {
         use std::io::Write as _;
         let mut file = std::fs::File::create(self.ballast()).unwrap();

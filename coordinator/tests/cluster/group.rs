@@ -48,9 +48,9 @@ pub(crate) struct Group {
     pub(crate) addresses: Vec<String>,
     pub(crate) replicas: Vec<Option<Running>>,
     pub(crate) snapshot_every: u64,
-    /// Of replicas that are started from now on.
+    /// Feed retention for replicas that are started from now on.
     pub(crate) feed_retention_days: u32,
-    /// Ids of the replicas, and those that joined a group that ran.
+    /// Ids of the replicas, and of the replicas that joined a running group.
     pub(crate) ids: Vec<u64>,
     pub(crate) joined: Vec<u64>,
     /// The replicas' certificate, and that of their clients.
@@ -124,7 +124,7 @@ impl Group {
         self.replicas[at] = Some(Running { stop, task });
     }
 
-    /// A fresh replica that joins under this id; gives its position.
+    /// Starts a fresh replica that joins under this id. Returns its index.
     pub(crate) async fn join(&mut self, id: u64) -> usize {
         let port = ports::free(1).unwrap()[0];
         let listener = TcpListener::bind(("127.0.0.1", port)).await.unwrap();
@@ -153,12 +153,12 @@ impl Group {
         tokio::time::timeout(PATIENCE, task).await.expect("it stops").unwrap().unwrap();
     }
 
-    /// It has ended by itself.
+    /// Whether a replica has ended by itself.
     pub(crate) fn has_ended(&self, at: usize) -> bool {
         self.replicas[at].as_ref().expect("it runs").task.is_finished()
     }
 
-    /// Waits until it has ended by itself, and says why.
+    /// Waits until a replica has ended by itself, and returns the reason.
     pub(crate) async fn ended(&mut self, at: usize) -> anyhow::Result<()> {
         // Nobody tells it to stop.
         let Running { stop: _stop, task } = self.replicas[at].take().expect("it runs");
@@ -177,7 +177,7 @@ impl Group {
         Cluster::new(Dialer::new(self.asker.clone()), self.addresses.clone(), PATIENCE)
     }
 
-    /// A client of one replica, which repeats calls while that one is too busy.
+    /// A client of one replica. It retries calls while the replica is overloaded.
     pub(crate) fn client_of(&self, at: usize) -> Cluster {
         Cluster::new(Dialer::new(self.asker.clone()), vec![self.addresses[at].clone()], PATIENCE)
     }
@@ -187,7 +187,7 @@ impl Group {
         client.get_cluster_status(GetClusterStatusRequest {}).await.ok().map(tonic::Response::into_inner)
     }
 
-    /// The position of a replica that leads and whose followers know it.
+    /// The index of a leader that its followers recognise.
     pub(crate) async fn leader(&self) -> usize {
         eventually("a leader", || async {
             let (mut leaders, mut asked) = (Vec::new(), 0);
@@ -205,7 +205,7 @@ impl Group {
         .await
     }
 
-    /// All running replicas have applied the same log, to the same state.
+    /// Checks that all running replicas have applied the same log and reached the same state.
     pub(crate) async fn agree(&self) {
         eventually("all replicas to hold the same state", || async {
             let mut seen = Vec::new();
@@ -240,7 +240,7 @@ pub(crate) async fn eventually<T, Fut: Future<Output = Option<T>>>(what: &str, m
     }
 }
 
-/// A node's feed in memory: it grants rights.
+/// An in-memory node feed that grants rights.
 pub(crate) struct GrantingNode {
     pub(crate) feed: FeedId,
     pub(crate) entries: Vec<FeedEntry>,
@@ -354,7 +354,7 @@ pub(crate) async fn create(group: &Group, request_id: &str, item: &str) -> Creat
     created.await.unwrap()
 }
 
-/// Items, one node that may handle them, and rights to promise.
+/// Sets up items, one node that may handle them, and promise rights.
 pub(crate) async fn stock(group: &Group, grants: &[(&str, i64)]) {
     for (item, _) in grants {
         create(group, &new_request_id(), item).await;

@@ -1,5 +1,5 @@
-//! Orders placed one after the other by some clients, each repeated by its id until it is answered, with a record of
-//! the acknowledged ones.
+//! Load for tests: several clients each place orders in sequence, and retry an order with the same id until it is answered. Acknowledged orders are
+//! recorded.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -16,9 +16,9 @@ use super::processes::{Processes, place_by};
 pub(crate) struct Placed {
     /// Ids of orders that were acknowledged.
     pub(crate) ids: Vec<String>,
-    /// Calls that ended in an error, repeats included, and with which.
+    /// The errors of calls that failed despite retries.
     pub(crate) failed: Vec<String>,
-    /// How long the call took that took longest, repeats included.
+    /// Duration of the slowest call, retries included.
     pub(crate) longest: Duration,
 }
 
@@ -65,7 +65,7 @@ impl Load {
         self.placed.lock().unwrap().ids.len()
     }
 
-    /// Waits until so many more orders were acknowledged.
+    /// Waits until `count` more orders are acknowledged.
     pub(crate) async fn more(&self, count: usize) {
         let wanted = self.count() + count;
         eventually("orders to flow", || async { (self.count() >= wanted).then_some(()) }).await;
@@ -80,7 +80,7 @@ impl Load {
     }
 }
 
-/// Every acknowledged order is there, and every unit that is not free is promised to one order: none lost, none twice.
+/// Checks that every acknowledged order exists, and that every unit is either free or promised to exactly one order.
 pub(crate) async fn is_kept(processes: &Processes, stock: i64, item: &str, placed: &Placed) {
     processes.leader().await;
     processes.agree().await;

@@ -1,4 +1,4 @@
-//! Members that come and go while orders are placed, and a disk that is lost.
+//! Membership changes while orders are placed, and the loss of a disk.
 
 use stockmesh_coordinator::serve::Stop;
 use stockmesh_proto::coordinator::v1::member_service_client::MemberServiceClient;
@@ -38,7 +38,7 @@ async fn remove(group: &Group, id: u64) -> Result<Option<Member>, Status> {
     group.client().call(call).await.map(|answer| answer.member)
 }
 
-/// A fresh replica takes the place of one that is down; gives its position.
+/// Replaces a stopped replica with a fresh replica. Returns the new replica's index.
 pub(crate) async fn replace(group: &mut Group, lost: usize, id: u64) -> usize {
     let fresh = group.join(id).await;
     let address = group.addresses[fresh].clone();
@@ -51,7 +51,7 @@ pub(crate) async fn replace(group: &mut Group, lost: usize, id: u64) -> usize {
     fresh
 }
 
-/// Every member's disk stands in the log.
+/// Waits until the log records every member's disk.
 async fn all_met(group: &Group, at: usize) {
     eventually("every member to be met", || async {
         let members = list(group, at).await?.members;

@@ -1,8 +1,8 @@
-//! A leader that is cut off with the minority, in network namespaces: the majority goes on, the old leader gives no
-//! stale answer, and the group is whole again afterwards.
+//! A network partition leaves the leader in the minority. The majority keeps working, the old leader gives no stale answer, and the group reunites
+//! afterwards.
 //!
-//! Each replica has a namespace of its own on one bridge, so that the kernel cuts their links, open connections
-//! included. The test's own link to each stays. Needs root; without it the test says that it did nothing.
+//! Each replica has its own network namespace on one bridge, so that the kernel cuts their links, open connections included. The test's own link to
+//! each replica stays up. Needs root; without root the test reports that it did nothing.
 
 use std::path::Path;
 use std::process::Command;
@@ -25,7 +25,7 @@ fn ip(args: &str) -> Result<(), String> {
     if output.status.success() { Ok(()) } else { Err(told()) }
 }
 
-/// Three namespaces on a bridge; gone with this value.
+/// Three namespaces on a bridge, removed on drop.
 struct Namespaces {
     bridge: String,
     names: Vec<String>,
@@ -63,7 +63,7 @@ impl Namespaces {
         Ok(())
     }
 
-    /// Replicas there, with certificates: nobody does without them off the loopback.
+    /// Places replicas in the namespaces, with certificates, which are required beyond loopback.
     fn site(&self, folder: &Path) -> Site {
         let hosts: Vec<String> = (1..=3).map(Self::address).collect();
         let ca = DevCa::init(&folder.join("ca")).unwrap();
@@ -79,7 +79,7 @@ impl Namespaces {
         Site { addresses, namespaces: self.names.clone(), certificates: Some((replicas, asker)) }
     }
 
-    /// Neither hears the other from now on, or again.
+    /// Cuts or restores the link between two replicas.
     fn set_cut(&self, one: usize, other: usize, cut: bool) {
         let verb = if cut { "add" } else { "del" };
         for (from, to) in [(one, other), (other, one)] {
@@ -161,7 +161,7 @@ async fn a_leader_cut_off_in_the_minority_tells_nothing_stale_and_the_majority_g
     }
 }
 
-/// Units that can be promised, by whoever can tell.
+/// Units that can be promised, according to any replica that can answer.
 async fn free(processes: &Processes) -> Option<i64> {
     for at in 0..3 {
         let asked = tokio::time::timeout(Duration::from_secs(3), read(processes.group.channel(at), key(ITEM)));

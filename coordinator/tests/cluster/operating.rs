@@ -1,4 +1,4 @@
-//! Commands of operators while something is wrong, and in an idle group.
+//! Operator commands during a fault, and in an idle group.
 
 use std::process::Output;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use tokio::process::Command;
 
 use super::group::*;
 
-/// Runs the program as a client of these replicas; it ends within `seconds`.
+/// Runs the program as a client of these replicas. The program must end within `seconds`.
 async fn verb(addresses: &[String], seconds: u64, words: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_stockmesh-coordinator"));
     command.args(["--insecure-dev", "--address", &addresses.join(",")]).args(words).kill_on_drop(true);

@@ -1,4 +1,4 @@
-//! Real processes: leaders that are killed under load, and a leader that is paused and resumes as if nothing had happened.
+//! Real processes: leaders are killed under load, and a paused leader resumes unaware of the pause.
 //!
 //! The long form: `STOCKMESH_KILLS=100 STOCKMESH_STOP_SECONDS=30 cargo test --release -p stockmesh-coordinator --test cluster
 //! processes -- --nocapture --test-threads 1`. It prints how long it took until the next order was accepted.
@@ -21,7 +21,7 @@ use super::ports;
 pub(crate) struct Processes {
     pub(crate) group: Group,
     children: Vec<Option<Child>>,
-    /// The program of each.
+    /// The executable of each replica.
     programs: Vec<PathBuf>,
     site: Site,
     /// Further lines of their configuration.
@@ -32,9 +32,9 @@ pub(crate) struct Processes {
 pub(crate) struct Site {
     /// `host:port` of each.
     pub(crate) addresses: Vec<String>,
-    /// The network namespace of each; empty: that of the test.
+    /// The network namespace of each replica; empty: the test's own namespace.
     pub(crate) namespaces: Vec<String>,
-    /// Certificate of the replicas, and of who asks them; off the loopback they need some.
+    /// Certificates of the replicas and of their clients. They are required beyond loopback.
     pub(crate) certificates: Option<(TlsFiles, Security)>,
 }
 
@@ -60,13 +60,13 @@ impl Processes {
         Self::start_of(Path::new(env!("CARGO_BIN_EXE_stockmesh-coordinator")), None).await
     }
 
-    /// With further lines of configuration.
+    /// Starts the replicas with extra lines of configuration.
     pub(crate) async fn start_with(settings: &str) -> Self {
         let program = Path::new(env!("CARGO_BIN_EXE_stockmesh-coordinator"));
         Self::start_configured(program, None, Site::loopback(), settings).await
     }
 
-    /// Of a program, and in folders that the caller prepared.
+    /// Starts the replicas from a given program, in folders that the caller prepared.
     pub(crate) async fn start_of(program: &Path, folder: Option<tempfile::TempDir>) -> Self {
         let site = Site::loopback();
         Self::start_at(program, folder, site).await
@@ -140,14 +140,14 @@ impl Processes {
         child.wait().unwrap();
     }
 
-    /// Ends it gracefully, and waits until it is gone.
+    /// Stops a replica gracefully, and waits until it is gone.
     pub(crate) async fn stop(&mut self, at: usize) {
         self.signal(at, "-TERM");
         let status = self.ended(at).await;
         assert!(status.success(), "{status}: {}", self.log(at));
     }
 
-    /// Waits until it has ended by itself.
+    /// Waits until a replica has ended by itself.
     pub(crate) async fn ended(&mut self, at: usize) -> ExitStatus {
         let end = Instant::now() + PATIENCE;
         loop {
@@ -164,7 +164,7 @@ impl Processes {
         std::fs::read_to_string(self.group.folder.path().join(format!("{at}.log"))).unwrap_or_default()
     }
 
-    /// The program that it is started from next.
+    /// Sets the program for a replica's next start.
     pub(crate) fn set_program(&mut self, at: usize, program: &Path) {
         program.clone_into(&mut self.programs[at]);
     }
@@ -180,7 +180,7 @@ impl Processes {
         assert!(Command::new("kill").args([signal, &pid]).status().unwrap().success());
     }
 
-    /// A replica that leads, by its own word and by that of a majority.
+    /// A replica that both itself and a majority consider the leader.
     pub(crate) async fn leader(&self) -> usize {
         eventually("a leader", || async {
             let mut named = Vec::new();

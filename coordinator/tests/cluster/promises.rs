@@ -21,12 +21,12 @@ use tonic::Status;
 
 use super::group::*;
 
-/// Orders of one run, and the units that they want in vain.
+/// Orders in one run, and the scarce units that they compete for.
 const ORDERS: usize = 400;
 const UNITS: i64 = 100;
 const RUNS: usize = 20;
 
-/// Clients that share their connections: the test tries the group, not the number of sockets.
+/// Clients that share their connections, because the test stresses the group, not the number of sockets.
 fn clients(group: &Group) -> Vec<Cluster> {
     (0..8).map(|_| group.client()).collect()
 }
@@ -77,7 +77,7 @@ fn promised(status: &OrderStatus) -> i64 {
     allocations.map(|allocation| allocation.quantity - allocation.cancelled).sum()
 }
 
-/// Every order of a replica whose id begins so, read page by page.
+/// Pages through a replica's orders whose ids begin with `prefix`.
 async fn orders_of(group: &Group, at: usize, prefix: &str) -> Vec<OrderStatus> {
     let (mut all, mut page_token) = (Vec::new(), String::new());
     // One replica, asked again while it is too busy.
@@ -155,7 +155,7 @@ async fn of_four_hundred_orders_for_a_hundred_units_exactly_a_hundred_are_promis
     group.end().await;
 }
 
-/// Clients repeat orders without an answer, also while the first copy is on its way: it takes units from nobody else.
+/// Clients resend unanswered orders, even while the first copy is in flight. A duplicate takes no units from other orders.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn copies_of_an_order_on_its_way_take_nothing_from_others() {
     let group = Group::start(10_000).await;

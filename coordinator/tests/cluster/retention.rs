@@ -1,5 +1,5 @@
-//! Finance comes back from a backup of some days ago, and reads on from there: at any replica, whichever replica leads, and whichever was
-//! replaced meanwhile.
+//! Finance is restored from a backup that is some days old, and resumes its feed from there. This works at any replica, whichever replica leads or
+//! was replaced meanwhile.
 
 use std::sync::{Arc, Mutex};
 
@@ -19,7 +19,7 @@ fn feed() -> FeedId {
     FeedId { participant: "coordinator/1".to_owned(), destination: "finance/main".to_owned(), epoch: 1 }
 }
 
-/// Books: what came, and where they stand.
+/// Mock books: the received entries, and the cursor.
 struct Books(Mutex<(Vec<FeedEntry>, Head)>);
 
 impl Books {
@@ -67,12 +67,12 @@ async fn follow(group: &Group, books: &Arc<Books>, at: &[usize], done: impl Fn(&
     link.await.unwrap();
 }
 
-/// Number of finance's last entry after so many orders: the node's registration, then each order and its cancelled lines.
+/// Number of finance's last entry after `orders` orders: the node's registration, then each order and its cancelled lines.
 fn entries_after(orders: u64) -> u64 {
     1 + orders * 2_001
 }
 
-/// Orders of half a MiB each: a segment of a feed has 4 MiB.
+/// Places orders of half a MiB each. A feed segment holds 4 MiB.
 async fn place_large(group: &Group, numbers: std::ops::Range<u32>) {
     let tax = wire::TaxLine {
         jurisdiction: "US-OH".to_owned(),

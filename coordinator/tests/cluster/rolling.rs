@@ -1,8 +1,7 @@
-//! Replicas that are restarted one after the other under load, by the same program and by that of another release:
-//! every call that is repeated by its id succeeds.
+//! Rolling restarts under load, with the same program and with the program of another release. Every call that is retried with its id succeeds.
 //!
-//! The upgrade needs the programs of the release before: `tests/released_programs.sh` builds them, and its head says how they
-//! are used. `STOCKMESH_ROUNDS`: how often all are restarted.
+//! The upgrade test needs the previous release's programs. `tests/released_programs.sh` builds them, and its header explains their use.
+//! `STOCKMESH_ROUNDS`: how often all replicas are restarted.
 
 use std::path::{Path, PathBuf};
 use std::time::Instant;
@@ -54,7 +53,7 @@ async fn a_rolling_restart_under_load_fails_no_call() {
     is_kept(&processes, STOCK, ITEM, &placed).await;
 }
 
-/// A group of which some replicas run the released program, and some today's.
+/// A group in which some replicas run the released program, and some the current program.
 struct Mixed {
     processes: Processes,
     released: PathBuf,
@@ -75,7 +74,7 @@ impl Mixed {
         Self { processes, released, placed: Placed::default(), steps: 0 }
     }
 
-    /// Restarts a replica with a program while orders flow; then all hold the same.
+    /// Restarts a replica with a program while orders flow, then checks that all replicas agree.
     async fn restart(&mut self, at: usize, program: &Path) {
         let load = self.load();
         load.more(50).await;
@@ -96,7 +95,7 @@ impl Mixed {
         self.restart(at, &released).await;
     }
 
-    /// Has a replica lead while orders flow; then all hold the same.
+    /// Makes a replica the leader while orders flow, then checks that all replicas agree.
     async fn lead(&mut self, at: usize) {
         let replica_id = at as u64 + 1;
         loop {

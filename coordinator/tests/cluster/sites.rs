@@ -1,4 +1,4 @@
-//! People and systems whose roles count at one site, through any replica: they act there, and nowhere else.
+//! People and systems whose roles are limited to one site can act at that site and nowhere else, through any replica.
 
 use std::collections::BTreeSet;
 
@@ -29,7 +29,7 @@ use tonic::transport::Channel;
 
 use super::group::*;
 
-/// A group with certificates, and a CA that issues more.
+/// A group with certificates, and a CA that issues further certificates.
 struct Company {
     folder: tempfile::TempDir,
     group: Group,
@@ -59,7 +59,7 @@ impl Company {
         Security::load(&issued.unwrap().files, false).unwrap()
     }
 
-    /// A person, at a replica.
+    /// A person's channel to a replica.
     fn person(&self, at: usize, id: &str, roles: &[&str]) -> Channel {
         self.group.channel_as(&self.issue(PrincipalKind::User, id, roles), at)
     }
@@ -89,7 +89,7 @@ async fn propose(channel: Channel, node: &str) -> Result<(), Status> {
     NodeRetirementServiceClient::new(channel).propose_retirement(request).await.map(|_| ())
 }
 
-/// Asks for goods that go from one site to another.
+/// Requests a transfer from one site to another.
 async fn ask_for_goods(channel: Channel, from: &str, to: &str) -> Result<(), Status> {
     let transfer = Transfer {
         transfer_id: format!("{from}-to-{to}"),
@@ -150,7 +150,7 @@ async fn reopen(channel: Channel, exception_number: u64) -> Result<(), Status> {
     ExceptionServiceClient::new(channel).reopen_exception(request).await.map(|_| ())
 }
 
-/// Goods come back to dc-1 for an order that nobody placed: an exception about dc-1. Gives its number.
+/// Raises an exception about dc-1 by returning goods there for an unknown order. Returns the exception's number.
 async fn exception_about_dc(group: &Group) -> u64 {
     let back = ReturnReceived {
         return_id: "R-1".to_owned(),
@@ -175,14 +175,14 @@ async fn stage(group: &Group, node: &str) -> RetirementStage {
     answer.into_inner().retirement.unwrap_or_default().stage()
 }
 
-/// Refused for a role that counts at store-1 only, and says so.
+/// Asserts that a call was refused because the role is limited to store-1, and that the refusal says so.
 fn assert_elsewhere(what: &str, at: usize, answer: Result<(), Status>) {
     let refused = answer.expect_err(what);
     assert_eq!(known_reason(&refused), Some(Reason::NotAllowed), "{what} at replica {at}: {refused:?}");
     assert!(refused.message().contains("your role counts at store-1 only"), "{what} at replica {at}: {refused:?}");
 }
 
-/// Methods that a role of a site may call at its own site, by the table of access.
+/// Methods that the access table allows a site-bound role to call at its own site.
 fn bound_to_a_site() -> BTreeSet<&'static str> {
     let coordinators = methods().filter(|(service, ..)| service.starts_with("stockmesh.coordinator."));
     let bound = coordinators.filter(|(_, _, access)| {

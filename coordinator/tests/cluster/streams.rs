@@ -19,7 +19,7 @@ use tonic::{Status, Streaming};
 
 use super::group::*;
 
-/// Sends orders on one stream, in messages of 20, and gathers what came of each.
+/// Sends orders on one stream, in messages of 20, and collects their outcomes.
 async fn place_all(group: &Group, at: usize, orders: &[wire::Order]) -> Result<BTreeMap<String, Vec<Outcome>>, Status> {
     let (sender, requests) = mpsc::channel(4);
     let mut client = OrderStreamServiceClient::new(group.channel(at));
@@ -121,7 +121,7 @@ fn totals(message: &WatchAvailabilityResponse) -> Vec<(String, i64)> {
     message.totals.iter().map(total).collect()
 }
 
-/// Totals of a replica that has lost its group may be of yesterday: nobody is left with them.
+/// A replica that has lost its group may have stale totals. No watcher may be left relying on them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_watcher_hears_from_a_quiet_stream_and_when_its_replica_has_lost_the_group() {
     let mut group = Group::start(10_000).await;

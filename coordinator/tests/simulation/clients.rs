@@ -1,4 +1,4 @@
-//! Clients: they order, repeat, read and create, at whichever replica, and remember what they were told.
+//! Simulated clients. They place orders, repeat them, read availability and create items at any replica, and record the answers.
 
 use rand::RngExt;
 
@@ -7,22 +7,22 @@ use crate::node::{Taken, Worked};
 use crate::requests::{LATE, STOCKED, UNITS};
 use crate::world::World;
 
-/// Calls about one item: a history of thousands would take the checker too long, and many short ones find more.
+/// Most calls about one item. A history of thousands would take the checker too long, and many short histories find more bugs.
 const CALLS_OF_ITEM: usize = 48;
-/// Calls that wait at a time.
+/// Most calls in flight.
 const WAITING: usize = 10;
 
 #[derive(Default)]
 pub struct Clients {
     /// Calls that wait for an answer, and the step at which each gives up.
     waiting: Vec<(usize, i64)>,
-    /// Orders that were asked for: item, id, units.
+    /// Requested orders: item, id, units.
     orders: Vec<(usize, u32, i64)>,
     of_item: [usize; STOCKED + LATE],
 }
 
 impl Clients {
-    /// Perhaps asks something.
+    /// Sometimes makes a call.
     pub fn ask(&mut self, world: &mut World) {
         world.supply_more(self);
         let step = world.step;
@@ -62,14 +62,14 @@ impl Clients {
         }
     }
 
-    /// Counts a call about an item, when there is room for one more in its history.
+    /// Counts a call about an item, if the item's history has room for it.
     pub fn may_ask(&mut self, item: usize) -> bool {
         let room = self.of_item[item] < CALLS_OF_ITEM;
         self.of_item[item] += usize::from(room);
         room
     }
 
-    /// A call that was not done counts for nothing.
+    /// Uncounts a call that was not executed.
     pub fn forget(&mut self, item: usize) {
         self.of_item[item] -= 1;
     }
@@ -119,7 +119,7 @@ impl World {
         self.void.insert(call);
     }
 
-    /// Lets a replica work, and takes over what came of it.
+    /// Lets a replica work, and processes the results.
     pub fn work(&mut self, id: u64, clients: &mut Clients) {
         let (now, heard) = (self.reading(id), self.hears(id));
         let Some(node) = self.nodes.get_mut(&id) else { return };
@@ -158,7 +158,7 @@ impl World {
         }
     }
 
-    /// Every answer is explained by one order of the calls of its item.
+    /// Checks that each item's history is linearizable.
     pub fn check_history(&self) {
         for item in 0..STOCKED + LATE {
             let calls: Vec<Call> = self

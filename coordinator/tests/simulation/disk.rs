@@ -63,7 +63,7 @@ impl Content {
     }
 }
 
-/// A snapshot on disk; it is there whole, or not.
+/// A snapshot on disk. It is stored atomically.
 #[derive(Clone)]
 pub struct Stored {
     pub metadata: SnapshotMetadata,
@@ -85,9 +85,9 @@ struct Inner {
     /// Writes since the last sync.
     unsynced: Vec<Write>,
     snapshots: BTreeMap<(u64, u64), Stored>,
-    /// Chunks of a snapshot that is being received: its place, and how many are there.
+    /// A snapshot being received: its log position, and the number of chunks so far.
     partial: Option<((u64, u64), usize)>,
-    /// Members at the beginning, or of the snapshot that the state was loaded from.
+    /// The initial members, or the members in the snapshot that the state was loaded from.
     stands_at: ConfState,
     beginning: ConfState,
     offered: Option<(u64, u64)>,
@@ -127,7 +127,7 @@ impl Disk {
         });
     }
 
-    /// A crash: of the unsynced writes the first `keep` of a hundred are there.
+    /// Crashes the disk. The first `keep_percent` per cent of the unsynced writes survive.
     pub fn crash(&self, keep_percent: usize) {
         self.with(|inner| {
             let keep = inner.unsynced.len() * keep_percent / 100;
@@ -162,7 +162,7 @@ impl Disk {
         self.with(|inner| inner.partial = Some((place, chunks)));
     }
 
-    /// Picks the snapshot to start from, as a replica does that opens its folder.
+    /// Picks the snapshot to start from, as a replica does when it opens its folder.
     pub fn open(&self) -> Option<Stored> {
         self.with(|inner| {
             let (commit, before) = (inner.now.hard_state.commit, inner.now.before);

@@ -1,20 +1,19 @@
-//! Requests and answers of clients, and whether one order of all of them explains every answer.
+//! The history of clients' requests and answers, and its linearizability checker.
 //!
-//! Linearizability is local: a history is linearizable when its part for each item is. For each item, the checker (after
-//! Wing and Gong, with Lowe's memory of configurations that were tried) looks for an order of the operations that keeps real
-//! time, and in which a plain model gives every answer that was given. An operation whose outcome is unknown may have
-//! happened at any time after it was asked, or never.
+//! Linearizability is local: a history is linearizable when each item's part is. For each item, the checker searches for an order of operations that
+//! respects real time, and in which a simple model gives every recorded answer. It uses Wing and Gong's algorithm, with Lowe's cache of tried
+//! configurations. An operation with an unknown outcome may have happened at any time after its request, or never.
 
 use std::collections::{BTreeMap, HashSet};
 
 /// A client's request about one item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ask {
-    /// Put it into the catalog.
+    /// Adds the item to the catalog.
     Create,
     /// Order units under an id.
     Place { order: u32, units: i64 },
-    /// A node grants so many more.
+    /// A node grants this many more units.
     Grant { units: i64 },
     /// How many units can be promised?
     Read,
@@ -39,16 +38,16 @@ pub struct Call {
     pub asked_at: u64,
     /// Time and content of the answer; `None`: the outcome is unknown.
     pub answer: Option<(u64, Told)>,
-    /// Units for which an order may get less than was free ([`crate::in_flight`]).
+    /// Units by which an order may fall short of the free units ([`crate::in_flight`]).
     pub excused: i64,
 }
 
-/// The plain model of one item. Units that an order lacks wait in a queue, and whoever leads promises them by and by:
-/// when, only a read tells. Waiting orders go first, and a new order gets the rest: all of it, and not a unit more.
+/// The sequential model of one item. An order's missing units wait in a queue. The leader promises them eventually, and only a read reveals when.
+/// Waiting orders go first. A new order gets all the remaining units that it needs, and not a unit more.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Item {
     pub exists: bool,
-    /// Units that can be promised, of which the queue may have taken some already.
+    /// Units that can be promised. The queue may already have taken some of them.
     pub free: i64,
     /// Units in the queue, unless they were promised meanwhile.
     pub waiting: i64,
@@ -57,7 +56,7 @@ pub struct Item {
 }
 
 impl Item {
-    /// Whether this may be told now; if so, it has happened.
+    /// Whether the model allows this answer now. If so, applies the operation.
     fn act(&mut self, ask: Ask, told: Option<Told>, excused: i64) -> bool {
         match (ask, told) {
             (Ask::Create, Some(Told::Created) | None) => {
@@ -90,8 +89,7 @@ impl Item {
         }
     }
 
-    /// Units that an order gets now. Units that the queue took meanwhile are missing on both sides, and make no
-    /// difference.
+    /// Units that an order gets now. Units that the queue took meanwhile reduce `free` and `waiting` alike, so they make no difference.
     fn gets(&self, units: i64) -> i64 {
         units.min(self.free - self.waiting).max(0)
     }
@@ -105,7 +103,7 @@ impl Item {
     }
 }
 
-/// Looks for an order that explains all answers; the calls are of one item that began as `item`.
+/// Searches for an order that explains all answers. The calls concern one item, whose initial state is `item`.
 pub fn linearizable(calls: &[Call], item: &Item) -> bool {
     let mut calls: Vec<&Call> = calls.iter().collect();
     // Reads without an answer are left out: they may never have happened, and nobody would see them.

@@ -1,8 +1,8 @@
 //! Units that decisions in flight hold or can't see. They explain why an order may get less than was free.
 //!
-//! A decision counts the units of earlier decisions as gone. When an earlier decision fails (the same order came twice concurrently), later
-//! decisions got too few units. Units that are granted between a decision and its log entry go to the queue, which has the rest of the
-//! order by then. Both cases excuse an order's shortage, up to that number of units.
+//! A decision treats the units of earlier decisions as gone. If an earlier decision fails, because the same order came twice concurrently, later
+//! decisions got too few units. Units that are granted between a decision and its log entry go to the queue, which by then holds the rest of the
+//! order. Both cases excuse an order's shortage, up to that number of units.
 
 /// Receiver of a command's outcome.
 #[derive(Clone, Copy)]
@@ -17,7 +17,7 @@ struct Decision {
     item: usize,
     order: u32,
     units: i64,
-    /// Rights of the item that it was decided with.
+    /// The item's granted rights at the time of the decision.
     granted: i64,
     /// Calls about the item that were decided since.
     beside: Vec<usize>,
@@ -32,8 +32,8 @@ impl DecisionsInFlight {
         self.0.clear();
     }
 
-    /// A call was decided, with so many units, when so many rights were granted. A repeat of an order in flight holds nothing: the
-    /// leader decides it afterwards.
+    /// Records that a call was decided with `units` units while `granted` rights were granted. A repeat of an order in flight holds nothing, because
+    /// the leader decides it afterwards.
     pub fn add(&mut self, call: usize, (item, order): (usize, u32), units: i64, granted: i64) {
         if self.0.iter().any(|decision| (decision.item, decision.order) == (item, order)) {
             return;
@@ -42,8 +42,8 @@ impl DecisionsInFlight {
         self.0.push(Decision { call, item, order, units, granted, beside: vec![] });
     }
 
-    /// A decision was applied; `took`: with its units. Gives the calls that this excuses, with their units; `granted`
-    /// tells the present rights of an item.
+    /// Records that a decision was applied; `took`: it got its units. Returns the calls that this excuses, with their units. `granted` returns an
+    /// item's current rights.
     pub fn applied(&mut self, call: usize, took: bool, granted: impl Fn(usize) -> i64) -> Vec<(usize, i64)> {
         let Some(Decision { item, units, granted: before, beside, .. }) = self.take(call) else { return vec![] };
         if took {
@@ -53,7 +53,7 @@ impl DecisionsInFlight {
         beside.into_iter().map(|call| (call, units)).collect()
     }
 
-    /// A decision whose outcome is unknown. Later decisions are lost with it, or stand behind it in the log.
+    /// Records that a decision's outcome is unknown. Later decisions are either lost with it, or follow it in the log.
     pub fn unknown(&mut self, call: usize) {
         self.take(call);
     }

@@ -1,11 +1,11 @@
-//! Simulated groups of replicas: one seed makes the network, the disks, the clocks, the clients and all faults.
+//! Simulated groups of replicas. One seed drives the network, the disks, the clocks, the clients and all faults.
 //!
-//! Named guarantees, each with a mutant that must be found:
+//! Named guarantees, each with a mutant (a deliberate bug) that the simulation must detect:
 //!
 //! - *Linearizability*: one order of the calls explains every answer that clients got ([`history`]).
 //! - *Agreement*: after the same log index all replicas have the same digest.
-//! - *Durability*: answers survive every crash (it follows from the two before, which find its mutant).
-//! - *Time*: log time is never ahead of true time, whatever single clocks do.
+//! - *Durability*: answers survive every crash. This follows from the previous two guarantees, whose checks detect its mutant.
+//! - *Time*: log time is never ahead of true time, whatever individual clocks do.
 //! - *One vote*: a lost disk is never let back in under its old id.
 //! - *Liveness*: when the faults end, calls are answered again, and all members have the same state. A group that only lacks processor time
 //!   keeps its leader.
@@ -32,13 +32,14 @@ use std::time::Instant;
 use clients::Clients;
 use world::{Counts, Mutant, World};
 
-/// Seeds that found something once: 7, commands that were held back until the clock had jumped, and stamped by it; 9, units held for good by a decision whose number a change of members took; 34, a clock
-/// that jumped between two looks at it and was compared with too few; 36, a stamp by a clock that jumped after it was judged.
+/// Seeds that once found a bug. 7: commands were held back until the clock had jumped, and were stamped by that clock. 9: a decision held units
+/// forever after a membership change took its number. 34: a clock jumped between two readings and was compared with too few others. 36: a clock
+/// jumped after it was checked, and then stamped a command.
 const FOUND: &[u64] = &[7, 9, 34, 36];
 const FAULTY_STEPS: i64 = 1_200;
 const HEALING_STEPS: i64 = 600;
 
-/// Runs a seed; gives the counts, and a hash of all events.
+/// Runs a seed. Returns the counts, and a hash of all events.
 fn run(seed: u64, mutant: Mutant) -> (Counts, u64) {
     let replicas = if seed.is_multiple_of(3) { 5 } else { 3 };
     let (mut world, mut clients) = (World::new(seed, replicas, mutant), Clients::default());
@@ -125,7 +126,7 @@ fn one_seed_gives_one_run() {
     assert_ne!(run(7, Mutant::None).1, run(8, Mutant::None).1);
 }
 
-/// Each deliberate bug is found within a few seeds: otherwise the runs above show nothing.
+/// Each deliberate bug must be found within a few seeds. Otherwise the runs above prove nothing.
 #[test]
 fn every_mutant_is_found() {
     let mutants = [
@@ -146,7 +147,7 @@ fn every_mutant_is_found() {
     assert!(unfound.is_empty(), "not found: {unfound:?}");
 }
 
-/// A machine is short of processor time: each replica hears its peers a few times a second, and counts its ticks all the while.
+/// A machine is starved of processor time: each replica hears its peers only a few times a second, while its ticks keep counting.
 #[test]
 fn a_starved_group_keeps_its_leader() {
     let terms = |mutant: Mutant| {
@@ -168,7 +169,7 @@ fn a_starved_group_keeps_its_leader() {
     assert!(moved > 0, "no election: it shows nothing");
 }
 
-/// Without the panics that are expected here; those of other tests are told as ever.
+/// Silences the panics that are expected here. Panics of other tests are still printed.
 fn quietly<T>(act: impl FnOnce() -> T) -> T {
     static HOOK: Once = Once::new();
     thread_local!(static QUIET: Cell<bool> = const { Cell::new(false) });

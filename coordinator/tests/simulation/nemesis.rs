@@ -1,4 +1,4 @@
-//! Faults of the simulation: crashes, cuts, pauses, clocks, members that come and go, disks that are lost.
+//! Faults of the simulation: crashes, partitions, pauses, clock jumps, membership changes, lost disks.
 
 use rand::RngExt;
 use stockmesh_coordinator::replica::members::Change;
@@ -7,10 +7,10 @@ use crate::disk::Disk;
 use crate::node::{Node, address};
 use crate::world::World;
 
-/// Members at a time, beyond those of the beginning.
+/// Most members in addition to the initial members.
 const EXTRA: usize = 2;
 
-/// Does perhaps something bad.
+/// Sometimes injects a fault.
 pub fn act(world: &mut World) {
     if !world.chance(25) {
         return;
@@ -59,7 +59,7 @@ fn cut(world: &mut World, ids: &[u64], one: u64) {
     }
 }
 
-/// Fewer clocks are wrong than would make a majority.
+/// Makes a clock jump. The wrong clocks never form a majority.
 fn jump(world: &mut World, ids: &[u64], one: u64) {
     let off = [365 * 24 * 3_600_000, -3_600_000, 3_000, -2_000, 0][world.random.random_range(0..5)];
     let wrong = ids.iter().filter(|id| **id != one && world.nodes[id].clock_off_ms != 0).count();
@@ -111,9 +111,9 @@ fn members(world: &mut World, ids: &[u64]) {
     }
 }
 
-/// A machine is set up anew under its old id, as if nothing had been: with an empty disk. Only one at a time, only when a
-/// leader has applied its disk (before that, nobody could tell), and only of three voters or more that no change is about to make
-/// fewer: what is left of two is no majority, for any group.
+/// Restarts a machine under its old id with an empty disk. Only one machine is wiped at a time, and only after a leader has applied the record of its
+/// disk; before that, nobody could detect the wipe. The group must have three or more voters, with no change about to reduce them, because one
+/// survivor of two is never a majority.
 fn wipe(world: &mut World, one: u64) {
     let Some(leader) = world.leader().filter(|leader| *leader != one) else { return };
     let bound = |id: &u64| {

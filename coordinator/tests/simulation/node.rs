@@ -1,4 +1,4 @@
-//! One replica as it runs: the replica struct over a disk, the real state machine, and the real leader.
+//! One running replica: the replica struct on a simulated disk, the real state machine, and the real leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,25 +23,25 @@ use crate::in_flight::{DecisionsInFlight, For};
 use crate::requests::{STOCKED, create_command, granted, is_placed, order, promised};
 use crate::world::Mutant;
 
-/// Entries behind which a snapshot is taken, and those that stay in the log.
+/// Entries between snapshots, and entries that stay in the log afterwards.
 const SNAPSHOT_EVERY: u64 = 40;
 const KEEP: u64 = 6;
 
-/// Results of one turn at work.
+/// Results of one turn of work.
 #[derive(Default)]
 pub struct Worked {
     pub messages: Vec<Message>,
     pub told: Vec<(usize, Told)>,
-    /// Units that were held when a call was decided, and came to nothing.
+    /// Units that were held when a call was decided, and then went unused.
     pub excused: Vec<(usize, i64)>,
     /// Entries of the supplier's feed that took effect.
     pub supplied: Option<u64>,
-    /// Not done, for certain.
+    /// Calls that were certainly not executed.
     pub void: Vec<usize>,
     pub unknown: usize,
     pub applied: Vec<(u64, Digest)>,
     pub crashed: bool,
-    /// It must stop for good.
+    /// Why the replica must stop permanently.
     pub fault: Option<String>,
     pub installed: usize,
     pub refused: usize,
@@ -55,11 +55,11 @@ pub struct Theirs {
     pub settled: bool,
 }
 
-/// Whether a call is taken.
+/// Whether a call is accepted.
 pub enum Taken {
     Waits,
     AtOnce(Told),
-    /// Not done, for certain.
+    /// Certainly not executed.
     Void,
 }
 
@@ -67,7 +67,7 @@ pub struct Node {
     pub id: u64,
     pub store: StoreId,
     pub disk: Disk,
-    /// Voters of the beginning; none for one that joins.
+    /// The initial voters; none for a replica that joins.
     beginning: Vec<u64>,
     pub replica: Option<Replica<Disk>>,
     pub state: State,
@@ -76,13 +76,13 @@ pub struct Node {
     pub started_step: i64,
     pub paused_until: i64,
     pub stopped: bool,
-    /// Its disk is not the one that joined.
+    /// The replica's disk differs from the disk that it joined with.
     pub impostor: bool,
     clocks: ClockWatch,
     pub hashes: HashWatch,
     heard: BTreeMap<u64, StoreId>,
     right: bool,
-    /// The wall clock when it was judged last.
+    /// The wall clock at its last check.
     judged_ms: i64,
     /// A learner joined since the last snapshot.
     snapshot_wanted: bool,
@@ -90,7 +90,7 @@ pub struct Node {
     /// Writes that wait for their outcome.
     waiting: BTreeSet<usize>,
     reads: BTreeMap<u64, (usize, usize)>,
-    /// Entries that are written and not synced, by the number of the write; and how often there was time to.
+    /// Number of the write whose entries are not yet synced; and the count of opportunities to sync.
     behind: Option<u64>,
     worked: u64,
     mutant: Mutant,
@@ -154,7 +154,7 @@ impl Node {
         Ok(())
     }
 
-    /// The process is gone. Gives how many writes nobody knows the outcome of.
+    /// Handles the death of the process. Returns the number of writes whose outcome is unknown.
     pub fn forget_waiting(&mut self) -> usize {
         self.leader = leader(self.id);
         self.in_flight.clear();
@@ -235,7 +235,7 @@ impl Node {
         Taken::Waits
     }
 
-    /// Refuses an order by what this replica knows, whoever leads.
+    /// Refuses an order based on this replica's own state, whichever replica leads.
     fn refuse_unconfirmed(&self, item: usize, ask: Ask, now: Reading) -> Option<Told> {
         let Ask::Place { order: id, units } = ask else { return None };
         let (order, hash) = order(item, id, units);
@@ -266,7 +266,7 @@ impl Node {
         self.leader.queue(Asked::Command(Box::new(command)), For::Nobody);
     }
 
-    /// One loop of the driver. `heard`: there was time to hear its peers.
+    /// One iteration of the driver's loop. `heard`: the replica had time to hear its peers.
     pub fn work(&mut self, now: Reading, random: &mut StdRng, faults: bool, heard: bool) -> Worked {
         let mut worked = Worked::default();
         let Some(mut replica) = self.replica.take() else { return worked };
@@ -318,7 +318,7 @@ impl Node {
         worked
     }
 
-    /// Looks at the clock before anything is stamped.
+    /// Checks the clock before anything is stamped.
     fn judge_clock(&mut self, now: Reading) {
         let Some(replica) = &mut self.replica else { return };
         let verdict = self.clocks.verdict(self.id, &replica.members().conf.voters, now);
@@ -328,7 +328,7 @@ impl Node {
         }
     }
 
-    /// Binds a member that was met to its disk.
+    /// Binds a newly met member to its disk.
     fn meet(&mut self) {
         let Some(replica) = &mut self.replica else { return };
         let members = replica.members();
@@ -342,7 +342,7 @@ impl Node {
         }
     }
 
-    /// The log's thread syncs: now and then only.
+    /// Simulates the log's thread, which syncs only occasionally.
     fn sync_behind(&mut self, replica: &mut Replica<Disk>) {
         let Some(number) = self.behind else { return };
         self.worked += 1;
@@ -498,19 +498,19 @@ fn own(kind: command::Kind) -> Command {
     Command { principal: Some((&tester()).into()), kind: Some(kind), ..Command::default() }
 }
 
-/// The leader of a process that starts.
+/// The leader struct of a newly started process.
 fn leader(replica_id: u64) -> Leader<For> {
     Leader::new(Origin { group: 1, incarnation: 1, replica_id, finance: vec![], desks: vec![] })
 }
 
-/// An order gets less than its leader promised.
+/// Gives an order fewer units than its leader promised.
 fn keep_units(command: &mut Command) {
     if let Some(command::Kind::CommitOrder(commit)) = &mut command.kind {
         commit.promises.pop();
     }
 }
 
-/// The answer that a client may rely on; `None`: not done, and no statement about the state.
+/// The answer that a client may rely on; `None`: the call was not executed, and the refusal says nothing about the state.
 fn refusal(reject: &Reject) -> Option<Told> {
     match reject.reason {
         Reason::UnknownItem => Some(Told::UnknownItem),

@@ -77,7 +77,7 @@ fn entry(feed: &FeedId, head: &mut Head, item: usize, granted_total: i64) -> Fee
     head.append(feed, &EntryBody { time_ms: 1, group: 1, fact, ..EntryBody::default() })
 }
 
-/// The node that has nothing at the beginning, and grants more and more.
+/// The node that starts with no stock, and grants more units over time.
 fn supplier() -> FeedId {
     feed_of(&format!("dc-{}", UNITS.len()))
 }

@@ -1,5 +1,4 @@
-//! A node that grants more units now and then, and pushes its feed until it is applied: it repeats entries without an
-//! acknowledgement.
+//! A node that occasionally grants more units. It pushes its feed, and resends unacknowledged entries until they are applied.
 
 use rand::RngExt;
 use stockmesh_proto::entry::Head;
@@ -11,7 +10,7 @@ use crate::history::{Ask, Call, Told};
 use crate::requests::{STOCKED, grant_entry, pushed};
 use crate::world::World;
 
-/// Grants in a thousand steps, about.
+/// Approximate number of grants per thousand steps.
 const OFTEN: u32 = 30;
 
 /// The node's feed.
@@ -23,7 +22,7 @@ pub struct Supply {
     /// Cumulative rights of each item.
     granted: [i64; STOCKED],
     acknowledged: usize,
-    /// When to push again what is not acknowledged.
+    /// When to resend unacknowledged entries.
     again: i64,
 }
 
@@ -34,7 +33,7 @@ impl Default for Supply {
 }
 
 impl World {
-    /// Perhaps grants something, and pushes what is not applied as far as anybody knows.
+    /// Sometimes grants units, and pushes the entries that are not known to be applied.
     pub fn supply_more(&mut self, clients: &mut Clients) {
         let item = self.random.random_range(0..STOCKED);
         if self.chance(OFTEN) && clients.may_ask(item) {

@@ -28,19 +28,19 @@ const AHEAD_MS: i64 = 600;
 pub enum Mutant {
     #[default]
     None,
-    /// Replicas refuse orders by their own state, and nobody confirms it.
+    /// Replicas refuse orders based on their own state, without confirmation.
     UnconfirmedRefusals,
     /// Reads are answered from the replica's own state.
     LocalReads,
-    /// A follower says yes before its disk does.
+    /// A follower acknowledges entries before syncing them.
     AnswersBeforeSync,
-    /// Wrong clocks stamp.
+    /// Wrong clocks are allowed to stamp commands.
     AnyClock,
     /// A lost disk is let back in.
     AnyDisk,
     /// An order gets less than is free.
     KeepsUnits,
-    /// A replica without processor time takes its peers for silent.
+    /// A replica that is starved of processor time treats its peers as silent.
     CountsStarvedTicks,
 }
 
@@ -58,11 +58,10 @@ pub struct Counts {
     pub refusals: usize,
     pub grants: usize,
     pub placed: usize,
-    /// Orders that might have got less than was free, because of units that others held, or that came after their
-    /// decision.
+    /// Orders that may have got fewer units than were free, because other decisions held the units, or the units came after the order's decision.
     pub excused: usize,
     pub cuts: usize,
-    /// Of these, those that a replica spoke through and did not hear, or the other way.
+    /// Cuts that were one-way: a replica could send but not receive, or the reverse.
     pub one_way: usize,
     pub pauses: usize,
     pub jumps: usize,
@@ -73,7 +72,7 @@ pub struct Counts {
     pub refused_disks: usize,
     pub log_entries: u64,
     pub runs: usize,
-    /// Runs in which faults left next to nothing to be answered.
+    /// Runs in which faults let almost no call be answered.
     pub idle: usize,
 }
 
@@ -86,7 +85,7 @@ impl Counts {
              grants placed excused cuts one_way pauses jumps joined promoted removed wiped refused_disks log_entries runs idle);
     }
 
-    /// The faults were there: otherwise the runs show nothing.
+    /// Asserts that the faults occurred. Otherwise the runs prove nothing.
     pub fn were_tried(&self) {
         let least = [
             (self.answered, 10_000, "calls answered"),
@@ -115,7 +114,7 @@ impl Counts {
     }
 }
 
-/// A snapshot under way.
+/// A snapshot in transit.
 pub struct Transfer {
     pub message: Message,
     pub stored: Stored,
@@ -132,19 +131,19 @@ pub struct World {
     /// Ids that were ever used.
     pub next_id: u64,
     pub lives: u64,
-    /// Messages under way, with the steps until they arrive; sender's disk.
+    /// Messages in flight, each with the steps until it arrives and the sender's disk.
     pub wire: Vec<(u32, StoreId, Message)>,
     pub transfers: Vec<Transfer>,
     /// Directed links that are cut.
     pub cut: BTreeSet<(u64, u64)>,
-    /// Steps between two at which a replica has the time to hear what arrived; 1: it always has.
+    /// A replica has time to receive messages once in this many steps; 1: in every step.
     pub hears_every: i64,
-    /// The state's digest after each log index, by whoever applied it first.
+    /// The state's digest after each log index, from the first replica that applied it.
     pub decided: BTreeMap<u64, [u8; 32]>,
     pub events: u64,
     pub calls: Vec<Call>,
     pub supply: Supply,
-    /// Calls that were not done, for certain.
+    /// Calls that were certainly not executed.
     pub void: BTreeSet<usize>,
     pub counts: Counts,
     pub trace: u64,
@@ -199,7 +198,7 @@ impl World {
         Reading { wall_ms: self.true_ms() + node.clock_off_ms, monotonic_ms: (self.step - node.started_step) * STEP_MS }
     }
 
-    /// Moves the one clock that orders events; part of what makes two runs of a seed comparable.
+    /// Advances the single clock that orders events. It helps make two runs of a seed comparable.
     pub fn event(&mut self, what: u64) -> u64 {
         self.events += 1;
         for byte in what.to_be_bytes() {
@@ -212,7 +211,7 @@ impl World {
         self.nodes.get(&id).is_some_and(|node| node.replica.is_some() && node.paused_until <= self.step)
     }
 
-    /// Each replica has its own steps.
+    /// Whether a replica receives messages in this step. Replicas receive in different steps.
     pub fn hears(&self, id: u64) -> bool {
         (self.step + 11 * i64::try_from(id).unwrap()) % self.hears_every == 0
     }
@@ -241,7 +240,7 @@ impl World {
         self.event(id ^ 0xdead);
     }
 
-    /// `by` tells a replica that it is no member, or not this disk.
+    /// `by` tells a replica that it is not a member, or has the wrong disk.
     fn refuse(&mut self, id: u64, by: u64, why: &NotAdmitted) {
         let replica = self.nodes.get_mut(&id).and_then(|node| node.replica.as_mut());
         if matches!(why, NotAdmitted::StoreReplaced(_)) || replica.is_some_and(|replica| replica.refused_by(by)) {
@@ -305,7 +304,7 @@ impl World {
         }
     }
 
-    /// Moves snapshots on by a chunk or two; some break off.
+    /// Advances snapshot transfers by a chunk or two. Some transfers break off.
     fn transfer(&mut self) {
         for mut transfer in std::mem::take(&mut self.transfers) {
             let (from, to) = (transfer.message.from, transfer.message.to);
@@ -349,7 +348,7 @@ impl World {
         }
     }
 
-    /// Lets the receiver see a message, when the sender's disk is the one that joined.
+    /// Delivers a message, if the sender has the disk that it joined with.
     fn hand_over(&mut self, store: StoreId, message: Message) {
         let bytes = message.write_to_bytes().unwrap();
         let (from, to) = (message.from, message.to);
@@ -440,7 +439,7 @@ impl World {
         self.nodes.keys().copied().filter(leads).max_by_key(term)
     }
 
-    /// A network with stock, before anything goes wrong.
+    /// Sets up a network with stock, before any faults.
     pub fn set_up(&mut self, clients: &mut Clients) {
         let mut asked = false;
         for _ in 0..2_000 {
@@ -474,7 +473,7 @@ impl World {
         panic!("seed {}: the group did not begin", self.seed);
     }
 
-    /// The faults end: everything that may run runs, and clocks are right.
+    /// Ends the faults: starts every replica that may run, and corrects the clocks.
     pub fn heal(&mut self) {
         self.faults = false;
         self.cut.clear();
@@ -501,7 +500,7 @@ impl World {
         self.nodes.iter().map(one).collect()
     }
 
-    /// All members hold the same, and no change of members is half done.
+    /// Checks that all members have the same state, and that no membership change is half done.
     pub fn check_rest(&self) {
         let leader = self.leader().unwrap_or_else(|| panic!("seed {}: no leader: {:?}", self.seed, self.describe()));
         let members = self.nodes[&leader].replica.as_ref().map(|replica| replica.members().clone()).unwrap();
