@@ -1,7 +1,7 @@
 //! Accounts of orders: amounts charged, refundable and open.
 //!
-//! [`stockmesh_types::account`] has the arithmetic, which finance uses too. This module gives it the coordinator's
-//! records of a line. Refunds of charges and of cancelled units are kept with the refunds of the order's first line.
+//! [`stockmesh_types::account`] has the arithmetic, which finance uses too. This module feeds the coordinator's records of a line into that
+//! arithmetic. Refunds of charges and of cancelled units are stored with the refunds of the order's first line.
 //!
 //! Must not know: who may give a refund.
 
@@ -35,7 +35,7 @@ impl Sold {
     }
 }
 
-/// Net and taxes: those of a line in the same order.
+/// Builds a charge from a net amount and a line's taxes, kept in the same order.
 fn charge_of(net_minor: i64, taxes: &[wire::TaxLine]) -> Charge {
     let tax = |tax: &wire::TaxLine| ChargedTax { taxable_minor: tax.taxable_minor, tax_minor: tax.tax_minor };
     Charge { sales_minor: net_minor, taxes: taxes.iter().map(tax).collect(), ..Charge::default() }
@@ -86,7 +86,7 @@ impl State {
         Sold { name: format!("line {}", record.line), account, taxes: price.taxes }
     }
 
-    /// A charge of an order: it leaves with the first goods, and is cancelled with the last.
+    /// A charge of an order. A charge counts as shipped with the first goods, and as cancelled with the last.
     pub(crate) fn sold_charge(&self, order: &OrderRecord, charge: &wire::OrderCharge) -> Sold {
         let price = charge.price.clone().unwrap_or_default();
         let mut account = self.sold(order.first_line, charge.charge, &price, 1);
@@ -96,7 +96,7 @@ impl State {
         Sold { name: format!("charge {}", charge.charge), account, taxes: price.taxes }
     }
 
-    /// Refunds of what was paid for cancelled units and charges of an order, minor units.
+    /// Amount refunded for cancelled units and charges of an order, minor units.
     fn cancelled_refunded_minor(&self, order: &OrderRecord) -> i64 {
         let refunds =
             self.supply.line_refunds(order.first_line).map(|known| known.refunds.as_slice()).unwrap_or_default();
@@ -115,7 +115,7 @@ impl State {
         cancelled_minor - self.cancelled_refunded_minor(record)
     }
 
-    /// Refunds of an order, what of its lines and charges may be refunded, and its account.
+    /// An order's refunds, the refundable part of its lines and charges, and its account.
     pub(crate) fn refunds_of(&self, record: &OrderRecord) -> api::GetRefundsResponse {
         let order = Self::order_body(record);
         let terms = prices::terms(order.payment_terms());

@@ -14,7 +14,7 @@ pub use self::stored::Shown;
 pub use crate::apply::Answer;
 use crate::codec::{Reader, Writer, Wrong};
 
-/// Stands where an answer has its tag.
+/// Marks a refusal, in place of an answer's tag.
 const REFUSED: u8 = 0;
 
 /// Outcome of a request, as it is remembered.
@@ -45,9 +45,9 @@ pub struct Applied {
     pub emitted: Vec<Emitted>,
     /// Stock keys whose availability changed, by dense index, each at least once.
     pub touched: Vec<u32>,
-    /// A node was fenced, or is no longer: the availability of all its stock keys changed, beyond `touched`.
+    /// A node was fenced or unfenced: the availability of all its stock keys changed, in addition to `touched`.
     pub touched_all: bool,
-    /// Oddities that changed nothing in the outcome, for the log that people read.
+    /// Anomalies that did not affect the outcome, for the operators' log.
     pub notices: Vec<Notice>,
 }
 
@@ -60,10 +60,10 @@ pub struct Emitted {
     pub entry: FeedEntry,
 }
 
-/// Something odd in a fact that was applied all the same.
+/// An anomaly in a fact that was still applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notice {
-    /// An epoch was sealed with entries whose bodies exist nowhere any more: a gap of the feed, until a recount.
+    /// An epoch was sealed with entries whose bodies are lost. The feed has a gap until a recount.
     HistoryLost {
         /// Node.
         node: NodeId,
@@ -74,22 +74,22 @@ pub enum Notice {
         /// Last one.
         to_seq: u64,
     },
-    /// A node that was given up as lost had shipped units that two people signed to ship from elsewhere.
+    /// A node declared lost had already shipped units, and two people had signed to ship them from elsewhere.
     ShippedTwice {
         /// Node.
         node: NodeId,
         /// Its allocation.
         allocation: AllocationId,
-        /// Units beyond what was left of it.
+        /// Units in excess of the allocation's remainder.
         quantity: Quantity,
     },
-    /// Facts of an epoch that is over surfaced: they had no effect.
+    /// Facts of an ended epoch surfaced, and had no effect.
     LateFacts {
         /// Node.
         node: NodeId,
         /// The epoch that was over.
         epoch: Epoch,
-        /// Where the feed that surfaced ends.
+        /// Last sequence number of the feed that surfaced.
         to_seq: u64,
     },
     /// A return names an order or line that this group does not have; finance judges it.

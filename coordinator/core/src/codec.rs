@@ -1,4 +1,4 @@
-//! Records as bytes: fixed-width big-endian integers, texts and byte strings with their length.
+//! Byte encoding of records: fixed-width big-endian integers, and length-prefixed texts and byte strings.
 //!
 //! Snapshots, records evicted to disk and the digest share this encoding. No tags and no optional parts: a changed layout is a new version.
 
@@ -43,7 +43,7 @@ impl Writer {
     }
 }
 
-/// Reads the values of a [`Writer`]; tells why when it can't.
+/// Reads the values of a [`Writer`]; an error states the reason.
 pub(crate) struct Reader<'a> {
     bytes: &'a [u8],
 }
@@ -58,7 +58,7 @@ impl<'a> Reader<'a> {
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
     }
-    /// The bytes that `read` takes.
+    /// The bytes that `read` consumes.
     pub fn taken_by<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T, Wrong>) -> Result<&'a [u8], Wrong> {
         let before = self.bytes;
         read(self)?;

@@ -7,12 +7,13 @@
 //!        +---------------- looked at: warm and clean -------+    put back without being written again
 //! ```
 //!
-//! A snapshot gives every chunk its piece ([`ColdVec::save`]). After that, evicting the chunk costs nothing, and neither does the next snapshot
-//! unless the chunk changed. Beyond [`MOST_WARM`] records, such chunks are evicted regardless of age, so a peak of orders does not fill memory.
+//! A snapshot stores every chunk as a piece, a content-addressed block of bytes ([`ColdVec::save`]). Evicting a saved chunk costs nothing, and the
+//! next snapshot skips it unless it changed. Beyond [`MOST_WARM`] records, saved chunks are evicted regardless of age, so a peak of orders does not
+//! fill memory.
 //!
 //! Eviction affects only this replica's memory: commands, answers, snapshots and digests stay the same. The core sees no disk, only slower memory
 //! (a read of about 20 KB). A clone shares every chunk and every piece, as with [`crate::cow`].
-//! Must not know: the meaning of records, the place of their bytes.
+//! Must not know: the meaning of records, where their bytes are stored.
 
 use std::borrow::Borrow;
 use std::collections::VecDeque;
@@ -23,19 +24,18 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use crate::codec::Saved;
 use crate::piece::{ColdStore, LIST, List, Piece, Saver, encode};
 
-/// Records of one kind that stay in memory because they are young, about.
+/// Approximate number of records of one kind that stay in memory because they are recent.
 pub(crate) const MOST_WARM: usize = 1 << 17;
 
-/// A record that can be put away.
+/// A record that can be evicted.
 pub(crate) trait Cold: Saved + Clone {
-    /// Part of the first record of each chunk that stays in memory, because records are searched by it; it never
-    /// changes.
+    /// Search key of a record; never changes. The key of each chunk's first record stays in memory.
     type Key: Copy + Debug;
 
     fn key(&self) -> Self::Key;
 }
 
-/// Up to `N` records. It has values, a piece, or both: then they are equal.
+/// Up to `N` records: as values, as a piece, or as both with equal content.
 #[derive(Clone, Debug)]
 struct Chunk<T> {
     values: OnceLock<Vec<T>>,
@@ -59,27 +59,27 @@ impl<T: Cold> Chunk<T> {
     }
 }
 
-/// Chunks that a clone shares as one: there are thousands of them.
+/// Chunks that a clone shares as a unit, because there are thousands of chunks.
 #[derive(Clone, Debug)]
 struct Group<T> {
     chunks: Vec<Arc<Chunk<T>>>,
-    /// Their pieces, once a snapshot was taken since the latest change.
+    /// The chunks' pieces, if a snapshot was taken since the latest change.
     list: OnceLock<Arc<List>>,
 }
 
-/// A vector in shared chunks of `N` values, grown at its end and changed in place, whose chunks can be put away.
+/// A vector in shared, evictable chunks of `N` values. It grows at its end and is changed in place.
 #[derive(Debug)]
 pub(crate) struct ColdVec<T: Cold, const N: usize> {
-    /// [`LIST`] chunks in each but the last.
+    /// Every group but the last has [`LIST`] chunks.
     groups: Vec<Arc<Group<T>>>,
-    /// Of each chunk's first value.
+    /// Key of each chunk's first value.
     keys: Vec<T::Key>,
     len: usize,
-    /// The minute of now: changed chunks are marked with it.
+    /// The current minute, which changed chunks are stamped with.
     minute: u32,
-    /// Chunks that are in memory, longest known first; a chunk may stand here twice.
+    /// Chunks in memory, oldest first; a chunk may appear twice.
     warm: VecDeque<u32>,
-    /// Chunks that were looked at since, from any clone: clones share their values.
+    /// Chunks reloaded since, by any clone: clones share their values.
     warmed: Arc<Mutex<Vec<u32>>>,
 }
 
@@ -113,12 +113,12 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         (index as usize) < self.len
     }
 
-    /// The value at an index that an interning or a record gave out.
+    /// The value at an index obtained from interning or from a record.
     pub fn get(&self, index: u32) -> Option<&T> {
         self.has(index).then(|| &self[index])
     }
 
-    /// Adds a value; `None` when there are too many to number.
+    /// Adds a value; `None` if the index would overflow.
     pub fn push(&mut self, value: T) -> Option<u32> {
         let index = u32::try_from(self.len).ok().filter(|index| *index < u32::MAX)?;
         if self.len.is_multiple_of(N) {
@@ -154,7 +154,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         &self.groups[at / LIST].chunks[at % LIST]
     }
 
-    /// Values of a chunk, brought back when they are away.
+    /// Values of a chunk, reloaded if evicted.
     fn look(&self, at: usize) -> &Vec<T> {
         let chunk = self.chunk(at);
         chunk.values.get().unwrap_or_else(|| self.warm_up(at, chunk))
@@ -169,7 +169,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         values
     }
 
-    /// Values of a chunk, to be changed: from now on they differ from the piece.
+    /// Mutable values of a chunk. From now on they differ from the piece.
     fn change(&mut self, at: usize) -> Option<&mut Vec<T>> {
         self.look(at);
         let minute = self.minute;
@@ -181,7 +181,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         chunk.values.get_mut()
     }
 
-    /// Values from `index` on, kept in memory until they are put away again.
+    /// Values from `index` on, kept in memory until they are evicted again.
     pub fn iter_from(&self, index: usize) -> impl Iterator<Item = &T> {
         (index / N..self.keys.len()).flat_map(|at| self.look(at)).skip(index % N)
     }
@@ -226,13 +226,13 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         &self.keys
     }
 
-    /// Sets the present minute, in any count of the caller's: it does not go backwards.
+    /// Sets the current minute. The caller chooses the origin; the minute never decreases.
     pub fn at_minute(&mut self, minute: u32) {
         self.minute = self.minute.max(minute);
     }
 
-    /// Puts chunks away that were not changed after the minute `before`, and saved ones beyond [`MOST_WARM`]. Looks at `looks` chunks in
-    /// memory. The last chunk grows, and stays.
+    /// Evicts chunks unchanged since the minute `before`, and saved chunks beyond [`MOST_WARM`]. Examines `looks` chunks in memory. The last chunk
+    /// still grows, and is never evicted.
     pub fn cool(&mut self, store: &Arc<dyn ColdStore>, before: u32, looks: usize) {
         self.warm.append(&mut VecDeque::from(std::mem::take(
             &mut *self.warmed.lock().unwrap_or_else(PoisonError::into_inner),
@@ -269,7 +269,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         self.groups.iter().map(save).collect()
     }
 
-    /// Opens saved lists with `len` values and these keys, all out of memory. `None`: their numbers contradict each other.
+    /// Opens saved lists with `len` values and these keys, all evicted. `None`: the counts are inconsistent.
     pub fn saved(lists: &[Arc<List>], keys: Vec<T::Key>, len: usize) -> Option<Self> {
         let group = |list: &Arc<List>| {
             let chunks = list.members().iter().map(|piece| Arc::new(Chunk::away(piece.clone(), 0))).collect();
@@ -293,7 +293,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
     }
 }
 
-/// Indices that records hold always lead to a record: one that does not is a broken state, and the process must end.
+/// An index from a record always leads to a record. Otherwise the state is corrupt, and the process must end.
 impl<T: Cold, const N: usize> Index<u32> for ColdVec<T, N> {
     type Output = T;
 
@@ -311,7 +311,7 @@ impl<T: Cold, const N: usize> IndexMut<u32> for ColdVec<T, N> {
     }
 }
 
-/// A value of a chunk that is in memory for as long as this is.
+/// A value that keeps its chunk in memory for its own lifetime.
 #[derive(Debug)]
 pub(crate) struct Pinned<T> {
     chunk: Arc<Chunk<T>>,

@@ -1,6 +1,6 @@
 //! Copy-on-write containers: a clone shares every chunk, a write copies only the chunk that it touches.
 //!
-//! They make a snapshot cheap while the log goes on. Must not know: their content.
+//! They make a snapshot cheap while the log grows. Must not know: their content.
 
 use std::ops::{Index, IndexMut};
 use std::sync::{Arc, OnceLock};
@@ -18,12 +18,12 @@ pub(crate) struct CowVec<T, const N: usize> {
 #[derive(Clone, Debug)]
 struct Chunk<T> {
     values: Vec<T>,
-    /// The same in a snapshot's store, once one was taken since the latest change.
+    /// The stored copy of the values, if a snapshot was taken since the latest change.
     piece: OnceLock<Arc<Piece>>,
 }
 
 impl<T: Clone> Chunk<T> {
-    /// Values to be changed: the piece is not theirs any more.
+    /// Mutable values; drops the piece, which no longer matches.
     fn change(shared: &mut Arc<Self>) -> &mut Vec<T> {
         let chunk = Arc::make_mut(shared);
         chunk.piece.take();
@@ -49,13 +49,13 @@ impl<T: Clone, const N: usize> CowVec<T, N> {
         self.len
     }
 
-    /// The value at an index that an interning or a record gave out.
+    /// The value at an index obtained from interning or from a record.
     pub fn get(&self, index: u32) -> Option<&T> {
         let index = index as usize;
         self.chunks.get(index / N)?.values.get(index % N)
     }
 
-    /// Adds a value; `None` when there are too many to number.
+    /// Adds a value; `None` if the index would overflow.
     pub fn push(&mut self, value: T) -> Option<u32> {
         let index = u32::try_from(self.len).ok().filter(|index| *index < u32::MAX)?;
         if self.len.is_multiple_of(N) {
@@ -84,7 +84,7 @@ impl<T: Clone, const N: usize> CowVec<T, N> {
         chunks.iter().flat_map(|chunk| chunk.values.iter()).skip(index % N)
     }
 
-    /// A piece for each chunk; those that did not change since they were saved last have one.
+    /// A piece for each chunk. Chunks unchanged since the last save reuse their piece.
     pub fn save(&self, saver: &mut Saver<'_>) -> Option<Vec<Arc<Piece>>>
     where
         T: Saved,
@@ -93,7 +93,7 @@ impl<T: Clone, const N: usize> CowVec<T, N> {
     }
 }
 
-/// Indices that records hold always lead to a record: one that does not is a broken state, and the process must end.
+/// An index from a record always leads to a record. Otherwise the state is corrupt, and the process must end.
 impl<T: Clone, const N: usize> Index<u32> for CowVec<T, N> {
     type Output = T;
 
@@ -108,8 +108,7 @@ impl<T: Clone, const N: usize> IndexMut<u32> for CowVec<T, N> {
     }
 }
 
-/// A sorted map in shared chunks of at most `N` pairs. The first key of each chunk stands beside it, so that a search
-/// looks into one chunk only.
+/// A sorted map in shared chunks of at most `N` pairs. Each chunk's first key is stored beside the chunk, so a search reads only one chunk.
 #[derive(Debug)]
 pub(crate) struct CowMap<K, V, const N: usize> {
     firsts: Vec<K>,
@@ -140,7 +139,7 @@ impl<K: Ord + Clone, V: Clone, const N: usize> CowMap<K, V, N> {
         self.len == 0
     }
 
-    /// The chunk that holds `key` or would: the last one that starts at or before it. Chunks are never empty.
+    /// The chunk where `key` belongs: the last chunk that starts at or before `key`. Chunks are never empty.
     fn chunk_of(&self, key: &K) -> usize {
         self.firsts.partition_point(|first| first <= key).saturating_sub(1)
     }
@@ -159,7 +158,7 @@ impl<K: Ord + Clone, V: Clone, const N: usize> CowMap<K, V, N> {
         Some(&mut Arc::make_mut(chunk)[at].1)
     }
 
-    /// Sets the value of a key; gives the one before.
+    /// Sets the value of a key; returns the previous value.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         let at = self.chunk_of(&key);
         let Some(shared) = self.chunks.get_mut(at) else {
@@ -227,7 +226,7 @@ impl<K: Ord + Clone, V: Clone, const N: usize> CowMap<K, V, N> {
 }
 
 impl<V: Clone, const N: usize> CowMap<u32, V, N> {
-    /// The value of a key, found at once where keys follow each other without gaps.
+    /// The value of a key, found without a search if the keys have no gaps.
     pub fn get_dense(&self, key: u32) -> Option<&V> {
         let at = self.chunk_of(&key);
         let chunk = self.chunks.get(at)?;
@@ -239,7 +238,7 @@ impl<V: Clone, const N: usize> CowMap<u32, V, N> {
         chunk[..furthest].binary_search_by(|(k, _)| k.cmp(&key)).ok().map(|at| &chunk[at].1)
     }
 
-    /// The same, to be changed.
+    /// Mutable version of `get_dense`.
     pub fn get_dense_mut(&mut self, key: u32) -> Option<&mut V> {
         let at = self.chunk_of(&key);
         let chunk = self.chunks.get_mut(at)?;

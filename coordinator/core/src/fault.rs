@@ -1,12 +1,12 @@
 //! Faults, on which the replica must stop. A refusal is an answer, not a fault.
 
-/// The replica must stop: going on would part it from the others, or from what the log says.
+/// The replica must stop: continuing would make it diverge from the other replicas or from the log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
     /// The entry does not follow the last applied one.
     #[error("log entry {got} came where {expected} is next: state and log do not belong together")]
     OutOfOrder {
-        /// Next index at the earliest.
+        /// Lowest acceptable index.
         expected: u64,
         /// Index that came.
         got: u64,
@@ -21,7 +21,7 @@ pub enum Fault {
         /// Highest level of this build.
         spoken: u32,
     },
-    /// The bytes of a log entry are none.
+    /// The bytes of a log entry can't be decoded.
     #[error("log entry {index} can't be decoded: {what}")]
     Undecodable {
         /// Log index.
@@ -37,7 +37,7 @@ pub enum Fault {
         /// Number within the entry, from 0.
         position: usize,
     },
-    /// A part of a command is missing or malformed that the proposer had checked.
+    /// A part of a command is missing or malformed, although the proposer had checked it.
     #[error("command {position} of log entry {index} is malformed: {what}")]
     Malformed {
         /// Log index.

@@ -1,6 +1,6 @@
 //! Sharded index from text ids to dense indices. A clone shares all shards, and a write copies only the shard that it touches.
 //!
-//! Never iterated: order comes from the dense records. Must not know: what has an id.
+//! Never iterated: order comes from the dense records. Must not know: the kinds of records that have ids.
 
 use std::borrow::Borrow;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use crate::codec::{Reader, Saved, Writer, Wrong};
 use crate::cold::{Cold, ColdVec};
 use crate::piece::{ColdStore, List, Saver};
 
-/// Shards of an id index. More: a write after a snapshot copies less; fewer: a snapshot shares less.
+/// Shards of an id index. With more shards, a write after a snapshot copies less. With fewer, a snapshot has fewer shards to share.
 const SHARDS: usize = 512;
 
 /// No entry: an empty slot.
@@ -24,7 +24,7 @@ pub(crate) struct IdIndex<K> {
 /// An open-addressing table: slots hold the high half of an id's hash and the place of its entry.
 #[derive(Clone, Debug)]
 struct Shard<K> {
-    /// A power of two of them, at most three quarters taken.
+    /// The slot count is a power of two; at most three quarters are used.
     slots: Vec<u64>,
     entries: Vec<(K, u32)>,
 }
@@ -112,10 +112,9 @@ impl<K: Clone + Borrow<str>> IdIndex<K> {
     }
 }
 
-/// From a text id to a dense index, in shared shards, without the ids: the caller compares the id of the record. Some
-/// 14 bytes for each.
+/// Maps a text id to a dense index, in shared shards. Stores no ids: the caller compares the record's id. About 14 bytes per id.
 ///
-/// Hashes stand beside it in the order of the records, out of memory as these: from them it is made again without reading a record.
+/// The hashes are also stored in record order, and evicted like the records. The index is rebuilt from them without reading a record.
 #[derive(Clone, Debug)]
 pub(crate) struct RecordIndex {
     shards: Vec<Arc<RecordShard>>,
@@ -143,7 +142,7 @@ impl Cold for IdHash {
 /// An open-addressing table: slots hold the high half of an id's hash and the index.
 #[derive(Clone, Debug, Default)]
 struct RecordShard {
-    /// A power of two of them, at most three quarters taken.
+    /// The slot count is a power of two; at most three quarters are used.
     slots: Vec<u64>,
     taken: usize,
 }
@@ -155,7 +154,7 @@ impl Default for RecordIndex {
 }
 
 impl RecordIndex {
-    /// The index of an id: `is` says whether the record at an index has it. It is asked about others once in billions.
+    /// The index of an id. `is` checks whether the record at an index has that id, and sees a wrong record once in billions of calls.
     pub fn get(&self, id: &str, is: impl Fn(u32) -> bool) -> Option<u32> {
         let hash = hash_of(id);
         let slots = &self.shards.get(shard_of(hash))?.slots;
@@ -190,17 +189,17 @@ impl RecordIndex {
         self.hashes.at_minute(minute);
     }
 
-    /// Puts hashes away as [`ColdVec::cool`] does.
+    /// Evicts hashes as [`ColdVec::cool`] does.
     pub fn cool(&mut self, store: &Arc<dyn ColdStore>, before: u32, looks: usize) {
         self.hashes.cool(store, before, looks);
     }
 
-    /// Number of the last record with an id, and one more; see [`RecordIndex::saved`].
+    /// One past the number of the last record with an id; see [`RecordIndex::saved`].
     pub fn len(&self) -> usize {
         self.hashes.len()
     }
 
-    /// The same without the tables: nothing is found in it, and it keeps nobody from changing them in place.
+    /// A copy without the tables. It finds nothing, and lets the original change its tables in place.
     pub fn without_tables(&self) -> Self {
         Self { shards: Vec::new(), hashes: self.hashes.clone() }
     }
@@ -209,7 +208,7 @@ impl RecordIndex {
         self.hashes.save(saver)
     }
 
-    /// Opens saved lists. `None`: their numbers contradict each other.
+    /// Opens saved lists. `None`: the counts are inconsistent.
     pub fn saved(lists: &[Arc<List>], len: usize) -> Option<Self> {
         let keys = vec![(); lists.iter().map(|list| list.members().len()).sum()];
         let hashes: ColdVec<IdHash, 8_192> = ColdVec::saved(lists, keys, len)?;
@@ -237,7 +236,7 @@ impl RecordShard {
     }
 }
 
-/// Into the first free slot from where its tag points. Some are always free.
+/// Inserts into the first free slot, probing from the slot that the tag points to. Some slots are always free.
 fn put(slots: &mut [u64], slot: u64) {
     let mask = slots.len() - 1;
     let mut at = (slot >> 32) as usize & mask;

@@ -17,7 +17,7 @@ use stockmesh_types::{Grade, Quantity, StockKey};
 
 use crate::fault::Fault;
 
-/// Bytes that are no message of the expected kind. The generated decoder tells the reason.
+/// The bytes are not a message of the expected kind. The generated decoder gives the reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Unread;
 
@@ -29,7 +29,7 @@ struct Fields<'a>(&'a [u8]);
 enum Value<'a> {
     Number(u64),
     Bytes(&'a [u8]),
-    /// Of a fixed width: no message here has one.
+    /// A fixed-width value; no message here has one.
     Fixed,
 }
 
@@ -81,7 +81,7 @@ fn text(bytes: &[u8]) -> Result<&str, Unread> {
     std::str::from_utf8(bytes).map_err(|_| Unread)
 }
 
-/// Numbers of 32 bits are cut as the generated decoder cuts them.
+/// Truncates to 32 bits as the generated decoder does.
 #[allow(clippy::cast_possible_truncation)]
 fn short(number: u64) -> u32 {
     number as u32
@@ -166,7 +166,7 @@ impl<'a> LineParts<'a> {
     }
 }
 
-/// Of `DeliveryTerms`.
+/// The pickup node of encoded `DeliveryTerms`.
 fn pickup_node(delivery: &[u8]) -> Result<&str, Unread> {
     let (mut node, mut fields) = ("", Fields(delivery));
     while let Some((field, value)) = fields.next()? {
@@ -179,7 +179,7 @@ fn pickup_node(delivery: &[u8]) -> Result<&str, Unread> {
     Ok(node)
 }
 
-/// An encoded order has charges beside its goods.
+/// Whether an encoded order has charges besides its goods.
 pub(crate) fn has_charges(order: &[u8]) -> bool {
     const CHARGES: u64 = 11;
     let mut fields = Fields(order);
@@ -191,7 +191,7 @@ pub(crate) fn has_charges(order: &[u8]) -> bool {
     false
 }
 
-/// Where the customer of an encoded order fetches it; empty: it is shipped, or nobody can read it.
+/// The pickup node of an encoded order; empty if the order is shipped or unreadable.
 pub(crate) fn pickup_of(order: &[u8]) -> &str {
     const DELIVERY: u64 = 10;
     let mut fields = Fields(order);
@@ -213,7 +213,7 @@ pub(crate) struct OrderParts<'a> {
     pub ship_to: Option<&'a [u8]>,
     pub lines: Vec<LineParts<'a>>,
     pub shortage_policy: i32,
-    /// Where the customer fetches it; empty: it is shipped.
+    /// Pickup node; empty: the order is shipped.
     pub pickup_node: &'a str,
 }
 
@@ -247,7 +247,7 @@ pub(crate) struct CommitParts<'a> {
     pub sourcing: Cow<'a, [u8]>,
     pub incarnation: u32,
     pub reservation_id: &'a str,
-    /// Reasons of the holds that it begins with.
+    /// Reasons of the order's initial holds.
     pub holds: &'a [i32],
     /// Difference of its taxes from the tax rates; empty: none.
     pub tax_difference: &'a str,
@@ -286,7 +286,7 @@ impl<'a> CommitParts<'a> {
         Ok(commit)
     }
 
-    /// Parts of the decision that say on which day they leave. The others plan nothing, and are not decoded.
+    /// Parts of the decision that have a ship date. The other parts plan nothing, and are not decoded.
     pub fn dated_parts(&self) -> Result<Vec<SourcingCost>, Unread> {
         /// `SourcingSummary.chosen` and `SourcingCost.ship_date`.
         const CHOSEN: u64 = 1;
@@ -305,7 +305,7 @@ impl<'a> CommitParts<'a> {
         Ok(dated)
     }
 
-    /// Of a decoded command, and of its order as it is encoded.
+    /// Builds the parts from a decoded command and its encoded order.
     pub fn of(command: &'a CommitOrder, encoded: &'a [u8]) -> Result<Self, Unread> {
         let CommitOrder { order, order_hash, promises, sourcing, incarnation, reservation_id, holds, tax_difference } =
             command;
@@ -340,7 +340,7 @@ impl<'a> Logged<'a> {
         }
     }
 
-    /// `None`: it accepts no order, or is more than that.
+    /// `None`: the command accepts no order, or has other fields too.
     fn order(bytes: &'a [u8]) -> Result<Option<Self>, Unread> {
         let (mut principal, mut commit, mut fields) = (None, None, Fields(bytes));
         while let Some((field, value)) = fields.next()? {
@@ -354,7 +354,7 @@ impl<'a> Logged<'a> {
     }
 }
 
-/// A command of a log entry, as it stands there, or decoded.
+/// A command of a log entry, encoded or decoded.
 #[derive(Debug)]
 enum Source<'a> {
     Bytes(&'a [u8]),
@@ -362,7 +362,7 @@ enum Source<'a> {
     Owned(Box<Command>),
 }
 
-/// A log entry, read where it lies.
+/// A log entry, read in place.
 #[derive(Debug)]
 pub(crate) struct EntryParts<'a> {
     pub feature_level: u32,
@@ -398,7 +398,7 @@ impl<'a> EntryParts<'a> {
         self.commands.len()
     }
 
-    /// The commands, each read when it is asked for. One that can't be decoded is a [`Fault::Undecodable`].
+    /// The commands, decoded lazily. An undecodable command is a [`Fault::Undecodable`].
     pub fn commands(&self, index: u64) -> impl Iterator<Item = Result<Logged<'_>, Fault>> {
         self.commands.iter().map(move |command| match command {
             Source::Bytes(bytes) => Logged::read(bytes).map_err(|error| undecodable(index, &error)),

@@ -11,10 +11,10 @@ pub struct Page<T> {
     pub next: Option<u64>,
 }
 
-/// Records that one filtered page looks at, so that a rare filter can't hold up a replica. The page may then be short.
+/// Maximum records that one filtered page examines, so that a filter with few matches can't stall a replica. The page may then be short.
 const LOOKED_AT: usize = 20_000;
 
-/// Gathers a page: `all` gives the position to go on from after each record, and the record's message if it is wanted.
+/// Collects a page. For each record, `all` yields the position to continue from, and the record's message if it matches.
 pub(crate) fn page<T>(limit: usize, all: impl Iterator<Item = (u64, Option<T>)>) -> Page<T> {
     let mut items = Vec::new();
     let mut next = None;

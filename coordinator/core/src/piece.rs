@@ -1,7 +1,7 @@
 //! Pieces: content-addressed bytes that the shell stores for as long as the core needs them.
 //!
 //! Evicted records and snapshots share their pieces. A chunk unchanged since the last snapshot is neither encoded nor written again.
-//! Must not know: the meaning and the place of the bytes.
+//! Must not know: what the bytes mean, where they are stored.
 
 use std::fmt::Debug;
 use std::sync::{Arc, OnceLock};
@@ -11,43 +11,42 @@ use crate::codec::{Reader, Saved, Writer};
 /// SHA-256 of a piece's bytes.
 pub type PieceName = [u8; 32];
 
-/// Pieces of a list at most: a change rewrites the list that it stands in.
+/// Maximum pieces per list, because a change rewrites the piece's whole list.
 pub(crate) const LIST: usize = 256;
 
 /// A piece that is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stored {
-    /// Place of its bytes: the store's own number.
+    /// Location of the bytes, as a number that the store assigns.
     pub place: u64,
     /// SHA-256 of its bytes.
     pub name: PieceName,
 }
 
-/// Room for pieces, lent by the shell. Bytes that are put twice may be kept once; each put and each find is freed once.
+/// Storage for pieces, provided by the shell. Bytes that are put twice may be stored once. Each put and each find needs one free.
 pub trait ColdStore: Debug + Send + Sync {
-    /// Keeps bytes until [`ColdStore::free`]. `None`: it can't now.
+    /// Stores bytes until [`ColdStore::free`]. `None`: the store can't take them now.
     fn put(&self, bytes: &[u8]) -> Option<Stored>;
 
-    /// The same for a caller that must not wait: `None` while others write, too.
+    /// Non-blocking `put`: also returns `None` while others write.
     fn offer(&self, bytes: &[u8]) -> Option<Stored> {
         self.put(bytes)
     }
 
-    /// The place of a piece that is there, kept until [`ColdStore::free`] from now on.
+    /// The location of a stored piece, which is then kept until [`ColdStore::free`].
     fn find(&self, name: &PieceName) -> Option<u64>;
 
-    /// The bytes of a place. Where they can't be read as they were written it ends the process, loudly: there is no answer
-    /// without them.
+    /// The bytes at a location. Ends the process loudly if they can't be read as written, because no answer is possible without them.
     fn get(&self, place: u64) -> Vec<u8>;
 
     /// Ends one use of a piece, which a put or a find began.
     fn free(&self, place: u64);
 
-    /// The bytes of a place are those that were written, and are no records: ends the process as well.
+    /// Ends the process because the bytes at a location are intact, but do not decode as records.
     fn unreadable(&self, place: u64, why: &str) -> !;
 }
 
-/// A piece in a store. Freed with the last that holds it.
+/// A piece in a store. Freed when its last holder is dropped.
 #[derive(Debug)]
 pub(crate) struct Piece {
     store: Arc<dyn ColdStore>,
@@ -111,7 +110,7 @@ pub(crate) struct List {
 }
 
 impl List {
-    /// The list of this name with all its pieces; `None` when one of them is not there.
+    /// The list of this name with all its pieces; `None` if a piece is missing.
     pub fn find(store: &Arc<dyn ColdStore>, name: &PieceName) -> Option<Arc<Self>> {
         let piece = Piece::find(store, name)?;
         let names = piece.bytes();
@@ -131,7 +130,7 @@ impl List {
 /// Puts the pieces of a snapshot into a store, one after the other.
 pub(crate) struct Saver<'a> {
     pub store: &'a Arc<dyn ColdStore>,
-    /// Called after each piece that was written: a long writer leaves the disk to others now and then.
+    /// Called after each written piece, so that a long save can yield the disk.
     pub pause: &'a mut dyn FnMut(),
 }
 
@@ -142,7 +141,7 @@ impl Saver<'_> {
         Some(piece)
     }
 
-    /// The piece that `kept` remembers, or a new one that it remembers from now on.
+    /// The piece cached in `kept`, or a new piece that is then cached there.
     pub fn keep(&mut self, kept: &OnceLock<Arc<Piece>>, encode: impl FnOnce() -> Vec<u8>) -> Option<Arc<Piece>> {
         match kept.get() {
             Some(piece) if piece.is_in(self.store) => Some(piece.clone()),
@@ -156,7 +155,7 @@ impl Saver<'_> {
         }
     }
 
-    /// The list that `kept` remembers, or one of these pieces.
+    /// The list cached in `kept`, or a new list of these pieces.
     pub fn keep_list<'b>(
         &mut self,
         kept: &OnceLock<Arc<List>>,

@@ -26,14 +26,14 @@ pub struct OrderTotals {
 }
 
 impl State {
-    /// An order as it stands.
+    /// An order in its current state.
     #[must_use]
     pub fn order(&self, id: &OrderId) -> Option<api::OrderStatus> {
         let record = self.orders.get(self.orders.by_id(id.as_str())?)?;
         Some(self.order_status(record))
     }
 
-    /// An order as it stands, by the dense index that answers name it with.
+    /// An order in its current state, by the dense index that answers use.
     #[must_use]
     pub fn order_at(&self, index: u32) -> Option<api::OrderStatus> {
         Some(self.order_status(self.orders.get(index)?))
@@ -69,7 +69,7 @@ impl State {
         page(limit, items)
     }
 
-    /// Items that were ever created, and changes of them.
+    /// Number of item creations and changes so far.
     #[must_use]
     pub fn item_changes(&self) -> u64 {
         self.items.len() as u64 + self.supply.items.changes()
@@ -83,8 +83,8 @@ impl State {
         page(limit, records.map(|(next, node)| (next, Some(self.node_message(node)))))
     }
 
-    /// Cells by stock key, then node, each in the order of first appearance, from position `after` on; `node` and `item`
-    /// narrow it down. An item or node that is not there gives an empty page.
+    /// Cells by stock key, then node, each in the order of first appearance, from position `after` on. `node` and `item` are filters; an unknown item
+    /// or node gives an empty page.
     #[must_use]
     pub fn list_cells(&self, after: u64, limit: usize, node: Option<&str>, item: Option<&str>) -> Page<api::Cell> {
         let empty = Page { items: Vec::new(), next: None };
@@ -122,7 +122,7 @@ impl State {
         )
     }
 
-    /// Dense index of a stock key that was granted or ordered before; `None` for one that was not, or is malformed.
+    /// Dense index of a stock key; `None` if the key is malformed, or was never granted or ordered.
     #[must_use]
     pub fn stock_key_index(&self, key: &wire::StockKey) -> Option<u32> {
         self.wire_key_index(key)

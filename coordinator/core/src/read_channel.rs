@@ -1,7 +1,7 @@
 //! Availability, overall or for one sales channel.
 //!
-//! A channel has the stock of its nodes above its safety stock, without units that are protected for other channels (`network_data`). An
-//! order may get less, by its destination, service and date. A quote gives that figure.
+//! A channel sees its nodes' stock above its safety stock, minus units protected for other channels (`network_data`). An order may get less,
+//! depending on its destination, service and date. A quote gives that figure.
 //!
 //! Must not know: consistency, pages.
 
@@ -12,15 +12,15 @@ use crate::State;
 use crate::network_data::Limits;
 use crate::records::{Cell, KeyRecord};
 
-/// Availability as one channel has it.
+/// Availability as one channel sees it.
 pub struct Offered<'a> {
     state: &'a State,
-    /// `None`: nothing but stock limits it.
+    /// `None`: stock is the only limit.
     limits: Option<Limits<'a>>,
 }
 
 impl State {
-    /// Availability for orders of a channel; an empty one: whatever the channel, over all nodes.
+    /// Availability for orders of a channel. An empty channel gives the overall availability over all nodes.
     #[must_use]
     pub fn offered_to<'a>(&'a self, channel: &'a str) -> Offered<'a> {
         let limits = (!channel.is_empty()).then(|| self.network.terms().limits(channel)).flatten();
@@ -57,7 +57,7 @@ impl Offered<'_> {
         mine.min(all - limits.left_for_others(record.key.item.as_str())).max(0)
     }
 
-    /// A stock key with the nodes that have it. One that nobody granted or ordered has nothing.
+    /// A stock key's availability by node. A key that was never granted or ordered has none.
     #[must_use]
     pub fn by_node(&self, key: &StockKey) -> api::Availability {
         let mut answer = api::Availability { stock_key: Some(key.into()), ..Default::default() };
@@ -74,13 +74,13 @@ impl Offered<'_> {
         answer
     }
 
-    /// Units of a stock key, by dense index, that can be promised now, and that wait.
+    /// Promisable and waiting units of a stock key, by dense index.
     #[must_use]
     pub fn totals(&self, key: u32) -> (Quantity, Quantity) {
         self.state.keys.get(key).map_or((0, 0), |record| (self.total(record), record.waiting_total))
     }
 
-    /// The same with its stock key; `None` when there is no such index.
+    /// The totals with their stock key, as a message; `None` for an unknown index.
     #[must_use]
     pub fn message(&self, key: u32) -> Option<api::AvailabilityTotal> {
         self.state.keys.get(key).map(|record| api::AvailabilityTotal {

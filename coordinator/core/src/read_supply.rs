@@ -21,7 +21,7 @@ pub struct ExceptionFilter {
     pub node: String,
     /// Resolved ones too.
     pub resolved: bool,
-    /// Role that works it off; `None`: any.
+    /// Role that owns the exception; `None`: any.
     pub owner_role: Option<Role>,
 }
 
@@ -143,7 +143,7 @@ impl State {
         })
     }
 
-    /// Expected supplies of a stock key, earliest first, units that wait for it, and units that nobody lays claim to.
+    /// A stock key's expected supplies, earliest first, with its waiting units and its unclaimed units.
     #[must_use]
     pub fn supply_of(&self, key: &StockKey) -> api::GetSupplyResponse {
         let Some(key) = self.key_index(key) else { return api::GetSupplyResponse::default() };
@@ -193,7 +193,7 @@ impl State {
         Some(self.refunds_of(self.orders.get(self.orders.by_id(order.as_str())?)?))
     }
 
-    /// Line and place of a refund that somebody named at the coordinator, once it is committed.
+    /// Line and position of a committed refund that was requested directly at the coordinator.
     pub(crate) fn own_refund_key(&self, id: &str) -> Option<(u32, u32)> {
         let line = self.supply.own_refund(id)?;
         let of_line = &self.supply.line_refunds(line)?.refunds;
@@ -272,7 +272,7 @@ impl State {
         if node.is_empty() { Ok(()) } else { self.nodes.known(node, field).map(|_| ()) }
     }
 
-    /// Refuses a list of an item that is not in the catalog; empty: all of them.
+    /// Refuses a filter by an item that is not in the catalog; empty: any.
     ///
     /// # Errors
     /// [`stockmesh_types::Reason::UnknownItem`].
@@ -280,7 +280,7 @@ impl State {
         if item.is_empty() { Ok(()) } else { self.items.known(item, field).map(|_| ()) }
     }
 
-    /// Refuses a list of an order that there is not; empty: all of them.
+    /// Refuses a filter by an unknown order; empty: any.
     ///
     /// # Errors
     /// [`stockmesh_types::Reason::UnknownOrder`].
@@ -288,7 +288,7 @@ impl State {
         if order_id.is_empty() { Ok(()) } else { self.orders.named(order_id).map(|_| ()) }
     }
 
-    /// Exceptions in the order in which they were learned of, after number `after`, and how many open ones were forgotten.
+    /// Exceptions in order of arrival, after number `after`, and the number of open exceptions that were evicted.
     #[must_use]
     pub fn list_exceptions(
         &self,

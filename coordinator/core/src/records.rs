@@ -33,7 +33,7 @@ pub(crate) struct ItemRecord {
 pub(crate) struct NodeRecord {
     pub id: NodeId,
     pub fixed: Arc<NodeFixed>,
-    /// Where `fixed.place` lies, worked out when a decision first needs it; `apply` never looks at it.
+    /// Direction of `fixed.place`, computed when a decision first needs it; `apply` never reads it.
     pub direction: Arc<OnceLock<[f64; 3]>>,
     /// Dense index of `node/<id>` among the destinations of our feeds.
     pub destination: u32,
@@ -41,16 +41,16 @@ pub(crate) struct NodeRecord {
     pub epoch: u64,
     /// Its feed is applied up to here.
     pub cursor: Head,
-    /// The life of its rights.
+    /// The life of the node's rights, and whether the node is lost.
     pub marks: Marks,
     /// Items that it may handle, by dense index.
     pub ranged: CowMap<u32, (), 256>,
 }
 
-/// Facts about its node that every change of a cell needs.
+/// Facts about a node that every change of its cells needs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Marks {
-    /// Counts the epochs that were opened here. A cell of another life is restamped before it is changed.
+    /// Counts the epochs that were opened here. A cell from an earlier life is restamped before it is changed.
     pub life: u32,
     /// The node is lost: units that become free there go back to it.
     pub gone: bool,
@@ -74,7 +74,7 @@ pub(crate) struct KeyRecord {
     pub free_total: Quantity,
     /// Units in its queue.
     pub waiting_total: Quantity,
-    /// Lines in its queue that some node declined: they can't use every cell.
+    /// Lines in its queue that some node declined, and that therefore can't use every cell.
     pub waiting_excluding: u32,
     /// By dense index of the node.
     pub cells: CowMap<u32, Cell, 64>,
@@ -84,12 +84,12 @@ pub(crate) struct KeyRecord {
     pub stirred: Stirred,
 }
 
-/// When something last changed that may help a line that waits: indices of the log.
+/// Log indices of the latest changes that may help a waiting line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Stirred {
     /// Units became free somewhere.
     pub rose: u64,
-    /// A line that some node declined for a day may ask it again, or waits no more.
+    /// A line that a node declined for a day may ask that node again, or no longer waits.
     pub loosened: u64,
     /// A broken promise wants a substitute.
     pub broken: u64,
@@ -110,9 +110,9 @@ pub(crate) struct Cell {
     pub held: Quantity,
     /// Shortfall level that the node reported last.
     pub level: Quantity,
-    /// Total of `returned` to aim at: it covers every loss and shortfall that was applied.
+    /// Target for `returned`, covering every applied loss and shortfall.
     pub aim: Quantity,
-    /// Units that the node was asked to cancel because of a shortfall, and has not answered: sum of `ask_broken`.
+    /// Units in unanswered cancellation requests for a shortfall: the sum of `ask_broken`.
     pub asked: Quantity,
     /// Its latest allocation that is not closed; [`NONE`]: none.
     pub last_open: u32,
@@ -144,9 +144,9 @@ impl Cell {
         (self.aim - self.returned - self.asked).max(0)
     }
 
-    /// The cell as a new epoch begins: units that the coordinator still holds count as granted, none as returned or
-    /// shipped. Units that are still owed for a shortfall stay owed, and are the whole shortfall that the node begins
-    /// with: units returned for it before are in no counter any more. `free` stays the same.
+    /// The cell at the start of a new epoch. Units that the coordinator still holds count as granted, none as returned or shipped. Units still owed
+    /// for a shortfall stay owed, and form the node's whole initial shortfall, because no counter includes earlier returns any more. `free` stays the
+    /// same.
     pub fn restamped(mut self, life: u32) -> Self {
         if self.life != life {
             self.granted = self.free() + self.open + self.held;
@@ -164,8 +164,8 @@ impl Cell {
 #[derive(Clone, Debug)]
 pub(crate) struct OrderRecord {
     pub id: OrderId,
-    /// Encoded `stockmesh.common.v1.Order`, as it was committed; then encoded `stockmesh.coordinator.v1.SourcingSummary` of
-    /// the first decision, and serial numbers that left (`apply/returns.rs`). One piece of memory for all, and shared by copies.
+    /// Three parts in one buffer that copies share: the encoded `stockmesh.common.v1.Order` as committed, the encoded
+    /// `stockmesh.coordinator.v1.SourcingSummary` of the first decision, and the shipped serial numbers (`apply/returns.rs`).
     pub body: Arc<[u8]>,
     /// Bytes of the order's part.
     pub order_bytes: u32,
@@ -175,14 +175,14 @@ pub(crate) struct OrderRecord {
     /// Dense index of its first line; the others follow.
     pub first_line: u32,
     pub lines: u32,
-    /// Units of those ordered that are neither shipped nor cancelled. `Orders::open_units` says when the order is closed.
+    /// Ordered units that are neither shipped nor cancelled. `Orders::open_units` says when the order is closed.
     pub open_units: Quantity,
     /// Units that nothing covers are cancelled, not queued.
     pub cancels_shortage: bool,
 }
 
 impl OrderRecord {
-    /// Both parts as they are kept, and the length of the first.
+    /// Joins both parts for storage; also returns the length of the first.
     pub fn body_of(order: &[u8], sourcing: &[u8]) -> (Arc<[u8]>, u32) {
         // An order of most lines takes some 400 KB.
         (Arc::from([order, sourcing].concat()), u32::try_from(order.len()).unwrap_or(u32::MAX))
@@ -198,10 +198,10 @@ impl OrderRecord {
         self.body.get(self.order_bytes as usize..).unwrap_or_default()
     }
 
-    /// Hash of an order of the group's own, which stands for a transfer: no client's order has it.
+    /// Hash of an internal order, which represents a transfer. No client's order has this hash.
     pub const NO_HASH: [u8; 32] = [0; 32];
 
-    /// It stands for a transfer, and is no order to anybody else.
+    /// Whether this is an internal order that represents a transfer.
     pub fn is_transfer(&self) -> bool {
         self.hash == Self::NO_HASH
     }
@@ -223,14 +223,14 @@ pub(crate) struct LineRecord {
     pub shipped: Quantity,
     /// Brought back by customers.
     pub returned: Quantity,
-    /// A node declined some of it: it can't use every cell of its key.
+    /// A node declined some units, so the line can't use every cell of its key.
     pub excludes: bool,
-    /// It waits to be fetched at a node: see `supply/fetched.rs`.
+    /// The line waits for pickup at a node: see `supply/fetched.rs`.
     pub fetched: bool,
 }
 
 impl LineRecord {
-    /// A line of an order, of which nothing is promised, waits or is cancelled yet.
+    /// A new order line, with no units promised, waiting or cancelled yet.
     pub fn new(order: u32, line: u32, key: u32, ordered: Quantity) -> Self {
         Self {
             order,
@@ -255,7 +255,7 @@ pub(crate) enum Declined {
     /// It did not.
     #[default]
     No,
-    /// For want of capacity or time: it may be asked again when its next day has begun.
+    /// Declined for lack of capacity or time. The node may be asked again on its next day.
     ForNow,
     /// Another day would not help.
     ForGood,
@@ -271,20 +271,20 @@ pub(crate) struct AllocationRecord {
     /// Neighbours among the allocations of the cell that are not closed.
     pub earlier_in_cell: u32,
     pub later_in_cell: u32,
-    /// Whether the node declined some of it: then it is not asked again for this line, or not now.
+    /// Whether the node declined some units. If so, the node is not asked again for this line, for now or for good.
     pub declined: Declined,
-    /// The node was told of it. Before, it is changed and cancelled without asking: see `rights/release.rs`.
+    /// The allocation was sent to the node. Until then it is changed and cancelled without asking: see `rights/release.rs`.
     pub released: bool,
     pub quantity: Quantity,
     pub shipped: Quantity,
     pub cancelled: Quantity,
     /// Part of `cancelled`.
     pub lost: Quantity,
-    /// The total of `cancelled` that the node was asked for last.
+    /// The total of `cancelled` in the latest request to the node.
     pub requested: Quantity,
-    /// Units asked for by the customer and neither cancelled nor too late.
+    /// Units that the customer asked to cancel, and that are neither cancelled nor too late.
     pub ask_customer: Quantity,
-    /// Units asked for because of a shortfall and neither cancelled nor too late.
+    /// Units asked back because of a shortfall, and neither cancelled nor too late.
     pub ask_broken: Quantity,
 }
 
@@ -294,12 +294,12 @@ impl AllocationRecord {
         self.quantity - self.shipped - self.cancelled
     }
 
-    /// Units that the node was asked for because the promise is broken, and may still cancel.
+    /// Units asked back for a broken promise that the node may still cancel.
     pub fn breakable(&self) -> Quantity {
         self.ask_broken.min(self.open() - self.ask_customer).max(0)
     }
 
-    /// Open units that nobody has asked back.
+    /// Open units without a cancellation request.
     pub fn unasked(&self) -> Quantity {
         (self.open() - self.ask_customer - self.ask_broken).max(0)
     }
@@ -327,7 +327,7 @@ impl Cold for AllocationRecord {
 pub(crate) struct DestinationRecord {
     /// `node/<id>` or `finance/<id>`.
     pub name: Arc<str>,
-    /// Its full name, of the group's present life.
+    /// The feed's full id in the group's current incarnation.
     pub feed: Arc<FeedId>,
     pub head: Head,
     pub acknowledged: Head,
@@ -343,7 +343,7 @@ pub(crate) struct GroupRecord {
 }
 
 impl GroupRecord {
-    /// The feed of the group's present life to one destination.
+    /// The feed to one destination in the group's current incarnation.
     pub fn feed(&self, destination: &str) -> Arc<FeedId> {
         Arc::new(FeedId {
             participant: format!("coordinator/{}", self.group),

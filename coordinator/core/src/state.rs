@@ -32,7 +32,7 @@ pub struct State {
     /// Orders with their lines and allocations.
     pub(crate) orders: Orders,
     pub(crate) requests: Requests,
-    /// Lives of nodes' rights beyond their first.
+    /// Nodes' epochs after the first, and their recoveries.
     pub(crate) recovery: RecoveryState,
     pub(crate) supply: SupplyState,
     /// Units kept for carts.
@@ -43,7 +43,7 @@ pub struct State {
     pub(crate) holds: OrderHolds,
 }
 
-/// Where one of our feeds stands.
+/// The position of one of our feeds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FeedStanding {
     /// The feed: participant `coordinator/<group>`, its destination, epoch = incarnation.
@@ -82,16 +82,15 @@ impl State {
         Self::default()
     }
 
-    /// Lends room for records of orders that nobody changed for a while: see [`State::cool`].
+    /// Provides a store for evicted records of orders: see [`State::cool`].
     pub fn keep_in(&mut self, store: Arc<dyn ColdStore>) {
         self.orders.keep_in(store);
     }
 
-    /// Puts records away that were not changed for `idle_minutes` of log time, closed orders and open ones alike; they come
-    /// back when they are next needed. In a peak, younger records go too once a snapshot has them. Looks at a bounded number of records:
-    /// call it after each entry.
+    /// Evicts records of open and closed orders that were unchanged for `idle_minutes` of log time. They are reloaded when next needed. In a peak,
+    /// newer records are evicted too once a snapshot has them. Examines a bounded number of records, so call it after each entry.
     ///
-    /// Nothing but memory changes: commands, answers, snapshots and digests are as if they had stayed.
+    /// Only memory use changes: commands, answers, snapshots and digests are unaffected.
     pub fn cool(&mut self, idle_minutes: u32) {
         let before = minute(self.log_time()).saturating_sub(idle_minutes);
         self.orders.cool(before, LOOKS);
@@ -104,7 +103,7 @@ impl State {
         self.orders.at_minute(minute(self.log_time()));
     }
 
-    /// Chunks of some hundred records of orders that are out of memory.
+    /// Number of evicted chunks, each with some hundred records of orders.
     #[must_use]
     pub fn cold_chunks(&self) -> usize {
         self.orders.cold_chunks()
@@ -140,7 +139,7 @@ impl State {
         self.feeds.group().map(|group| group.group)
     }
 
-    /// The group's life; `None` before `InitializeGroup`.
+    /// The group's incarnation; `None` before `InitializeGroup`.
     #[must_use]
     pub fn incarnation(&self) -> Option<Incarnation> {
         self.feeds.group().map(|group| group.incarnation)
@@ -161,34 +160,33 @@ impl State {
         }
     }
 
-    /// Up to where a node's feed is applied; epoch 0 and the start of the chain for one that has never connected.
-    /// `None` for a node that is not registered.
+    /// The position up to which a node's feed is applied. A node that never connected has epoch 0 and the start of the chain. `None` for an
+    /// unregistered node.
     #[must_use]
     pub fn node_cursor(&self, node: &NodeId) -> Option<(Epoch, Head)> {
         let record = self.nodes.get(self.nodes.find(node.as_str())?)?;
         Some((Epoch(record.epoch), record.cursor))
     }
 
-    /// Every feed of this group and where it stands, in the order in which destinations came to be.
+    /// Every feed of this group with its position, in the order in which destinations were added.
     pub fn feed_heads(&self) -> impl Iterator<Item = FeedStanding> {
         self.feeds.iter().map(standing)
     }
 
-    /// Where the feed to `node/<id>` or `finance/<id>` stands; `None` for a destination that there is not.
+    /// The position of the feed to `node/<id>` or `finance/<id>`; `None` for an unknown destination.
     #[must_use]
     pub fn feed_head(&self, destination: &str) -> Option<FeedStanding> {
         self.feeds.get(self.feeds.find(destination)?).map(standing)
     }
 
-    /// Free rights and waiting units meet somewhere, or a shortfall is not worked off: [`crate::decide::next_step`] may
-    /// have something to propose. It has nothing when network data or the terms of their orders keep all waiting lines
-    /// from the free units.
+    /// Whether [`crate::decide::next_step`] may have something to propose: a stock key has both free rights and waiting units, or a shortfall is
+    /// unresolved. There is no proposal if network data or order terms keep all waiting lines from the free units.
     #[must_use]
     pub fn backlog_nonempty(&self) -> bool {
         !self.keys.ready().is_empty() || self.backlog_beyond_queues()
     }
 
-    /// The same without waiting units: each step ends some of this work.
+    /// Whether there is a backlog other than waiting units. Each step finishes some of this work.
     #[must_use]
     pub fn backlog_beyond_queues(&self) -> bool {
         !self.keys.shortfalls().is_empty()
@@ -213,7 +211,7 @@ impl State {
         self.supply.days().first().is_some_and(|((day, _), ())| *day < self.log_time().date().days())
     }
 
-    /// An order names the life of the group that it was first sent under, or none (0).
+    /// Checks the incarnation that an order was first sent to (0: none named).
     pub(crate) fn check_incarnation(&self, named: u32) -> Result<(), Reject> {
         let present = self.incarnation().map_or(0, |incarnation| incarnation.0);
         if named == present {
@@ -256,12 +254,12 @@ impl State {
         self.key_of_parts(key.into())
     }
 
-    /// The same of a key that is read where it lies.
+    /// Dense index of a stock key that is read in place.
     pub(crate) fn key_of_parts(&self, key: KeyParts<'_>) -> Option<u32> {
         self.key_of_item(self.items.find(key.item)?, key)
     }
 
-    /// The same where the item is known.
+    /// Dense index of a stock key whose item is known.
     pub(crate) fn key_of_item(&self, item: u32, key: KeyParts<'_>) -> Option<u32> {
         use stockmesh_proto::common::v1::Grade as WireGrade;
         let item = self.items.get(item)?;
@@ -278,8 +276,8 @@ impl State {
     }
 }
 
-/// Whether two texts are the same. Most are empty here, and an empty text points nowhere: comparing its bytes is slow on
-/// processors that read them under a mask.
+/// Whether two texts are equal. Most texts here are empty and have a dangling pointer, which makes comparing their bytes slow on processors that use
+/// masked loads.
 fn same(a: &str, b: &str) -> bool {
     a.len() == b.len() && (a.is_empty() || a == b)
 }

@@ -13,7 +13,7 @@ use stockmesh_proto::raft::v1::{RetireNode, RetirementStep};
 
 use crate::world::{World, internal};
 
-/// Promises of one step, as the leader's driver asks for.
+/// Promises per step, the same budget as in the leader's driver.
 const BUDGET: usize = 64;
 
 /// Durations, to be summed up.
@@ -29,7 +29,7 @@ impl Times {
     }
 }
 
-/// Places one order as the leader does; gives what deciding and applying it took.
+/// Places one order as the leader does; returns the time to decide and apply it.
 fn place(world: &mut World, overlay: &Overlay, order: &wire::Order) -> Duration {
     let hash = Sha256::digest(order.encode_to_vec()).into();
     let start = Instant::now();
@@ -135,7 +135,7 @@ fn one_center(size: usize) -> World {
     world
 }
 
-/// Two people give a distribution center up: its rights go back, and what it promised is held elsewhere.
+/// Two people declare a distribution center lost: its rights are returned, and its promised units are reserved elsewhere.
 fn lost_center(size: usize) -> String {
     let mut world = one_center(size);
     let between = world.orders("LOST", 10_000, false);
@@ -149,7 +149,7 @@ fn lost_center(size: usize) -> String {
     work_off("a distribution center is lost", size, &mut world, start.elapsed(), &between)
 }
 
-/// Everything at a node expires at once: it is short of all that it promised, in 10,000 stock keys.
+/// All stock at a node expires at once, so the node is short of every promised unit in 10,000 stock keys.
 fn mass_expiry(size: usize) -> String {
     let mut world = one_center(size);
     let between = world.orders("EXPIRY", 10_000, false);
@@ -164,12 +164,12 @@ fn mass_expiry(size: usize) -> String {
 }
 
 impl World {
-    /// The node is short of so many units of an item.
+    /// Reports a node's shortfall of one item.
     fn shortfall(&mut self, node: usize, item: usize, level: i64) {
         self.shortfalls(node, &[(item, level)]);
     }
 
-    /// The node is short of so many units of several items, in one command.
+    /// Reports a node's shortfalls of several items in one command.
     fn shortfalls(&mut self, node: usize, items: &[(usize, i64)]) {
         let feed = FeedRef { participant: format!("node/n{node}"), destination: String::new(), epoch: 1 };
         let entries = items.iter().map(|(item, level)| self.shortfall_entry(node, *item, *level)).collect();

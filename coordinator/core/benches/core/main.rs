@@ -1,5 +1,5 @@
-//! Cost of decide, encode, apply (from the bytes of the log, as every replica does) and snapshot, along both axes of size; and of large
-//! work beside new orders.
+//! Measures decide, encode, apply and snapshot along both axes of size, and large work alongside new orders. Apply reads the bytes of the log, as
+//! every replica does.
 //!
 //! `cargo bench -p stockmesh-coordinator-core [-- [--quick] [--json FILE] [orders|bounded|memory]]`; `-- one NODES ITEMS ORDERS` runs a
 //! single setting, for profilers.
@@ -21,7 +21,7 @@ use stockmesh_proto::raft::v1::command::Kind;
 
 use world::{World, internal, processor_time, resident_bytes};
 
-/// As the services have it.
+/// The allocator that the services use.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -15,7 +15,7 @@ use stockmesh_types::OrderId;
 
 use crate::world::{World, internal, resident_bytes};
 
-/// One file, appended to; without checksums, which the shell adds.
+/// A single append-only file, without the checksums that the shell adds.
 #[derive(Debug)]
 struct OneFile {
     file: File,
@@ -44,7 +44,7 @@ impl ColdStore for OneFile {
         Some(Stored { place, name: Sha256::digest(bytes).into() })
     }
 
-    /// Nothing is looked for by its name here.
+    /// This benchmark looks up no piece by name.
     fn find(&self, _: &PieceName) -> Option<u64> {
         None
     }
@@ -65,7 +65,7 @@ impl ColdStore for OneFile {
     }
 }
 
-/// Places two-line orders; gives bytes of memory for each, and the time that putting away took for each.
+/// Places two-line orders; returns the bytes of memory and the eviction time per order.
 fn place(world: &mut World, prefix: &str, count: usize) -> (u64, Duration) {
     let overlay = Overlay::new();
     let mut cooling = Duration::ZERO;

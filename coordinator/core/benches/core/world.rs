@@ -29,7 +29,7 @@ impl Random {
     }
 }
 
-/// Processor time of this thread so far: what other processes take of the machine does not count.
+/// Processor time of this thread so far, excluding the time of other processes.
 pub fn processor_time() -> Duration {
     let text = std::fs::read_to_string("/proc/thread-self/schedstat").expect("Linux keeps /proc/thread-self/schedstat");
     let nanos = text.split_whitespace().next().and_then(|nanos| nanos.parse().ok());
@@ -89,7 +89,7 @@ impl World {
         world
     }
 
-    /// Applies one entry; gives the processor time that it took.
+    /// Applies one entry; returns the processor time that it took.
     pub fn apply(&mut self, commands: Vec<Command>) -> (Vec<Result<Answer, Reject>>, Duration) {
         self.index += 1;
         let entry = self.entry(commands);
@@ -98,7 +98,7 @@ impl World {
         (applied.outcomes, processor_time() - start)
     }
 
-    /// The same with an entry as it stands in the log.
+    /// Applies one encoded log entry; returns the processor time taken.
     pub fn apply_logged(&mut self, entry: &[u8]) -> (Vec<Result<Answer, Reject>>, Duration) {
         self.index += 1;
         let start = processor_time();
@@ -124,7 +124,7 @@ impl World {
         outcomes.into_iter().for_each(|outcome| drop(outcome.expect("not refused")));
     }
 
-    /// Items from number `from` on.
+    /// Creates items numbered from `from`.
     pub fn create_items(&mut self, from: usize, count: usize) {
         let item = |n: usize| api::Item { item: format!("SKU-{n:07}"), weight_grams: 250, ..Default::default() };
         self.write(Kind::CreateItems(log::CreateItems { items: (from..from + count).map(item).collect() }));
@@ -143,7 +143,7 @@ impl World {
         self.run(Kind::ApplyFacts(log::ApplyFacts { feed: Some(feed), entries }));
     }
 
-    /// The next entry of a node's feed: it is short of units that it does not have back.
+    /// Builds the next entry of a node's feed: a shortfall of units that were not returned to the node.
     pub fn shortfall_entry(&mut self, node: usize, item: usize, level: i64) -> FeedEntry {
         let feed = FeedRef { participant: format!("node/n{node}"), destination: String::new(), epoch: 1 };
         let fact = ShortfallReported { stock_key: Some(key(&self.names[item])), level, ..Default::default() };

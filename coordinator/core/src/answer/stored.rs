@@ -1,6 +1,6 @@
 //! Byte encoding of the parts of an [`Answer`](super::Answer), and the records that an answer shows.
 //!
-//! Snapshots and the digest hold answers in this form. Must not know: which answers there are.
+//! Snapshots and the digest hold answers in this form. Must not know: the list of answers.
 
 use stockmesh_proto::coordinator::v1 as api;
 use stockmesh_proto::entry::Head;
@@ -15,13 +15,13 @@ pub(crate) trait Part: Sized {
     fn write(&self, to: &mut Writer);
     fn read(from: &mut Reader<'_>) -> Result<Self, Wrong>;
 
-    /// Looks up the record that it shows.
+    /// Looks up the record that this field shows.
     fn show(&mut self, _state: &State) -> Result<(), Reject> {
         Ok(())
     }
 }
 
-/// A record that an answer shows as it stands, a repeated answer as well: stored is only its key.
+/// A record that an answer shows in its current state, even on a repeat. Only the record's key is stored.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Shown<K, T> {
     key: K,

@@ -41,7 +41,7 @@ impl Tx<'_> {
         Ok(Answer::BackordersAllocated { promised, left_out })
     }
 
-    /// The line of a promise, when so much of it waits, the cell has the rights, and the node did not decline it.
+    /// Returns the line of a promise if enough units wait, the cell has the rights, and the node did not decline the line.
     fn holds(&self, order_id: &str, promise: &Promise) -> Option<u32> {
         let Promise { line, node_index, quantity } = *promise;
         let order = &self.state.orders[self.state.orders.by_id(order_id)?];

@@ -15,7 +15,7 @@ use crate::answer::{Answer, Notice};
 use crate::fault::Fault;
 use crate::validate::{MAX_CELLS, writer};
 
-/// The first life of a node's store. Later ones are opened by `OpenNodeEpoch`.
+/// The first epoch of a node's store. `OpenNodeEpoch` opens later epochs.
 pub(crate) const FIRST_EPOCH: u64 = 1;
 
 impl Tx<'_> {
@@ -69,7 +69,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Gives whether the entry was new.
+    /// Returns whether the entry was new.
     fn apply_entry(&mut self, node: u32, feed: &FeedId, entry: &FeedEntry, cells: &mut usize) -> Result<bool, Stop> {
         let mut cursor = self.state.nodes[node].cursor;
         let body = match cursor.accept(feed, entry) {

@@ -84,7 +84,7 @@ impl Tx<'_> {
         Ok(Answer::ReturnAuthorised { authorisation: Shown::at(number) })
     }
 
-    /// Goods came back under an authorisation.
+    /// Records goods returned under an authorisation.
     pub(super) fn returned_under(&mut self, authorisation_id: &str, line: u32, quantity: Quantity) -> Result<(), Stop> {
         let authorisations = &self.state.supply.authorisations;
         let known = authorisations.number(authorisation_id);
@@ -135,7 +135,7 @@ impl Tx<'_> {
         self.state.supply.authorisations.put(number, authorisation);
     }
 
-    /// Units of an order line that open authorisations let come back.
+    /// Units of an order line that open authorisations allow to be returned.
     fn authorised(&self, order: u32, line: u32) -> Quantity {
         let index = self.state.orders.line_index(&self.state.orders[order], line);
         index.map_or(0, |index| self.state.supply.authorised.get(&index).copied().unwrap_or(0))

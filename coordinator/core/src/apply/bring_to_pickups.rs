@@ -31,7 +31,7 @@ impl Tx<'_> {
         Ok(Answer::BroughtToPickups { units, looked_at })
     }
 
-    /// Gives the units that are on their way now.
+    /// Returns the units that are on their way now.
     fn bring(&mut self, n: usize, goods: &BroughtGoods) -> Result<Quantity, Stop> {
         let BroughtGoods { source_index: source, destination_index: destination, expected_date, lines } = goods;
         let (source, destination) = (*source, *destination);

@@ -1,5 +1,5 @@
-//! `CancelOrder`: the customer cancels. Backordered and unreleased units are cancelled at once. Nodes are asked to cancel the rest, latest
-//! allocation first, and only their answer frees the units (transition 6). Lines beyond the limit of one command follow in logged steps.
+//! `CancelOrder`: the customer cancels. Backordered and unreleased units are cancelled at once. Nodes are asked to cancel the rest, latest allocation
+//! first. Only a node's answer frees those units (transition 6). Lines beyond the limit of one command follow in logged steps.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_proto::coordinator::v1::CancelLine;
@@ -21,7 +21,7 @@ pub(super) struct Wanted {
     waiting: Quantity,
     /// Allocations and units to ask for, latest first.
     asks: Vec<(u32, Quantity)>,
-    /// Allocations with units beyond the order, after a double delivery. They are in no count of the order.
+    /// Allocations with excess units after a double delivery. The order's counts exclude these units.
     surplus: Vec<(u32, Quantity)>,
 }
 
@@ -35,7 +35,7 @@ impl Wanted {
     }
 }
 
-/// Units that were cancelled, units that nodes were asked for, and units that there was no room for.
+/// Units cancelled, units that nodes were asked to cancel, and units that did not fit in the command.
 #[derive(Default)]
 struct Taken {
     cancelled: Quantity,
@@ -60,9 +60,8 @@ impl Tx<'_> {
         Ok(Answer::OrderCancelled { order, cancelled, requested })
     }
 
-    /// Cancels units that wait, and asks nodes for the others; gives how many of each. Units beyond the cells that one
-    /// command touches count as asked for: logged steps cancel them, or ask for them. Groups of an earlier level do all
-    /// of it at once.
+    /// Cancels backordered units and asks nodes to cancel the others; returns both counts. Units beyond one command's cell limit count as requested,
+    /// and later logged steps cancel or request them. Groups at an earlier feature level do everything at once.
     pub(super) fn take_off(&mut self, wanted: Vec<Wanted>) -> Result<(Quantity, Quantity), Stop> {
         let mut room = if self.state.feature_level() >= 3 { MAX_CELLS } else { usize::MAX };
         let (mut cancelled, mut requested, mut later) = (0, 0, Vec::new());
@@ -81,8 +80,8 @@ impl Tx<'_> {
         Ok((cancelled, requested))
     }
 
-    /// Goes on with lines and units of a cancellation, at most `room` cells of them; gives the rest. Units that shipped
-    /// or were cancelled meanwhile are passed over.
+    /// Continues a cancellation for at most `room` cells; returns the remaining lines and units. Skips units that shipped or were cancelled
+    /// meanwhile.
     pub(crate) fn go_on_cancelling(
         &mut self,
         lines: &[(u32, Quantity)],
@@ -102,7 +101,7 @@ impl Tx<'_> {
         Ok(later)
     }
 
-    /// Takes a line's units off, as far as there is room for further cells.
+    /// Removes a line's units, within the remaining cell budget.
     fn take_off_line(&mut self, wanted: Wanted, room: &mut usize) -> Result<Taken, Stop> {
         let Wanted { line, waiting, asks, surplus } = wanted;
         let mut taken = Taken::default();
@@ -139,7 +138,7 @@ impl Tx<'_> {
         Ok(taken)
     }
 
-    /// Units that would leave beyond the order stay, or their node is asked for them.
+    /// Withdraws units in excess of the order, or asks their node to cancel them if the work was released.
     fn take_surplus(&mut self, line: u32, allocation: u32, units: Quantity) -> Result<(), Stop> {
         let AllocationRecord { node, released, .. } = *self.state.orders.allocation(allocation);
         if !released {
@@ -152,7 +151,7 @@ impl Tx<'_> {
         self.fit_substitutes(allocation)
     }
 
-    /// Orders that were cancelled whole lose their charges with the last units. The same command may replace cancelled units.
+    /// Cancels the charges of fully cancelled orders. Runs last, because the same command may replace cancelled units.
     pub(super) fn cancel_charges(&mut self) {
         let mut orders = std::mem::take(&mut self.emptied);
         orders.sort_unstable();
@@ -168,7 +167,7 @@ impl Tx<'_> {
         self.emptied = orders;
     }
 
-    /// Units to cancel, by line of the request; a request for the whole order leaves out lines without any.
+    /// Units to cancel, by line of the request. A request for the whole order omits lines with nothing to cancel.
     pub(super) fn wanted(&self, order: u32, lines: &[CancelLine]) -> Result<Vec<Wanted>, Reject> {
         let record = &self.state.orders[order];
         if lines.is_empty() {
@@ -204,7 +203,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Asks nodes to cancel everything of a line that is open and not asked back yet; gives the units.
+    /// Asks nodes to cancel all open units of a line that have no cancellation request yet; returns their number.
     pub(super) fn ask_line_back(&mut self, line: u32) -> Quantity {
         let mut requested = 0;
         for (allocation, units) in self.take_back(line, Quantity::MAX).asks {
@@ -214,9 +213,8 @@ impl Tx<'_> {
         requested
     }
 
-    /// Up to `units` of a line: waiting ones first, then units that no node knows of, then units at nodes, latest
-    /// allocation first. Units that were asked back for a shortfall count as well: the customer's request is filled
-    /// before the broken promise's.
+    /// Selects up to `units` of a line: backordered units first, then unreleased units, then units at nodes, latest allocation first. Units already
+    /// asked back for a shortfall count too, because the customer's request is filled before the broken promise's.
     fn take_back(&self, line: u32, units: Quantity) -> Wanted {
         let record = self.state.orders.line(line);
         let waiting = record.waiting.clamp(0, units);

@@ -1,8 +1,8 @@
 //! All loggable commands and all answers. Add a new command here first.
 //!
-//! A handler is a method of [`Tx`] that takes the command's message. It checks everything first. Then it either changes the state and
-//! returns `Ok(Answer::…)`, or refuses without a change. Request ids, feature levels, the digest, stored answers and records that an answer
-//! shows are not its concern.
+//! A handler is a method of [`Tx`] that takes the command's message. The handler checks everything first. Then it either changes the state and
+//! returns `Ok(Answer::…)`, or refuses without a change. Handlers do not deal with request ids, feature levels, the digest, stored answers or the
+//! records that an answer shows.
 
 use stockmesh_proto::common::v1::{HoldReason, Order, OrderLine};
 use stockmesh_proto::coordinator::v1 as api;
@@ -100,12 +100,12 @@ fn level_of_update(command: &UpdateItems) -> u32 {
     if has_tax_class(&command.items) { 4 } else { 2 }
 }
 
-/// Releases before level 4 would let lines that go out together leave one by one, and forget that taxes are inside of prices.
+/// Releases before level 4 would ship grouped lines separately, and forget that prices include taxes.
 fn is_of_level_4(line: &OrderLine) -> bool {
     line.ship_group > 0 || line.price.as_ref().is_some_and(|price| price.taxes_inside)
 }
 
-/// Releases before level 3 would drop the reservation, holds and delivery terms; those before level 4 charges too.
+/// Releases before level 3 would drop the reservation, holds and delivery terms. Releases before level 4 would drop charges.
 fn level_of_order(command: &CommitOrder) -> u32 {
     let new = |order: &Order| !order.charges.is_empty() || order.lines.iter().any(is_of_level_4);
     let has_terms = command.order.as_ref().is_some_and(|order| order.delivery.is_some());
@@ -128,13 +128,12 @@ fn level_of_hold(command: &HoldOrder) -> u32 {
     if command.reason() == HoldReason::Price { 4 } else { 3 }
 }
 
-/// The same of their end.
+/// Releases before level 4 can't lift holds for prices.
 fn level_of_lift(command: &LiftHold) -> u32 {
     if command.reason() == HoldReason::Price { 4 } else { 3 }
 }
 
-/// Releases before level 4 refund goods that shipped, and nothing else. They would pay out refunds that are to pay for
-/// another order, and drop the reason and its fee.
+/// Releases before level 4 refund only shipped goods. They would pay out refunds meant to pay for another order, and drop the reason and its fee.
 fn level_of_refund(command: &RequestRefund) -> u32 {
     let has_reason = !command.reason_code.is_empty() || command.fee_ppm > 0 || !command.voucher_id.is_empty();
     if command.charge > 0 || command.cancelled || !command.pays_order_id.is_empty() || has_reason { 4 } else { 2 }
@@ -142,13 +141,13 @@ fn level_of_refund(command: &RequestRefund) -> u32 {
 
 // The number before a name is its tag where answers are stored: never change or reuse one.
 answers! {
-    /// The group's life has begun; `existing` when the same command had been committed before.
+    /// The group is initialized; `existing` if the same command was committed before.
     10 GroupInitialized {
         /// Group.
         group: Group,
         /// Incarnation.
         incarnation: Incarnation,
-        /// It had been initialized alike before.
+        /// The group was already initialized with the same values.
         existing: bool,
     }
     /// Items are in the catalog.
@@ -158,7 +157,7 @@ answers! {
         /// Items that were there already, unchanged.
         existing: u32,
     }
-    /// The node is in the network, as it stands now.
+    /// The node is registered; shows its current record.
     2 NodeRegistered {
         /// The node.
         node: Shown<u32, api::Node>,
@@ -168,14 +167,14 @@ answers! {
         /// Newly ranged.
         ranged: u32,
     }
-    /// The order is accepted; [`State::order`] has it as it stands.
+    /// The order is accepted; [`State::order`] has its current state.
     11 OrderPlaced {
         /// Order.
         order_id: OrderId,
-        /// It had been placed before with the same body: nothing changed.
+        /// The order was already placed with the same body: nothing changed.
         already_placed: bool,
     }
-    /// A node's history goes on in a new epoch.
+    /// A node's history continues in a new epoch.
     12 NodeEpochOpened {
         /// Node.
         node: NodeId,
@@ -184,38 +183,38 @@ answers! {
         /// UUID of the recovery.
         recovery_id: String,
     }
-    /// A page of a node's report was taken, after a restore of the group.
+    /// A page of a node's report was accepted, after a restore of the group.
     13 RightsReported {
         /// Page that is wanted next.
         next_page: u32,
         /// Allocations that only the node knew.
         adopted: u32,
     }
-    /// Entries of our feed to a finance were handed back, after a restore of the group.
+    /// A finance service handed back entries of our feed, after a restore of the group.
     14 LedgerReported {
         /// We have that feed up to here.
         cursor: Head,
     }
-    /// Nobody waits for this report any more.
+    /// The group no longer waits for this report.
     32 ReportGivenUp {}
-    /// Silent nodes with open work are exceptions.
+    /// Exceptions were raised for silent nodes with open work.
     33 SilenceNoted {
         /// New ones.
         raised: u32,
     }
-    /// Facts of an epoch that is over surfaced.
+    /// Facts of an ended epoch surfaced.
     15 LateFactsNoted {
         /// They were news.
         noted: bool,
     }
-    /// A step of work that goes on by itself was done.
+    /// A step of background work was done.
     16 WorkContinued {
-        /// More of it waits.
+        /// More work is pending.
         more: bool,
     }
     /// A step of a node's retirement was taken.
     30 NodeRetirement {
-        /// The node, as it stands now; [`State::retirement`] says how far it is.
+        /// The node's current record; [`State::retirement`] has the retirement's progress.
         node: Shown<u32, api::Node>,
     }
     /// Grant policies are in force.
@@ -230,7 +229,7 @@ answers! {
         /// Substitutes that rights no longer covered.
         left_out: u32,
     }
-    /// Units of the order are cancelled or asked back; [`State::order_at`] has it as it stands.
+    /// Units of the order are cancelled or asked back; [`State::order_at`] has the order's current state.
     4 OrderCancelled {
         /// Dense index of the order: [`State::order_at`].
         order: u32,
@@ -243,7 +242,7 @@ answers! {
     18 BackordersAllocated {
         /// Units promised.
         promised: Quantity,
-        /// Promises that the state no longer allowed; they stay in the queue.
+        /// Promises that the state no longer allowed; their units stay in the queue.
         left_out: u32,
     }
     /// Facts took effect up to `cursor`.
@@ -252,7 +251,7 @@ answers! {
         cursor: Head,
         /// Entries that took effect now; repeats don't count.
         applied: u32,
-        /// Why the entry after `cursor` was refused, when one was: the link should stop there.
+        /// Why the entry after `cursor` was refused, if it was. The link should stop there.
         refused: Option<Reject>,
     }
     /// A consumer of one of our feeds has everything up to `cursor`.
@@ -264,7 +263,7 @@ answers! {
     }
     /// Rights went back to the node.
     5 RightsRecalled {
-        /// The cell as it stands now.
+        /// The cell in its current state.
         cell: Shown<(u32, u32), api::Cell>,
     }
     /// The group works at a higher feature level.
@@ -278,15 +277,15 @@ answers! {
         updated: u32,
         /// New ones.
         created: u32,
-        /// Items that were like this already.
+        /// Items that already had these values.
         unchanged: u32,
     }
     /// Nodes were told of items that changed.
     22 ItemsAnnounced {
-        /// Facts that were told.
+        /// Number of facts emitted.
         told: u32,
     }
-    /// The purchase order as it stands now.
+    /// The purchase order in its current state.
     46 PurchaseOrder {
         /// Purchase order.
         order: Shown<u64, api::PurchaseOrder>,
@@ -296,7 +295,7 @@ answers! {
         /// Documents.
         found: u32,
     }
-    /// The transfer as it stands now.
+    /// The transfer in its current state.
     47 Transfer {
         /// Transfer.
         transfer: Shown<u64, api::Transfer>,
@@ -315,7 +314,7 @@ answers! {
         /// Refund.
         refund: Shown<u64, api::PendingRefund>,
     }
-    /// The return authorisation as it stands now.
+    /// The return authorisation in its current state.
     49 ReturnAuthorised {
         /// Authorisation.
         authorisation: Shown<u64, api::ReturnAuthorisation>,
@@ -330,7 +329,7 @@ answers! {
         /// Its new number.
         number: u64,
     }
-    /// A desk is told from now on.
+    /// The desk gets a feed from now on.
     90 DeskAdded {
         /// `desk/<id>`.
         destination: String,
@@ -344,46 +343,46 @@ answers! {
     }
     /// Bid prices are set.
     71 BidPricesSet {
-        /// How many are in force.
+        /// Number of bid prices in force.
         count: u64,
     }
-    /// The order is on hold, or a hold of it ended; [`State::order_at`] has it as it stands.
+    /// A hold on the order began or ended; [`State::order_at`] has the order's current state.
     72 OrderHeld {
         /// Dense index of the order: [`State::order_at`].
         order: u32,
-        /// Units that nodes have the work of already.
+        /// Units already released to nodes.
         at_nodes: Quantity,
     }
-    /// Shipments that missed their collection have the next one.
+    /// Shipments that missed their collection moved to the next collection.
     24 CutOffsMissed {
         /// Shipments.
         found: u32,
     }
-    /// Nodes got work whose time had come.
+    /// Work that was due was released to nodes.
     25 WorkReleased {
         /// Shipments.
         shipments: u32,
         /// Orders that ship from elsewhere now.
         moved: u32,
     }
-    /// Goods are on order for customers who fetch them.
+    /// Goods were ordered for customer pickups.
     26 BroughtToPickups {
         /// Base units.
         units: Quantity,
         /// Stock keys and nodes that were looked at.
         looked_at: u32,
     }
-    /// Nodes may be asked again for units that they declined for want of capacity or time.
+    /// Nodes may be asked again for units that they declined for lack of capacity or time.
     27 OfferedAgain {
         /// Allocations.
         allocations: u32,
     }
-    /// The reservation as it stands now.
+    /// The reservation in its current state.
     60 Reservation {
         /// Reservation.
         reservation: Shown<u64, api::Reservation>,
     }
-    /// Reservations ended whose time was over.
+    /// Expired reservations ended.
     28 ReservationsExpired {
         /// Reservations.
         expired: u32,
@@ -396,7 +395,7 @@ answers! {
 }
 
 impl Answer {
-    /// How far a step of work that goes on by itself got; 0: nowhere, and the next one waits for a moment.
+    /// Progress made by a step of background work. 0: none, and the next step is delayed briefly.
     #[must_use]
     pub fn moved(&self) -> i64 {
         match self {
@@ -416,7 +415,7 @@ impl Answer {
         }
     }
 
-    /// Looks up the records that it shows.
+    /// Looks up the records that the answer shows.
     pub(super) fn show(&mut self, state: &State) -> Result<(), Reject> {
         self.look_up(state)?;
         // Approved by now: a repeat of the request that waited gets the refund.

@@ -1,6 +1,6 @@
 //! `CommitOrder`: an order is accepted together with its promises, all or nothing (transition 3).
 //!
-//! Rights are checked here, in the entry that accepts the order, whatever the leader saw.
+//! Rights are checked here, in the entry that accepts the order, regardless of the leader's view.
 
 mod amend;
 
@@ -126,7 +126,7 @@ impl Tx<'_> {
         Ok(Answer::OrderPlaced { order_id: id, already_placed: false })
     }
 
-    /// Checks lines and promises against each other and against the rights of this moment. Lines come back by number.
+    /// Checks lines and promises against each other and against the current rights. Returns the lines sorted by number.
     fn check_order(
         &self,
         order: &OrderParts<'_>,
@@ -186,7 +186,7 @@ impl Tx<'_> {
         Ok(lines)
     }
 
-    /// The item and stock key of a line. A key that is known is not spelled out again.
+    /// The item and stock key of a line. A known key is not built again.
     fn line_key(&self, line: &LineParts<'_>) -> Result<(u32, Key), Reject> {
         if let Some(key) = line.stock_key.and_then(|key| self.state.key_of_parts(key)) {
             return Ok((self.state.keys[key].item, Key::Known(key)));
@@ -196,7 +196,7 @@ impl Tx<'_> {
         Ok((item, Key::New(stock_key)))
     }
 
-    /// Every item has room for the stock keys that the lines bring.
+    /// Checks that every item has room for the lines' new stock keys.
     fn check_keys(&self, lines: &[Line]) -> Result<(), Reject> {
         let mut new: BTreeMap<u32, BTreeSet<&StockKey>> = BTreeMap::new();
         for line in lines {
@@ -224,13 +224,13 @@ impl Tx<'_> {
     }
 }
 
-/// The answer to an order whose id stands for another one.
+/// The reject for an order whose id belongs to a different order.
 pub(crate) fn order_id_reused(id: &OrderId) -> Reject {
     let message = format!("order {id} exists with another body: give the new order an id of its own");
     Reject::new(Reason::OrderIdReused, message).field("order.order_id")
 }
 
-/// The answer to a decision that the rights of this moment don't cover.
+/// The reject for a decision that the current rights don't cover.
 pub(crate) fn rights_changed() -> Reject {
     Reject::new(Reason::RightsChanged, "rights changed between decision and commit: decide again")
 }

@@ -20,14 +20,14 @@ use crate::fault::full;
 use crate::network_data::day_text;
 use crate::tables::DESK;
 
-/// Desks of one group at most.
+/// Maximum desks per group.
 const MAX_DESKS: usize = 8;
 
 /// A line with its stock key, and its units at one node.
 type Units = (u32, u32, Quantity);
 
 impl State {
-    /// How an order ships, as it stands.
+    /// How an order currently ships.
     fn promised(&self, order: u32) -> OrderPromised {
         let record = &self.orders[order];
         let (mut by_node, mut waits) = (BTreeMap::<u32, Vec<Units>>::new(), Vec::new());
@@ -81,7 +81,7 @@ impl State {
 }
 
 impl Tx<'_> {
-    /// `AddDesk`: the group tells a desk from now on, and says first where its feeds to finance stand.
+    /// `AddDesk`: starts a feed to a desk. The first entry holds the positions of the group's feeds to finance.
     pub(super) fn add_desk(&mut self, command: &AddDesk) -> Result<Answer, Stop> {
         let AddDesk { destination } = command;
         if self.state.feeds.find(destination).is_some() {
@@ -105,7 +105,7 @@ impl Tx<'_> {
         Ok(Answer::DeskAdded { destination: destination.clone(), existing: false })
     }
 
-    /// An order ships otherwise than before: desks hear of it at the end of the command.
+    /// Notes a change in how an order ships. Desks are told at the end of the command.
     pub(crate) fn promise_changed(&mut self, order: u32) {
         if !self.state.feeds.desks().is_empty() {
             self.promised.push(order);
@@ -126,7 +126,7 @@ impl Tx<'_> {
         self.promised = orders;
     }
 
-    /// Desks list the exceptions of all services; those of nodes stand in the nodes' feeds.
+    /// Tells desks of a coordinator exception. Desks list the exceptions of all services, and get a node's from that node's feed.
     pub(super) fn tell_raised(&mut self, number: u64) {
         let Some(incident) = self.state.supply.incidents.get(number).filter(|_| !self.state.feeds.desks().is_empty())
         else {

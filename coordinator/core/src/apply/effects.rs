@@ -1,7 +1,7 @@
-//! Bytes that a command adds to the state's digest: replicas that applied the same log add the same.
+//! Bytes that a command adds to the state's digest. Replicas that applied the same log add the same bytes.
 //!
-//! Tables record their own writes for the digest, and each command's answer is added. Handlers add nothing. Up to feature level 3 they did,
-//! so groups at those levels still add the same bytes: their older replicas compare digests.
+//! Tables record their own writes for the digest, and each command's answer is added. Handlers add nothing, except at feature levels up to 3. Groups
+//! at those levels still add the handlers' bytes, because their older replicas compare digests.
 
 use sha2::{Digest, Sha256};
 use stockmesh_types::Reject;
@@ -9,10 +9,10 @@ use stockmesh_types::Reject;
 use super::Answer;
 use crate::codec::Writer;
 
-/// Feature level from which on answers are noted. Below it, handlers choose the bytes.
+/// First feature level at which answers go into the digest. Below it, handlers choose the bytes.
 const NOTES_ANSWERS: u32 = 4;
 
-/// Bytes of one command after the other.
+/// Collects digest bytes, one command at a time.
 pub(crate) struct Effects {
     bytes: Writer,
     notes_answers: bool,
@@ -24,7 +24,7 @@ impl Effects {
         Self { bytes: Writer { bytes: Vec::with_capacity(1_024) }, notes_answers: feature_level >= NOTES_ANSWERS }
     }
 
-    /// Something was written to a table.
+    /// Records a write to a table.
     pub(crate) fn note(&mut self, bytes: &[u8]) {
         self.bytes.array(bytes);
     }

@@ -1,7 +1,7 @@
 //! Emits the entries of the coordinator's feeds, with one hash chain for each destination.
 //!
-//! With a chain of its own, each consumer sees no gaps, and a node's feed costs only the entries that concern the node. Chain heads are
-//! part of the state, so that every replica makes the same entries with the same hashes.
+//! Separate chains mean that no consumer sees gaps, and that a node's feed costs only the entries that concern the node. Chain heads are part of the
+//! state, so every replica makes the same entries with the same hashes.
 
 use prost::Message;
 use prost::bytes::Bytes;
@@ -22,11 +22,11 @@ use crate::logged::OrderParts;
 const ALLOCATION_OPENED: u32 = 101;
 const ORDER_PLACED: u32 = 121;
 
-/// The delivery of an order as every allocation tells it to its node, encoded once for all of them.
+/// An order's delivery details, encoded once for all of its allocations.
 pub(crate) struct Delivery(Vec<u8>);
 
 impl Delivery {
-    /// The same for an order that stands for a transfer.
+    /// The delivery of an order that represents a transfer.
     pub fn of_transfer(order: &Order, transfer: &TransferRef) -> Self {
         let Self(mut bytes) = Self::of(order);
         encoding::message::encode(10, transfer, &mut bytes);
@@ -48,7 +48,7 @@ impl Delivery {
         Self(bytes)
     }
 
-    /// The same of an order as it stands in the log.
+    /// The delivery of an order, read from its log bytes.
     pub fn of_logged(order: &OrderParts<'_>) -> Self {
         let mut bytes = Vec::with_capacity(64);
         if let Some(ship_to) = order.ship_to {
@@ -76,7 +76,7 @@ pub(crate) struct OpenedParts<'a> {
     pub delivery: &'a Delivery,
     /// The customer takes a substitute.
     pub allow_substitution: bool,
-    /// How it is to leave.
+    /// The shipment's plan.
     pub plan: Option<ShipmentPlan>,
 }
 
@@ -107,7 +107,7 @@ impl OpenedParts<'_> {
     }
 }
 
-/// A stock key as a field, without making a message of it.
+/// Encodes a stock key as a field, without building a message.
 fn put_stock_key(number: u32, key: &StockKey, bytes: &mut Vec<u8>) {
     let StockKey { item, grade, owner, shelf_life_class } = key;
     let grade = match grade {
@@ -129,7 +129,7 @@ fn put_stock_key(number: u32, key: &StockKey, bytes: &mut Vec<u8>) {
     }
 }
 
-/// An encoded fact, or any other message or text, as a field.
+/// Writes an encoded fact, or any other message or text, as a field.
 fn put_message(number: u32, message: &[u8], bytes: &mut Vec<u8>) {
     encoding::encode_key(number, WireType::LengthDelimited, bytes);
     encoding::encode_varint(message.len() as u64, bytes);

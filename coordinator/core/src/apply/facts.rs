@@ -1,6 +1,6 @@
 //! The rules for each fact of a node: its effect here, and the checks against the state.
 //!
-//! Counters are cumulative and absolute, merged by maximum: a fact that comes twice changes nothing the second time.
+//! Counters are cumulative and absolute, and are merged by maximum, so a repeated fact changes nothing.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_proto::convert::{self, allocation_id};
@@ -20,7 +20,7 @@ use crate::tables::Orders;
 /// The largest cumulative count that a fact may name: sums of them stay far within 64 bits.
 const MAX_TOTAL: Quantity = 1_000_000_000_000_000;
 
-/// Reference of a recall by which a node keeps its counter supplied: nobody was refused yet.
+/// Reference of a recall that restocks a node's counter before any customer was refused.
 const COUNTER: &str = "counter";
 
 pub(super) fn total(value: Quantity, field: &str) -> Result<Quantity, Reject> {
@@ -30,7 +30,7 @@ pub(super) fn total(value: Quantity, field: &str) -> Result<Quantity, Reject> {
     Err(Reject::new(Reason::InvalidValue, format!("{field} is {value}, and must be 0 to {MAX_TOTAL}")).field(field))
 }
 
-/// Why units that a node declined are cancelled on their order, where another node would be no help.
+/// The reason to cancel declined units on their order, if another node would not help.
 fn cancelled_for_good(reason: i32) -> Option<CancelReason> {
     match DeclineReason::try_from(reason) {
         Ok(DeclineReason::PickupExpired) => Some(CancelReason::PickupExpired),
@@ -47,8 +47,8 @@ fn cancelled_for_good(reason: i32) -> Option<CancelReason> {
 }
 
 impl Tx<'_> {
-    /// Whether another day would help. Missing and damaged units are off the node's stock, and exclude it from nothing. To groups before level 3
-    /// all reasons are alike, and those before level 4 never ask again for missing or damaged units.
+    /// Classifies a decline by whether another day would help. Missing and damaged units leave the node's stock, and do not exclude the node. Groups
+    /// before level 3 treat all reasons alike. Groups before level 4 never ask the node again after missing or damaged units.
     fn declined(&self, reason: i32) -> Declined {
         match DeclineReason::try_from(reason) {
             Ok(DeclineReason::NoCapacity | DeclineReason::Closed) if self.state.feature_level() >= 3 => {
@@ -224,7 +224,7 @@ impl Tx<'_> {
         self.ship_lines(lines)
     }
 
-    /// The allocation of a line that left, and its cumulative units, checked against I5.
+    /// The allocation of a shipped line and its cumulative units, checked against I5.
     fn shipped_line(
         &mut self,
         node: u32,
@@ -245,7 +245,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Checks a node's word on units that it will not ship.
+    /// Checks a node's report of units that it will not ship.
     fn cancelled(&self, allocation: u32, cancelled: Quantity, lost: Quantity) -> Result<(), Reject> {
         let (cancelled, lost) = (total(cancelled, "cancelled_total")?, total(lost, "lost_total")?);
         fits(&self.state.orders, allocation, 0, cancelled, "cancelled_total")?;
@@ -257,7 +257,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Transition 7: a decline frees the units that are there, and returns the lost ones.
+    /// Transition 7: a decline frees the units still on hand, and returns the lost units.
     fn allocation_declined(&mut self, node: u32, fact: &AllocationDeclined) -> Result<(), Stop> {
         let AllocationDeclined { allocation, cancelled_total, lost_total, reason, stock_key: _, lost_quantity: _ } =
             fact;
@@ -282,7 +282,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Transition 6: the node's answer to a request, or to an older one.
+    /// Transition 6: the node's answer to the latest cancellation request, or to an older request.
     fn cancellation_answered(&mut self, node: u32, fact: &CancellationAnswered) -> Result<(), Stop> {
         let CancellationAnswered { allocation, requested_total, cancelled_total, lost_total } = fact;
         let index = self.fact_allocation(node, allocation)?;
@@ -297,7 +297,7 @@ impl Tx<'_> {
         self.settle(index, &word)
     }
 
-    /// Transition 9: the aim is the units that the node had back when it counted, plus its shortfall.
+    /// Transition 9: the target for returned rights is the total that the node had received when it counted, plus its shortfall.
     fn shortfall_reported(&mut self, node: u32, fact: &ShortfallReported) -> Result<(), Stop> {
         let level = total(fact.level, "level")?;
         let returned = total(fact.returned_total, "returned_total")?;
@@ -323,7 +323,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Notes the sales velocity at a counter, the basis of proposed policies. Keys that nobody granted sell too.
+    /// Notes the sales velocity at a counter, the basis of proposed policies. Stock keys without a grant sell too.
     fn counter_sold(&mut self, node: u32, sale: &SoldAtCounter) {
         for line in &sale.lines {
             if let Some(key) = line.stock_key.as_ref().and_then(|key| self.state.wire_key_index(key)) {
@@ -332,7 +332,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Transition 8, as the counter asks: free units go back, up to the number that it lacks, and it hears how many.
+    /// Transition 8, requested by the counter: returns free units, up to the number that the counter lacks, and tells the node how many.
     fn recall_requested(&mut self, node: u32, fact: &RecallRequested) -> Result<(), Stop> {
         let RecallRequested { stock_key, quantity, reference } = fact;
         let wanted = total(*quantity, "quantity")?;

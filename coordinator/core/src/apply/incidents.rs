@@ -18,7 +18,7 @@ use crate::validate::MAX_CELLS;
 /// Subject of an exception: kind of document, its id, line.
 type About<'a> = (&'a str, &'a str, u32);
 
-/// Longest text of a node that is kept, in characters.
+/// Maximum stored length of a node's text, in characters.
 const MAX_TEXT: usize = 200;
 /// A node's resolution names the number of its exception only, not the code.
 const BY_NUMBER: u32 = 0;
@@ -36,7 +36,7 @@ fn subject(exception_id: &str, (kind, id, line): About<'_>) -> Subject {
 }
 
 impl Tx<'_> {
-    /// Raises an exception of the coordinator's own, once while it is open.
+    /// Raises a coordinator exception, unless the same exception is already open.
     pub(crate) fn raise_incident(
         &mut self,
         code: ExceptionCode,
@@ -64,7 +64,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Closes an exception of the coordinator's own, if it is open: its cause is gone.
+    /// Closes a coordinator exception whose cause is gone, if it is open.
     pub(crate) fn settle_incident(&mut self, code: ExceptionCode, node: &str, about: About<'_>, resolution: &str) {
         let now_ms = self.state.log_time().0;
         let incidents = &mut self.state.supply.incidents;
@@ -103,7 +103,7 @@ impl Tx<'_> {
         }
     }
 
-    /// A person closes an exception. Exceptions of nodes are closed at the node, which knows what was done.
+    /// A person closes an exception. A node's exceptions are closed at the node, which knows the action taken.
     pub(super) fn resolve_exception(&mut self, command: &ResolveException) -> Result<Answer, Stop> {
         let ResolveException { exception_number: number, resolution } = command;
         let incidents = &self.state.supply.incidents;
@@ -125,7 +125,7 @@ impl Tx<'_> {
         Ok(Answer::ExceptionResolved { number: *number })
     }
 
-    /// Raises an exception again that was closed too early. The closed one stays on record.
+    /// Reopens an exception that was closed too early. The closed exception stays on record.
     pub(super) fn reopen_exception(&mut self, command: &ReopenException) -> Result<Answer, Stop> {
         let ReopenException { exception_number: number, reason } = command;
         let raised_ms = self.state.log_time().0;
@@ -146,7 +146,7 @@ impl Tx<'_> {
         Ok(Answer::ExceptionReopened { number })
     }
 
-    /// Nodes with open work that nobody hears of are exceptions, until they are back.
+    /// Raises exceptions for silent nodes with open work, until they are back.
     pub(super) fn note_silence(&mut self, command: &NoteSilence) -> Result<Answer, Stop> {
         let NoteSilence { silent, back, minutes } = command;
         let before = self.state.supply.incidents.last();
@@ -165,7 +165,7 @@ impl Tx<'_> {
         Ok(Answer::SilenceNoted { raised })
     }
 
-    /// The latest report of a day counts; of each node the latest days are kept.
+    /// Stores a capacity report. The latest report of a day counts, and only each node's latest days are kept.
     pub(super) fn capacity_reported(&mut self, node: u32, fact: &CapacityReported) {
         // A day that can't be is passed over: no decision could use it.
         let Ok(day) = BusinessDate::parse(&fact.date).map(BusinessDate::days) else { return };
@@ -189,7 +189,7 @@ impl Tx<'_> {
 }
 
 impl State {
-    /// Units that nodes have to ship, by node. Looks at every cell: never in `apply`.
+    /// Units that nodes have to ship, by node. Scans every cell: never call it in `apply`.
     #[must_use]
     pub fn open_work(&self) -> BTreeMap<String, Quantity> {
         let mut open: BTreeMap<u32, Quantity> = BTreeMap::new();

@@ -11,7 +11,7 @@ use crate::answer::Answer;
 use crate::fault::full;
 use crate::tables::Requests;
 
-/// Finance participants of one group at most.
+/// Maximum finance participants per group.
 const MAX_FINANCE: usize = 8;
 
 impl Tx<'_> {

@@ -1,7 +1,7 @@
 //! `apply`: the one place where the state changes, the same way at every replica.
 //!
-//! One command, one file. Each command checks everything first, then changes a bounded number of cells, or is rejected
-//! and changes nothing. Integers only; no clock: the entry's stamp is the time.
+//! Each command has its own file. A command checks everything first. Then it either changes a bounded number of cells, or is rejected and changes
+//! nothing. Commands use integers only, and take the time from the entry's stamp, never from a clock.
 //! Must not know: the leader, waiting callers, where the log is stored.
 
 mod acknowledge_feed;
@@ -59,26 +59,26 @@ use crate::answer::Applied;
 use crate::fault::Fault;
 use crate::logged::{CommitParts, EntryParts, Logged, Unread};
 
-/// Allocations that one command may ask back because of shortfalls; `WorkOffShortfalls` goes on with the rest.
+/// Allocations that one command may ask back because of shortfalls; `WorkOffShortfalls` handles the rest.
 pub(crate) const MAX_ASKED: u32 = 256;
 
-/// Claims on supply that one command may turn into allocations; `AllocateBackorders` goes on with the rest.
+/// Claims on supply that one command may turn into allocations; `AllocateBackorders` handles the rest.
 pub(crate) const MAX_CLAIMED: u32 = 256;
 
-/// A command at work: the state, the command's place in the log, and its output.
+/// A running command: the state, the command's position in the log, and its output.
 pub(crate) struct Tx<'a> {
     pub state: &'a mut State,
-    /// Of the log entry.
+    /// Index of the log entry.
     pub index: u64,
-    /// Of the command within it.
+    /// Position of the command within the entry.
     pub position: usize,
     /// Allocations that this entry has made so far.
     pub allocations: u32,
-    /// Date of the log time, as it is written.
+    /// Date of the log time, as text.
     pub date: String,
     /// Principal of the command, and cause of the entries that it emits.
     pub principal: Option<Principal>,
-    /// The same as it was logged, while `header` is of a command that has no request id.
+    /// The principal as logged, while `header` belongs to a command without a request id.
     pub logged_principal: Option<Vec<u8>>,
     pub request_id: String,
     pub applied: Applied,
@@ -88,14 +88,14 @@ pub(crate) struct Tx<'a> {
     pub returned: Vec<(u32, u32)>,
     /// Allocations that this command may still ask back.
     pub may_ask: u32,
-    /// How every entry that the command emits begins; empty until it emits one.
+    /// Common prefix of the entries that the command emits; empty until the first entry.
     pub header: Vec<u8>,
-    /// Work space of encoders, empty between them.
+    /// Scratch buffer of encoders, empty between uses.
     pub scratch: Vec<u8>,
     pub parts: Vec<u8>,
     /// Claims that this command may still turn into allocations.
     pub may_claim: u32,
-    /// Stock keys whose claims on supply are to be worked out again.
+    /// Stock keys whose claims on supply must be recomputed.
     pub claims: Vec<u32>,
     /// Transfers whose lines changed.
     pub transfers: Vec<u64>,
@@ -103,15 +103,15 @@ pub(crate) struct Tx<'a> {
     pub closed: Vec<u32>,
     /// Orders whose last open units were cancelled.
     pub emptied: Vec<u32>,
-    /// Document that is being announced: its claims are told with it, not one by one.
+    /// The document being announced. Its claims go out with the announcement, not one by one.
     pub announcing: u64,
-    /// Orders that ship otherwise than before, and desks have not heard of it.
+    /// Orders whose shipping changed, and of which desks were not told yet.
     pub promised: Vec<u32>,
 }
 
 /// Why a command ends early.
 pub(crate) enum Stop {
-    /// It is refused, and changed nothing.
+    /// The command is refused, and changed nothing.
     Reject(Reject),
     /// The replica stops.
     Fault(Fault),
@@ -130,7 +130,7 @@ impl From<Fault> for Stop {
 }
 
 impl State {
-    /// Applies the log entry at `index`, as it stands in the log; log time becomes the maximum of all stamps so far.
+    /// Applies the encoded log entry at `index`. Log time becomes the maximum of all stamps so far.
     ///
     /// # Errors
     /// A [`Fault`]: the replica must stop. The state is then unusable.
@@ -138,7 +138,7 @@ impl State {
         self.apply_parts(index, &EntryParts::read(index, entry)?)
     }
 
-    /// The same with a decoded entry.
+    /// Applies a decoded log entry.
     ///
     /// # Errors
     /// A [`Fault`]: the replica must stop. The state is then unusable.
@@ -206,7 +206,7 @@ impl State {
         Ok(applied)
     }
 
-    /// Passes an index of the log that holds nothing for the state: a new leader's empty entry, a change of members.
+    /// Skips a log index that holds nothing for the state: a new leader's empty entry, or a membership change.
     ///
     /// # Errors
     /// [`Fault::OutOfOrder`] when the index was applied before.
@@ -216,8 +216,7 @@ impl State {
 }
 
 impl Tx<'_> {
-    /// Works off the consequences of a command's changes, once for all of them: transfers first, because they change
-    /// supplies.
+    /// Processes the consequences of all of a command's changes at once. Transfers go first, because they change supplies.
     fn follow_up(&mut self) -> Result<(), Stop> {
         self.refresh_transfers()?;
         for order in std::mem::take(&mut self.closed) {
@@ -258,8 +257,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Sets the principal of a command without a request id. Orders of one caller follow each other: their entries
-    /// begin alike.
+    /// Sets the principal of a command without a request id. Consecutive orders of one caller share the header of their entries.
     fn caused_by(&mut self, principal: Option<&[u8]>) -> Result<(), Fault> {
         let same = self.logged_principal.is_some() && self.logged_principal.as_deref() == principal;
         if !same {
@@ -281,7 +279,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// An order of a command that was decoded: it is read as it is encoded, like one that comes from the log.
+    /// Commits an order from a decoded command. The order is read from its encoding, like an order from the log.
     fn commit_decoded(&mut self, command: &CommitOrder) -> Result<Answer, Stop> {
         let encoded = command.order.as_ref().map(Message::encode_to_vec).unwrap_or_default();
         let (index, position) = (self.index, self.position);

@@ -105,7 +105,7 @@ impl Tx<'_> {
         Ok(Answer::PurchaseOrder { order: Shown::at(number) })
     }
 
-    /// Raises an exception for every document whose day is past, once for each expected day.
+    /// Raises an exception for every overdue document, once per expected day.
     pub(super) fn find_late_supply(&mut self, command: &FindLateSupply) -> Result<Answer, Stop> {
         let today = self.state.log_time().date().days();
         let limit = usize::try_from(command.limit).unwrap_or(MAX_CELLS).clamp(1, MAX_CELLS);
@@ -137,7 +137,7 @@ impl Tx<'_> {
         self.raise_incident(ExceptionCode::LateReceipt, node, ("inbound", inbound, 0), None, missing, description);
     }
 
-    /// A node received goods: units of a purchase order lower the number still to arrive, whatever their condition.
+    /// Records a node's receipt. Units of a purchase order lower the number still to arrive, whatever their condition.
     pub(super) fn stock_received(&mut self, node: u32, fact: &StockReceived) -> Result<(), Stop> {
         let orders = &self.state.supply.purchase_orders;
         let name = match fact.inbound_id.strip_prefix(PURCHASE_PREFIX) {
@@ -195,7 +195,7 @@ impl Tx<'_> {
         self.finish_purchase_order(number, &before, order, InboundCloseReason::Closed)
     }
 
-    /// A node receives no more against an expected receipt: missing units will not come.
+    /// Handles a node closing an expected receipt: missing units will not come.
     pub(super) fn inbound_receipts_closed(&mut self, fact: &InboundReceiptsClosed) -> Result<(), Stop> {
         let Some(name) = fact.inbound_id.strip_prefix(PURCHASE_PREFIX) else { return Ok(()) };
         let orders = &self.state.supply.purchase_orders;
@@ -215,7 +215,7 @@ impl Tx<'_> {
         self.finish_purchase_order(number, &before, order, reason)
     }
 
-    /// Keeps a purchase order that ends in its state, and tells the node that nothing more is expected.
+    /// Stores a purchase order in its final state, and tells the node that nothing more is expected.
     fn finish_purchase_order(
         &mut self,
         number: u64,
@@ -264,7 +264,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Keeps a purchase order, and with it its supplies and days.
+    /// Stores a purchase order with its supplies and expected days.
     pub(super) fn put_purchase_order(
         &mut self,
         number: u64,
@@ -312,19 +312,19 @@ impl Tx<'_> {
     }
 }
 
-/// The day of a line: its own, or that of the whole.
+/// The expected day of a line: its own, or else the purchase order's.
 pub(crate) fn line_day(order: &PurchaseOrder, line: &PurchaseOrderLine) -> i64 {
     day_of(if line.expected_date.is_empty() { &order.expected_date } else { &line.expected_date })
 }
 
-/// Where a line's supply stands in a changed order, when its stock key is the same.
+/// The key of a line's supply in a changed order, if the line's stock key is unchanged.
 fn supply_at(order: &PurchaseOrder, line: &PurchaseOrderLine, number: u64, key: u32) -> Option<SupplyKey> {
     let now = order.lines.iter().find(|other| other.line == line.line)?;
     (now.stock_key == line.stock_key).then(|| (key, line_day(order, now), number, now.line))
 }
 
-/// The line that received units count for: the one that the receipt names, else the first of the stock key that lacks
-/// some, else the first of the stock key.
+/// The line that received units count for: the line that the receipt names, else the stock key's first line with missing units, else the stock key's
+/// first line.
 fn line_of<'a>(order: &'a mut PurchaseOrder, named: u32, key: &WireKey) -> Option<&'a mut PurchaseOrderLine> {
     let lines = &mut order.lines;
     let is = |line: &PurchaseOrderLine| line.stock_key.as_ref() == Some(key);
@@ -375,7 +375,7 @@ fn amend_line(order: &mut PurchaseOrder, given: &PurchaseOrderLine) -> Result<()
     }
 }
 
-/// A notice's day becomes that of the lines that it lists, or of the whole.
+/// Applies a notice's day to the lines that the notice lists, or to the whole purchase order.
 fn apply_date(order: &mut PurchaseOrder, notice: &ShipNotice) {
     let listed = |line: u32| notice.packages.iter().flat_map(|package| &package.lines).any(|part| part.line == line);
     let mut any = false;

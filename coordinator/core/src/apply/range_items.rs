@@ -1,4 +1,4 @@
-//! `RangeItems`: the items that a node may handle. The node is sent the attributes of these items only: a million items sent to ten
+//! `RangeItems`: sets the items that a node may handle. The node gets the attributes of these items only, because a million items sent to ten
 //! thousand nodes would be ten billion facts.
 
 use stockmesh_proto::feed::v1::entry_body::Fact;

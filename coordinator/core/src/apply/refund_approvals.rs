@@ -14,7 +14,7 @@ use super::{Stop, Tx};
 use crate::answer::{Answer, Shown};
 
 impl Tx<'_> {
-    /// Keeps a refund that is above the limit of the caller.
+    /// Stores a refund above the caller's limit as pending.
     pub(super) fn keep_refund_waiting(&mut self, asked: &Asked<'_>, priced: Priced) -> Answer {
         let refund = PendingRefund {
             refund_id: asked.refund_id.to_owned(),
@@ -89,7 +89,7 @@ impl Tx<'_> {
         Ok(outcome)
     }
 
-    /// Finance reports, after a restore of the group, that a refund which waits in the backup was approved since.
+    /// Records finance's report, after a restore of the group, that a refund pending in the backup has since been approved.
     pub(crate) fn approval_found(&mut self, fact: &RefundCommitted) {
         let known = self.state.supply.pending_refunds.known(&fact.refund_id).ok();
         let Some((number, known)) = known.filter(|(_, known)| known.closed_time_ms == 0) else { return };

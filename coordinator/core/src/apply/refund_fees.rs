@@ -8,7 +8,7 @@ use super::refund_price::Asked;
 use crate::State;
 
 impl State {
-    /// Sets the amount of a refund with a fee: the sum that is due, less the fee, which is rounded down.
+    /// Sets the amount of a refund with a fee: the amount due less the fee. The fee is rounded down.
     pub(super) fn keep_fee(&self, asked: &mut Asked<'_>) -> Result<(), Reject> {
         if asked.fee_ppm == 0 || asked.amount_minor != 0 || !asked.with_return {
             return Ok(());

@@ -13,24 +13,24 @@ use crate::State;
 use crate::account::Sold;
 use crate::supply::MAX_REFUNDS;
 
-/// The feature level from which on refunds have people and limits, and follow the account of their line. Before, limits are judged by who
-/// asks for the log entry, and units that customers keep are used up by their refund (`refund_units`).
+/// First feature level at which refunds record people and limits, and follow the account of their line. Below it, the proposer of the log entry
+/// checks limits, and a refund uses up units that the customer keeps (`refund_units`).
 pub(super) const PEOPLE_LEVEL: u32 = 4;
 
-/// A refund that somebody asks for.
+/// A requested refund.
 #[derive(Default)]
 pub(super) struct Asked<'a> {
     pub refund_id: &'a str,
     /// Empty: customer service.
     pub node: &'a str,
     pub order_id: &'a str,
-    /// 0 unless it is of goods.
+    /// 0 unless the refund is for goods.
     pub line: u32,
-    /// Charge of the order; 0: a line's.
+    /// Charge of the order; 0: the refund is for a line.
     pub charge: u32,
-    /// Of the money paid for cancelled units and charges of the order.
+    /// The refund is of money paid for cancelled units and charges of the order.
     pub cancelled: bool,
-    /// 0 unless it is of goods.
+    /// 0 unless the refund is for goods.
     pub quantity: Quantity,
     pub with_return: bool,
     pub return_id: &'a str,
@@ -38,15 +38,15 @@ pub(super) struct Asked<'a> {
     pub amount_minor: i64,
     /// Empty: the order's.
     pub currency_code: &'a str,
-    /// Order that it pays for; empty: none.
+    /// Order that the refund pays for; empty: none.
     pub pays_order_id: &'a str,
-    /// Reason of the list; may be empty.
+    /// A code from the list of reasons; may be empty.
     pub reason_code: &'a str,
     /// Part of the whole share that is kept as a restocking fee, parts per million.
     pub fee_ppm: u32,
-    /// Voucher of finance that gave the money; empty: none.
+    /// Finance voucher that granted the money; empty: none.
     pub voucher_id: &'a str,
-    /// The voucher paid it too.
+    /// The voucher also paid the refund out.
     pub settled: bool,
     /// None: no limit.
     pub limit: Option<&'a RefundLimit>,
@@ -54,7 +54,7 @@ pub(super) struct Asked<'a> {
 }
 
 impl Asked<'_> {
-    /// It is of goods that shipped, on a line.
+    /// Whether the refund is for shipped goods of a line.
     pub fn is_of_goods(&self) -> bool {
         self.charge == 0 && !self.cancelled
     }
@@ -67,14 +67,14 @@ pub(super) struct Priced {
     /// Refunds of the order so far that count against the same limit, minor units.
     pub before_minor: i64,
     pub taxes: Vec<TaxLine>,
-    /// As finance is told: see `RefundCommitted`.
+    /// The total sent to finance: see `RefundCommitted`.
     pub refunded_total: Quantity,
-    /// Part of the amount due that is kept. None: below feature level 4 it is not named.
+    /// Part of the amount due that is kept. None below feature level 4, where the fee is not stated.
     pub fee: Option<RestockingFee>,
 }
 
 impl Priced {
-    /// With earlier refunds it is above a limit.
+    /// Whether this refund and the earlier refunds together exceed a limit.
     pub fn is_above(&self, limit: Option<&RefundLimit>) -> bool {
         limit.is_some_and(|limit| {
             self.before_minor.saturating_add(self.money.minor) > limit.minor_in(&self.money.currency_code)
@@ -83,7 +83,7 @@ impl Priced {
 }
 
 impl State {
-    /// Refunds of an order so far: for goods that the customer does not have, or for goods that they keep and charges.
+    /// Sum of an order's refunds so far: for returned or cancelled goods if `without_goods`, otherwise for kept goods and charges.
     fn order_refunds_minor(&self, order: u32, without_goods: bool) -> i64 {
         let refunds = self.orders.lines_of(&self.orders[order]).filter_map(|(line, _)| self.supply.line_refunds(line));
         let alike = refunds
@@ -93,14 +93,14 @@ impl State {
         minor.fold(0, i64::saturating_add)
     }
 
-    /// `apply` counts refunds against their limits. Before, the leader does.
+    /// Whether `apply` checks refund limits. At earlier levels the leader does.
     #[must_use]
     pub fn counts_refund_limits(&self) -> bool {
         self.feature_level() >= PEOPLE_LEVEL
     }
 
-    /// For the leader of a group that does not count limits: the amount of a refund above its limit, and the earlier
-    /// refunds that count against the limit, minor units. `None`: it may be logged.
+    /// Checks the limit at the leader of a group whose `apply` does not. Returns the amount of a refund above its limit, and the earlier refunds that
+    /// count against the limit, minor units. `None`: the refund may be logged.
     #[must_use]
     pub fn refund_above_limit(&self, command: &RequestRefund) -> Option<(Money, i64)> {
         // A repeat of one that was given gets its first answer.
@@ -119,7 +119,7 @@ impl State {
         })
     }
 
-    /// The line that a refund is kept with: its own, or the order's first where it is of no goods.
+    /// The line that a refund is stored with: its own, or the order's first line if the refund is not for goods.
     pub(super) fn kept_with(&self, asked: &Asked<'_>) -> Result<u32, Reject> {
         if asked.is_of_goods() {
             return self.refund_line(asked.order_id, asked.line);
@@ -192,7 +192,7 @@ impl State {
         Err(Reject::new(Reason::RefundExceedsCharge, message).field("amount_minor"))
     }
 
-    /// The most that a node was allowed to pay by itself, minor units; or the reason why there was no ground for a refund.
+    /// The most that a node was allowed to pay offline, minor units; or the reason why no refund was due.
     pub(super) fn allowed_offline(&self, line: u32, units: Quantity, with_return: bool) -> Result<i64, Reject> {
         if self.feature_level() < PEOPLE_LEVEL {
             return self.allowed_by_units(line, units, with_return);
@@ -201,7 +201,7 @@ impl State {
         Ok(most_of(&sold, units, with_return, false)?.0.owed_minor().max(0))
     }
 
-    /// A refund may pay for another order only, and only once that order is placed: its open amount is known then.
+    /// Checks that a refund pays for a different order, and that this order is placed, so that its open amount is known.
     fn check_paid_order(&self, asked: &Asked<'_>, refunded: &Order) -> Result<(), Reject> {
         let Asked { order_id, pays_order_id, .. } = *asked;
         if pays_order_id.is_empty() {
@@ -238,7 +238,7 @@ fn charge_of<'a>(charges: &'a [OrderCharge], asked: &Asked<'_>) -> Result<&'a Or
     })
 }
 
-/// The most that may be refunded for units of a line, or for a charge, and the total that finance is told with it.
+/// The maximum refund for units of a line or for a charge, and the total sent to finance with it.
 fn most_of(sold: &Sold, units: Quantity, with_return: bool, is_charge: bool) -> Result<(Charge, Quantity), Reject> {
     let Sold { name, account, .. } = sold;
     let (shipped, refunded) = (account.shipped, account.refunded);
@@ -270,7 +270,7 @@ fn most_of(sold: &Sold, units: Quantity, with_return: bool, is_charge: bool) -> 
     Ok((account.allowable(units), shipped))
 }
 
-/// The fee that is kept of the due amount; without amounts if there is none.
+/// The fee kept from the amount due; has no amounts if there is no fee.
 fn fee_of(sold: &Sold, kept: &Charge) -> RestockingFee {
     if kept.owed_minor() == 0 {
         return RestockingFee::default();
@@ -278,7 +278,7 @@ fn fee_of(sold: &Sold, kept: &Charge) -> RestockingFee {
     RestockingFee { net_minor: kept.sales_minor, taxes: sold.taxes_of(kept) }
 }
 
-/// The part of it that is asked for; 0: all.
+/// The requested part of the maximum refund; 0 requests all.
 fn part_of(sold: &Sold, most: &Charge, amount_minor: i64, currency_code: &str) -> Result<Charge, Reject> {
     let (name, most_minor) = (&sold.name, most.owed_minor());
     let refuse = |message: String| Err(Reject::new(Reason::RefundExceedsCharge, message).field("amount_minor"));

@@ -23,7 +23,7 @@ fn charged(price: &LinePrice) -> i64 {
     price.sales_minor - price.discount_minor - price.manufacturer_coupon_minor + tax
 }
 
-/// The share of units `from..to` of `ordered`; `amount`, which is at most the whole share, of it.
+/// The share of units `from..to` of `ordered`, or the part `amount` of that share. `amount` is at most the whole share.
 fn share_of(price: &LinePrice, from: Quantity, to: Quantity, ordered: Quantity, amount: Option<i64>) -> Share {
     let whole = share(charged(price), from, to, ordered);
     let minor = amount.unwrap_or(whole);
@@ -41,7 +41,7 @@ fn share_of(price: &LinePrice, from: Quantity, to: Quantity, ordered: Quantity, 
 }
 
 impl State {
-    /// Amount, taxes, and units of the line that are refunded after it.
+    /// A refund's amount and taxes, and the line's total of refunded units afterwards.
     pub(super) fn price_by_units(
         &self,
         line: u32,
@@ -65,7 +65,7 @@ impl State {
         Ok((minor, taxes, before + units))
     }
 
-    /// The most that a node was allowed to pay by itself, minor units.
+    /// The most that a node was allowed to pay offline, minor units.
     pub(super) fn allowed_by_units(&self, line: u32, units: Quantity, with_return: bool) -> Result<i64, Reject> {
         self.check_units(line, units, with_return)?;
         let (ordered, before) = (self.orders.line(line).ordered, refunded_units(&self.supply, line));

@@ -1,5 +1,5 @@
-//! Refunds are committed here, per order line, wherever they were asked for. Customer service sends `RequestRefund`. Nodes ask over their
-//! feed, or report refunds that they paid while their link was cut.
+//! Commits refunds per order line, wherever they were requested. Customer service sends `RequestRefund`. Nodes ask over their feed, or report refunds
+//! that they paid while their link was cut.
 //!
 //! Refunds for returned goods never exceed the returned units, and all refunds together never exceed the price of the shipped units
 //! (`refund_price`). A refund above the caller's limit waits for a second person (`refund_approvals`); a node keeps its own waiting refunds.
@@ -43,7 +43,7 @@ impl Tx<'_> {
         self.commit_own_refund(&asked)
     }
 
-    /// Commits a refund that somebody named at the coordinator.
+    /// Commits a refund that was requested directly at the coordinator.
     pub(super) fn commit_own_refund(&mut self, asked: &Asked<'_>) -> Result<Answer, Stop> {
         let line = self.commit_refund(asked)?;
         self.state.supply.name_refund(Arc::from(asked.refund_id), line);
@@ -51,7 +51,7 @@ impl Tx<'_> {
         Ok(Answer::Refunded { refund: Shown::at((line, u32::try_from(number).unwrap_or(u32::MAX))) })
     }
 
-    /// A node asks: it is answered over its feed, whatever the answer.
+    /// Handles a node's refund request. Every answer goes to the node over its feed.
     pub(super) fn refund_requested(&mut self, node: u32, fact: &RefundRequested) -> Result<(), Stop> {
         if let Some(sale) = fact.sale.as_ref().filter(|_| self.state.feature_level() >= PEOPLE_LEVEL) {
             self.sale_refund_asked(node, &fact.refund_id, sale);
@@ -103,7 +103,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Records a refund that a node has paid. An amount beyond the line's right is an exception.
+    /// Records a refund that a node has paid. An amount above the line's refundable amount raises an exception.
     pub(super) fn refund_paid_offline(&mut self, node: u32, fact: &RefundPaidOffline) -> Result<(), Stop> {
         let name = self.state.nodes[node].id.to_string();
         let with_return = !fact.return_id.is_empty();
@@ -156,17 +156,17 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// The people of a refund, as far as the group keeps them.
+    /// The people of a refund, if the group's feature level stores them.
     pub(crate) fn people_of(&self, people: Option<&RefundPeople>) -> Option<RefundPeople> {
         people.filter(|_| self.state.feature_level() >= PEOPLE_LEVEL).cloned()
     }
 
-    /// The reason of a refund, as far as the group keeps it.
+    /// The reason of a refund, if the group's feature level stores it.
     fn reason_of<'a>(&self, code: &'a str) -> &'a str {
         if self.state.feature_level() >= PEOPLE_LEVEL { code } else { "" }
     }
 
-    /// Checks and commits a refund, and tells finance. Gives the dense index of its line.
+    /// Checks and commits a refund, and tells finance. Returns the dense index of its line.
     fn commit_refund(&mut self, asked: &Asked<'_>) -> Result<u32, Stop> {
         let Priced { line, money, taxes, refunded_total, fee, before_minor: _ } = self.state.price_refund(asked)?;
         let (units, minor) = (asked.quantity, money.minor);
@@ -221,7 +221,7 @@ impl Tx<'_> {
         Ok(line)
     }
 
-    /// A refund of this node that was committed before under the same number: its amount.
+    /// The amount of this node's refund, if it was already committed under the same number.
     fn known_refund(&self, asked: &Asked<'_>) -> Option<Option<Money>> {
         let line = self.state.kept_with(asked).ok()?;
         let refunds = &self.state.supply.line_refunds(line)?.refunds;

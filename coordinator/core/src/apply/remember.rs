@@ -1,10 +1,9 @@
-//! Remembered requests: a repeat gets the first answer, another body under the same id is refused, and a request that may have been
-//! forgotten is never executed.
+//! Remembered requests. A repeat gets the first answer. A different body under the same id is refused. A request that may have been forgotten is
+//! never executed.
 //!
-//! At most [`MAX_REMEMBERED`] are kept, for 24 hours. The request with the oldest timestamp is evicted first. From then on every unknown
-//! request of that age is refused, so an eviction never lets a request run twice. No other request is refused for its age. The reason: log
-//! time never goes back. After one clock ran ahead, such a rule would refuse callers with correct clocks for as long as that clock was
-//! ahead.
+//! At most [`MAX_REMEMBERED`] requests are kept, for 24 hours. The request with the oldest timestamp is evicted first. From then on every unknown
+//! request of that age is refused, so an eviction never lets a request run twice. No other request is refused for its age, because log time never
+//! goes back: after one clock ran ahead, an age limit would refuse callers with correct clocks until they caught up.
 
 use std::sync::Arc;
 
@@ -17,21 +16,20 @@ use crate::codec::{Reader, Writer};
 use crate::fault::Fault;
 use crate::tables::Remembered;
 
-/// Requests remembered at most, some 200 bytes each.
+/// Maximum remembered requests, about 200 bytes each.
 pub(crate) const MAX_REMEMBERED: usize = 100_000;
 
 /// How long a request is remembered.
 pub(super) const WINDOW_MS: i64 = 24 * 60 * 60 * 1_000;
 
-/// How far ahead of log time the time in an id may be. Log time has the stamp of the entry by then, however long the
-/// group was idle before.
+/// How far the time in an id may be ahead of log time. At this check log time includes the entry's stamp, however long the group was idle.
 const AHEAD_MS: i64 = 5 * 60 * 1_000;
 
-/// Requests that one command forgets at most because of their age; it adds one, so that the backlog shrinks.
+/// Maximum old requests that one command evicts. The command adds only one request, so the backlog shrinks.
 const FORGOTTEN_AT_ONCE: usize = 16;
 
 impl Tx<'_> {
-    /// Runs a command whenever it is logged.
+    /// Runs a command every time it is logged.
     pub(super) fn always(
         &mut self,
         _command: &Command,
@@ -96,8 +94,8 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Makes room after a request that was drawn at `newest_ms`. Requests a day older than that go, unless log time
-    /// says that they are younger: neither a caller's clock nor a leader's that is ahead makes others forgotten early.
+    /// Makes room after a request with timestamp `newest_ms`. Evicts requests a day older than that, unless they are younger by log time. So neither
+    /// a caller's nor a leader's fast clock evicts other requests early.
     fn forget(&mut self, newest_ms: i64) {
         let expired_ms = self.state.log_time().0.min(newest_ms) - WINDOW_MS;
         for _ in 0..FORGOTTEN_AT_ONCE {

@@ -1,5 +1,5 @@
-//! `ReturnReceived`: a customer's goods came back. They are counted on their order line. If the receiving node could not compare them with
-//! the shipped units, that happens here: by item, and from feature level 4 on by serial number.
+//! `ReturnReceived`: counts a customer's returned goods on their order line. If the receiving node could not compare the goods with the shipped
+//! units, the coordinator does: by item, and from feature level 4 on by serial number.
 
 use std::collections::BTreeSet;
 
@@ -15,11 +15,11 @@ use crate::answer::Notice;
 use crate::records::{LineRecord, OrderRecord};
 use crate::tables::Orders;
 
-/// Serial numbers that are kept of an order. Of one with more of them, returns are compared by item only.
+/// Maximum serial numbers stored per order. Returns of an order with more are compared by item only.
 const MAX_SERIALS: usize = 2_000;
 
-/// Serial numbers that left for an order. They stand behind its sourcing summary, in a field that the summary does not have: whoever reads
-/// that passes over them.
+/// Serial numbers shipped for an order. They are stored after its sourcing summary, in a field that the summary does not have, so readers of the
+/// summary skip them.
 #[derive(Clone, PartialEq, Message)]
 struct LeftUnits {
     #[prost(message, repeated, tag = "1000")]
@@ -54,7 +54,7 @@ fn serials(units: &[UnitGroup]) -> impl Iterator<Item = &String> {
 }
 
 impl State {
-    /// Goods like these may have left for a line: its item, or one that the customer took in its place.
+    /// Whether these goods may have shipped for a line: as its item, or as a substitute that the customer took.
     fn may_have_left(&self, line: u32, key: &StockKey) -> bool {
         let record = self.orders.line(line);
         let ordered = &self.keys[record.key];
@@ -71,8 +71,8 @@ impl State {
     }
 }
 
-/// A serial number that came back, and that no unit of the line had. `None`: nothing speaks against them, or some of the line may have
-/// left unheard, or without its number.
+/// A returned serial number that no shipped unit of the line had. `None`: all numbers match, or some units may have shipped unreported or without a
+/// number.
 fn stranger<'a>(orders: &Orders, line: u32, units: &'a [UnitGroup]) -> Option<&'a String> {
     serials(units).next()?;
     let record = orders.line(line);
@@ -86,7 +86,7 @@ fn stranger<'a>(orders: &Orders, line: u32, units: &'a [UnitGroup]) -> Option<&'
 }
 
 impl Tx<'_> {
-    /// Keeps the serial numbers of a parcel with its order: a node that takes them back and did not ship them can't know them.
+    /// Stores a parcel's serial numbers with its order, because another node that takes the return can't know them.
     pub(super) fn note_left(&mut self, fact: &ShipmentDispatched) {
         let named = fact.lines.iter().any(|line| serials(&line.units).next().is_some());
         if !named || self.state.feature_level() < 4 {
@@ -165,7 +165,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Raises an exception: these goods never left for the line that they are said to be bought on.
+    /// Raises an exception for returned goods that never shipped for the line that the return names.
     fn suspect_return(&mut self, node: u32, fact: &ReturnReceived, why: &str) {
         let name = self.state.nodes[node].id.to_string();
         let key = fact.stock_key.as_ref();
@@ -179,7 +179,8 @@ impl Tx<'_> {
         self.raise_incident(ExceptionCode::ReturnFraudSuspected, &name, about, key, fact.quantity, description);
     }
 
-    /// Units of a line left. The node that shipped them may have been cut off while they came back elsewhere.
+    /// Closes a suspect-return exception once enough units of the line have shipped. The shipping node may have been cut off while they were returned
+    /// elsewhere.
     pub(crate) fn explain_returns(&mut self, line: u32, returned: Quantity, shipped: Quantity) {
         if returned == 0 || returned > shipped || self.state.feature_level() < 3 {
             return;

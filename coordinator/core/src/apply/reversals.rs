@@ -50,8 +50,8 @@ impl Tx<'_> {
     }
 }
 
-/// Lowers the arrived units of the named line, else of the lines with these goods, the last first. Excess units go
-/// before expected ones. Nodes count the same way.
+/// Lowers the arrived units of the named line, or else of the lines with these goods, last line first. Excess units go before expected units. Nodes
+/// count the same way.
 fn expect_again(order: &mut PurchaseOrder, named: u32, stock_key: &StockKey, quantity: Quantity) {
     let (key, mut left) = (Some(stock_key.into()), quantity);
     for beyond_only in [true, false] {

@@ -14,7 +14,7 @@ use stockmesh_types::{Reason, Reject};
 use super::Tx;
 
 impl Tx<'_> {
-    /// A node asks about a sale of another one, or gives the refund up. Where nobody can judge it, that is the answer.
+    /// Forwards a node's request to refund another node's sale, or the withdrawal of that request. Refuses the request if no node can judge it.
     pub(super) fn sale_refund_asked(&mut self, node: u32, refund_id: &str, sale: &SaleRefund) {
         let refund = SaleRefund { refund_id: refund_id.to_owned(), ..sale.clone() };
         if let Err(Reject { reason, message, .. }) = self.pass_to_seller(node, refund)
@@ -24,7 +24,7 @@ impl Tx<'_> {
         }
     }
 
-    /// A node paid for goods of another one's sale, whether it could ask or not: the node of the sale holds it against its price.
+    /// Forwards a refund paid for another node's sale, with or without asking. The selling node counts the refund against the sale's price.
     pub(super) fn sale_refund_paid(&mut self, node: u32, fact: &CounterRefundPaid) {
         // Earlier releases don't say which goods it was for: finance compares them.
         if fact.units.is_empty() || fact.sale_node == self.state.nodes[node].id.as_str() {
@@ -63,7 +63,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// The node of a sale has judged a refund: the node that gives it hears the answer.
+    /// Forwards the selling node's decision to the refunding node.
     pub(super) fn sale_refund_judged(&mut self, fact: &SaleRefundJudged) {
         let is_awaited = |refund: &&SaleRefund| refund.step() != SaleRefundStep::GivenUp;
         let Some(refund) = fact.refund.as_ref().filter(is_awaited).filter(|_| self.state.feature_level() >= 4) else {

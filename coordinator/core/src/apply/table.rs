@@ -1,12 +1,12 @@
 //! The macros behind the two tables of [`commands`](super::commands).
 
-/// Makes of each row `tag Name { fields }` a variant of [`Answer`](crate::Answer), with its bytes: the tag, then the fields.
+/// Turns each row `tag Name { fields }` into a variant of [`Answer`](crate::Answer) with its encoding: the tag, then the fields.
 macro_rules! answers {
     ($(
         $(#[doc = $doc:literal])*
         $tag:literal $name:ident { $($(#[doc = $of_field:literal])* $field:ident: $type:ty,)* }
     )*) => {
-        /// A command that was committed. Requests are remembered with it, so that a repeat is answered alike.
+        /// The result of a committed command. It is stored with the remembered request, so a repeat gets the same answer.
         #[derive(Clone, Debug, PartialEq)]
         pub enum Answer {
             $($(#[doc = $doc])* $name { $($(#[doc = $of_field])* $field: $type,)* },)*
@@ -42,7 +42,7 @@ macro_rules! answers {
     };
 }
 
-/// Makes the dispatch of commands, their feature levels and their names of rows `Kind level runs units handler`.
+/// Generates the dispatch, feature levels and names of commands from rows `Kind level runs units handler`.
 macro_rules! commands {
     ($($kind:ident $level:tt $runs:ident $units:ident $handler:ident)*) => {
         /// Names of all commands.

@@ -1,8 +1,8 @@
-//! `CreateTransfer`, `ReleaseTransfer`, `CancelTransfer`, `ChangeTransferDate`, and nodes' facts about transfers (transition 11): an
-//! allocation whose customer is a node.
+//! `CreateTransfer`, `ReleaseTransfer`, `CancelTransfer`, `ChangeTransferDate`, and nodes' facts about transfers. A transfer is an allocation whose
+//! customer is a node (transition 11).
 //!
-//! A released transfer is an order of the group's own: its lines have allocations at the source, and all rules of allocations hold. It is
-//! never sourced again and is no order to other services; finance hears of it from the nodes.
+//! A released transfer is an internal order of the group. Its lines have allocations at the source, and all rules of allocations hold. The order is
+//! never sourced again, and other services do not see it as an order. Finance learns of the transfer from the nodes.
 
 use prost::Message;
 use stockmesh_proto::common::v1::{CancelReason, Order, OrderLine};
@@ -27,7 +27,7 @@ use crate::supply::{TRANSFER_PREFIX, day_of};
 use crate::validate::check_transfer;
 
 impl State {
-    /// The transfer that an order stands for, as the node of an allocation is told.
+    /// The transfer that an order represents, in the form sent to an allocation's node.
     pub(crate) fn transfer_ref(&self, order: u32) -> Option<TransferRef> {
         let transfer = self.supply.transfers.get(self.supply.transfer_of_order(order)?)?;
         Some(TransferRef {
@@ -179,7 +179,7 @@ impl Tx<'_> {
         Ok(Answer::Transfer { transfer: Shown::at(number), cancelled: 0, requested })
     }
 
-    /// Goods on their way turn round: their source is their destination from here on.
+    /// Calls back goods in transit: their source becomes their destination.
     pub(super) fn call_back_transfer(&mut self, command: &CallBackTransfer) -> Result<Answer, Stop> {
         let CallBackTransfer { transfer_id } = command;
         if self.state.recovery.restore.waits() {
@@ -203,7 +203,7 @@ impl Tx<'_> {
         Ok(Answer::Transfer { transfer: Shown::at(number), cancelled: 0, requested })
     }
 
-    /// The destination of a transfer expects nothing of it any more, and its source expects the goods on their way.
+    /// Reverses a transfer: the destination no longer expects anything, and the source expects the goods in transit.
     fn turn_round(&mut self, number: u64, before: Transfer) -> Result<(), Stop> {
         for line in &before.lines {
             if let Some((key, destination)) = self.state.lane(&before, line) {
@@ -311,15 +311,15 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// A source takes its own goods in only after a call-back. A group that does not know of one went on from a backup,
-    /// and has forgotten it.
+    /// Whether goods came back to their source with no call-back on record. A source receives its own goods only after a call-back, so the group must
+    /// have lost the call-back in a restore.
     fn came_home_uncalled(&self, node: u32, transfer: &Transfer) -> bool {
         let on_way = [TransferState::InTransit, TransferState::PartiallyReceived].contains(&transfer.state());
         let is_source = transfer.source_node == self.state.nodes[node].id.as_str();
         self.state.feature_level() >= 4 && on_way && is_source && transfer.called_back_from.is_empty()
     }
 
-    /// A receipt that names a transfer that there is not, or that goes elsewhere: a person must look.
+    /// Raises an exception for a receipt that names an unknown transfer, or a transfer to another node.
     fn unexpected_transfer(&mut self, node: u32, fact: &TransferReceived) -> Result<(), Stop> {
         let units = fact.lines.iter().map(|line| line.quantity.max(0).saturating_add(line.damaged.max(0)));
         let units = units.fold(0, Quantity::saturating_add);
@@ -342,8 +342,8 @@ impl Tx<'_> {
         numbers.into_iter().try_for_each(|number| self.transfer_changed(number))
     }
 
-    /// Updates the state of a transfer after its lines changed: shipped, received, cancelled. Tells the destination of
-    /// goods on their way, and keeps its supply.
+    /// Updates the state of a transfer after its lines changed: shipped, received, cancelled. Tells the destination of goods in transit, and updates
+    /// the transfer's supply.
     fn transfer_changed(&mut self, number: u64) -> Result<(), Stop> {
         let Some(mut transfer) = self.state.supply.transfers.get(number).cloned() else { return Ok(()) };
         let before = transfer.clone();
@@ -400,7 +400,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// More accounted for at the destination than left the source is an exception, until the source's word explains it.
+    /// Raises an exception if the destination accounts for more units than the source shipped, until the source's report explains the difference.
     fn balance_receipts(&mut self, transfer: &Transfer) {
         let TransferId { id, node } = TransferId::of(transfer);
         for line in &transfer.lines {
@@ -439,14 +439,14 @@ impl Tx<'_> {
         Err(Reject::new(refusal, message).field("transfer_id"))
     }
 
-    /// First line and number of lines of the order that stands for a transfer; `None` for a draft.
+    /// First line and number of lines of a transfer's internal order; `None` for a draft.
     fn order_lines(&self, number: u64) -> Option<(u32, u32)> {
         let order = self.state.supply.transfer_order(number)?;
         let record = &self.state.orders[order];
         Some((record.first_line, record.lines))
     }
 
-    /// The order that stands for a transfer, as allocations need it.
+    /// Builds a transfer's internal order, as allocations need it.
     pub(crate) fn order_of(&self, transfer: &Transfer, destination: u32) -> Order {
         let line = |line: &TransferLine| OrderLine {
             line: line.line,
@@ -463,7 +463,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Records the order that stands for a transfer; gives the dense index of its first line.
+    /// Records a transfer's internal order; returns the dense index of its first line.
     pub(crate) fn add_order(&mut self, number: u64, transfer: &Transfer, order: &Order) -> Result<u32, Stop> {
         let first_line = u32::try_from(self.state.orders.lines().len()).map_err(|_| full("order lines"))?;
         let (body, order_bytes) = OrderRecord::body_of(&order.encode_to_vec(), &[]);
@@ -504,12 +504,12 @@ impl TransferId {
     }
 }
 
-/// A foreign text, cut to the length that a message may show.
+/// Truncates external text to the length that a message may show.
 fn shown(text: &str) -> String {
     text.chars().take(80).collect()
 }
 
-/// Units of a line that left and are not on their way any more.
+/// Shipped units of a line that are no longer in transit.
 pub(crate) fn accounted(line: &TransferLine) -> Quantity {
     line.received + line.damaged + line.short + line.elsewhere
 }
@@ -530,7 +530,7 @@ fn state_of(transfer: &Transfer) -> TransferState {
 }
 
 impl State {
-    /// The announcement of a transfer to its receiving node, once anything of it was shipped.
+    /// The announcement of a transfer to its receiving node, once any unit has shipped.
     pub(crate) fn transfer_announcement(&self, number: u64, transfer: &Transfer) -> InboundAnnounced {
         let day = day_of(&transfer.expected_date);
         let lines = transfer.lines.iter().filter(|line| line.shipped > 0).map(|line| InboundLine {

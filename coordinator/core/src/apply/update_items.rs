@@ -1,4 +1,4 @@
-//! `UpdateItems` and `AnnounceItems`: items change, and nodes where they are ranged are told in steps.
+//! `UpdateItems` and `AnnounceItems`: update items, then notify in steps the nodes that may handle them.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +20,7 @@ use crate::validate::{MAX_CELLS, MAX_ITEMS, check_item};
 /// Nodes that one step looks at.
 const NODES_AT_ONCE: usize = 4_096;
 
-/// Facts that one step may tell.
+/// Maximum facts that one step emits.
 pub(crate) const MAX_TOLD: u32 = 256;
 
 /// Effect of a request on one of its items.
@@ -35,7 +35,7 @@ pub(crate) enum Change {
 pub(crate) struct Beside<'a>(BTreeSet<&'a str>);
 
 impl State {
-    /// An item as the API tells it.
+    /// An item as an API message.
     pub(crate) fn item_message(&self, index: u32) -> Item {
         let record = &self.items[index];
         Item {
@@ -47,7 +47,7 @@ impl State {
         }
     }
 
-    /// Items of a request, which may name each other. Groups of an earlier level know only those that are in the catalog.
+    /// Items of a request, which may refer to each other. Groups at an earlier level accept only references to the catalog.
     pub(crate) fn beside<'a>(&self, items: &'a [Item]) -> Beside<'a> {
         let named = items.iter().filter(|_| self.feature_level() >= 3);
         Beside(named.map(|item| item.item.as_str()).collect())
@@ -81,7 +81,7 @@ impl State {
         Ok(Change::Changed(index))
     }
 
-    /// Codes belong to nobody else; parts of kits are no kits.
+    /// Checks that no other item has the same codes, and that no component of a kit is a kit.
     fn check_references(&self, given: &Item, beside: &Beside<'_>) -> Result<(), Reject> {
         let Some(attributes) = &given.attributes else { return Ok(()) };
         for (n, code) in attributes.scan_codes.iter().enumerate() {
@@ -129,7 +129,7 @@ impl State {
     }
 }
 
-/// Nothing but the version differs. Unset attributes and empty ones are alike.
+/// Whether only the version differs. Unset and empty attributes count as equal.
 pub(crate) fn alike(known: &Item, given: &Item) -> bool {
     let attributes = |item: &Item| item.attributes.clone().unwrap_or_default();
     known.description == given.description
@@ -204,7 +204,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Goes on telling nodes of items that changed: in the order of items, then nodes.
+    /// Continues telling nodes of changed items, ordered by item, then node.
     pub(super) fn announce_items(&mut self, command: &AnnounceItems) -> Result<Answer, Stop> {
         let limit = command.limit.clamp(1, MAX_TOLD) as usize;
         let (mut told, mut looked) = (0u32, 0);
@@ -241,7 +241,7 @@ impl Tx<'_> {
     }
 }
 
-/// Names and codes of one request stand once, and a kit's part is not made a kit beside it.
+/// Checks that names and codes are unique within a request, and that the request makes no kit's component a kit.
 pub(crate) fn check_together(items: &[Item]) -> Result<(), Reject> {
     let twice = |mut all: Vec<&str>, what: &str| {
         all.sort_unstable();

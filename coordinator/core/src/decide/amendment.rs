@@ -13,9 +13,8 @@ use super::rules::Rules;
 use crate::State;
 use crate::validate::{MAX_CELLS, deliver_by};
 
-/// Decides where the new lines of an amendment ship from: the request names no promise. Nodes that have work for the
-/// order ship them with it where they can. A request that was answered before, or that names no order, stays as it is:
-/// `apply` says so.
+/// Decides where the new lines of an amendment ship from; the request names no promises. Nodes that already have work for the order ship the new
+/// lines with that work where they can. A request that was already answered, or that names no order, is left unchanged for `apply` to answer.
 ///
 /// # Errors
 /// The errors of [`super::order`] for the new lines. The shape was checked before: [`crate::validate::amend_order`].
@@ -89,7 +88,7 @@ pub fn amendment(
     Ok(AmendOrder { promises, shipments: sourcing.chosen, holds, ..undecided })
 }
 
-/// Where an order that moves is reserved until the nodes that work on it have answered: at none of them that it moves away from.
+/// Chooses where to reserve a moving order's units until its current nodes have answered. Excludes the nodes that the order leaves.
 fn elsewhere(
     state: &State,
     overlay: &Overlay,

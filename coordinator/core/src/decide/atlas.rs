@@ -1,9 +1,8 @@
 //! Index of nodes by their cost from each region, so that sourcing an order visits few nodes in a network of any size.
 //!
-//! The earth is cut into regions of a degree or two. For each region that orders come from, all nodes are halved where their rates and
-//! distances differ most, and the halves are halved again, down to small blocks. Each half has a lower bound on the rates of its nodes. A
-//! search goes into the cheaper half first, and skips a half whose bound is above its best answer: the nodes there are proven not to be
-//! cheaper. It visits about thirty of 10,000 nodes.
+//! The earth is cut into regions of a degree or two. Each region that orders come from gets a binary tree of all nodes, split where rates and
+//! distances differ most, down to small blocks. Each half has a lower bound on the rates of its nodes. A search enters the cheaper half first. It
+//! skips a half whose bound is above the best answer so far, because no node there can be cheaper. A search visits about thirty of 10,000 nodes.
 //!
 //! At most [`MAX_BYTES`] of regions are kept; the least recently used is evicted first. Only the leader's decisions use this index.
 //! Must not know: stock, orders in flight.
@@ -17,16 +16,16 @@ use super::distance::{Direction, RADIUS_KM, direction, kilometres};
 use super::sourcing::{Cost, MICRO, started_kg};
 use crate::State;
 
-/// Nodes of a block at most.
+/// Maximum nodes per block.
 const BLOCK: usize = 16;
 
 /// Memory that regions may take together.
 const MAX_BYTES: usize = 64 << 20;
 
-/// Nodes from which on regions are two degrees wide: fewer of them, for fewer to be worked out.
+/// Node count from which regions are two degrees wide, so that fewer regions have to be computed.
 const MANY_NODES: usize = 1_000;
 
-/// The parcel that says how much a difference between nodes weighs.
+/// The typical parcel, used to weigh differences between nodes.
 const USUAL: FloatLoad = FloatLoad { grams: 1_000.0, kg: 1.0, units: 2.0 };
 
 /// Kilometres that rounding may take off a distance, and the last bits of floats.
@@ -62,8 +61,7 @@ impl Rates {
             + units * Cost::from(self.costs.handling_per_unit_minor) * MICRO
     }
 
-    /// A floor under [`Rates::alone`], and quick: a straight line through the earth is never longer than the way around
-    /// it.
+    /// A fast lower bound on [`Rates::alone`]: a straight line through the earth is never longer than the way around it.
     fn below(&self, to: Direction, load: &FloatLoad) -> f64 {
         let chord_squared: f64 = self.direction.iter().zip(to).map(|(x, y)| (x - y) * (x - y)).sum();
         let km = (RADIUS_KM * chord_squared.sqrt() - SLACK_KM).max(0.0);
@@ -71,7 +69,7 @@ impl Rates {
     }
 }
 
-/// A load in floats, for floors.
+/// A load in floats, for lower bounds.
 #[derive(Clone, Copy, Debug)]
 struct FloatLoad {
     grams: f64,
@@ -86,7 +84,7 @@ impl FloatLoad {
     }
 }
 
-/// A floor under the rates of some nodes, millionths of a minor unit.
+/// A lower bound on the rates of some nodes, millionths of a minor unit.
 #[derive(Clone, Copy, Debug)]
 struct Floor {
     fixed: f64,
@@ -124,13 +122,13 @@ impl Floor {
         [self.fixed, self.per_kg * load.kg, self.per_gram * load.grams, self.per_unit * load.units]
     }
 
-    /// A load costs at least this at any of the nodes. A little less than the sum, for the last bits of floats.
+    /// Lower bound on a load's cost at any of the nodes. Slightly below the sum, to allow for float rounding.
     fn cost(&self, load: &FloatLoad) -> f64 {
         let [fixed, by_kg, by_gram, by_unit] = self.parts(load);
         (fixed + by_kg + by_gram + by_unit) * (1.0 - 1e-9) - 1.0
     }
 
-    /// The same but for the fixed part, and with kilograms by the gram.
+    /// The lower bound without the fixed part, and with kilograms priced by the gram.
     fn smooth(&self, load: &FloatLoad) -> f64 {
         let per_gram = self.per_gram + (self.per_kg / 1_000.0).floor();
         let sum = per_gram * load.grams + self.per_unit * load.units;
@@ -141,19 +139,19 @@ impl Floor {
 /// Nodes by their cost from one region.
 #[derive(Clone, Debug)]
 struct Region {
-    /// Dense indices. More than a block of them are two halves, and so are these.
+    /// Dense indices. A range longer than a block splits into two halves, recursively.
     nodes: Vec<u32>,
-    /// Under all nodes, then under each half, each quarter, and so on: the halves of number `n` are `2n + 1` and `2n + 2`.
+    /// Lower bounds for all nodes, then for each half, each quarter, and so on. The halves of number `n` are `2n + 1` and `2n + 2`.
     floors: Vec<Floor>,
-    /// When it was used last, by count of uses.
+    /// Value of the use counter at the last use.
     used: u64,
 }
 
-/// Regions, as far as orders came from there.
+/// The regions that orders have come from.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Atlas {
     nodes: Vec<Rates>,
-    /// The two lowest fixed costs of all nodes, together.
+    /// Sum of the two lowest fixed costs of all nodes.
     two_fixed: Cost,
     least_fixed: Cost,
     regions: BTreeMap<(i32, i32), Region>,
@@ -229,8 +227,8 @@ impl Region {
         Self { nodes: nodes.into_iter().map(|(node, _)| node).collect(), floors, used: 0 }
     }
 
-    /// Gives blocks of nodes to `look`, those first that may be cheap for a load. `look` returns the highest cost that is still of interest;
-    /// `most` is that cost at the beginning.
+    /// Passes blocks of nodes to `look`, starting with the blocks that may be cheap for a load. `look` returns the highest cost still of interest;
+    /// `most` is the initial value of that cost.
     fn search(&self, load: &FloatLoad, mut most: f64, mut look: impl FnMut(&[u32]) -> f64) {
         self.search_in(0, &self.nodes, load, &mut most, &mut look);
     }
@@ -261,7 +259,7 @@ impl Region {
     }
 }
 
-/// Halves nodes where they differ most for a usual parcel, down to blocks, and notes the floor under each half.
+/// Splits nodes where they differ most for a typical parcel, down to blocks, and records each half's lower bound.
 fn halve(nodes: &mut [(u32, Floor)], at: usize, floors: &mut Vec<Floor>) {
     if floors.len() <= at {
         floors.resize(at + 1, Floor::NOTHING);
@@ -305,13 +303,12 @@ pub(super) struct Found {
 }
 
 impl View<'_> {
-    /// Where it is seen from.
+    /// The place that the nodes are seen from.
     pub fn to(&self) -> Direction {
         self.to
     }
 
-    /// The cheapest node for a load, of those that `can` ship it; the first by index of those that cost the same.
-    /// Nodes in `paid` take nothing fixed.
+    /// The cheapest node that `can` ship a load; the lowest index wins a tie. Nodes in `paid` add no fixed cost.
     pub fn cheapest(&self, load: Load, paid: &[u32], can: impl Fn(u32) -> bool) -> Found {
         let mut found = Found::default();
         // The cost of the best one so far.
@@ -362,7 +359,7 @@ impl View<'_> {
         few.into_iter().map(|(_, node)| node).collect()
     }
 
-    /// Floor under the cost of a load, without fixed costs: whichever nodes ship it, in however many parcels.
+    /// Lower bound on the cost of a load without fixed costs, for any nodes and any number of parcels.
     pub fn smooth_floor(&self, load: Load) -> Cost {
         let under_all = self.region.floors.first().copied().unwrap_or(Floor::NOTHING);
         let floor = under_all.smooth(&FloatLoad::of(load));

@@ -16,24 +16,24 @@ use crate::records::{AllocationRecord, OrderRecord};
 use crate::tables::Orders;
 use crate::validate::MAX_CELLS;
 
-/// Stock keys that one step looks at; the next one goes on behind them.
+/// Stock keys that one step examines; the next step continues after them.
 const KEYS_AT_ONCE: usize = 1_024;
 
-/// Waiting lines that one step sources in vain; the next one goes on behind them.
+/// Waiting lines that one step may fail to source; the next step continues after them.
 const IN_VAIN: usize = 256;
 
 /// Parts of an order that are needed to source its lines.
 struct Order {
     body: wire::Order,
     ship_to: Place,
-    /// Nodes with open work for it: a line more costs them no further shipment.
+    /// Nodes with open work for the order. Another line costs them no extra shipment.
     ships: Vec<u32>,
 }
 
-/// Promises for waiting units, in queue order, for stock keys that have both free rights and waiting units: at most
-/// `budget`, and 256. Nodes that declined a line for today are not asked for it. `None`: nothing to do now.
+/// Promises for waiting units, in queue order, for stock keys that have both free rights and waiting units. Makes at most `budget` promises, and
+/// never more than 256. Skips nodes that declined a line for today. `None`: nothing to do now.
 ///
-/// A line that could use nothing is sourced again when something changed that concerns it: see [`super::waited`].
+/// A line that could use no units is sourced again after a change that concerns it: see [`super::waited`].
 #[must_use]
 pub fn backorders(state: &State, overlay: &Overlay, budget: usize, now_ms: i64) -> Option<AllocateBackorders> {
     let budget = budget.min(MAX_CELLS);
@@ -126,7 +126,7 @@ pub fn backorders(state: &State, overlay: &Overlay, budget: usize, now_ms: i64) 
     (!promises.is_empty()).then_some(AllocateBackorders { promises })
 }
 
-/// An order that must not be split further ships from where it ships already.
+/// Whether an order may not be split further, and so must ship from its current nodes.
 fn has_all_its_shipments(rules: &Rules<'_>, ships: &[u32]) -> bool {
     rules.most_shipments().is_some_and(|(most, fallback)| {
         ships.len() >= most && matches!(fallback, SplitFallback::Short | SplitFallback::Refuse)
@@ -151,7 +151,7 @@ fn order_of(state: &State, order: u32) -> Order {
 }
 
 impl State {
-    /// Nodes that have open allocations of an order, and know of them.
+    /// Nodes that have open, released allocations of an order.
     pub(crate) fn nodes_at_work(&self, order: &OrderRecord) -> Vec<u32> {
         nodes_where(&self.orders, order, |allocation| allocation.released && allocation.open() > 0)
     }

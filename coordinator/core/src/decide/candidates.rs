@@ -15,7 +15,7 @@ use crate::records::Cell;
 /// Units of one stock key that an order wants.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wanted {
-    /// `None`: nobody ever granted or ordered it, so that nothing is there.
+    /// `None`: the stock key was never granted or ordered, so it has no units.
     pub key: Option<u32>,
     pub weight_grams: i64,
     pub quantity: Quantity,
@@ -23,18 +23,18 @@ pub(crate) struct Wanted {
     pub at_most: Quantity,
 }
 
-/// A problem, with the nodes that its places stand for.
+/// A problem, with the nodes that its positions refer to.
 pub(crate) struct Candidates {
     pub problem: Problem,
     /// By node of the problem: dense index in the state, and distance.
     pub nodes: Vec<(u32, i64)>,
     /// Nodes whose cost was looked at. The others can't be part of a better answer.
     pub considered: usize,
-    /// How each node ships its part, where network data has a say; otherwise empty.
+    /// How each node ships its part, if network data applies; otherwise empty.
     pub routes: Vec<Option<Route>>,
     /// By need: the amount added to bids for the search, because some are below 0. Empty: none.
     pub marked_down: Vec<Cost>,
-    /// Everything that is there takes more shipments than the profile allows, and it refuses the order then.
+    /// The available units need more shipments than the profile allows, and the profile refuses such orders.
     pub refused: bool,
 }
 
@@ -45,19 +45,19 @@ pub(crate) struct Offer<'a, M, L> {
     pub ship_to: &'a Place,
     /// Tells whether a node may be asked.
     pub may: M,
-    /// Nodes that ship for the order anyway: one line more costs them no further shipment.
+    /// Nodes that already ship for the order. Another line costs them no extra shipment.
     pub ships: &'a [u32],
-    /// Units of a node, by dense index, that are spoken for beyond the overlay.
+    /// Units of a node, by dense index, that are taken in addition to the overlay's.
     pub less: L,
     /// Rules of the network data for the order; `None`: there are none.
     pub rules: Option<&'a Rules<'a>>,
 }
 
-/// Cells of a stock key up to which all of them are weighed up against each other. With more, only the cheapest for
-/// each need are, and the gap to a lower bound over all nodes is stated.
+/// Maximum cells of a stock key for which all cells are compared. With more, only the cheapest for each need are compared, and the answer states its
+/// gap to a lower bound over all nodes.
 const WEIGHED: usize = 64;
 
-/// Of a stock key with more cells: the cheapest that have all units of a need, and the cheapest that have any.
+/// Cells compared for a larger stock key: the cheapest that have all units of a need, and the cheapest that have any.
 const HAVING_ALL: usize = 8;
 const HAVING_ANY: usize = 16;
 
@@ -73,8 +73,7 @@ impl<M: Fn(u32) -> bool, L: Fn(u32) -> Quantity> Offer<'_, M, L> {
         (free - self.overlay.taken(key, node) - (self.less)(node) - kept).max(0)
     }
 
-    /// Units of a need to take: the wanted ones, as far as they are there. Too many when nodes are left out that have
-    /// some.
+    /// Units of a need to take: the wanted units, up to the available number. Too high if nodes with stock are excluded.
     fn take(&self, state: &State, need: usize) -> Quantity {
         let Wanted { key, quantity, at_most, weight_grams: _ } = self.wanted[need];
         let Some(key) = key else { return 0 };
@@ -101,8 +100,8 @@ impl State {
 
     /// The best answer for the wanted units, with the nodes that it was chosen from.
     ///
-    /// Proven to be the optimum over all nodes when it is one shipment that two could not beat, or when no stock key has
-    /// more than [`WEIGHED`] cells and the problem is of ordinary size. Otherwise its gap holds over all nodes.
+    /// The answer is proven optimal over all nodes in two cases. Either it is one shipment that two could not beat, or the problem is of ordinary
+    /// size and no stock key has more than [`WEIGHED`] cells. Otherwise the answer's gap holds over all nodes.
     pub(crate) fn source<M: Fn(u32) -> bool, L: Fn(u32) -> Quantity>(
         &self,
         offer: &Offer<'_, M, L>,
@@ -241,7 +240,7 @@ impl State {
         candidates
     }
 
-    /// The answer as the API tells it. Parts are rounded by node, the total is their sum.
+    /// The answer as an API message. Parts are rounded by node, and the total is their sum.
     pub(crate) fn summary(
         &self,
         rules: Option<&Rules<'_>>,
@@ -327,7 +326,7 @@ fn saturate(cost: i128) -> i64 {
     i64::try_from(cost).unwrap_or(i64::MAX)
 }
 
-/// Handling at a node as it was registered.
+/// A node's handling costs, as registered.
 pub(super) fn handling_of(costs: &NodeCosts) -> HandlingCosts {
     HandlingCosts {
         per_shipment_minor: costs.handling_per_shipment_minor,

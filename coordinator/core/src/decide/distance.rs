@@ -7,7 +7,7 @@ use super::whereabouts::{has_coordinates, in_its_country};
 /// Mean radius of the earth.
 pub(crate) const RADIUS_KM: f64 = 6_371.008_8;
 
-/// A place as a vector of length 1 from the centre of the earth: the angle between two of them is the great circle.
+/// A place as a unit vector from the centre of the earth. The angle between two vectors gives the great-circle distance.
 pub(crate) type Direction = [f64; 3];
 
 /// The direction of a place.
@@ -29,7 +29,7 @@ pub(crate) fn kilometres(a: Direction, b: Direction) -> i64 {
     whole
 }
 
-/// Great-circle distance between two places in whole kilometres; one without coordinates is taken to be its country's town.
+/// Great-circle distance between two places in whole kilometres. A place without coordinates uses its country's default town.
 #[must_use]
 pub fn distance_km(from: &Place, to: &Place) -> i64 {
     let there = |place: &Place| match in_its_country(place) {

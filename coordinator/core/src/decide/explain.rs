@@ -1,6 +1,6 @@
 //! Explains an order's sourcing: the chosen answer, the runners-up, and the rule that excludes each other node.
 //!
-//! Worked out on request, from the state at hand; nothing of it is kept or logged.
+//! Computed on request from the current state; nothing is stored or logged.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +31,7 @@ pub fn explain(state: &State, order: &Order) -> Result<ExplainOrderResponse, Rej
     explain_without(state, order, &[])
 }
 
-/// `declined`: nodes that are not asked for it.
+/// `declined`: nodes that are not asked for the order.
 fn explain_without(state: &State, order: &Order, declined: &[u32]) -> Result<ExplainOrderResponse, Reject> {
     if state.group().is_none() {
         return Err(no_group());
@@ -65,8 +65,7 @@ fn explain_without(state: &State, order: &Order, declined: &[u32]) -> Result<Exp
     })
 }
 
-/// Explains an order that was placed: its first decision, and the decision if the whole order came now, once its units
-/// that have not left are freed.
+/// Explains a placed order: its first decision, and the decision if the whole order came now with its unshipped units freed.
 ///
 /// # Errors
 /// [`Reason::UnknownOrder`].
@@ -83,7 +82,7 @@ pub fn explain_placed(state: &State, id: &OrderId) -> Result<ExplainOrderRespons
     Ok(ExplainOrderResponse { decided, decided_time_ms: placed.committed_time_ms, ..explained })
 }
 
-/// The best way to ship an order, without a node; and the nodes that it ships from.
+/// The best way to ship an order without a given node, and the nodes that this way ships from.
 fn way(
     state: &State,
     overlay: &Overlay,
@@ -155,7 +154,7 @@ fn excluded(state: &State, order: &Order, declined: &[u32], answer: &[u32]) -> R
 }
 
 impl State {
-    /// Nodes that declined everything that an order waits for: their units are not for it now.
+    /// Nodes that declined all waiting lines of an order. The order can't use their units now.
     fn declined_by(&self, order: u32) -> Vec<u32> {
         let lines = self.orders.lines_of(&self.orders[order]).map(|(_, line)| line);
         let waiting: Vec<_> = lines.filter(|line| line.waiting > 0).collect();
@@ -166,8 +165,7 @@ impl State {
         nodes.filter(|node| waiting.iter().all(|line| self.excludes(line, *node))).collect()
     }
 
-    /// Gives units of an order that have not left back to their cells, and takes it out of its queues: in a copy that nothing
-    /// is applied to.
+    /// Frees an order's unshipped units and removes the order from its queues. Only for a scratch copy of the state.
     pub(super) fn take_back(&mut self, order: u32) {
         let lines: Vec<u32> = self.orders.lines_of(&self.orders[order]).map(|(index, _)| index).collect();
         for index in lines {

@@ -45,18 +45,16 @@ use crate::apply::MAX_ASKED;
 use crate::apply::update_items::MAX_TOLD;
 use crate::validate::MAX_CELLS;
 
-/// The next step of work that goes on by itself: a shortfall that one entry could not work off, or waiting units that
-/// can be promised (at most `budget` promises).
+/// The next step of background work: a shortfall that one entry could not resolve, or waiting units that can be promised (at most `budget` promises).
 ///
-/// The leader calls it whenever [`State::backlog_nonempty`], proposes its result, adds it to the overlay, and calls
-/// again once that is applied. `None`: nothing to do until something else was applied.
+/// Whenever [`State::backlog_nonempty`], the leader calls this function, proposes the result and adds it to the overlay. The leader calls again once
+/// the result is applied. `None`: nothing to do until something else is applied.
 #[must_use]
 pub fn next_step(state: &State, overlay: &Overlay, budget: usize) -> Option<command::Kind> {
     next_step_at(state, overlay, budget, state.log_time().0)
 }
 
-/// The same when the entry will be stamped `now_ms`, the leader's clock: a group in which nothing else happens ends
-/// reservations whose time is over all the same.
+/// The next step for an entry that will be stamped `now_ms`, the leader's clock. This lets an idle group expire reservations too.
 #[must_use]
 pub fn next_step_at(state: &State, overlay: &Overlay, budget: usize, now_ms: i64) -> Option<command::Kind> {
     if !state.keys.shortfalls().is_empty() {

@@ -23,24 +23,23 @@ use crate::validate::{MAX_CELLS, deliver_by, placed_time};
 pub enum OrderDecision {
     /// Log this.
     Commit(CommitOrder),
-    /// It was placed before with the same body: answer with [`State::order`], log nothing.
+    /// The order was already placed with the same body: answer with [`State::order`], log nothing.
     AlreadyPlaced,
 }
 
 /// Decides where an order ships from: fewest short units first, then least cost.
 ///
-/// `order_hash` is the SHA-256 of the order as the client sent it; `incarnation` the one that the client named (0: none);
-/// `now_ms` the leader's clock, which an order without a placed time gets. A repeat is not held against the clock.
+/// `order_hash` is the SHA-256 of the order as the client sent it. `incarnation` is the incarnation that the client named (0: none). `now_ms` is the
+/// leader's clock, the default for the order's placed time. A repeat is not checked against the clock.
 ///
 /// Units that wait in a queue go first: a new order gets the rest. An order that touches more than 256 cells is
 /// promised as far as one command may; the rest waits in the queue, and is promised by the steps that follow.
 ///
 /// # Errors
-/// [`Reason::OrderIdReused`], [`Reason::UnknownItem`], [`Reason::InsufficientRights`] (an order that is all or nothing),
-/// [`Reason::TooManyCells`] (one that does not wait), [`Reason::StaleIncarnation`], [`Reason::GroupNotInitialized`],
-/// [`Reason::InvalidDate`] (placed in the future); where network data has a say [`Reason::TooManyShipments`], and
-/// [`Reason::UnknownService`], [`Reason::UnknownNode`] and [`Reason::NoPickup`] of its delivery.
-/// The shape was checked before: [`crate::validate::order`].
+/// [`Reason::OrderIdReused`], [`Reason::UnknownItem`], [`Reason::InsufficientRights`] (an all-or-nothing order), [`Reason::TooManyCells`] (an order
+/// that does not wait), [`Reason::StaleIncarnation`], [`Reason::GroupNotInitialized`], [`Reason::InvalidDate`] (placed in the future). With network
+/// data also [`Reason::TooManyShipments`], and for the delivery [`Reason::UnknownService`], [`Reason::UnknownNode`] and [`Reason::NoPickup`]. The
+/// shape was checked before: [`crate::validate::order`].
 pub fn order(
     state: &State,
     overlay: &Overlay,
@@ -52,7 +51,7 @@ pub fn order(
     order_of(state, overlay, order, order_hash, incarnation, "", now_ms)
 }
 
-/// The same for an order that is made of a reservation; an empty id is none.
+/// Decides an order that takes over a reservation; an empty id means no reservation.
 ///
 /// # Errors
 /// The errors of [`order`], [`Reason::UnknownReservation`], [`Reason::ReservationEnded`],
@@ -85,7 +84,7 @@ pub struct Beside {
     pub commit: CommitOrder,
 }
 
-/// Decides like [`order_of`], and copies nothing of the order. `None`: it was placed before with the same body.
+/// Decides like [`order_of`], without copying the order. `None`: the order was already placed with the same body.
 ///
 /// # Errors
 /// As [`order_of`].
@@ -143,8 +142,8 @@ pub fn order_beside(
     Ok(Some(Beside { placed_time_ms, commit }))
 }
 
-/// Quotes an order as it would be sourced now: nodes and cost. Nothing is promised, its id is not looked at, and its
-/// shortage policy refuses nothing.
+/// Quotes the nodes and cost of an order as it would be sourced now. Promises nothing, ignores the order's id, and refuses nothing for its shortage
+/// policy.
 ///
 /// # Errors
 /// [`Reason::UnknownItem`], [`Reason::GroupNotInitialized`]. The shape was checked before: [`crate::validate::order`].
@@ -152,7 +151,7 @@ pub fn quote(state: &State, overlay: &Overlay, order: &Order) -> Result<QuoteOrd
     quote_at(state, overlay, order, state.log_time().0)
 }
 
-/// The same for an order that would come at `now_ms`: a group in which nothing happens knows its days all the same.
+/// Quotes an order as of `now_ms`, so that an idle group uses the right days too.
 ///
 /// # Errors
 /// The errors of [`quote`], and of the order's delivery: see [`order_of`].
@@ -199,7 +198,7 @@ pub(super) struct Plan {
     pub needed: usize,
 }
 
-/// Plans lines of an order from `room` cells at most; `ships` ship for it anyway.
+/// Plans lines of an order from at most `room` cells. The nodes in `ships` already ship for the order.
 pub(super) fn plan(
     state: &State,
     overlay: &Overlay,
@@ -232,7 +231,7 @@ pub(super) fn plan(
     Ok(Plan { promises: promises(order, &need_of_line, &candidates, takes), sourcing, short, needed })
 }
 
-/// Wanted units by stock key, and the entry of each line among them. Lines of one key share the units that are there.
+/// Wanted units by stock key, and each line's entry in that list. Lines of one key share the available units.
 pub(super) fn wanted(state: &State, overlay: &Overlay, order: &Order) -> Result<(Vec<Wanted>, Vec<usize>), Reject> {
     let mut wanted: Vec<Wanted> = Vec::with_capacity(order.lines.len());
     let mut need_of_line = Vec::with_capacity(order.lines.len());
@@ -261,8 +260,8 @@ pub(super) fn wanted(state: &State, overlay: &Overlay, order: &Order) -> Result<
     Ok((wanted, need_of_line))
 }
 
-/// Free units of a key that its queue leaves. Proposals in flight for waiting lines count as taken, and units that
-/// orders in flight lack count as waiting.
+/// Free units of a key that its queue does not need. Proposals in flight for waiting lines count as taken. Units that orders in flight lack count as
+/// waiting.
 fn left_by_queue(state: &State, overlay: &Overlay, key: u32) -> Quantity {
     let record = &state.keys[key];
     let in_vain = if record.waiting_total > 0 { overlay.waited.borrow().in_vain(state, key) } else { 0 };

@@ -1,6 +1,6 @@
 //! The leader's own decisions in flight: promises that are proposed and not applied yet.
 //!
-//! Without it, two decisions in a row would promise the same free units, and the second be rejected in `apply`.
+//! Without the overlay, two consecutive decisions would promise the same free units, and `apply` would reject the second.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -29,19 +29,19 @@ pub struct Overlay {
     proposals: BTreeMap<u64, Vec<ProposedUnits>>,
     /// Units by stock key that orders in flight lack: they will wait, ahead of any order that comes now.
     lacking: BTreeMap<u32, Quantity>,
-    /// The same by proposal: `(key, units)`.
+    /// The lacking units by proposal: `(key, units)`.
     lacking_of: BTreeMap<u64, Vec<(u32, Quantity)>>,
     /// Order lines with a backorder promise in flight: they are not proposed twice.
     waiting_lines: BTreeMap<u32, u64>,
-    /// Shipments in flight that take room of a local day, by day and node.
+    /// Shipments in flight that use a node's daily capacity, by local day and node.
     loads: BTreeMap<(i64, u32), u32>,
-    /// The same by proposal.
+    /// These shipments by proposal.
     loads_of: BTreeMap<u64, Vec<(i64, u32)>>,
-    /// Worked out as decisions need it, and forgotten without harm.
+    /// A cache, computed on demand and safe to drop.
     pub(super) atlas: RefCell<Atlas>,
     /// Waiting lines that could not use the free units.
     pub(crate) waited: RefCell<Waited>,
-    /// Priorities of orders whose promises are broken, by the version of network data that they were looked up in.
+    /// Cached priorities of orders with broken promises, and the version of network data that they came from.
     priorities: RefCell<(u64, BTreeMap<u32, u32>)>,
 }
 
@@ -51,7 +51,7 @@ struct ProposedUnits {
     key: u32,
     node: u32,
     units: Quantity,
-    /// For an order that waits already: it waits for so many less, once this is applied.
+    /// The units are for a waiting order, and leave its queue once the proposal is applied.
     queued: bool,
 }
 
@@ -71,7 +71,7 @@ struct Taken {
     nodes: Vec<(u32, Quantity)>,
 }
 
-/// Units that the reservation of an order keeps, and that no promise has taken yet.
+/// Units in an order's reservation that no promise has taken yet.
 struct Kept(BTreeMap<(u32, u32), Quantity>);
 
 fn reserved(state: &State, reservation_id: &str) -> Kept {
@@ -215,7 +215,7 @@ impl Overlay {
         self.proposals.entry(proposal).or_default().extend(taken);
     }
 
-    /// Allocations by the priority of their orders' channels, then in the order in which they were made.
+    /// Sorts allocations by the priority of their orders' channels, then by creation.
     pub(super) fn by_priority(&self, state: &State, allocations: impl Iterator<Item = u32>) -> Vec<u32> {
         let terms = state.network.terms();
         let mut cached = self.priorities.borrow_mut();
@@ -331,13 +331,13 @@ impl Overlay {
         self.by_key.get(&key).map_or(0, |taken| taken.total)
     }
 
-    /// Units of a stock key that will wait once all proposals in flight are applied, of which `waiting` wait already.
+    /// Units of a stock key that will wait once all proposals in flight are applied; `waiting` units wait now.
     pub(crate) fn will_wait(&self, key: u32, waiting: Quantity) -> Quantity {
         let queued = self.by_key.get(&key).map_or(0, |taken| taken.queued);
         (waiting - queued).max(0) + self.lacking.get(&key).copied().unwrap_or(0)
     }
 
-    /// Units of a stock key at a node that wait to be fetched there, and are not in flight: nobody else gets them.
+    /// Units of a stock key that pickup orders wait for at a node, excluding units in flight. No other order gets them.
     pub(super) fn fetched(&self, state: &State, key: u32, node: u32) -> Quantity {
         let waiting = state.supply.fetched.at(key, node).units;
         if waiting == 0 {

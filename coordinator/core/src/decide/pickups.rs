@@ -11,12 +11,12 @@ use super::rules::Rules;
 use crate::State;
 use crate::validate::MAX_CELLS;
 
-/// Stock keys at nodes that one step looks at, and those that it sources: no more work than one order of ordinary size.
+/// Cells that one step examines, and cells that it sources: no more work than one order of ordinary size.
 const LOOKED_AT: usize = 256;
 const SOURCED: usize = 12;
 
-/// Transfers to nodes whose network data says so, for units that are free elsewhere and wait to be fetched there: goods
-/// from one node to another go together. `None`: nothing changed since the last look.
+/// Plans transfers of units that are free elsewhere to nodes where pickups wait, if the node's network data asks for that. Goods between the same two
+/// nodes go together. `None`: nothing changed since the last check.
 pub(super) fn bring(state: &State, overlay: &Overlay, now_ms: i64) -> Option<BringToPickups> {
     let mut lanes: BTreeMap<(u32, u32), BroughtGoods> = BTreeMap::new();
     let (mut looked_at, mut sourced, mut room) = (Vec::new(), 0, MAX_CELLS);

@@ -1,5 +1,5 @@
-//! Chooses the next work to release to nodes. Before work goes out, its order is sourced once more. It ships from another node when that
-//! has become cheaper and no unit arrives later than promised.
+//! Chooses the next work to release to nodes. Before work goes out, its order is sourced once more. The order moves to another node if that node has
+//! become cheaper and no unit arrives later than promised.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ use crate::validate::MAX_CELLS;
 const SHIPMENTS: usize = 64;
 const LINES: usize = 12;
 
-/// Work whose time has come by `now_ms`, with the orders that move before. `None`: nothing is due.
+/// Work due by `now_ms`, with the orders to move first. `None`: nothing is due.
 pub(super) fn release(state: &State, overlay: &Overlay, now_ms: i64) -> Option<ReleaseWork> {
     let (mut shipments, mut lines, mut cells) = (0, 0, 0);
     let (mut looked_at, mut moves) = (BTreeSet::new(), Vec::new());
@@ -52,7 +52,7 @@ pub(super) fn release(state: &State, overlay: &Overlay, now_ms: i64) -> Option<R
     (shipments > 0).then_some(ReleaseWork { limit: shipments, moves })
 }
 
-/// Cheaper nodes for an order that no node knows of yet. `before` is the state with its units free.
+/// Cheaper nodes for an unreleased order. `before` is the state with the order's units freed.
 fn better(
     state: &State,
     before: &State,

@@ -34,8 +34,8 @@ pub(super) fn is_repeat(known: &OrderRecord, order: &Order, order_hash: [u8; 32]
     known.hash == <[u8; 32]>::from(Sha256::digest(otherwise.encode_to_vec()))
 }
 
-/// An order that a restore rebuilt from the work at nodes has no currency: it is known by the fields that nodes are
-/// told. Its other terms are lost, and people were told so.
+/// Compares with an order that a restore rebuilt from work at nodes. Such an order has no currency, and is recognised by the fields that nodes get.
+/// Its other terms are lost, and people were told so.
 fn is_work_of(found: &Order, order: &Order) -> bool {
     let same = |of: &OrderLine, other: &OrderLine| {
         let key = |line: &OrderLine| convert::stock_key(&line.stock_key, "stock_key").ok();

@@ -14,8 +14,8 @@ use crate::State;
 use crate::reservations::too_few;
 use crate::validate::MAX_CELLS;
 
-/// Decides where units are kept, as an order would be sourced: the request names no nodes. A request that was answered
-/// before stays as it is, and so does one under a name that is taken: `apply` says so.
+/// Decides where to reserve units, as an order would be sourced; the request names no nodes. A request that was already answered, or whose name is
+/// taken, is left unchanged for `apply` to answer.
 ///
 /// # Errors
 /// [`Reason::InsufficientRights`], [`Reason::UnknownItem`], [`Reason::TooManyCells`], [`Reason::GroupNotInitialized`].
@@ -66,8 +66,7 @@ pub fn reservation(
     })
 }
 
-/// The plan of an order that is made of a reservation: it takes the kept units, in the order of its lines, and sources
-/// the rest.
+/// Plans an order that takes over a reservation: takes the reserved units in line order, and sources the rest.
 pub(super) fn plan_reserved(
     state: &State,
     overlay: &Overlay,
@@ -122,7 +121,7 @@ pub(super) fn plan_reserved(
     Ok(Plan { promises, sourcing, short, needed })
 }
 
-/// Cost of promises that were not all chosen at once: how much cheaper they could have been is unknown.
+/// Cost of promises that were not all chosen at once. Their gap to the optimum is unknown.
 pub(super) fn summary(
     state: &State,
     overlay: &Overlay,

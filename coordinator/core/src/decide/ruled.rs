@@ -8,11 +8,11 @@ use super::rules::Rules;
 use super::sourcing::{self, Answer, Cost, Problem, fewer_units, solve_within};
 use crate::State;
 
-/// Nodes that are weighed up against each other; with more, the cheapest for each need are, and the gap to a bound over all of them
-/// is stated.
+/// Maximum nodes that are all compared. With more, only the cheapest for each need are compared, and the answer states its gap to a bound over all
+/// nodes.
 const WEIGHED: usize = 64;
 
-/// Of more nodes: the cheapest that have all units of a need, and the cheapest that have any.
+/// Nodes compared in a larger problem: the cheapest that have all units of a need, and the cheapest that have any.
 const HAVING_ALL: usize = 6;
 const HAVING_ANY: usize = 10;
 
@@ -105,13 +105,13 @@ impl State {
     }
 }
 
-/// No answer costs less: neither one shipment nor several.
+/// Lower bound on the cost of any answer, with one shipment or several.
 fn floor(problem: &Problem) -> Cost {
     let several = problem.two_fixed() + problem.relaxed_over_all();
     problem.best_alone().map_or(several, |(_, cost)| cost.min(several))
 }
 
-/// The nodes that are cheapest for each need, and the one that is cheapest for everything.
+/// The cheapest nodes for each need, and the cheapest node for the whole order.
 fn cheapest(problem: &Problem) -> Vec<usize> {
     let mut few: Vec<usize> = problem.best_alone().map(|(node, _)| node).into_iter().collect();
     for (need, of) in problem.needs.iter().enumerate().filter(|(_, need)| need.take > 0) {

@@ -16,7 +16,7 @@ use super::sourcing::{Cost, MICRO, Rate, Shipper, Tariff};
 use crate::State;
 use crate::network_data::{Channel, Departure, PICKUP, Profile, Service, Site, Terms, Zone, day_text};
 
-/// Cost of a late day where no profile states it, minor units: enough to pay for a faster service, not for anything.
+/// Cost of a late day if no profile states it, minor units: enough to justify a faster service, but not any price.
 const LATE_DAY_MINOR: i64 = 1_000;
 
 /// Network data as it applies to one order.
@@ -26,29 +26,29 @@ pub(crate) struct Rules<'a> {
     channel: Option<&'a Channel>,
     order: &'a Order,
     to: &'a Place,
-    /// Too little is known of it to hold a distance against a node.
+    /// The destination is too vague to rule a node out by distance.
     is_vague: bool,
     /// Service that the customer chose; empty: any.
     service: &'a str,
     /// Local day of the destination.
     deliver_by: Option<i64>,
-    /// Node where everything is fetched.
+    /// The order's pickup node.
     pickup: Option<u32>,
     hazardous: bool,
     now_ms: i64,
-    /// Something kept units from the order that may change with time alone.
+    /// A temporary obstacle, which time alone may remove, kept units from the order.
     passing: Cell<bool>,
 }
 
-/// A way in which a node's part of the order leaves.
+/// One shipping option for a node's part of the order.
 #[derive(Clone, Debug)]
 struct Ride {
-    /// Among the services of the network data; `None`: the customer fetches it.
+    /// Index among the services of the network data; `None`: a pickup.
     service: Option<usize>,
     leaves: Departure,
     delivery_day: i64,
     late_days: u32,
-    /// Because of its days.
+    /// Rating for the ride's dates.
     rating: Cost,
 }
 
@@ -62,7 +62,7 @@ pub(crate) struct Route {
     handling: Option<HandlingCosts>,
 }
 
-/// A node that is looked at, at the state of this moment.
+/// A candidate node in the current state.
 struct Spot<'s> {
     state: &'s State,
     overlay: &'s Overlay,
@@ -136,7 +136,7 @@ impl<'a> Rules<'a> {
         self.channel.map_or(0, |channel| channel.safety_stock)
     }
 
-    /// Shipments at most, and the fallback for an order that needs more; `None`: any number.
+    /// Maximum shipments, and the fallback for an order that needs more; `None`: no limit.
     pub fn most_shipments(&self) -> Option<(usize, SplitFallback)> {
         let profile = &self.profile?.data;
         let most = usize::try_from(profile.max_shipments).ok().filter(|most| *most > 0)?;
@@ -163,19 +163,19 @@ impl<'a> Rules<'a> {
         }
     }
 
-    /// Bid price of a unit at a node, its worth to later orders, as far as the profile counts it.
+    /// Bid price of a unit at a node (its worth to later orders), as far as the profile counts it.
     pub fn bid(&self, state: &State, key: u32, node: u32) -> Cost {
         let percent = self.profile.and_then(|profile| profile.data.bid_price_percent).unwrap_or(100);
         let bid = state.network.bids().get(&(key, node)).copied().unwrap_or(0);
         minor(bid) * Cost::from(percent) / 100
     }
 
-    /// Something kept units from the order, since these rules were made, that may change with time alone: a full day, a silent link.
+    /// Whether a temporary obstacle, such as a full day or a silent link, has kept units from the order since these rules were made.
     pub fn is_passing(&self) -> bool {
         self.passing.get()
     }
 
-    /// The rule that excludes a node at this distance for as long as the network data stands.
+    /// The rule that excludes a node at this distance until the network data changes.
     pub fn bars(&self, state: &State, node: u32, distance_km: i64) -> Option<Fence> {
         let record = &state.nodes[node];
         let (name, kind) = (record.id.as_str(), record.fixed.kind);
@@ -197,12 +197,12 @@ impl<'a> Rules<'a> {
         (is_far && !self.is_vague && !state.is_vague(place)).then_some(Fence::Distance)
     }
 
-    /// The zone of a service that the order's place lies in. Where the distance is a guess, it only chooses between several.
+    /// The service's zone for the order's destination. A guessed distance is used only to choose between several zones.
     fn zone<'s>(&self, service: &'s Service, distance_km: i64) -> Option<&'s Zone> {
         service.zone(self.to, distance_km).or_else(|| service.zone(self.to, 0).filter(|_| self.is_vague))
     }
 
-    /// The way in which a node ships it, so many kilometres away, or the fence that keeps the node out.
+    /// The route from a node at this distance, or the fence that rules the node out.
     pub fn route(&self, state: &State, overlay: &Overlay, node: u32, distance_km: i64) -> Result<Route, Fence> {
         if let Some(fence) = self.bars(state, node, distance_km) {
             return Err(fence);
@@ -212,7 +212,7 @@ impl<'a> Rules<'a> {
         route
     }
 
-    /// The same of a node that nothing bars.
+    /// The route from a node that no permanent rule excludes.
     fn route_now(&self, state: &State, overlay: &Overlay, node: u32, distance_km: i64) -> Result<Route, Fence> {
         let record = &state.nodes[node];
         let (name, kind) = (record.id.as_str(), record.fixed.kind);
@@ -320,7 +320,7 @@ impl<'a> Rules<'a> {
         }
     }
 
-    /// Tells how a part of an answer leaves, with its cost by component: a parcel of so many grams and units.
+    /// Describes how a part of an answer ships, with its cost by component, for a parcel of the given grams and units.
     pub fn describe(&self, route: &Route, part: &mut SourcingCost, grams: i128, plain_handling: &HandlingCosts) {
         let mut rating = route.rating;
         if route.rides.is_empty() && self.pickup.is_some() {

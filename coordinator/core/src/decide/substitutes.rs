@@ -1,4 +1,4 @@
-//! Chooses where to reserve substitutes for a broken promise until its node, which may still ship, has answered.
+//! Chooses where to reserve substitutes for a broken promise. They stay reserved until the original node, which may still ship, has answered.
 
 use std::collections::BTreeMap;
 
@@ -13,9 +13,9 @@ use crate::validate::MAX_CELLS;
 /// Stock keys that one step looks at.
 const KEYS_AT_ONCE: usize = 1_024;
 
-/// Substitutes for broken promises of stock keys that have free rights: at most `budget`, and 256. Neither the node of the
-/// broken promise nor one that declined the line is asked. Where units are too few, channels are served by their priority, and
-/// orders of one in the order in which they were committed. `None`: nothing to do now.
+/// Substitutes for broken promises of stock keys that have free rights: at most `budget`, and never more than 256. Skips the node of the broken
+/// promise, and nodes that declined the line. Scarce units go to channels by priority, and within a channel in commit order. `None`: nothing to do
+/// now.
 #[must_use]
 pub fn substitutes(state: &State, overlay: &Overlay, budget: usize, now_ms: i64) -> Option<ReserveSubstitutes> {
     let budget = budget.min(MAX_CELLS);

@@ -12,16 +12,16 @@ use crate::State;
 use crate::network_data::{Terms, problems};
 use crate::validate::MAX_CELLS;
 
-/// Orders that one trial takes at most, and orders that it looks at for a channel.
+/// Maximum orders in one trial, and maximum orders scanned to find a channel's.
 pub const MAX_TRIED: usize = 1_000;
 const LOOKED_AT: usize = 100_000;
 
-/// Sources the latest `orders` of a channel (empty: any) twice: by the network data in force, and by `data` (`None`: the same) with
-/// every order going by `profile` (empty: that of its channel). Each as if it came now, whole, its units that have not left being free
-/// again, and its latest date as far ahead as it was.
+/// Sources the latest `orders` of a channel (empty: any) twice. The first run uses the network data in force. The second uses `data` (`None`: the
+/// data in force) and `profile` (empty: each channel's own). Each order is sourced whole, as if it came now: its unshipped units are freed, and its
+/// latest date is as far ahead as it was.
 ///
 /// # Errors
-/// The first problem of `data`; [`Reason::InvalidValue`] for a profile that it does not have; [`Reason::GroupNotInitialized`].
+/// The first problem of `data`; [`Reason::InvalidValue`] for a profile missing from the data; [`Reason::GroupNotInitialized`].
 pub fn try_sourcing(
     state: &State,
     data: Option<&NetworkData>,
@@ -80,7 +80,7 @@ fn as_if_now(state: &State, order: Order, committed_ms: i64) -> Order {
     Order { delivery: Some(DeliveryTerms { deliver_by, ..delivery.clone() }), ..order }
 }
 
-/// Sources an order and adds the outcome to the totals; gives nodes with their units.
+/// Sources an order and adds the outcome to the totals; returns nodes with their units.
 fn add(totals: &mut SourcingTotals, state: &State, order: &Order) -> Vec<(String, i64)> {
     let now_ms = state.log_time().0;
     let Ok(Plan { sourcing, short, .. }) = plan(state, &Overlay::new(), order, &[], MAX_CELLS, now_ms) else {

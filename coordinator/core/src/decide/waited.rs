@@ -19,22 +19,21 @@ use super::rules::Rules;
 use crate::State;
 use crate::records::Stirred;
 
-/// Orders of a group lie within one degree of latitude and longitude: the longest way across it, in kilometres.
+/// The longest distance within a group, in kilometres. A group's orders lie within one degree of latitude and longitude.
 const ACROSS_KM: i64 = 160;
-/// Time may help lines that a full day or a silent link keeps from stock. They are looked at again after so long, and after so much more
-/// for each of them that one in a hundred processor seconds goes into it.
+/// Retry delay for lines that a full day or a silent link keeps from stock. The delay grows with the number of lines, so that retries take one in a
+/// hundred processor seconds.
 const PATIENCE_MS: i64 = 5_000;
 const PATIENCE_EACH_MS: i64 = 4;
-/// Notes about a stock key are forgotten after so many times that patience: nobody waits for ever because a change went unnoticed.
+/// Notes about a stock key expire after this multiple of the retry delay, so that an unnoticed change leaves no line waiting for ever.
 const RARELY: i64 = 4;
-/// Lines that one look puts into their groups.
+/// Lines that one scan assigns to groups.
 const TAKEN_IN: usize = 1_024;
 
-/// Properties that the orders of a group share: channel, node where they are fetched, country, a square of one degree, and whether that is
-/// a guess.
+/// Properties that the orders of a group share: channel, pickup node, country, a one-degree square, and whether the square is a guess.
 type Alike = (String, String, String, i32, i32, bool);
 
-/// Lines of one stock key which the same nodes may serve, as far as the network data alone says.
+/// Lines of one stock key that the same nodes may serve, by the network data alone.
 #[derive(Clone, Debug)]
 struct Group {
     /// The first order of the group, without its lines.
@@ -42,16 +41,16 @@ struct Group {
     lines: BTreeSet<u32>,
     /// Lines before this one could not use the free units.
     looked: u32,
-    /// Units that wait, while no node may serve any of the lines: they compete with nobody.
+    /// The group's waiting units while no node may serve any of its lines. They compete with no other order.
     in_vain: Quantity,
-    /// When time may have helped them.
+    /// When to retry the lines.
     again_ms: i64,
 }
 
-/// Units of a node that a look may give away.
+/// Units of a node that a scan may promise.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Spare {
-    /// To those who fetch there.
+    /// Units available to pickup orders at the node.
     whole: Quantity,
     /// To all others.
     beyond_fetched: Quantity,
@@ -60,15 +59,15 @@ struct Spare {
 /// Notes about the waiting lines of one stock key.
 #[derive(Clone, Debug, Default)]
 struct Queue {
-    /// When they are forgotten.
+    /// When the notes expire.
     until_ms: i64,
     stirred: Stirred,
-    /// Index of the log that the last look saw applied, and units that waited then.
+    /// The applied log index at the last scan, and the units that waited then.
     seen: u64,
     waiting: Quantity,
-    /// Units were in flight at the last look: they may come back without a change of the state.
+    /// Units were in flight at the last scan: they may come back without a change of the state.
     doubtful: bool,
-    /// By node, as the last look left it.
+    /// Spare units by node after the last scan.
     spare: BTreeMap<u32, Spare>,
     groups: Vec<Group>,
     by_order: BTreeMap<Alike, usize>,
@@ -76,7 +75,7 @@ struct Queue {
     single: BTreeSet<u32>,
     /// Lines from here on belong to no group yet.
     next: u32,
-    /// The last look ended before its time, or promised something.
+    /// The last scan ended early, or promised something.
     unfinished: bool,
 }
 
@@ -90,7 +89,7 @@ struct Rest {
 /// Notes about all waiting lines.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Waited {
-    /// Of the network data.
+    /// Version of the network data.
     version: u64,
     queues: BTreeMap<u32, Queue>,
     /// Stock key at which the next step begins.
@@ -99,13 +98,13 @@ pub(crate) struct Waited {
     without_substitutes: BTreeMap<u32, Rest>,
 }
 
-/// Lines of a stock key that may use something now, in queue order.
+/// A scan over the lines of a stock key that may use units now, in queue order.
 pub(crate) struct Look<'a> {
     state: &'a State,
     queue: &'a mut Queue,
-    /// The next line of each group, and of the single ones.
+    /// The next line of each group, and of the ungrouped lines.
     heads: BTreeSet<(u32, Option<usize>)>,
-    /// Nodes that may serve a group, and units that each keeps; worked out when a line of the group is next.
+    /// Nodes that may serve a group, and the safety stock that each keeps; computed when a line of the group is next.
     serves: BTreeMap<usize, (Vec<u32>, Quantity)>,
     now_ms: i64,
     last: Option<u32>,
@@ -114,28 +113,28 @@ pub(crate) struct Look<'a> {
 /// Result of one look at a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Looked {
-    /// It could use nothing; `passing`: time may change that.
+    /// The line could use no units; `passing`: time may change that.
     InVain { passing: bool },
-    /// It is promised something, or was: it is looked at again when that is applied.
+    /// The line has a promise in flight, and is examined again once the promise is applied.
     Promised,
-    /// A node that declined it for today will be asked again.
+    /// A node that declined the line for today will be asked again.
     Patient,
 }
 
-/// Until when `count` of them rest that only time may help.
+/// The retry time for `count` lines that only time may help.
 fn patience(now_ms: i64, count: usize) -> i64 {
     let each = PATIENCE_EACH_MS.saturating_mul(i64::try_from(count).unwrap_or(i64::MAX));
     now_ms.saturating_add(PATIENCE_MS.max(each))
 }
 
 impl Waited {
-    /// Nothing changed since no broken promise of a stock key found a substitute.
+    /// Whether nothing changed since the last failed search for substitutes of a stock key.
     pub fn rests(&self, state: &State, key: u32, now_ms: i64) -> bool {
         let rest = self.without_substitutes.get(&key);
         rest.is_some_and(|rest| rest.stirred == state.keys[key].stirred && now_ms < rest.until_ms)
     }
 
-    /// None of so many broken promises of a stock key found a substitute.
+    /// Notes that none of `count` broken promises of a stock key found a substitute.
     pub fn let_rest(&mut self, state: &State, key: u32, count: usize, now_ms: i64) {
         let rest = Rest { stirred: state.keys[key].stirred, until_ms: patience(now_ms, count) };
         self.without_substitutes.insert(key, rest);
@@ -156,7 +155,7 @@ impl Waited {
         keys
     }
 
-    /// Waiting units of a stock key that have no use for free ones: new orders take nothing from them.
+    /// Waiting units of a stock key that can't use the free units, so new orders take nothing from them.
     pub fn in_vain(&self, state: &State, key: u32) -> Quantity {
         let (record, queue) = (&state.keys[key], self.queues.get(&key));
         let is_true = |queue: &&Queue| queue.stirred == record.stirred && queue.waiting <= record.waiting_total;
@@ -170,7 +169,7 @@ impl Waited {
         self.from = key;
     }
 
-    /// Lines of a stock key that may use something; `None`: nothing changed that concerns any of them.
+    /// Starts a scan of a stock key's lines; `None`: no change concerns any of them.
     pub fn look<'a>(&'a mut self, state: &'a State, overlay: &Overlay, key: u32, now_ms: i64) -> Option<Look<'a>> {
         let queue = self.queues.entry(key).or_default();
         if queue.until_ms <= now_ms {
@@ -198,7 +197,7 @@ impl Waited {
 }
 
 impl Queue {
-    /// Puts lines that began to wait since the last look into their groups.
+    /// Assigns lines that began to wait since the last scan to their groups.
     fn take_in(&mut self, state: &State, key: u32) {
         let came_back = state.keys.came_back().iter_from(&(key, 0)).take_while(|((of, _), _)| *of == key);
         for ((_, line), index) in came_back {
@@ -217,7 +216,7 @@ impl Queue {
         }
     }
 
-    /// More lines wait than were taken in at once.
+    /// Whether more lines wait than one scan could assign to groups.
     fn is_behind(&self, state: &State, key: u32) -> bool {
         state.keys[key].waiting.iter_from(&self.next).next().is_some()
     }
@@ -245,7 +244,7 @@ impl Queue {
         self.groups[group].lines.insert(line);
     }
 
-    /// Counts the units that nodes can give away; returns the count before.
+    /// Counts the units that nodes can spare; returns the previous counts.
     fn count(&mut self, state: &State, overlay: &Overlay, key: u32) -> BTreeMap<u32, Spare> {
         let cells =
             state.keys[key].cells.iter().filter(|(node, cell)| cell.free() > 0 && !state.recovery.is_fenced(*node));
@@ -268,7 +267,7 @@ impl Group {
         self.sample.delivery.is_some()
     }
 
-    /// Nodes that may serve the group of some that have units beyond what each keeps, and that number.
+    /// The `nodes` that may serve the group and have units above the safety stock, and that safety stock.
     fn served_by(&self, state: &State, nodes: &BTreeMap<u32, Spare>, now_ms: i64) -> (Vec<u32>, Quantity) {
         let rules = Rules::of(state, &self.sample, now_ms).unwrap_or_default();
         let keeps = rules.as_ref().map_or(0, Rules::safety_stock);
@@ -283,7 +282,7 @@ impl Group {
 }
 
 impl Look<'_> {
-    /// Begins anew with groups that a node may serve which could not before, and goes on with the others.
+    /// Restarts the groups that gained a node to serve them, and resumes the others.
     fn begin(&mut self, before: &BTreeMap<u32, Spare>) {
         let had = |node: &u32| before.get(node).copied().unwrap_or_default();
         let rose = |(node, spare): &(&u32, &Spare)| {
@@ -351,7 +350,7 @@ impl Look<'_> {
         nodes.iter().any(|node| spare.get(node).is_some_and(|spare| spare.of(group.fetches()) > *keeps))
     }
 
-    /// Units of a node are given away, or kept for somebody.
+    /// Deducts units of a node that were promised or set aside.
     pub fn take(&mut self, node: u32, units: Quantity) {
         if let Some(spare) = self.queue.spare.get_mut(&node) {
             spare.whole -= units;
@@ -377,7 +376,7 @@ impl Look<'_> {
         }
     }
 
-    /// The look ends at a line that [`Look::next`] gave, and that nothing was done about.
+    /// Ends the scan at an unprocessed line that [`Look::next`] returned.
     pub fn leave_at(self, line: u32) {
         self.queue.single.insert(line);
         self.queue.unfinished = true;

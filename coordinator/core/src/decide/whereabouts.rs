@@ -1,5 +1,5 @@
-//! Default coordinates for a place without any: those of a node in the same postal area, or else those of the country. Distances by country
-//! alone rank nodes, and never rule one out.
+//! Default coordinates for a place without any: a node in the same postal area, or else the country's default town. A distance known only by country
+//! ranks nodes, but never rules a node out.
 //!
 //! Must not know: stock, rules, costs.
 
@@ -17,24 +17,24 @@ use crate::tables::{Areas, Nodes};
 pub(super) enum Known {
     /// They were given.
     Exactly,
-    /// It lies where this node is, roughly.
+    /// The place is roughly at this node.
     Near(u32),
     /// By its country alone, or not at all.
     Hardly,
 }
 
-/// 0 degrees north and east lies in the sea: nobody meant it.
+/// Whether a place has coordinates. 0 degrees north and east lies in the sea, and counts as unset.
 pub(super) fn has_coordinates(place: &Place) -> bool {
     (place.latitude_e7, place.longitude_e7) != (0, 0)
 }
 
-/// The same place with the coordinates of its country's town.
+/// The place with the coordinates of its country's default town.
 pub(super) fn in_its_country(place: &Place) -> Option<Place> {
     let (latitude_e7, longitude_e7) = Country::entered(&place.country_code).ok()?.town_e7();
     Some(Place { latitude_e7, longitude_e7, ..place.clone() })
 }
 
-/// Letters and digits of a postal code, and how many of them name its area: the letters that it begins with (`LS1 1AA`), or two digits.
+/// Letters and digits of a postal code, and the length of its area prefix: the leading letters (`LS1 1AA`), or two digits.
 fn coded(place: &Place) -> Option<(String, usize)> {
     let letters = place.postal_code.chars().filter(char::is_ascii_alphanumeric);
     let code: String = letters.map(|letter| letter.to_ascii_uppercase()).collect();
@@ -61,7 +61,7 @@ fn areas_of(nodes: &Nodes) -> Areas {
 }
 
 impl State {
-    /// A place with its coordinates, or with those that it is taken to have.
+    /// A place with its own coordinates, or with assumed coordinates.
     pub(super) fn located<'a>(&self, place: &'a Place) -> (Cow<'a, Place>, Known) {
         if has_coordinates(place) {
             return (Cow::Borrowed(place), Known::Exactly);
@@ -80,7 +80,7 @@ impl State {
         direction(&self.located(place).0)
     }
 
-    /// Too little is known of a place to hold a distance against a node.
+    /// Whether a place is too vague to rule a node out by distance.
     pub(super) fn is_vague(&self, place: &Place) -> bool {
         self.located(place).1 == Known::Hardly
     }
@@ -106,7 +106,7 @@ impl State {
     }
 }
 
-/// The node of the same postal area whose postal code begins like this one for longest.
+/// The node in the same postal area whose postal code shares the longest prefix with the place's.
 fn node_near(nodes: &Nodes, place: &Place) -> Option<u32> {
     let near = nodes.areas(areas_of).get(&area_of(place)?)?;
     let (code, _) = coded(place)?;

@@ -9,7 +9,7 @@ const MINUTE_MS: i64 = 60 * 1_000;
 /// Monday to Friday.
 const WORKING_DAYS: u8 = 0b001_1111;
 
-/// A calendar, ready to be asked. Days count from 1970-01-01, local.
+/// A calendar prepared for queries. Days count from 1970-01-01, local.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Calendar {
     /// Monday is bit 0.
@@ -17,7 +17,7 @@ pub(crate) struct Calendar {
     /// Sorted.
     holidays: Vec<i64>,
     extra_days: Vec<i64>,
-    /// From when on local time is how many milliseconds ahead of UTC, the earliest first.
+    /// UTC offsets, earliest first: the start time, and the milliseconds that local time is ahead of UTC.
     offsets: Vec<(i64, i64)>,
 }
 
@@ -65,8 +65,8 @@ impl Calendar {
         (local_ms.div_euclid(DAY_MS), u32::try_from(minute).unwrap_or(0))
     }
 
-    /// The moment of a local time: the earlier one when clocks show it twice, and as much later as they are put forward when they
-    /// never show it.
+    /// The moment of a local time. A repeated local time gives the earlier moment. A skipped local time is moved later by the length of the clock
+    /// change.
     pub fn moment(&self, day: i64, minute: u32) -> i64 {
         let local_ms = day * DAY_MS + i64::from(minute) * MINUTE_MS;
         let (before, after) = (self.offset_at(local_ms - DAY_MS), self.offset_at(local_ms + DAY_MS));

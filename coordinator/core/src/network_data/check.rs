@@ -11,12 +11,12 @@ use stockmesh_types::{BusinessDate, ItemId, NodeId, Reason, Reject};
 
 use crate::validate::MAX_COST_MINOR;
 
-/// Problems that are told at most.
+/// Maximum problems reported.
 const MAX_PROBLEMS: usize = 1_000;
-/// Bytes of network data at most: it travels as one log entry.
+/// Maximum size of network data, which travels as one log entry.
 const MAX_BYTES: usize = 1 << 20;
 const MINUTES: u32 = 24 * 60;
-/// Names of a site's or a channel's nodes, dates of a calendar, items of a channel.
+/// Limits: node names of a site or a channel, dates of a calendar, items of a channel.
 const MAX_NODES: usize = 10_000;
 const MAX_DATES: usize = 1_000;
 const MAX_PROTECTED: usize = 10_000;
@@ -31,8 +31,8 @@ struct Check {
 /// Names of one kind.
 type Names<'a> = BTreeSet<&'a str>;
 
-/// Everything that is wrong with network data, each with its path; nothing: it may be set. At most 1,000 problems. `level`: the group's
-/// feature level, as groups before level 4 took sites that no shipment can leave.
+/// All problems of network data, each with its path, at most 1,000. Data without problems may be set. `level` is the group's feature level: groups
+/// before level 4 accepted sites that no shipment can leave.
 pub(crate) fn problems(data: &NetworkData, level: u32) -> Vec<Reject> {
     let NetworkData { calendars, carriers, sites, channels, profiles, dimensional_cm3_per_kg, groups } = data;
     let mut check = Check::default();
@@ -147,7 +147,7 @@ impl Check {
         }
     }
 
-    /// Names of a list, each of which may stand once.
+    /// Names of a list, which must be unique.
     fn names<'a, T>(
         &mut self,
         field: &str,
@@ -342,7 +342,7 @@ impl Check {
         }
     }
 
-    /// A collection before the first shipment of a day can be ready would keep orders from the site for ever.
+    /// Checks that a shipment can be ready before the day's collection. Otherwise the site would never get an order.
     fn leaves_time(&mut self, at: &str, site: &SiteTerms) {
         let SiteTerms { collections, pickup_cut_off_minute, release_minutes, shipments_per_hour, opens_minute, .. } =
             site;

@@ -73,7 +73,7 @@ impl Tx<'_> {
 }
 
 impl State {
-    /// Everything that is wrong with bid prices, each by itself; none: they may be set.
+    /// All problems of bid prices, each price checked separately. Prices without problems may be set.
     #[must_use]
     pub fn bid_price_problems(&self, prices: &[BidPrice]) -> Vec<Reject> {
         let wrong = |(n, price)| self.read_price(price).err().map(|reject| reject.within(&format!("prices[{n}]")));

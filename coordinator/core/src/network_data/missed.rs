@@ -11,7 +11,7 @@ use crate::apply::{Stop, Tx};
 use crate::validate::MAX_CELLS;
 
 impl State {
-    /// Some shipment should have left by `now_ms`, and nobody has said that it did not.
+    /// Whether a shipment should have left by `now_ms`, and is not yet recorded as missed.
     #[must_use]
     pub fn has_missed_cut_off(&self, now_ms: i64) -> bool {
         self.network.cut_offs().first().is_some_and(|((cut_off_ms, ..), ())| *cut_off_ms < now_ms)
@@ -42,7 +42,7 @@ impl State {
         }
     }
 
-    /// The next collection of the same service; `None`: there is none any more, or nobody knows the site now.
+    /// The next collection of the same service; `None` if there is none, or the site is no longer known.
     fn next_collection(&self, node: u32, planned: &Planned) -> Option<Planned> {
         let (record, terms) = (&self.nodes[node], self.network.terms());
         let site = terms.site(record.id.as_str(), record.fixed.kind)?;

@@ -1,4 +1,4 @@
-//! Network data and planned shipments: when each node's part of an order leaves and arrives, and how full the days of nodes are.
+//! Network data and planned shipments: when each node's part of an order leaves and arrives, and the daily load of each node.
 //!
 //! ```text
 //!   check      all faults of network data, before it is set
@@ -33,11 +33,11 @@ pub(crate) use self::terms::{Channel, Departure, Limits, Profile, Service, Site,
 use crate::State;
 use crate::page::{Page, page};
 
-/// The service of orders that customers fetch.
+/// The service name of pickup orders.
 pub(crate) const PICKUP: &str = "pickup";
 
 impl State {
-    /// Everything that is wrong with network data, each with its path, at most 1,000 problems; none: it may be set.
+    /// All problems of network data, each with its path, at most 1,000. Data without problems may be set.
     #[must_use]
     pub fn network_data_problems(&self, data: &NetworkData) -> Vec<Reject> {
         problems(data, self.feature_level())

@@ -1,7 +1,7 @@
 //! Shipments of open orders with their dates, and the daily node capacity that they use.
 //!
-//! A shipment is a node's part of one order. It takes capacity on its day when it is decided. It returns the capacity if none of its units
-//! have shipped and none will. It is deleted when its last allocation closes. An order keeps the dates of its first decision.
+//! A shipment is a node's part of one order. Deciding a shipment takes capacity on its day. The capacity is returned if none of its units have
+//! shipped and none will. A shipment is deleted when its last allocation closes. An order keeps the dates of its first decision.
 
 use stockmesh_proto::coordinator::v1::{PlannedShipment, SourcingCost};
 use stockmesh_proto::feed::v1::ShipmentPlan;
@@ -15,10 +15,10 @@ use crate::rights::Ordered;
 use crate::tables::Orders;
 use stockmesh_types::Reject;
 
-/// Days for which loads are kept after they are over: they are looked at no more.
+/// Days for which past loads are kept; they are no longer read.
 const KEPT_DAYS: i64 = 3;
 
-/// A day as it is written.
+/// Formats a day as text.
 pub(crate) fn day_text(day: i64) -> String {
     BusinessDate::from_days(day).to_string()
 }
@@ -28,8 +28,8 @@ fn day_of(text: &str) -> Option<i64> {
 }
 
 impl State {
-    /// Whether a node takes no more shipments for a collection: its day is full, or its present work lasts until then.
-    /// `more`: shipments in flight beside its own.
+    /// Whether a node takes no more shipments for a collection: its day is full, or its current work lasts until the cut-off. `more`: additional
+    /// shipments in flight.
     pub(crate) fn is_full(&self, node: u32, leaves: &Departure, more: u32, now_ms: i64) -> bool {
         let (record, terms) = (&self.nodes[node], self.network.terms());
         let Some(site) = terms.site(record.id.as_str(), record.fixed.kind) else { return false };
@@ -40,8 +40,7 @@ impl State {
         begins.is_some_and(|(begins_ms, takes_ms)| begins_ms + i64::from(more + 1) * takes_ms > leaves.cut_off_ms)
     }
 
-    /// When a node begins with a further shipment for a collection, and how long it takes: shipments that leave earlier
-    /// on that day go first.
+    /// When a node would start another shipment for a collection, and how long the work takes. Shipments that leave earlier that day go first.
     fn begins(&self, node: u32, leaves: &Departure, now_ms: i64) -> Option<(i64, i64)> {
         let (record, terms) = (&self.nodes[node], self.network.terms());
         let site = terms.site(record.id.as_str(), record.fixed.kind)?;
@@ -49,13 +48,13 @@ impl State {
         Some((begins_ms.max(self.network.busy_until(node, leaves)), takes_ms))
     }
 
-    /// Keeps a shipment, in place of its earlier version.
+    /// Stores a shipment, replacing its earlier version.
     pub(crate) fn put_planned(&mut self, order: u32, node: u32, planned: Planned) {
         let on_hold = planned.release_ms > 0 && self.holds.is_on_hold(order);
         self.network.put(order, node, planned, on_hold);
     }
 
-    /// One shipment more on a day of a node.
+    /// Adds one shipment to a node's day.
     pub(crate) fn add_load(&mut self, node: u32, leaves: &Departure) {
         let begins = self.begins(node, leaves, self.log_time().0);
         self.network.add_load(node, leaves, begins.map(|(begins_ms, takes_ms)| begins_ms + takes_ms));
@@ -75,7 +74,7 @@ impl State {
         Some((self.nodes.find(&part.node)?, day_of(&part.ship_date)?))
     }
 
-    /// The plan that a node is told for its part of an order. Groups of an earlier level tell none.
+    /// The plan sent to a node for its part of an order. Groups at an earlier level send none.
     pub(crate) fn told_plan(&self, order: u32, node: u32, body: Ordered<'_>) -> Option<ShipmentPlan> {
         if self.feature_level() < 3 {
             return None;
@@ -95,7 +94,7 @@ impl State {
         })
     }
 
-    /// Shipments of an order that have not left whole, by node.
+    /// Shipments of an order that have not fully left, by node.
     pub(crate) fn shipments_of_order(&self, id: &str) -> Vec<PlannedShipment> {
         if self.network.all_planned().is_empty() {
             return Vec::new();
@@ -125,7 +124,7 @@ fn open_at(orders: &Orders, order: u32, node: u32) -> u32 {
 }
 
 impl Tx<'_> {
-    /// There is room on the days that a decision chose.
+    /// Checks that the days that a decision chose have capacity left.
     pub(crate) fn check_room(&self, parts: &[SourcingCost]) -> Result<(), Reject> {
         let now_ms = self.state.log_time().0;
         let full = |part: &SourcingCost| {
@@ -136,7 +135,7 @@ impl Tx<'_> {
         if parts.iter().any(full) { Err(rights_changed()) } else { Ok(()) }
     }
 
-    /// Plans an order's shipments, before their allocations are opened. One that is planned already stays as it is.
+    /// Plans an order's shipments before their allocations are opened. An already planned shipment stays unchanged.
     pub(crate) fn plan_shipments(&mut self, order: u32, parts: &[SourcingCost]) {
         for part in parts {
             let Some((node, ship_day)) = self.state.dated(part) else { continue };

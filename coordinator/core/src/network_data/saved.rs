@@ -98,7 +98,7 @@ impl Saved for NetworkDataRecord {
 }
 
 impl State {
-    /// Everything of network data, in a stated order.
+    /// All records of network data, in a fixed order.
     pub(crate) fn network_data_records(&self) -> impl Iterator<Item = NetworkDataRecord> + '_ {
         // Shipments by time are worked out again.
         let (terms, planned, bids) = (self.network.terms(), self.network.all_planned(), self.network.bids());
@@ -113,7 +113,7 @@ impl State {
             .chain(bids.iter().map(|(at, minor)| NetworkDataRecord::Bid(*at, *minor)))
     }
 
-    /// Keeps one record. `None`: it names one that there is not.
+    /// Restores one record. `None` if a referenced record is missing.
     pub(crate) fn restore_network_data(&mut self, record: NetworkDataRecord) -> Option<()> {
         match record {
             NetworkDataRecord::Data(version, data) => self.network.set_terms(Arc::new(Terms::of(version, *data))),

@@ -5,22 +5,22 @@ use std::sync::Arc;
 use super::{Departure, Terms};
 use crate::cow::CowMap;
 
-/// Loads that one shipment forgets at most; it adds one, so that they become fewer.
+/// Maximum old loads that one shipment removes. It adds only one load, so their number shrinks.
 const FORGOTTEN_AT_ONCE: usize = 8;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NetworkState {
     terms: Arc<Terms>,
-    /// By order and node, dense indices: parts of orders that have not left whole.
+    /// Parts of orders that have not fully left, by dense index of order and node.
     planned: CowMap<(u32, u32), Planned, 64>,
-    /// Shipments that a carrier collects, by the time at which it does: time, order, node.
+    /// Shipments that a carrier collects, keyed by collection time, order and node.
     cut_offs: CowMap<(i64, u32, u32), (), 64>,
-    /// Shipments whose node gets the work later, by the time at which it does: time, order, node.
+    /// Shipments awaiting release, keyed by release time, order and node.
     releases: CowMap<(i64, u32, u32), (), 64>,
     /// Shipments by local day and node.
     loads: CowMap<(i64, u32), u32, 64>,
-    /// Until when a node works on the shipments of a collection, one after the other: by local day, node and when it closes. Only where
-    /// the network data says how many it gets ready in an hour.
+    /// When a node finishes the shipments of a collection, working on one at a time: by local day, node and cut-off. Only for nodes whose network
+    /// data states shipments per hour.
     busy: CowMap<(i64, u32, i64), i64, 64>,
     /// Worth of a unit to later orders, by stock key and node, minor units.
     bids: CowMap<(u32, u32), i64, 64>,
@@ -32,16 +32,16 @@ pub(crate) struct Planned {
     /// Local days.
     pub ship_day: i64,
     pub delivery_day: i64,
-    /// 0: it missed its collection, and no later one is known.
+    /// 0: the shipment missed its collection, and no later collection is known.
     pub cut_off_ms: i64,
-    /// When the node gets the work; 0: it has it.
+    /// When the node gets the work; 0: already released.
     pub release_ms: i64,
-    /// Empty: the customer fetches it.
+    /// Empty for a pickup.
     pub carrier: Arc<str>,
     pub service: Arc<str>,
     /// Allocations that are not closed.
     pub open: u32,
-    /// Something of it left.
+    /// Some units have shipped.
     pub left: bool,
 }
 
@@ -50,7 +50,7 @@ impl Planned {
         Departure { day: self.ship_day, cut_off_ms: self.cut_off_ms }
     }
 
-    /// A carrier collects it; pickups wait for their customers.
+    /// Whether a carrier collects the shipment; pickups wait for their customers.
     pub fn is_collected(&self) -> bool {
         !self.carrier.is_empty() && self.cut_off_ms > 0
     }
@@ -133,7 +133,7 @@ impl NetworkState {
         self.loads.get(&(day, node)).copied().unwrap_or(0)
     }
 
-    /// Keeps a shipment, in place of its earlier record. `on_hold`: its release time does not count.
+    /// Stores a shipment, replacing its earlier record. `on_hold`: its release time does not count.
     pub fn put(&mut self, order: u32, node: u32, planned: Planned, on_hold: bool) {
         self.take(order, node);
         if planned.is_collected() {
@@ -154,20 +154,20 @@ impl NetworkState {
         Some(planned)
     }
 
-    /// Shipments of an order whose node gets the work later, with when it does.
+    /// An order's shipments that await release, with their release times.
     fn later(&self, order: u32) -> Vec<(i64, u32, u32)> {
         let later = self.planned_of(order).filter(|(_, planned)| planned.release_ms > 0);
         later.map(|(node, planned)| (planned.release_ms, order, node)).collect()
     }
 
-    /// An order is put on hold: no time lets its work out.
+    /// Suspends the timed releases of an order that is put on hold.
     pub fn stop_releases(&mut self, order: u32) {
         for at in self.later(order) {
             self.releases.remove(&at);
         }
     }
 
-    /// Its last hold has ended.
+    /// Resumes an order's timed releases after its last hold has ended.
     pub fn resume_releases(&mut self, order: u32) {
         for at in self.later(order) {
             self.releases.insert(at, ());
@@ -183,7 +183,7 @@ impl NetworkState {
         }
     }
 
-    /// An allocation of a shipment is closed; `left`: some of it was shipped. Gives whether it was the last one.
+    /// Notes that an allocation of a shipment closed; `left`: some of its units shipped. Returns whether it was the last open allocation.
     pub fn shrink(&mut self, order: u32, node: u32, left: bool) -> bool {
         if self.planned.is_empty() {
             return false;
@@ -197,7 +197,7 @@ impl NetworkState {
 
 /// Days.
 impl NetworkState {
-    /// One shipment more on a day of a node; `busy_ms`: until when it works on that.
+    /// Adds one shipment to a node's day; `busy_ms`: when the node finishes that shipment.
     pub fn add_load(&mut self, node: u32, leaves: &Departure, busy_ms: Option<i64>) {
         let load = self.loads.get(&(leaves.day, node)).copied().unwrap_or(0);
         self.restore_load((leaves.day, node), load + 1);
@@ -206,7 +206,7 @@ impl NetworkState {
         }
     }
 
-    /// One less; `takes_ms`: the time that the node has again.
+    /// Removes one shipment from a node's day; `takes_ms`: the working time that is freed.
     pub fn take_load(&mut self, node: u32, leaves: &Departure, takes_ms: Option<i64>) {
         if let Some(takes_ms) = takes_ms
             && let Some(busy_ms) = self.busy.get_mut(&(leaves.day, node, leaves.cut_off_ms))

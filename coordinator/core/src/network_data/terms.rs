@@ -14,9 +14,9 @@ use crate::decide::sourcing::{Cost, MICRO};
 
 /// Milliseconds of an hour.
 const HOUR_MS: i64 = 60 * 60 * 1_000;
-/// Days ahead that a site is looked at for room and collections.
+/// Days ahead to search a site for capacity and collections.
 const HORIZON_DAYS: i64 = 60;
-/// Days ahead that a carrier is looked at for days on which it delivers.
+/// Days ahead to search for a carrier's delivery day.
 const DELIVERY_DAYS: i64 = 366;
 
 /// Network data of one version.
@@ -25,7 +25,7 @@ pub(crate) struct Terms {
     /// 0: none was ever set.
     pub version: u64,
     pub data: NetworkData,
-    /// Profile of every order while one is tried; otherwise empty.
+    /// Profile that every order uses during a trial; otherwise empty.
     pub only_profile: String,
     calendars: Vec<Calendar>,
     services: Vec<Service>,
@@ -34,7 +34,7 @@ pub(crate) struct Terms {
     by_kind: BTreeMap<i32, usize>,
     channels: BTreeMap<String, Channel>,
     profiles: BTreeMap<String, Profile>,
-    /// Channels that other channels leave units of an item for.
+    /// Protected units by item: the channels that they are kept for, with the amounts.
     protected: BTreeMap<String, Vec<(String, Quantity)>>,
 }
 
@@ -66,7 +66,7 @@ pub(crate) struct Collected {
     weekdays: u8,
 }
 
-/// How nodes of an entry work.
+/// How the nodes of a site entry work.
 #[derive(Debug)]
 pub(crate) struct Site {
     calendar: usize,
@@ -78,7 +78,7 @@ pub(crate) struct Site {
     opens_minute: u32,
     preparation_days: u32,
     pub handling: Option<HandlingCosts>,
-    /// 0: nothing is fetched here.
+    /// 0: the site has no pickups.
     pub pickup_cut_off_minute: u32,
     /// Before the cut-off; 0: work is released at once.
     pub release_minutes: u32,
@@ -121,7 +121,7 @@ pub(crate) struct Profile {
     grouped: BTreeSet<String>,
 }
 
-/// When something leaves a site.
+/// A departure from a site.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Departure {
     /// Local day.
@@ -140,7 +140,7 @@ impl Nodes {
         Self { names: names.iter().cloned().collect(), kinds: kinds.to_vec() }
     }
 
-    /// Nothing is named, or this node is, or its kind.
+    /// Whether the selection is empty, or names this node or its kind.
     pub fn allow(&self, node: &str, kind: NodeKind) -> bool {
         let any = self.names.is_empty() && self.kinds.is_empty();
         any || self.kinds.contains(&kind.into()) || self.names.contains(node)
@@ -227,12 +227,12 @@ impl Terms {
         }
     }
 
-    /// Nothing is said that could change a decision.
+    /// Whether the data has nothing that could change a decision.
     pub fn is_empty(&self) -> bool {
         self.sites.is_empty() && self.channels.is_empty() && self.profiles.is_empty()
     }
 
-    /// The entry that a node goes by.
+    /// The site entry that applies to a node.
     pub fn site(&self, node: &str, kind: NodeKind) -> Option<&Site> {
         let place = self.by_node.get(node).or_else(|| self.by_kind.get(&kind.into()))?;
         self.sites.get(*place)
@@ -274,7 +274,7 @@ impl Terms {
         kept.iter().filter(|(other, _)| other != channel).map(|(_, units)| units).sum()
     }
 
-    /// Some channel goes before or after others.
+    /// Whether any channel has a higher or lower priority than others.
     pub fn has_priorities(&self) -> bool {
         self.channels.values().any(|channel| channel.priority != USUAL_PRIORITY)
     }
@@ -296,8 +296,8 @@ impl Terms {
         Some((begins_ms, HOUR_MS / i64::from(site.shipments_per_hour)))
     }
 
-    /// The first collection of a service for an order that comes at `now_ms`; `full` excludes collections for which the
-    /// site takes no more. `None`: not within the days that are looked at.
+    /// The first collection of a service for an order that comes at `now_ms`; `full` excludes collections for which the site has no capacity left.
+    /// `None`: none within the search horizon.
     pub fn departure(
         &self,
         site: &Site,
@@ -309,7 +309,7 @@ impl Terms {
         self.leaves(site, *cut_off_minute, *weekdays, now_ms, full)
     }
 
-    /// The same for pickups: when the goods are ready.
+    /// The departure of a pickup: when the goods are ready.
     pub fn pickup(&self, site: &Site, now_ms: i64, full: impl Fn(&Departure) -> bool) -> Option<Departure> {
         self.leaves(site, site.pickup_cut_off_minute, u8::MAX, now_ms, full)
     }
@@ -319,7 +319,7 @@ impl Terms {
         self.calendars.get(site.calendar).map_or(0, |calendar| calendar.local(now_ms).0)
     }
 
-    /// When the next day begins on which a site works; `None`: not within the days that are looked at.
+    /// Start of a site's next working day; `None`: none within the search horizon.
     pub fn next_day(&self, site: &Site, now_ms: i64) -> Option<i64> {
         let calendar = self.calendars.get(site.calendar)?;
         let (today, _) = calendar.local(now_ms);
@@ -356,7 +356,7 @@ impl Terms {
         }
     }
 
-    /// The first day from `day` on on which the carrier of a service delivers.
+    /// The first delivery day of a service's carrier on or after `day`.
     pub fn next_delivery(&self, service: usize, day: i64) -> i64 {
         let calendar = self.services.get(service).and_then(|service| service.calendar);
         let calendar = calendar.and_then(|calendar| self.calendars.get(calendar));

@@ -8,9 +8,9 @@ use crate::cow::CowMap;
 pub(crate) struct BrokenPromises {
     /// Units held elsewhere, by allocation and node.
     substitutes: CowMap<(u32, u32), Quantity, 64>,
-    /// The same by stock key, node and allocation.
+    /// Index of the substitutes by stock key, node and allocation.
     by_cell: CowMap<(u32, u32, u32), (), 64>,
-    /// Allocations with units that nothing is held for, by stock key.
+    /// Allocations with units that lack a substitute, by stock key.
     wanting: CowMap<(u32, u32), (), 64>,
     /// Stock keys that have both such allocations and free rights.
     substitutable: CowMap<u32, (), 64>,
@@ -47,7 +47,7 @@ impl BrokenPromises {
         &self.wanting
     }
 
-    /// Allocations of a stock key with units that nothing is held for.
+    /// Allocations of a stock key with units that lack a substitute.
     pub fn wanting_of(&self, key: u32) -> impl Iterator<Item = u32> {
         let of_key = self.wanting.iter_from(&(key, 0)).take_while(move |((of, _), ())| *of == key);
         of_key.map(|((_, allocation), ())| *allocation)
@@ -64,13 +64,13 @@ impl BrokenPromises {
 }
 
 impl BrokenPromises {
-    /// A cell holds units more for an allocation.
+    /// Adds units that a cell holds for an allocation.
     pub fn hold(&mut self, allocation: u32, key: u32, node: u32, units: Quantity) {
         self.substitutes.insert((allocation, node), self.units(allocation, node) + units);
         self.by_cell.insert((key, node, allocation), ());
     }
 
-    /// A cell holds units less for an allocation.
+    /// Removes units that a cell holds for an allocation.
     pub fn let_go(&mut self, allocation: u32, key: u32, node: u32, units: Quantity) {
         let left = self.units(allocation, node) - units;
         if left > 0 {
@@ -81,7 +81,7 @@ impl BrokenPromises {
         }
     }
 
-    /// Notes whether nothing is held for some units of an allocation. Gives whether that is new.
+    /// Notes whether some units of an allocation lack a substitute. Returns whether that is new.
     pub fn set_wanting(&mut self, key: u32, allocation: u32, wanting: bool) -> bool {
         if wanting {
             self.wanting.insert((key, allocation), ()).is_none()
@@ -99,7 +99,7 @@ impl BrokenPromises {
         }
     }
 
-    /// Nothing can be held for any of them.
+    /// Notes that no stock key has units for substitutes.
     pub fn pin_all(&mut self) {
         self.substitutable = CowMap::default();
     }

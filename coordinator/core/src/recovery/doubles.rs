@@ -1,8 +1,8 @@
-//! `AcceptDoubleDelivery`: an order moves, and its node does not answer. Two people accept that the customer may get the goods twice. The
-//! units reserved elsewhere then become work there. The law of promise rights allows no other way.
+//! `AcceptDoubleDelivery`: an order moves, and its node does not answer. Two people accept that the customer may get the goods twice. The units
+//! reserved elsewhere then become work there. Promise rights allow no other way to ship without the node's answer.
 //!
-//! The silent node keeps its units as work, so that they are promised to no other order. They are free once it answers that they are
-//! cancelled. If they had left, the customer gets them twice, as two people accepted.
+//! The silent node keeps its units as work, so that no other order is promised them. The units become free once the node confirms their cancellation.
+//! If they had already shipped, the customer gets the goods twice.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::answer::Answer;
 use crate::apply::{Stop, Tx};
 
 impl State {
-    /// Work of an order that moves and waits for its node's answer, with units reserved elsewhere.
+    /// Allocations of a moving order that await their node's answer, with the units reserved elsewhere.
     fn unanswered(&self, order: u32) -> Vec<(u32, Quantity)> {
         let mut found = Vec::new();
         for (_, line) in self.orders.lines_of(&self.orders[order]) {

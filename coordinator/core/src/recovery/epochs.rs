@@ -1,8 +1,8 @@
-//! `OpenNodeEpoch` and `NoteLateFacts`: a node's history is sealed, and goes on in a new epoch.
+//! `OpenNodeEpoch` and `NoteLateFacts`: a node's history is sealed, and continues in a new epoch.
 //!
-//! A new epoch costs O(1): the node's life number rises, so all of its cells belong to an earlier life. The node is fenced until it speaks
-//! in the new epoch. The next command that touches a cell gives the cell the new number. The cell keeps its free units, so it does not
-//! matter when that happens.
+//! A new epoch costs O(1): only the node's life number (its count of opened epochs) rises, which makes all of its cells stale. The node is fenced
+//! until it reports in the new epoch. The next command that touches a cell restamps the cell with the new number. The cell keeps its free units, so
+//! the timing does not matter.
 
 use stockmesh_proto::convert::required;
 use stockmesh_proto::entry::Head;
@@ -101,7 +101,7 @@ impl Tx<'_> {
         Ok(Answer::NodeEpochOpened { node: name, epoch, recovery_id: uuid_text(&id) })
     }
 
-    /// Every epoch that was opened is remembered: there is room for one more.
+    /// Checks that the node has room for another recovery, because every opened epoch is remembered.
     pub(super) fn check_recoveries(&self, node: u32) -> Result<(), Reject> {
         if self.state.recovery.rights(node).is_none_or(|rights| rights.recoveries.len() < MAX_RECOVERIES) {
             return Ok(());
@@ -111,8 +111,7 @@ impl Tx<'_> {
         Err(Reject::new(Reason::TooManyRecoveries, message).field("node"))
     }
 
-    /// Ends the present epoch of a node at the cursor, and begins the next one: fenced, every cell of it of an earlier
-    /// life. Finance is told.
+    /// Ends a node's current epoch at the cursor, and begins the next. The node is fenced, all of its cells become stale, and finance is told.
     pub(crate) fn begin_epoch(&mut self, node: u32, id: [u8; 16], lost_from: u64, standing: Standing) {
         let sealed_epoch = self.state.nodes[node].epoch.max(FIRST_EPOCH);
         let epoch = sealed_epoch + 1;
@@ -186,8 +185,8 @@ impl Tx<'_> {
     }
 }
 
-/// Whether an epoch may be sealed: `last` is the last entry that exists, `cursor` the last one that was applied here.
-/// Gives the first entry that is lost; 0: none.
+/// Checks that an epoch may be sealed. `last` is the last entry that exists, `cursor` the last entry applied here. Returns the first lost entry; 0:
+/// none.
 fn seal(last: Head, cursor: Head, lost_to: Option<Head>) -> Result<u64, Reject> {
     match last.seq.cmp(&cursor.seq) {
         std::cmp::Ordering::Equal if last.hash != cursor.hash => {

@@ -10,7 +10,7 @@
 //!   the node has recounted: open again                    the node's answer, or two signatures: they become work there
 //! ```
 //!
-//! The law holds throughout: units that a node may still ship are promised again only after its answer, or two signatures.
+//! One rule holds throughout: units that a node may still ship are promised again only after its answer, or after two signatures.
 //! Must not know: gRPC, where old feeds are stored, the decisions of people.
 
 mod broken;

@@ -15,11 +15,11 @@ use crate::apply::commit_order::rights_changed;
 use crate::apply::{Stop, Tx};
 use crate::records::AllocationRecord;
 
-/// Work that moves: its allocation, with the nodes that its units are reserved at.
+/// A moving allocation, with the nodes where its units are reserved.
 pub(crate) type Moved = (u32, Vec<(u32, Quantity)>);
 
 impl State {
-    /// Work of an order that nodes have heard of and were not asked to cancel: at one node, or at all.
+    /// Released allocations of an order without a cancellation request, at one node or at all nodes.
     pub(crate) fn movable(&self, order: u32, from_node: &str) -> Result<Vec<u32>, Reject> {
         let from = if from_node.is_empty() { None } else { Some(self.nodes.known(from_node, "from_node")?) };
         let mut movable = Vec::new();
@@ -37,7 +37,7 @@ impl State {
         Err(Reject::new(Reason::NothingToCancel, message).field("from_node"))
     }
 
-    /// Checks where units are to be reserved, against the rights of this moment.
+    /// Checks the proposed reservations against the current rights.
     pub(crate) fn check_move(
         &self,
         order: u32,
@@ -68,7 +68,7 @@ impl State {
 }
 
 impl Tx<'_> {
-    /// Asks nodes to cancel units that move, and reserves them elsewhere. Gives the units asked.
+    /// Asks nodes to cancel units that move, and reserves them elsewhere. Returns the units asked.
     pub(crate) fn ask_to_move(&mut self, moved: &[Moved]) -> Result<Quantity, Stop> {
         let mut requested = 0;
         for (allocation, reserved) in moved {

@@ -27,7 +27,7 @@ impl PolicyState {
         &self.velocities
     }
 
-    /// Sets a policy of the latest version; gives the one before. Policies are replaced, never taken away.
+    /// Sets a policy of the latest version; returns the previous policy. Policies are replaced, never removed.
     pub fn set(&mut self, scope: Scope, kept: Kept) -> Option<Kept> {
         self.version = self.version.max(kept.version);
         self.policies.insert(scope, kept)
@@ -55,7 +55,7 @@ pub(crate) enum NodeScope {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ItemScope {
-    /// ABC class of the item; 0: every item that nothing else is said of.
+    /// ABC class of the item; 0: every item without a more specific policy.
     Segment(u8),
     /// Dense index of a stock key.
     Key(u32),
@@ -87,7 +87,7 @@ pub(crate) struct Velocity {
 }
 
 impl Velocity {
-    /// The days up to `day` are over.
+    /// Advances the average to `day`.
     pub fn at(mut self, day: i64) -> Self {
         let mut passed = (day - self.day).max(0);
         // After some months without a sale nothing is left of the average.

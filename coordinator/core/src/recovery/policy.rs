@@ -25,15 +25,15 @@ use crate::tables::StockKeys;
 const MAX_POLICIES: usize = 100;
 /// Policies of a group: each is sent to every node that it concerns, and is searched for by its scope.
 const MAX_IN_FORCE: usize = 100_000;
-/// Work of policies that waits at most.
+/// Maximum pending background work for policies.
 const MAX_WORKS: usize = 1_000;
-/// Units of a floor or reserve at most.
+/// Maximum units of a floor or reserve.
 const MAX_UNITS: Quantity = 1_000_000_000;
 /// A day, in milliseconds.
 const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 
 impl State {
-    /// The policies that may concern a cell, first the one that goes before the others.
+    /// The scopes that may apply to a cell, highest precedence first.
     fn scopes_of(&self, key: u32, node: u32) -> [Scope; 6] {
         let kind = NodeScope::Kind(self.nodes[node].fixed.kind.into());
         let segment = segment_of(&self.supply.items, self.keys[key].item);
@@ -49,7 +49,7 @@ impl State {
         ]
     }
 
-    /// The policy of a cell, and where it comes from; without any, the node's own settings hold.
+    /// The policy of a cell, with its scope. Without a policy, the node's own settings hold.
     fn policy_of(&self, key: u32, node: u32) -> Option<(Scope, Kept)> {
         let scopes = self.scopes_of(key, node);
         scopes.iter().find_map(|scope| self.recovery.policy.policies().get(scope).map(|kept| (*scope, *kept)))
@@ -85,8 +85,8 @@ impl State {
         page(limit, policies.map(|(next, (scope, kept))| (next, Some(self.policy_message(*scope, *kept)))))
     }
 
-    /// Walk-in reserves that counter sales ask for at a node, to last for `cover_days`; only those that differ from the
-    /// policy in force. Positions count stock keys.
+    /// Proposes walk-in reserves that cover a node's counter sales for `cover_days`. Lists only reserves that differ from the policy in force.
+    /// Positions count stock keys.
     ///
     /// # Errors
     /// [`Reason::UnknownNode`]; [`Reason::InvalidValue`] for days out of range.
@@ -130,8 +130,8 @@ impl State {
         })
     }
 
-    /// Stranded rights and lost counter sales, by node from position `after` on. A node of which the log heard nothing for
-    /// `silent_ms` counts as out of reach. Looks at every cell: ask a snapshot.
+    /// Stranded rights and lost counter sales, by node from position `after` on. A node with nothing in the log for `silent_ms` counts as
+    /// unreachable. Scans every cell: call it on a snapshot.
     #[must_use]
     pub fn rights_metrics(&self, silent_ms: i64, after: u64, limit: usize) -> Page<NodeRightsMetrics> {
         let from = usize::try_from(after).unwrap_or(usize::MAX);
@@ -164,7 +164,7 @@ impl State {
         Page { items: metrics.collect(), next }
     }
 
-    /// Policies that a node is told: for items, the most particular policy of it or its kind.
+    /// Policies sent to a node. For each item scope, the node's own policy overrides the policy of its kind.
     pub(crate) fn policies_for(&self, node: u32) -> impl Iterator<Item = GrantPolicySet> {
         let kind = NodeScope::Kind(self.nodes[node].fixed.kind.into());
         let policies = self.recovery.policy.policies();
@@ -287,7 +287,7 @@ impl Tx<'_> {
         Ok((Scope { nodes, items }, kept))
     }
 
-    /// Tells nodes of a policy, some at a time. Gives the node to go on with.
+    /// Tells a batch of nodes of a policy. Returns the node to continue with.
     pub(super) fn announce(&mut self, scope: Scope, from: u32, limit: u32) -> Option<u32> {
         let kept = self.state.recovery.policy.policies().get(&scope).copied()?;
         let nodes = u32::try_from(self.state.nodes.len()).unwrap_or(u32::MAX);
@@ -313,7 +313,7 @@ impl Tx<'_> {
         (matches!(scope.nodes, NodeScope::Kind(_)) && end < nodes).then_some(end)
     }
 
-    /// Gives free rights back where a policy was raised by `units`, some cells at a time. Gives the cell to go on with.
+    /// Returns free rights in a batch of cells where a policy was raised by `units`. The result is the cell to continue with.
     pub(super) fn raise(
         &mut self,
         scope: Scope,

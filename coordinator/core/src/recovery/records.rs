@@ -10,13 +10,13 @@ use crate::cow::CowMap;
 use crate::records::{KeyRecord, Marks};
 use stockmesh_types::Quantity;
 
-/// Recoveries of one node at most: every id is remembered, some 120 bytes each.
+/// Maximum recoveries per node. Every id is remembered, about 120 bytes each.
 pub(crate) const MAX_RECOVERIES: usize = 1_000;
 
-/// Lives, fences and the work that goes on because of them.
+/// Nodes' epochs and fences, and the background work that they cause.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RecoveryState {
-    /// By dense index of the node; no record: it is in its first life, and nothing stands against it.
+    /// By dense index of the node. A node without a record is open and in its first epoch.
     nodes: CowMap<u32, NodeRights, 16>,
     /// Nodes with `fenced` set, so that they need not be searched: the few that recover or were just lost.
     fenced: CowMap<u32, (), 64>,
@@ -35,14 +35,14 @@ pub(crate) struct NodeRights {
     pub standing: Standing,
     /// Nothing is promised from its cells, whatever they hold.
     pub fenced: bool,
-    /// Every epoch that was opened here, oldest first: an id is taken once.
+    /// Every epoch that was opened here, oldest first. Each recovery id is accepted once.
     pub recoveries: Vec<Recovery>,
     /// Late facts of epochs that were over: one record for each epoch.
     pub late: Vec<LateFacts>,
     pub retirement: Option<Retirement>,
-    /// Duplicates were accepted once: units shipped beyond its allocations are no fork.
+    /// Duplicates were once accepted for this node, so units shipped beyond its allocations do not indicate a fork.
     pub signed: bool,
-    /// When the log last held something of it, log time in milliseconds; 0: never.
+    /// Log time of the node's latest entry in the log, milliseconds; 0: never.
     pub heard_ms: i64,
     /// Cumulative units that its counter asked for, and got back.
     pub recall_requested: Quantity,
@@ -55,11 +55,11 @@ pub(crate) enum Standing {
     /// They can.
     #[default]
     Open,
-    /// It has not opened in its new epoch.
+    /// The node has not opened in its new epoch.
     Recovering,
-    /// Two people gave it up: its feed is refused.
+    /// Two people declared the node lost: its feed is refused.
     Lost,
-    /// It was found, and has not begun its recovery: its feed is refused.
+    /// The node was found, and has not begun its recovery: its feed is refused.
     Found,
 }
 
@@ -72,9 +72,9 @@ pub(crate) struct Recovery {
     pub epoch: u64,
     /// Where the epoch before ended.
     pub sealed: Head,
-    /// Its first entry whose body exists nowhere; 0: none is lost.
+    /// First entry of that epoch whose body is lost; 0: none.
     pub lost_from: u64,
-    /// Our feed to the node when the epoch was opened: the Welcome holds everything before.
+    /// Head of our feed to the node when the epoch was opened. The Welcome covers all earlier entries.
     pub work: Head,
 }
 
@@ -91,30 +91,30 @@ pub(crate) struct LateFacts {
 pub(crate) struct Retirement {
     pub reason: String,
     pub proposed_by: String,
-    /// Empty: nobody yet. The same for those below.
+    /// Empty: nobody yet, here and in the fields below.
     pub approved_by: String,
     pub duplicates_proposed_by: String,
     pub duplicates_accepted_by: String,
 }
 
-/// Work that goes on in logged steps.
+/// Background work, done in logged steps.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Work {
-    /// A node is not fenced any more: queues that may use its rights are looked at, key by key.
+    /// A node was unfenced: queues that may use its rights are checked, key by key.
     Reopen { node: u32, next_key: u32 },
     /// A node is lost: its free rights go back, and its promises are asked back, cell by cell.
     Retire { node: u32, next_key: u32 },
-    /// Duplicates were accepted: units without an answer of the lost node count as cancelled, allocation by allocation.
+    /// Duplicates were accepted: units that the lost node has not answered for count as cancelled, allocation by allocation.
     Sign { node: u32, next_key: u32 },
     /// A policy keeps more units back: free rights go back, cell by cell.
     Raise { scope: Scope, units: Quantity, next_key: u32, next_node: u32 },
     /// A policy changed: nodes are told, one by one.
     Announce { scope: Scope, next_node: u32 },
-    /// The last page of a node is in, after a restore of the group: cells that no page named are empty there.
+    /// A node's last report page arrived after a restore of the group: cells that no page named are empty at the node.
     CloseReport { node: u32, next_key: u32 },
     /// Every report is in, after a restore of the group: excess units are asked back, queues are looked at.
     Reconcile { next_key: u32 },
-    /// A customer cancelled more than one command touches: lines, and units of them that are left to take off.
+    /// A customer cancelled more than one command may touch: the lines, with the units still to cancel.
     Cancel { lines: Arc<[(u32, Quantity)]> },
 }
 
@@ -129,7 +129,7 @@ impl RecoveryState {
         self.rights(node)?.recoveries.iter().find(|recovery| recovery.id == *id)
     }
 
-    /// A feed of an epoch that was sealed holds more than was sealed, and more than is noted already.
+    /// Whether a sealed epoch's feed holds entries beyond the seal that are not noted yet.
     pub fn is_late(&self, node: u32, epoch: u64, to_seq: u64) -> bool {
         let Some(rights) = self.rights(node) else { return false };
         let sealed = rights.recoveries.iter().find(|recovery| recovery.epoch == epoch + 1);
@@ -205,14 +205,14 @@ impl RecoveryState {
         }
     }
 
-    /// The work to go on with: the oldest. While a restored group has not heard everybody, units that seem to wait may be at a
-    /// node: cancellations go on after that.
+    /// The next work to continue: the oldest. Cancellations wait until a restored group has all reports, because units that seem to wait may be at a
+    /// node.
     pub fn next_work(&self) -> Option<&(u64, Work)> {
         let waits = self.restore.waits();
         self.works.iter().find(|(_, work)| !(waits && matches!(work, Work::Cancel { .. })))
     }
 
-    /// Takes over the record of a node.
+    /// Restores the record of a node.
     pub fn restore_rights(&mut self, node: u32, rights: NodeRights) {
         if rights.fenced {
             self.fenced.insert(node, ());
@@ -220,7 +220,7 @@ impl RecoveryState {
         self.nodes.insert(node, rights);
     }
 
-    /// Keeps the rest of a piece of work; `None`: it is done.
+    /// Stores the remainder of a piece of work; `None`: the work is done.
     pub fn put_work(&mut self, number: u64, work: Option<Work>) {
         match work {
             Some(work) => _ = self.works.insert(number, work),

@@ -1,7 +1,7 @@
-//! `RetireNode`: two people give a node up as lost, and its orders are sourced elsewhere.
+//! `RetireNode`: two people declare a node lost, and its orders are sourced elsewhere.
 //!
-//! The approval fences the node in O(1). Its units are reserved elsewhere at once. They ship from there only when the lost node has
-//! cancelled them, or when two people signed that they may ship twice.
+//! The approval fences the node in O(1). Substitutes for its promised units are reserved elsewhere at once. The substitutes ship only when the lost
+//! node has cancelled its units, or when two people have signed for duplicates.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_proto::coordinator::v1 as api;
@@ -152,8 +152,8 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Units of an allocation that count as shipped when its node reports `shipped`. Units that two people signed away
-    /// and that had left all the same are the accepted duplicates: a notice tells of them, and they have no effect.
+    /// Units of an allocation that count as shipped when its node reports `shipped`. Units that shipped although two people had cancelled them by
+    /// signature are the accepted duplicates. They cause a notice and have no other effect.
     pub(crate) fn signed_away(&mut self, node: u32, allocation: u32, shipped: Quantity) -> Quantity {
         let record = self.state.orders.allocation(allocation);
         let most = record.quantity - record.cancelled;
@@ -170,7 +170,7 @@ impl Tx<'_> {
         most.max(record.shipped)
     }
 
-    /// One cell of a lost node: free units go back, and every promise is asked back.
+    /// Retires one cell of a lost node: returns its free units to the node, and asks back every promise.
     pub(super) fn retire_cell(&mut self, key: u32, node: u32, left: u32) -> Result<(u32, bool), Stop> {
         self.release_holds(key, node, Quantity::MAX)?;
         // The node is gone: `change_cell` gives free units back.
@@ -204,7 +204,7 @@ impl Tx<'_> {
         Ok((used, next == NONE))
     }
 
-    /// One cell of a lost node for which duplicates were accepted: open units count as cancelled, by signature.
+    /// Cancels by signature the open units in one cell of a lost node, after duplicates were accepted.
     pub(super) fn sign_cell(&mut self, key: u32, node: u32, left: u32) -> Result<(u32, bool), Stop> {
         let mut used = 0;
         while used < left.max(1) {
@@ -229,9 +229,9 @@ impl Tx<'_> {
 }
 
 impl State {
-    /// Refuses a second signature by the person of the first one, whose name is written in another way. For the leader, before it
-    /// logs the step: replicas of earlier releases compare names letter by letter, and all must apply a log alike. A name that is
-    /// written alike is left to them: it may be a repeat.
+    /// Refuses a second signature by the first signer under another spelling of the name. The leader checks this before logging the step, because
+    /// replicas of earlier releases compare names exactly, and all replicas must apply a log alike. An identical spelling may be a repeat, and is
+    /// left to the replicas.
     ///
     /// # Errors
     /// [`Reason::SamePerson`].
@@ -252,7 +252,7 @@ impl State {
         if first != person && same_person(first, person) { Err(same(first)) } else { Ok(()) }
     }
 
-    /// How far the retirement of a node is. Looks at every stock key: never in `apply`.
+    /// Progress of a node's retirement. Scans every stock key: never call it in `apply`.
     pub(crate) fn retirement_message(&self, node: u32) -> api::Retirement {
         let rights = self.recovery.rights(node).cloned().unwrap_or_default();
         let (mut unanswered, mut elsewhere) = (0, 0);

@@ -43,7 +43,7 @@ impl State {
         Some(())
     }
 
-    /// Finds the broken promises that nothing is held for, once everything else is there.
+    /// Finds the broken promises that lack a substitute, after everything else is restored.
     pub(crate) fn find_wanting(&mut self) {
         for (index, record) in (0..).zip(self.orders.allocations().stream_from(0)) {
             if record.ask_broken > 0 && self.unsubstituted(index) > 0 {

@@ -1,8 +1,8 @@
-//! Substitutes: units of a broken promise are reserved elsewhere at once. They become work there only after an answer from the node that
-//! may still ship the promised units (transition 9).
+//! Substitutes: units of a broken promise are reserved elsewhere at once. They become work only after the original node, which may still ship, has
+//! answered (transition 9).
 //!
-//! A substitute is part of `held` of its cell. It never exceeds the units of the broken promise that may still be cancelled. Units that
-//! ship after all, or are cancelled for the customer, free it again.
+//! A substitute counts in `held` of its cell, and never exceeds the broken promise's units that may still be cancelled. The substitute is freed if
+//! the original units ship after all, or are cancelled for the customer.
 
 use stockmesh_proto::convert::allocation_id;
 use stockmesh_proto::raft::v1::{ReserveSubstitutes, Substitute};
@@ -59,7 +59,7 @@ impl Tx<'_> {
         Ok(Answer::SubstitutesReserved { reserved, left_out })
     }
 
-    /// The broken promise, when so much of it is without a substitute, and the cell has the rights.
+    /// Returns the broken promise if enough of its units lack a substitute and the cell has the rights.
     fn reservable(&self, substitute: &Substitute) -> Result<Option<u32>, Reject> {
         let Substitute { allocation, node_index, quantity } = substitute;
         let id = allocation_id(allocation, "substitutes.allocation")?;
@@ -82,7 +82,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Frees substitutes beyond what may still be cancelled, and notes whether more should be reserved.
+    /// Frees substitutes in excess of the units that may still be cancelled, and notes whether more should be reserved.
     pub(crate) fn fit_substitutes(&mut self, allocation: u32) -> Result<(), Stop> {
         let record = *self.state.orders.allocation(allocation);
         if record.ask_broken == 0 && self.state.recovery.broken.is_empty() {
@@ -114,8 +114,8 @@ impl Tx<'_> {
         self.refresh_substitutable(key);
     }
 
-    /// A shortfall at a cell that holds units: carts' go first, then substitutes, before any promise (transition 9).
-    /// Gives the released units; `change_cell` returns them.
+    /// Releases a cell's held units for a shortfall: reservations first, then substitutes, before any promise is broken (transition 9). The result is
+    /// the number of released units, which `change_cell` returns to the node.
     pub(crate) fn release_holds(&mut self, key: u32, node: u32, at_most: Quantity) -> Result<Quantity, Stop> {
         let mut released = self.lapse_reservations(key, node, at_most)?;
         // With the limit for units that are asked back: the next step goes on.
@@ -131,7 +131,7 @@ impl Tx<'_> {
         Ok(released)
     }
 
-    /// Units of a broken promise were cancelled: their substitutes become work. Gives the units that had one.
+    /// Turns the substitutes of a broken promise's cancelled units into work. Returns the units that had a substitute.
     pub(crate) fn open_substitutes(&mut self, allocation: u32, units: Quantity) -> Result<Quantity, Stop> {
         if units == 0 || self.state.recovery.broken.substitutes().is_empty() {
             return Ok(0);

@@ -1,7 +1,7 @@
 //! The welcome: rights, work and settings with which a node starts a new epoch, in pages.
 //!
-//! Pages are read from the present state. The node pulls our feed from the position at which the epoch was opened. Both have cumulative
-//! counters, so that hearing a change twice does no harm. Until the node speaks in the new epoch, only requests to cancel can change its
+//! Pages are read from the current state. The node also pulls our feed from the position at which the epoch was opened. Pages and feed both carry
+//! cumulative counters, so hearing a change twice does no harm. Until the node reports in the new epoch, only cancellation requests can change its
 //! allocations.
 
 use prost::Message;
@@ -17,7 +17,7 @@ use super::epochs::{uuid, uuid_text};
 use crate::State;
 use crate::supply::{Document, TRANSFER_PREFIX};
 
-/// Records that one page looks at, those of other nodes too.
+/// Records that one page examines, including other nodes' records.
 const LOOKED_AT: usize = 65_536;
 /// Bytes of a page, about.
 const PAGE_BYTES: usize = 1 << 20;
@@ -28,15 +28,15 @@ const SECTION: u32 = 56;
 /// One page.
 #[derive(Clone, Debug)]
 pub struct WelcomePage {
-    /// Of the recovery.
+    /// Id of the recovery.
     pub recovery_id: String,
     /// The new epoch.
     pub epoch: u64,
     /// Our feed to the node.
     pub work_feed: FeedId,
-    /// Where the node goes on in it.
+    /// The position in that feed where the node resumes.
     pub work_cursor: Head,
-    /// Facts that stand.
+    /// Facts that are still in force.
     pub standing: Vec<EntryBody>,
     /// Cells.
     pub cells: Vec<WelcomeCell>,
@@ -81,7 +81,7 @@ impl State {
         self.nodes.find(node.as_str()).is_some_and(|node| self.recovery.standing(node) == Standing::Found)
     }
 
-    /// How far the retirement of a node is. Looks at every stock key: ask a snapshot.
+    /// Progress of a node's retirement. Scans every stock key: call it on a snapshot.
     ///
     /// # Errors
     /// [`Reason::UnknownNode`].
@@ -89,7 +89,7 @@ impl State {
         Ok(self.retirement_message(self.nodes.known(node.as_str(), "node")?))
     }
 
-    /// A feed that surfaced holds facts of an epoch that was sealed, beyond those that were sealed or noted.
+    /// Whether a feed that surfaced holds facts of a sealed epoch that were neither sealed nor noted.
     #[must_use]
     pub fn surfaced_late(&self, node: &NodeId, epoch: u64, head: Head) -> bool {
         self.nodes.find(node.as_str()).is_some_and(|node| self.recovery.is_late(node, epoch, head.seq))
@@ -98,7 +98,7 @@ impl State {
     /// A page of at most `limit` records, from position `after` on (0: the first page).
     ///
     /// # Errors
-    /// [`Reason::UnknownNode`], [`Reason::StaleRecovery`] for an id that is not of the node's present recovery.
+    /// [`Reason::UnknownNode`], [`Reason::StaleRecovery`] for an id that is not of the node's current recovery.
     pub fn welcome(&self, node: &str, recovery_id: &str, after: u64, limit: usize) -> Result<WelcomePage, Reject> {
         let id = uuid(recovery_id, "recovery_id")?;
         let index = self.nodes.known(node, "node")?;
@@ -141,7 +141,7 @@ impl State {
         Ok(page)
     }
 
-    /// The assortment. Each part gives where to go on, or `None` at its end.
+    /// Adds the assortment to a page. Each section returns the position to continue from, or `None` at its end.
     fn welcome_items(&self, node: u32, from: u64, room: &mut Room, page: &mut WelcomePage) -> Option<u64> {
         let first = u32::try_from(from).unwrap_or(u32::MAX);
         for (item, ()) in self.nodes[node].ranged.iter_from(&first) {
@@ -164,7 +164,7 @@ impl State {
         None
     }
 
-    /// Purchase orders that were announced to the node, ended ones too: it passes over those that it knows.
+    /// Adds the purchase orders announced to the node, including ended orders. The node skips the orders that it knows.
     fn welcome_purchases(&self, node: &str, from: u64, room: &mut Room, page: &mut WelcomePage) -> Option<u64> {
         for (number, order) in self.supply.purchase_orders.iter_from(from) {
             if !room.look() {

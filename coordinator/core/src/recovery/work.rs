@@ -1,6 +1,6 @@
 //! `ContinueWork`: the next step of work that was too large for one command, the oldest work first.
 //!
-//! One step touches at most 256 cells, and looks at a bounded number of stock keys for them.
+//! One step touches at most 256 cells, and examines a bounded number of stock keys to find them.
 
 use stockmesh_proto::raft::v1::ContinueWork;
 
@@ -64,8 +64,8 @@ impl Tx<'_> {
         Ok(Answer::WorkContinued { more: self.state.recovery.next_work().is_some() })
     }
 
-    /// Does something to cells of a node, from a stock key on, until `limit` is used up. `cell` gives what it used, and
-    /// whether it is done with the cell. Gives the key to go on with.
+    /// Runs `cell` on a node's cells, from a stock key on, until `limit` is used up. `cell` returns the budget that it used, and whether the cell is
+    /// done. Returns the key to continue with.
     fn each_cell(
         &mut self,
         node: u32,

@@ -15,7 +15,7 @@ use crate::apply::commit_order::rights_changed;
 use crate::apply::{Stop, Tx};
 use crate::validate::{MAX_CELLS, check_reservation, hold_seconds};
 
-/// The answer to a reservation that can't be kept whole.
+/// The reject for a reservation that can't get all of its units.
 pub(crate) fn too_few(short: Quantity, asked: Quantity) -> Reject {
     let message = format!("{short} of {asked} units can't be kept now");
     Reject::new(Reason::InsufficientRights, message).field("reservation.lines")
@@ -65,7 +65,7 @@ impl Tx<'_> {
         Ok(Answer::Reservation { reservation: Shown::at(number) })
     }
 
-    /// Checks the units to keep against the lines and the present rights.
+    /// Checks the units to reserve against the lines and the current rights.
     fn check_holds(
         &self,
         given: &Reservation,
@@ -173,7 +173,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Units of a cell are not held any more.
+    /// Releases held units of a cell.
     pub(super) fn let_go(&mut self, key: u32, node: u32, units: Quantity) -> Result<(), Stop> {
         if units == 0 {
             return Ok(());

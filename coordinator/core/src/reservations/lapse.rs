@@ -6,8 +6,8 @@ use stockmesh_types::Quantity;
 use crate::apply::{Stop, Tx};
 
 impl Tx<'_> {
-    /// Takes units of a cell from the reservations that keep them there, within the command's limit for units that are
-    /// asked back. Gives the units, which are free now, or owed.
+    /// Takes units of a cell from their reservations, within the command's limit on asking back. Returns the number of units, which are now free or
+    /// owed.
     pub(crate) fn lapse_reservations(&mut self, key: u32, node: u32, at_most: Quantity) -> Result<Quantity, Stop> {
         if !self.state.reservations.keeps_any_of(key, node) {
             return Ok(0);

@@ -9,8 +9,8 @@
 //!   promise is broken                                                                   (`lapse`)
 //! ```
 //!
-//! Reservations survive a node's new epoch: its cells are restamped with the held units. While a node is fenced its units stay held; an
-//! order made meanwhile is sourced elsewhere, and frees them.
+//! Reservations survive a node's new epoch, because its cells are restamped with the held units. While a node is fenced, its units stay held. An
+//! order placed meanwhile is sourced elsewhere, and frees the held units.
 //! Must not know: decisions, gRPC, carts.
 
 mod commands;
@@ -31,14 +31,14 @@ pub(crate) use table::ReservationState;
 use crate::State;
 use crate::page::{Page, page};
 
-/// Cells that all open reservations keep units in, together, at most: some 40 bytes each, beside the reservations themselves,
-/// of which as many are kept as of other documents.
+/// Maximum cells that all open reservations together hold units in, about 40 bytes each. The reservations themselves have the same limits as other
+/// documents.
 pub(crate) const MAX_HOLDS: usize = 500_000;
-/// How long a reservation lasts at most, however often it is extended, milliseconds.
+/// Maximum lifetime of a reservation, including extensions, milliseconds.
 pub(crate) const MAX_LIFE_MS: i64 = 24 * 60 * 60 * 1_000;
 
 impl State {
-    /// Units held by a reservation, by stock key and node. Empty for one that ended.
+    /// Units held by a reservation, by stock key and node. Empty once the reservation has ended.
     pub(crate) fn holds_of(&self, reservation: &Reservation) -> BTreeMap<(u32, u32), Quantity> {
         let mut holds = BTreeMap::new();
         for line in reservation.lines.iter().filter(|line| !line.held.is_empty()) {
@@ -51,13 +51,13 @@ impl State {
         holds
     }
 
-    /// Whether the time of an open reservation is over at `now_ms`.
+    /// Whether an open reservation has expired by `now_ms`.
     #[must_use]
     pub fn has_expired_reservation(&self, now_ms: i64) -> bool {
         self.reservations.next_to_end().is_some_and(|(expires_ms, _)| expires_ms <= now_ms)
     }
 
-    /// A reservation as it stands.
+    /// A reservation in its current state.
     ///
     /// # Errors
     /// [`stockmesh_types::Reason::UnknownReservation`].
@@ -65,7 +65,7 @@ impl State {
         self.reservations.documents().known(id).map(|(_, reservation)| reservation.clone())
     }
 
-    /// Reservations in the order in which they were made, after number `after`; `state` 0 and an empty channel are any.
+    /// Reservations in the order of their creation, after number `after`; `state` 0 and an empty channel match any.
     #[must_use]
     pub fn list_reservations(&self, after: u64, limit: usize, state: i32, channel: &str) -> Page<Reservation> {
         let all = self.reservations.documents().iter_from(after.saturating_add(1));

@@ -7,7 +7,7 @@ use crate::State;
 use crate::apply::{Stop, Tx};
 
 impl State {
-    /// The reservation that an order of a channel is made of; `None`: of none.
+    /// The reservation that an order of a channel takes over; `None`: it has none.
     pub(crate) fn reservation_of(
         &self,
         channel: &str,
@@ -30,7 +30,7 @@ impl State {
 }
 
 impl Tx<'_> {
-    /// The order is accepted: units of its reservation that it did not take are free again.
+    /// Ends the reservation of an accepted order, and frees the units that the order did not take.
     pub(crate) fn end_ordered_reservation(&mut self, number: u64, order_id: &str) -> Result<(), Stop> {
         self.end_reservation(number, ReservationState::Ordered, order_id)?;
         self.emit_returned();

@@ -42,7 +42,7 @@ impl Saved for ReservationRecord {
 }
 
 impl State {
-    /// Everything of reservations, in a stated order.
+    /// All records of reservations, in a fixed order.
     pub(crate) fn reservation_records(&self) -> impl Iterator<Item = ReservationRecord> + '_ {
         // The indices by cell and by time are not saved: a restore works them out again.
         let (made, documents) = (self.reservations.made(), self.reservations.documents());
@@ -52,7 +52,7 @@ impl State {
         counter.into_iter().chain(all)
     }
 
-    /// Keeps one record. `None` if a referenced record is missing.
+    /// Restores one record. `None` if a referenced record is missing.
     pub(crate) fn restore_reservation(&mut self, record: ReservationRecord) -> Option<()> {
         match record {
             ReservationRecord::Made(made) => self.reservations.restore_made(made),

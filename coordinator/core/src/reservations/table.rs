@@ -11,9 +11,9 @@ pub(crate) struct ReservationState {
     /// Reservations that were made so far.
     made: u64,
     documents: Documents<Reservation>,
-    /// Units held, by stock key, node and number. They follow from the documents.
+    /// Units held, by stock key, node and number. Derived from the documents.
     by_cell: CowMap<(u32, u32, u64), Quantity, 64>,
-    /// Open ones by the log time at which their time is over, milliseconds since 1970.
+    /// Open reservations by expiry, in log time, milliseconds since 1970.
     by_expiry: CowMap<(i64, u64), (), 64>,
 }
 
@@ -61,7 +61,7 @@ impl ReservationState {
         })
     }
 
-    /// Cells in which reservations keep units, each counted for each reservation.
+    /// Number of cells in which reservations hold units, counted once per reservation.
     pub fn places(&self) -> usize {
         self.by_cell.len()
     }
@@ -83,7 +83,7 @@ impl ReservationState {
         of_cell.map(|((_, _, number), units)| (*number, *units))
     }
 
-    /// The open reservation whose time is over first, with that time.
+    /// The open reservation that expires first, with its expiry.
     pub fn next_to_end(&self) -> Option<(i64, u64)> {
         self.by_expiry.first().map(|(at, ())| *at)
     }
@@ -106,7 +106,7 @@ impl ReservationState {
         self.made
     }
 
-    /// Takes over how many were made.
+    /// Restores the count of reservations made.
     pub fn restore_made(&mut self, made: u64) {
         self.made = made;
     }
@@ -122,7 +122,7 @@ impl ReservationState {
         self.documents.put(number, reservation);
     }
 
-    /// Takes up to `units` that a reservation keeps of a cell; gives their number.
+    /// Takes up to `units` from a reservation's hold on a cell; returns the number taken.
     pub fn take(&mut self, key: u32, node: u32, number: u64, units: Quantity) -> Quantity {
         let kept = self.kept(key, node, number);
         let taken = kept.min(units);

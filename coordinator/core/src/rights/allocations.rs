@@ -22,7 +22,7 @@ pub(crate) struct NewAllocation<'a> {
     pub delivery: &'a Delivery,
 }
 
-/// An order, as a message or as it stands in the log.
+/// An order, as a decoded message or as log bytes.
 #[derive(Clone, Copy)]
 pub(crate) enum Ordered<'a> {
     Message(&'a Order),
@@ -49,7 +49,7 @@ impl<'a> Ordered<'a> {
         }
     }
 
-    /// Where the customer fetches it; empty: it is shipped.
+    /// Pickup node; empty: the order is shipped.
     pub fn pickup_node(self) -> &'a str {
         match self {
             Self::Message(order) => order.delivery.as_ref().map_or("", |delivery| &delivery.pickup_node),
@@ -68,22 +68,22 @@ impl<'a> Ordered<'a> {
     }
 }
 
-/// A node's word on units of an allocation that will not ship.
+/// A node's report of an allocation's units that will not ship.
 pub(crate) struct Cancelled {
     /// Cumulative.
     pub cancelled_total: Quantity,
     /// Cumulative, part of `cancelled_total`.
     pub lost_total: Quantity,
-    /// By its own decision: the node is not asked again for this line, or not now.
+    /// Whether the node itself declined. If so, it is not asked again for this line, for now or for good.
     pub declined: Declined,
-    /// The cumulative amount asked that this answers.
+    /// The cumulative requested amount that this report answers.
     pub answers: Option<Quantity>,
-    /// The customer does not get the units elsewhere either: they are cancelled on the order, not sourced anew.
+    /// The units are cancelled on the order instead of being sourced again.
     pub for_good: Option<CancelReason>,
 }
 
 impl State {
-    /// The fact that tells a node of an allocation, in the node's present epoch.
+    /// The fact that tells a node of an allocation, in the node's current epoch.
     pub(crate) fn allocation_opened(&self, allocation: &AllocationRecord, order: &Order) -> AllocationOpened {
         let line = self.orders.line(allocation.line);
         AllocationOpened {
@@ -109,12 +109,12 @@ impl Tx<'_> {
         self.open(new, 0)
     }
 
-    /// The same for units that the cell already holds for the line: they are not free in between.
+    /// Opens an allocation from units that the cell already holds for the line. The units are never free in between.
     pub(crate) fn open_held_allocation(&mut self, new: &NewAllocation<'_>) -> Result<u32, Stop> {
         self.open(new, new.quantity)
     }
 
-    /// The same where the cell holds some of the units for the line's order.
+    /// Opens an allocation where the cell holds some of the units for the line's order.
     pub(crate) fn open_partly_held(&mut self, new: &NewAllocation<'_>, held: Quantity) -> Result<u32, Stop> {
         self.open(new, held)
     }
@@ -178,7 +178,7 @@ impl Tx<'_> {
         Ok(index)
     }
 
-    /// Tells its node of an allocation that is there already, in this epoch of the node.
+    /// Tells a node of an existing allocation, in the given epoch of the node.
     pub(crate) fn tell_opened(&mut self, index: u32, epoch: u64, order: &Order, delivery: &Delivery) {
         let record = *self.state.orders.allocation(index);
         let line = *self.state.orders.line(record.line);
@@ -195,7 +195,7 @@ impl Tx<'_> {
         self.emit_opened(self.state.nodes[record.node].destination, line.key, &parts);
     }
 
-    /// Units of an allocation left the node (transition 5). The caller has checked that so many were open (I5).
+    /// Records shipped units of an allocation (transition 5). The caller has checked that enough units were open (I5).
     pub(crate) fn ship(&mut self, allocation: u32, shipped_total: Quantity) -> Result<(), Stop> {
         let AllocationRecord { line, node, shipped, .. } = *self.state.orders.allocation(allocation);
         let units = (shipped_total - shipped).max(0);
@@ -217,10 +217,9 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// A node's word on an allocation (transitions 6 and 7). The caller has checked it against the quantity (I5).
+    /// Applies a node's cancellation or decline to an allocation (transitions 6 and 7). The caller has checked the totals against the quantity (I5).
     ///
-    /// Only units that nobody had asked back are sourced anew. Lost units, and those of a broken promise, go to `returned`, never through
-    /// `free`.
+    /// Only units that nobody had asked back are sourced again. Lost units and units of a broken promise go to `returned`, never through `free`.
     pub(crate) fn settle(&mut self, allocation: u32, word: &Cancelled) -> Result<(), Stop> {
         let Cancelled { cancelled_total, lost_total, declined, answers, for_good } = *word;
         let settled = self.state.orders.cancel(allocation, (cancelled_total, lost_total), declined, answers);
@@ -260,7 +259,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// A closed allocation leaves the list of its cell.
+    /// Removes a closed allocation from its cell's list.
     pub(crate) fn unlink_closed(&mut self, allocation: u32) -> Result<(), Stop> {
         let record = *self.state.orders.allocation(allocation);
         if record.open() > 0 {
@@ -279,7 +278,7 @@ impl Tx<'_> {
     }
 }
 
-/// Whether a line of an order takes a substitute. Most orders number their lines from 1 in order: looked at there first.
+/// Whether a line of an order accepts a substitute. Most orders number their lines consecutively from 1, so that position is tried first.
 fn allows_substitution<L>(lines: &[L], line: u32, read: impl Fn(&L) -> (u32, bool)) -> bool {
     let place = usize::try_from(line).unwrap_or(usize::MAX).saturating_sub(1);
     let there = lines.get(place).map(&read).filter(|(number, _)| *number == line);

@@ -1,6 +1,6 @@
 //! The only way to change a cell. Notifies the node of returned units, and the queues of freed units.
 //!
-//! The table keeps the rule that no unit is free while a shortfall is owed (I8).
+//! The table enforces that no unit is free while a shortfall is owed (I8).
 
 use stockmesh_types::{Reason, Reject, StockKey};
 
@@ -14,8 +14,8 @@ use crate::tables::CellTerms;
 /// Stock keys of one item at most: they are searched one by one.
 pub(crate) const MAX_KEYS: usize = 1_000;
 
-/// Stock keys of one item that orders may create. The rest is left to grants of nodes: orders for owners and classes
-/// that nobody has can't bring a node's feed to a halt.
+/// Maximum stock keys of one item that orders may create. The rest are left for nodes' grants, so that orders for owners and classes that nobody
+/// stocks can't halt a node's feed.
 pub(crate) const MAX_KEYS_BY_ORDERS: usize = 800;
 
 impl State {
@@ -35,7 +35,7 @@ impl State {
 }
 
 impl Tx<'_> {
-    /// The dense index of a stock key, made now when it is new, which [`State::check_new_keys`] has allowed.
+    /// The dense index of a stock key. Creates a new key, which [`State::check_new_keys`] must have allowed.
     pub(crate) fn intern_key(&mut self, item: u32, stock_key: &StockKey) -> Result<u32, Fault> {
         if let Some(known) = self.state.key_index(stock_key) {
             return Ok(known);
@@ -62,7 +62,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Changes a cell, made now when it is new; gives it as it stands after.
+    /// Changes a cell, creating it if needed; returns the changed cell.
     pub(crate) fn change_cell(&mut self, key: u32, node: u32, change: impl FnOnce(&mut Cell)) -> Result<Cell, Stop> {
         let pinned = self.state.feature_level() >= 3 && self.state.recovery.restore.is_unreported(node, key);
         // Groups of an earlier level keep the shortfall that was reported last.

@@ -1,8 +1,8 @@
 //! End of orders: an order ends when none of its units is waiting or may still ship.
 //!
-//! An order's record counts its ordered units that are neither shipped nor cancelled. Units beyond the order can be live as well: after two
-//! people accepted a double delivery, or after a restore of the group. From feature level 4 on they count too, line by line. At lower
-//! levels, an order could end while such units were still live, or never end.
+//! An order's record counts its ordered units that are neither shipped nor cancelled. Units in excess of the order can be live too, after two people
+//! accepted a double delivery or after a restore of the group. From feature level 4 on, excess units also count, line by line. At lower levels, an
+//! order could end while such units were still live, or never end.
 //! Must not know: why units beyond the order are live.
 
 use stockmesh_types::Quantity;
@@ -38,7 +38,7 @@ impl Tx<'_> {
         }
     }
 
-    /// The command may still replace cancelled units: holds and groups end after it.
+    /// Notes that an order ended. Its holds and groups end after the command, which may still replace cancelled units.
     fn order_ended(&mut self, order: u32) {
         if self.state.holds.is_on_hold(order) || self.state.holds.has_groups(order) {
             self.closed.push(order);

@@ -26,7 +26,7 @@ use crate::answer::Answer;
 use crate::apply::{Stop, Tx};
 use crate::page::{Page, page};
 
-/// A reason that is stated and known.
+/// Parses a hold reason, which must be set and known.
 ///
 /// # Errors
 /// [`Reason::UnspecifiedEnum`].
@@ -48,7 +48,7 @@ impl State {
         self.holds.of(order).map(|(reason, hold)| hold.to_wire(reason)).collect()
     }
 
-    /// Holds that an order of its channel begins with, whatever its caller says.
+    /// Holds that an order's channel imposes from the start, regardless of the request.
     pub(crate) fn first_holds(&self, order: &Order) -> Vec<i32> {
         let checked = self.network.terms().channel(&order.channel).is_some_and(|channel| channel.credit_check);
         let on_account = order.payment_terms == i32::from(PaymentTerms::OnAccount);
@@ -64,7 +64,7 @@ impl State {
         page(limit, self.holds.orders_from(from).map(|order| (u64::from(order) + 1, status(order))))
     }
 
-    /// Refuses a person who approves credit for an order that they placed, or its prices.
+    /// Refuses an approval of an order's credit or prices by the person who placed the order.
     ///
     /// # Errors
     /// [`Reason::SamePerson`], [`Reason::UnknownOrder`].
@@ -83,13 +83,13 @@ impl State {
         self.holds.count(reason.into()) as u64
     }
 
-    /// Everything of holds, in a stated order.
+    /// All records of holds, in a fixed order.
     pub(crate) fn hold_records(&self) -> impl Iterator<Item = HoldRecord> {
         let beyond = self.orders.beyond().iter().map(|(line, units)| HoldRecord::Beyond(*line, *units));
         self.holds.records().chain(beyond)
     }
 
-    /// Keeps one record, after planned shipments. `None`: it names one that there is not.
+    /// Restores one record, after planned shipments. `None` if a referenced record is missing.
     pub(crate) fn restore_hold(&mut self, record: HoldRecord) -> Option<()> {
         match record {
             HoldRecord::Hold((order, reason), hold) => {
@@ -133,7 +133,7 @@ impl State {
         self.holds.hold(order, reason, hold);
     }
 
-    /// Ends a hold. With the last one, work that no node has yet goes out: at its release time, or now.
+    /// Ends a hold. After the last hold, unreleased work goes out at its release time, or now.
     fn let_go(&mut self, order: u32, reason: i32) {
         self.holds.lift(order, reason);
         if self.holds.is_on_hold(order) {
@@ -148,7 +148,7 @@ impl State {
         }
     }
 
-    /// A node is to hear of its part of an order when nothing keeps it back: there is something that it has not heard of.
+    /// Queues a node's unreleased part of an order for release, unless something holds it back.
     pub(crate) fn tell_later(&mut self, order: u32, node: u32) {
         if !self.awaits_release(order, node) {
             self.holds.go_out(order, node);
@@ -184,7 +184,7 @@ impl Tx<'_> {
         Ok(Answer::OrderHeld { order, at_nodes })
     }
 
-    /// The order waits for these from its beginning, or since lines were added.
+    /// Begins the holds of a new order, or of an order that got new lines.
     pub(crate) fn begin_holds(&mut self, order: u32, reasons: Vec<HoldReason>) {
         if reasons.is_empty() {
             return;
@@ -198,7 +198,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Keeps work back that no node has yet.
+    /// Holds back an order's unreleased work.
     fn begin_hold(&mut self, order: u32, reason: HoldReason, note: &str, placed_by: &str) {
         // One that is there already gets another note.
         let before = self.state.holds.get(order, reason.into());
@@ -235,7 +235,7 @@ impl Tx<'_> {
         Ok(Answer::OrderHeld { order, at_nodes: 0 })
     }
 
-    /// Nothing of an order is left to be held.
+    /// Ends the holds of an order that has no units left.
     pub(crate) fn end_holds(&mut self, order: u32) {
         if self.state.is_over(order) {
             let reasons: Vec<i32> = self.state.holds.of(order).map(|(reason, _)| reason).collect();
@@ -244,7 +244,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Finance reports, after a restore of the group, an order that was put on hold since the backup.
+    /// Restores a hold that began after the backup, from finance's report.
     pub(crate) fn hold_found(&mut self, fact: &OrderHeld) {
         let (order, hold) = (self.state.orders.by_id(&fact.order_id), fact.hold.clone().unwrap_or_default());
         let is_open = |order: &u32| self.state.orders.open_units(*order) > 0 && hold_reason(hold.reason).is_ok();
@@ -254,7 +254,7 @@ impl Tx<'_> {
         }
     }
 
-    /// The same of a hold that ended.
+    /// Restores the end of a hold, from finance's report.
     pub(crate) fn lift_found(&mut self, fact: &OrderHoldLifted) {
         if let Some(order) = self.state.orders.by_id(&fact.order_id) {
             self.state.let_go(order, fact.reason);

@@ -1,10 +1,10 @@
 //! Promise rights at the coordinator: changes of a cell, its allocations and its queue, for all commands.
 //!
 //! - `cell` keeps the counters, and returns free units while a shortfall is owed.
-//! - `allocations` opens, ships and settles; `shortfall` asks promises back.
-//! - `queue` holds units that wait; `offers` asks nodes again that had no capacity.
-//! - `release` sends nodes their work at its time. `holds` keeps the work of single orders back, `together` that of lines which ship together;
-//!   `order_holds` is the table of both.
+//! - `allocations` opens, ships and settles allocations; `shortfall` asks nodes to cancel promises.
+//! - `queue` holds backordered units; `offers` offers work again to nodes that had no capacity.
+//! - `release` sends nodes their work when it is due. `holds` holds back the work of single orders, and `together` the work of lines that ship
+//!   together. `order_holds` is the table for both.
 //! - `ends` tells when an order is over.
 //!
 //! Transitions and invariants have the numbers of the specification: `promise-rights.md` beside this file.

@@ -1,4 +1,4 @@
-//! `OfferAgain`: a node that declined work for want of capacity or time may get it again on its next day.
+//! `OfferAgain`: a node that declined work for lack of capacity or time may get the work again on its next day.
 //!
 //! Until then the node's units are kept for the waiting line: see [`State::declined_for_now`].
 
@@ -14,20 +14,20 @@ use crate::validate::MAX_CELLS;
 const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 
 impl State {
-    /// Some node may be asked again by `now_ms`, and nobody has noted it.
+    /// Whether a node is due to be asked again by `now_ms`, and that is not logged yet.
     #[must_use]
     pub fn has_offer_due(&self, now_ms: i64) -> bool {
         self.orders.offers().first().is_some_and(|((from_ms, _), ())| *from_ms <= now_ms)
     }
 
-    /// Work waits for the next day of nodes that declined it. Units that they have are kept for it: others wait behind it, though
-    /// they could use them.
+    /// Whether work waits for the next day of a node that declined it. The node's units are kept for that work, so other lines wait behind it even if
+    /// they could use the units.
     #[must_use]
     pub fn has_offers(&self) -> bool {
         !self.orders.offers().is_empty()
     }
 
-    /// Nodes that declined a line for want of capacity or time, and for nothing else.
+    /// Nodes that declined a line only for lack of capacity or time.
     pub(crate) fn declined_for_now(&self, line: &LineRecord) -> Vec<u32> {
         let of =
             |how: Declined| self.orders.allocations_of(line).filter(move |of| of.declined == how).map(|of| of.node);
@@ -38,7 +38,7 @@ impl State {
         nodes
     }
 
-    /// When the next day begins on which a node works, as the network data says; without any, the next day in UTC.
+    /// Start of a node's next working day by the network data; without network data, the next day in UTC.
     pub(crate) fn next_day_ms(&self, node: u32) -> i64 {
         let (record, terms, now_ms) = (&self.nodes[node], self.network.terms(), self.log_time().0);
         let site = terms.site(record.id.as_str(), record.fixed.kind);
@@ -48,7 +48,7 @@ impl State {
 }
 
 impl Tx<'_> {
-    /// An allocation was declined: when it was for want of capacity or time, its node is asked again later.
+    /// Schedules another offer if an allocation was declined for lack of capacity or time.
     pub(super) fn offer_later(&mut self, allocation: u32) {
         let record = self.state.orders.allocation(allocation);
         if record.declined == Declined::ForNow {
@@ -57,8 +57,8 @@ impl Tx<'_> {
         }
     }
 
-    /// A node does not have what it promised, and no other has it: nobody would look at the order, for it would seem that goods may come at
-    /// any time. `broken`: not for want of capacity or time.
+    /// Raises an exception when a node lacks promised units and no other node has them. Otherwise the order would seem to wait for goods, and nobody
+    /// would look at it. `broken`: the decline was not for lack of capacity or time.
     pub(crate) fn tell_declined(&mut self, allocation: u32, broken: bool) {
         let AllocationRecord { line, node, declined, .. } = *self.state.orders.allocation(allocation);
         let record = *self.state.orders.line(line);
@@ -79,7 +79,7 @@ impl Tx<'_> {
         self.raise_incident(ExceptionCode::PromiseBroken, "", about, key, record.waiting, description);
     }
 
-    /// Nothing of a line waits any more that some node declined.
+    /// Closes a line's broken-promise exception once no declined unit waits any more.
     pub(super) fn promise_kept(&mut self, line: u32) {
         if self.state.supply.incidents.is_empty() {
             return;
@@ -90,7 +90,7 @@ impl Tx<'_> {
         self.settle_incident(ExceptionCode::PromiseBroken, "", about, "promised from elsewhere, or cancelled");
     }
 
-    /// The group asks nodes again that it never would have asked before its present feature level.
+    /// Lets lines ask nodes again that an earlier feature level had excluded for good.
     pub(crate) fn ask_decliners(&mut self) {
         let excluding = self.state.keys.iter().filter(|key| key.waiting_excluding > 0);
         let lines: Vec<u32> = excluding.flat_map(|key| key.waiting.iter().map(|(line, ())| *line)).collect();

@@ -8,7 +8,7 @@ use stockmesh_types::Quantity;
 use crate::codec::{Reader, Saved, Writer, Wrong};
 use crate::cow::CowMap;
 
-/// Holds that another person ends than the one who placed the order.
+/// Holds that the person who placed the order may not lift.
 pub(super) const JUDGED: [HoldReason; 2] = [HoldReason::Credit, HoldReason::Price];
 
 /// A hold of an order, without its reason.
@@ -16,21 +16,21 @@ pub(super) const JUDGED: [HoldReason; 2] = [HoldReason::Credit, HoldReason::Pric
 pub(crate) struct Hold {
     pub note: Arc<str>,
     pub since_ms: i64,
-    /// Empty: the order began with it.
+    /// Empty: the order began with this hold.
     pub placed_by: Arc<str>,
 }
 
-/// Orders on hold, and those that were let go.
+/// Orders on hold, and orders whose hold was lifted.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OrderHolds {
     /// By order and reason, dense index and number.
     holds: CowMap<(u32, i32), Hold, 64>,
-    /// Parts of orders, by order and node, whose node is to hear of them now.
+    /// Parts of orders to release now, by order and node.
     let_go: CowMap<(u32, u32), (), 64>,
-    /// Principal that placed an order waiting for credit or for its prices, or last asked for more, as `kind/id`: another person approves it.
-    /// From feature level 4 on.
+    /// For an order that awaits approval of credit or prices: the principal that placed it or last asked for more, as `kind/id`. Another person must
+    /// approve. From feature level 4 on.
     buyers: CowMap<u32, Arc<str>, 64>,
-    /// Groups of lines that leave together, by order and number: whether units of it are not promised yet. See `together`.
+    /// Groups of lines that ship together, by order and number: whether the group has unpromised units. See `together`.
     groups: CowMap<(u32, u32), bool, 64>,
     /// Allocations that nodes were asked to cancel because their order moves, and not because units are missing.
     moving: CowMap<u32, (), 64>,
@@ -51,7 +51,7 @@ pub(crate) enum HoldRecord {
 }
 
 impl OrderHolds {
-    /// Parts whose nodes are to hear of them now.
+    /// Parts of orders to release now.
     pub fn let_go(&self) -> impl Iterator<Item = (u32, u32)> {
         self.let_go.iter().map(|(part, ())| *part)
     }
@@ -74,12 +74,12 @@ impl OrderHolds {
         self.groups.get(&(order, group)).copied().unwrap_or(false)
     }
 
-    /// Lines of an order wait for others that leave with them.
+    /// Whether lines of an order wait for other lines that ship with them.
     pub fn has_incomplete(&self, order: u32) -> bool {
         !self.groups.is_empty() && self.groups_of(order).any(|(_, incomplete)| incomplete)
     }
 
-    /// Every group of an order lacks something, or it has none.
+    /// Whether every group of an order lacks units; true if the order has no groups.
     pub fn all_incomplete(&self, order: u32) -> bool {
         self.groups.is_empty() || self.groups_of(order).all(|(_, incomplete)| incomplete)
     }
@@ -101,12 +101,12 @@ impl OrderHolds {
         self.doubles.remove(&order);
     }
 
-    /// Its node is asked to cancel it.
+    /// Marks an allocation as moving: its node is asked to cancel it.
     pub fn begins_to_move(&mut self, allocation: u32) {
         self.moving.insert(allocation, ());
     }
 
-    /// Nothing of it is asked back any more.
+    /// Clears the mark once no units of the allocation are asked back.
     pub fn has_moved(&mut self, allocation: u32) {
         if !self.moving.is_empty() {
             self.moving.remove(&allocation);
@@ -117,7 +117,7 @@ impl OrderHolds {
         self.groups.insert((order, group), incomplete);
     }
 
-    /// No node hears of further work of the order.
+    /// Whether an order's further work is withheld from nodes.
     pub fn is_on_hold(&self, order: u32) -> bool {
         !self.holds.is_empty() && self.of(order).next().is_some()
     }
@@ -138,7 +138,7 @@ impl OrderHolds {
         self.holds.iter().filter(|((_, of), _)| *of == reason).count()
     }
 
-    /// Principal that placed an order waiting for credit or for its prices, or last asked for more, as `kind/id`.
+    /// For an order that awaits approval of credit or prices: the principal that placed it or last asked for more, as `kind/id`.
     pub fn buyer(&self, order: u32) -> Option<&Arc<str>> {
         self.buyers.get(&order)
     }
@@ -147,7 +147,7 @@ impl OrderHolds {
         self.buyers.insert(order, buyer);
     }
 
-    /// Begins a hold, or changes the one for this reason. No node is to hear of the order now.
+    /// Begins a hold, or updates the hold with this reason. No part of the order is released now.
     pub fn hold(&mut self, order: u32, reason: i32, hold: Hold) {
         let let_go = self.let_go.iter_from(&(order, 0)).take_while(|((of, _), ())| *of == order);
         for (part, ()) in let_go.copied().collect::<Vec<_>>() {
@@ -164,7 +164,7 @@ impl OrderHolds {
         }
     }
 
-    /// A node is to hear of its part of an order now.
+    /// Queues a node's part of an order for release now.
     pub fn go_out(&mut self, order: u32, node: u32) {
         self.let_go.insert((order, node), ());
     }
@@ -176,7 +176,7 @@ impl OrderHolds {
         }
     }
 
-    /// Everything, in a stated order.
+    /// All records, in a fixed order.
     pub fn records(&self) -> impl Iterator<Item = HoldRecord> {
         let Self { holds, let_go, buyers, groups, moving, doubles } = self;
         let kept = holds.iter().map(|(at, hold)| HoldRecord::Hold(*at, hold.clone()));
@@ -187,7 +187,7 @@ impl OrderHolds {
             .chain(doubles.iter().map(|(order, person)| HoldRecord::Double(*order, Arc::clone(person))))
     }
 
-    /// Orders on hold, each once, from one on.
+    /// Orders on hold from `first` on, each once.
     pub fn orders_from(&self, first: u32) -> impl Iterator<Item = u32> {
         let (held, mut last) = (self.holds.iter_from(&(first, i32::MIN)), None);
         held.map(|((order, _), _)| *order).filter(move |order| last.replace(*order) != Some(*order))

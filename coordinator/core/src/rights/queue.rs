@@ -10,13 +10,13 @@ use crate::apply::Tx;
 use crate::records::{Declined, KeyRecord, LineRecord, NONE};
 
 impl State {
-    /// A node declined part of this line, and is not asked for it, or not now.
+    /// Whether a node declined part of this line and is excluded from it, for now or for good.
     pub(crate) fn excludes(&self, line: &LineRecord, node: u32) -> bool {
         self.orders.allocations_of(line).any(|of| of.node == node && self.keeps_out(of.declined))
     }
 
-    /// Whether a decline keeps its node from the line. Missing and damaged units are off the node's stock, so that it
-    /// may ship its other units; groups of an earlier level never asked it again.
+    /// Whether a decline excludes its node from the line. Missing and damaged units leave the node's stock, so the node may ship its other units.
+    /// Groups at an earlier level never asked the node again.
     pub(crate) fn keeps_out(&self, declined: Declined) -> bool {
         match declined {
             Declined::No => false,
@@ -25,8 +25,8 @@ impl State {
         }
     }
 
-    /// A waiting line of this key can use free rights. Lines that exclude no node can use all of them, unless they are fetched: then
-    /// only those of one node.
+    /// Whether a waiting line of this key can use free rights. A line that excludes no node can use all of them. A pickup line can use only its
+    /// node's.
     pub(crate) fn is_ready(&self, key: u32) -> bool {
         let record = &self.keys[key];
         if self.recovery.free_of(record) <= 0 {
@@ -66,7 +66,7 @@ impl State {
 }
 
 impl Tx<'_> {
-    /// Changes how much of a line waits. Below 0: so many units more are live than are wanted.
+    /// Changes the waiting units of a line. A negative value counts live units in excess of the order.
     pub(crate) fn set_waiting(&mut self, line: u32, waiting: Quantity) {
         let record = self.state.orders.set_waiting(line, waiting);
         let LineRecord { key, order, waiting: before, excludes, fetched, .. } = record;
@@ -114,7 +114,7 @@ impl Tx<'_> {
         }
     }
 
-    /// An order goes another way: other nodes may serve those of its lines that wait.
+    /// Marks a changed order's waiting lines for another look, because other nodes may serve them now.
     pub(crate) fn waits_anew(&mut self, order: u32) {
         let lines = self.state.orders.lines_of(&self.state.orders[order]).filter(|(_, line)| line.waiting > 0);
         let lines: Vec<(u32, u32)> = lines.map(|(index, line)| (line.key, index)).collect();
@@ -123,7 +123,7 @@ impl Tx<'_> {
         }
     }
 
-    /// A line waits that did not: the leader finds it at the end of the queue only when its order is new.
+    /// Notes that a line began to wait. The leader finds only a new order's lines by itself, at the end of the queue.
     fn note_came_back(&mut self, line: u32) {
         let LineRecord { order, key, first_allocation, .. } = *self.state.orders.line(line);
         if first_allocation != NONE || order as usize + 1 != self.state.orders.len() {
@@ -144,7 +144,7 @@ impl Tx<'_> {
         }
     }
 
-    /// A node may be asked again for units of a line that it declined: perhaps the line excludes no node any more.
+    /// Rechecks whether a line excludes any node, after a node that declined it may be asked again.
     pub(crate) fn refresh_excludes(&mut self, line: u32) {
         let record = *self.state.orders.line(line);
         let excludes = self.state.orders.allocations_of(&record).any(|of| self.state.keeps_out(of.declined));
@@ -164,8 +164,8 @@ impl Tx<'_> {
         self.refresh_substitutable(key);
     }
 
-    /// Units of a line that a node will not ship are sourced anew: they wait in the queue, at the place of their order.
-    /// Where an order does not wait, units that nothing covers now are cancelled.
+    /// Queues units that a node will not ship for sourcing again, at their order's position. If the order does not wait, units that nothing covers
+    /// now are cancelled.
     pub(crate) fn source_anew(&mut self, line: u32, units: Quantity) {
         if units == 0 {
             return;
@@ -188,8 +188,7 @@ impl Tx<'_> {
         self.cancel_for_good(line, units - waits, CancelReason::Shortage);
     }
 
-    /// Units of a line that will not be supplied: they are out of the order, and finance is told.
-    /// They must have left the queue and every allocation before.
+    /// Cancels units of a line that will not be supplied, and tells finance. The units must already have left the queue and every allocation.
     pub(crate) fn cancel_for_good(&mut self, line: u32, units: Quantity, reason: CancelReason) {
         if units == 0 {
             return;

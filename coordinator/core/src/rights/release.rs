@@ -1,9 +1,9 @@
-//! `ReleaseWork`: a node gets its work some time before the carrier comes (`release_minutes` of the network data). Until then the
-//! coordinator takes the work back without asking, and may source the order again. Sourcing is repeated at the release, when the most is
-//! known, rather than in rounds over all open orders.
+//! `ReleaseWork`: a node gets its work some time before the carrier comes (`release_minutes` of the network data). Until then the coordinator may
+//! take the work back without asking, and source the order again. Sourcing is repeated at the release, when most is known, rather than in rounds over
+//! all open orders.
 //!
-//! The units are promised like all others: part of `open` of their cell, with an allocation each. As reservations they would be a second
-//! kind of promise. Without `release_minutes` work goes out at once: that suits sites whose link is often cut.
+//! Unreleased units are promised like all others: they have allocations, and count in `open` of their cell. Holding them as reservations would add a
+//! second kind of promise. Without `release_minutes` work goes out at once, which suits sites whose link is often cut.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,20 +28,20 @@ pub(crate) struct Moves {
 }
 
 impl State {
-    /// The node does not know yet of its part of an order, and is not to hear of it now.
+    /// Whether a node's part of an order is unreleased and still held back.
     pub(crate) fn awaits_release(&self, order: u32, node: u32) -> bool {
         self.holds.is_on_hold(order)
             || (!self.network.releases().is_empty()
                 && self.network.planned(order, node).is_some_and(|planned| planned.release_ms > 0))
     }
 
-    /// Some work is to be released by `now_ms`, and is not.
+    /// Whether any unreleased work is due by `now_ms`.
     #[must_use]
     pub fn has_release_due(&self, now_ms: i64) -> bool {
         self.next_release_ms().is_some_and(|release_ms| release_ms <= now_ms)
     }
 
-    /// When the next work is released, milliseconds since 1970-01-01T00:00:00Z; `None`: all of it is.
+    /// Time of the next release, milliseconds since 1970-01-01T00:00:00Z; `None`: all work is released.
     #[must_use]
     pub fn next_release_ms(&self) -> Option<i64> {
         if self.holds.let_go().next().is_some() {
@@ -50,7 +50,7 @@ impl State {
         self.network.releases().first().map(|((release_ms, ..), ())| *release_ms)
     }
 
-    /// Orders and nodes whose time has come by `now_ms`: those that were on hold, then the earliest first.
+    /// Orders and nodes due for release by `now_ms`: orders that were on hold first, then the earliest.
     pub(crate) fn due_releases(&self, now_ms: i64) -> impl Iterator<Item = (u32, u32)> {
         let due = self.network.releases().iter().take_while(move |((release_ms, ..), ())| *release_ms <= now_ms);
         self.holds.let_go().chain(due.map(|((_, order, node), ())| (*order, *node)))
@@ -65,8 +65,8 @@ impl State {
         if minutes == 0 || release_ms <= self.log_time().0 { 0 } else { release_ms }
     }
 
-    /// Changes that these promises make to an order that awaits its release. `None`: their units are not all of the
-    /// awaiting ones, rights don't cover them, or nothing changes.
+    /// Changes that these promises make to an unreleased order. `None` if the promises do not match all unreleased units, rights don't cover them, or
+    /// nothing changes.
     pub(crate) fn moves(&self, order: u32, promises: &[AddedPromise]) -> Option<Moves> {
         let (record, open_units) = (&self.orders[order], self.orders.open_units(order));
         let (mut wanted, mut by_line) = (BTreeMap::new(), BTreeMap::new());
@@ -111,8 +111,7 @@ impl State {
         more.into_iter().map(|(line, node, units)| (self.orders.line(line).key, node, units)).collect()
     }
 
-    /// Gives units of an order that await their release back to their cells, and room to its nodes' days, or takes both again: in a
-    /// copy that nothing is applied to.
+    /// Frees an order's unreleased units and its nodes' daily capacity, or takes both again. Only for a scratch copy of the state.
     pub(crate) fn set_free(&mut self, order: u32, awaiting: &[u32], free: bool) {
         let mut nodes = BTreeSet::new();
         for index in awaiting {
@@ -134,8 +133,7 @@ impl State {
 }
 
 impl Tx<'_> {
-    /// Takes back units of an allocation that its node has not heard of: the node's word is not needed. The caller
-    /// settles them on their line.
+    /// Takes back unreleased units of an allocation, without asking the node. The caller settles the units on their line.
     pub(crate) fn withdraw(&mut self, allocation: u32, units: Quantity) -> Result<(), Stop> {
         let AllocationRecord { line, node, .. } = self.state.orders.withdraw(allocation, units);
         let LineRecord { key, order, .. } = *self.state.orders.line(line);
@@ -144,7 +142,7 @@ impl Tx<'_> {
         self.unlink_closed(allocation)
     }
 
-    /// A cell owes units: work of which the node has not heard goes first, the latest before the others, and is sourced anew at once.
+    /// Withdraws unreleased work first when a cell owes units, starting with the latest. The work is sourced again at once.
     pub(super) fn withdraw_owed(&mut self, key: u32, node: u32, owed: Quantity) -> Result<Quantity, Stop> {
         let mut next = self.state.keys.cell(key, node).map_or(NONE, |cell| cell.last_open);
         let mut taken = 0;
@@ -190,7 +188,7 @@ impl Tx<'_> {
         Ok(Answer::WorkReleased { shipments: u32::try_from(due.len()).unwrap_or(u32::MAX), moved })
     }
 
-    /// `false`: rights, days or the order changed since it was decided, and it stays as it is.
+    /// `false`: rights, days or the order changed since the decision, so the order does not move.
     fn move_order(&mut self, command: &MoveOrder) -> Result<bool, Stop> {
         let MoveOrder { order_id, promises, shipments } = command;
         let Some(order) = self.state.orders.by_id(order_id) else { return Ok(false) };

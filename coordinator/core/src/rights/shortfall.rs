@@ -1,7 +1,7 @@
 //! Shortfalls: promises are broken, latest first, by asking the node to cancel them (transition 9).
 //!
-//! `cell` has taken the free units; the remaining debt is asked back here. The units of a broken promise are sourced again only after the
-//! node's answer: until then they may still ship.
+//! `cell` has already returned the free units; this module asks back the rest of the shortfall. The units of a broken promise are sourced again only
+//! after the node's answer, because until then they may still ship.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_types::Quantity;
@@ -10,8 +10,7 @@ use crate::apply::{Stop, Tx};
 use crate::records::{AllocationRecord, NONE};
 
 impl Tx<'_> {
-    /// Asks for what the cell owes, as far as this command may; the rest stays in `shortfalls` for the next step.
-    /// Gives the units asked.
+    /// Asks back the units that the cell owes, up to this command's limit. The rest stays in `shortfalls` for the next step. Returns the units asked.
     pub(crate) fn break_promises(&mut self, key: u32, node: u32) -> Result<Quantity, Stop> {
         let Some(cell) = self.state.keys.cell(key, node) else { return Ok(0) };
         let mut owed = cell.deficit();

@@ -24,7 +24,7 @@ impl State {
         parts.lines.iter().find(|line| line.line == number).map_or(0, |line| line.ship_group)
     }
 
-    /// Nobody hears of a line yet: others that leave with it are not promised.
+    /// Whether a line is held back because other lines of its group are not promised yet.
     pub(crate) fn awaits_others(&self, line: u32) -> bool {
         let order = self.orders.line(line).order;
         self.holds.has_incomplete(order) && self.holds.is_incomplete(order, self.ship_group(line))
@@ -41,7 +41,7 @@ fn lines_of_group(orders: &Orders, order: u32, group: u32) -> Vec<u32> {
 }
 
 impl Tx<'_> {
-    /// Lines come to an order: by group, whether units of it will wait.
+    /// Records the groups of an order's new lines, and whether each group will have waiting units.
     pub(crate) fn begin_groups(&mut self, order: u32, lines: impl Iterator<Item = (u32, bool)>) {
         let mut groups: BTreeMap<u32, bool> = BTreeMap::new();
         for (group, lacks) in lines.filter(|(group, _)| *group > 0) {
@@ -53,7 +53,7 @@ impl Tx<'_> {
         }
     }
 
-    /// A line waits, or waits no more: its group may be complete now, or lack something again.
+    /// Updates whether a line's group is complete, after the line began or stopped waiting.
     pub(crate) fn regroup(&mut self, line: u32) {
         let LineRecord { order, waiting, .. } = *self.state.orders.line(line);
         // One more line that waits changes nothing where every group lacks something.

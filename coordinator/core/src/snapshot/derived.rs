@@ -1,4 +1,5 @@
-//! Counts and queues that follow from the records of all orders. A snapshot of pieces stores them, because opening it reads no orders.
+//! Counts and queues derived from the records of all orders. A replica's own snapshot (see `pieces`) stores them, because opening that snapshot reads
+//! no orders.
 
 use stockmesh_types::{AllocationId, Incarnation};
 
@@ -10,15 +11,15 @@ use crate::codec::{Reader, Saved, Writer, Wrong};
 pub(super) enum Derived {
     /// Orders that are open.
     OpenOrders(u64),
-    /// Orders up to the last one with an id.
+    /// Number of orders up to the last order with an id.
     Ids(u64),
-    /// A line that does not stand with the others of its order: the order's first line, its number, its index.
+    /// A line stored apart from its order's other lines: the order's first line, the line's number and its index.
     Added(u32, u32, u32),
-    /// A line that waits for units, or has more than it wants.
+    /// A line with waiting or excess units.
     Waiting(u32),
     /// Open allocations of a stock key at a node that the node has not heard of.
     Unheard(u32, u32, u32),
-    /// A broken promise that nothing is held for: stock key and allocation.
+    /// A broken promise without a substitute: stock key and allocation.
     Wanting(u32, u32),
     /// The first allocation of a chunk.
     Allocations(AllocationId),
@@ -40,7 +41,7 @@ pub(super) fn records(state: &State) -> impl Iterator<Item = Derived> {
 }
 
 impl State {
-    /// `None`: it names a record that there is not.
+    /// `None` if a referenced record is missing.
     pub(super) fn restore_derived(&mut self, derived: Derived) -> Option<()> {
         match derived {
             Derived::OpenOrders(open) => self.orders.restore_open(open),

@@ -25,7 +25,7 @@ pub(super) struct Counts {
     pub allocations: usize,
     pub shortfalls: usize,
     pub requests: usize,
-    /// Kinds that later releases added, in the order in which they came; 0 in a snapshot from before them.
+    /// Kinds that later releases added, oldest first; 0 in a snapshot that predates them.
     pub added: [usize; ADDED],
 }
 

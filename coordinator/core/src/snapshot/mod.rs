@@ -1,4 +1,4 @@
-//! Snapshots: the whole state as named, versioned, checksummed chunks of bytes, and back.
+//! Snapshots: encodes the whole state as named, versioned, checksummed chunks of bytes, and restores it.
 //!
 //! ```text
 //!   head              group, indices, counts of the following records
@@ -49,11 +49,11 @@ use crate::tables::Remembered;
 /// The version of the chunks that this build writes.
 pub const SNAPSHOT_VERSION: u32 = 1;
 
-/// A chunk is cut at the record that reaches this many bytes. Records are far smaller, but for the order with most lines
-/// (some 400 KB) and the stock key with most nodes.
+/// A chunk ends with the record that reaches this many bytes. Records are far smaller, except the order with most lines (about 400 KB) and the stock
+/// key with most nodes.
 pub const CHUNK_BYTES: usize = 192 * 1024;
 
-/// The state at one log index, apart from the state that goes on.
+/// The state at one log index, independent of the live state.
 #[derive(Clone, Debug)]
 pub struct Snapshot(State);
 
@@ -74,7 +74,7 @@ pub struct SnapshotChunk {
 /// Why a snapshot can't be restored.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-    /// The bytes are not those that were written.
+    /// The bytes differ from the bytes written.
     #[error("chunk {name} of the snapshot is damaged: its checksum differs")]
     Damaged {
         /// Chunk.
@@ -96,7 +96,7 @@ pub enum SnapshotError {
         /// Chunk that came, or "the end".
         got: String,
     },
-    /// The checksum is right and the records are not: written by faulty software.
+    /// The checksum is right but the records are invalid, so faulty software wrote them.
     #[error("chunk {name} of the snapshot can't be read: {what}")]
     Malformed {
         /// Chunk.
@@ -125,7 +125,7 @@ impl SnapshotChunk {
         hasher.finalize().into()
     }
 
-    /// Whether the bytes are those that were written.
+    /// Whether the bytes match the checksum.
     #[must_use]
     pub fn is_whole(&self) -> bool {
         self.checksum == Self::checksum_of(&self.name, self.version, &self.bytes)
@@ -141,7 +141,7 @@ impl State {
 }
 
 impl Snapshot {
-    /// Log index up to which it holds everything.
+    /// The last log index that the snapshot covers.
     #[must_use]
     pub fn index(&self) -> u64 {
         self.0.applied_index()
@@ -159,7 +159,7 @@ impl Snapshot {
         self.0.digest()
     }
 
-    /// Only to be written: no order is found by its id any more, and the state that goes on need not copy that index with its next orders.
+    /// Drops the order id index from a snapshot that will only be written. Later orders then need not copy that index in the live state.
     #[must_use]
     pub fn to_be_written(mut self) -> Self {
         self.0.orders.forget_ids();
@@ -172,7 +172,7 @@ impl Snapshot {
         &self.0
     }
 
-    /// Its chunks, made one by one as they are asked for, in the order in which [`State::restore`] takes them.
+    /// The snapshot's chunks, built lazily, in the order that [`State::restore`] expects.
     pub fn chunks(&self) -> impl Iterator<Item = SnapshotChunk> {
         let state = &self.0;
         let mut head = Writer::default();
@@ -214,14 +214,14 @@ impl From<Part> for SnapshotChunk {
     }
 }
 
-/// Whether a chunk ends here: its bytes, and those of its last record.
+/// Whether a chunk ends here, given its bytes and the bytes of its last record.
 type Cut = fn(&[u8], &[u8]) -> bool;
 
 fn is_long(bytes: &[u8], _: &[u8]) -> bool {
     bytes.len() >= CHUNK_BYTES
 }
 
-/// Everything behind the records of orders, in the order in which it is restored.
+/// All sections after the records of orders, in restore order.
 fn others(state: &State, ends: Cut) -> impl Iterator<Item = Part> {
     cut_owned::<_, (u32, u32)>("shortfalls", state.keys.shortfalls().iter().map(|(cell, ())| cell), ends)
         .chain(cut_owned::<_, ([u8; 16], Remembered)>("requests", state.requests.iter(), ends))
@@ -244,7 +244,7 @@ fn cut<'a, T: Saved + 'a>(kind: &'static str, records: impl Iterator<Item = &'a 
     cut_owned::<&T, T>(kind, records, is_long)
 }
 
-/// The same for records that are put together as they are written.
+/// Like `cut`, for records that are built as they are written.
 fn cut_owned<T: Borrow<R>, R: Saved>(
     kind: &'static str,
     records: impl Iterator<Item = T>,

@@ -1,5 +1,5 @@
-//! Snapshots that a replica keeps for itself: pieces in its store, and a root that names them. Unchanged records are neither encoded nor
-//! written again.
+//! A replica's own snapshots: content-addressed pieces in its store, and a root that names them. Unchanged records are neither encoded nor written
+//! again.
 //!
 //! ```text
 //!   root       version, head (see `head.rs`), then for each kind: its name and the names of its lists
@@ -29,11 +29,11 @@ use crate::{FeedStanding, State};
 
 /// Version of the root that this build writes and reads.
 const VERSION: u32 = 1;
-/// A piece has this many bytes before a record may end it.
+/// Minimum bytes of a piece before a record may end it.
 const SHORT: usize = 4 << 10;
-/// Bytes of a record that decide: a tag and a number, or two numbers.
+/// Leading bytes of a record that decide whether it ends a piece: a tag and a number, or two numbers.
 const DECIDING: usize = 9;
-/// Kinds whose pieces are the state's own chunks, and stay away until they are needed.
+/// Kinds whose pieces are the state's own chunks, and are loaded on demand.
 const AWAY: [&str; 4] = ["orders", "ids", "lines", "allocations"];
 
 /// Pieces that a saved snapshot needs: the store keeps them for as long as this lives.
@@ -50,7 +50,7 @@ pub struct SavedSnapshot {
 }
 
 impl Needed {
-    /// Finds the pieces that a root names; `None` when one of them is not there.
+    /// Finds the pieces that a root names; `None` if a piece is missing.
     ///
     /// # Errors
     /// A root that can't be read.
@@ -63,13 +63,13 @@ impl Needed {
         Ok(kinds.into_iter().map(find).collect::<Option<_>>().map(Self))
     }
 
-    /// Names of all pieces, each list behind its pieces: a store that has a list has its pieces.
+    /// Names of all pieces. Each list comes after its pieces, so a store that has a list has its pieces.
     pub fn names(&self) -> impl Iterator<Item = PieceName> {
         let lists = self.0.iter().flat_map(|(_, lists)| lists);
         lists.flat_map(|list| list.members().iter().map(|piece| *piece.name()).chain([*list.name()]))
     }
 
-    /// Where our feeds stood, as the snapshot with this root has it.
+    /// Positions of our feeds in the snapshot with this root.
     ///
     /// # Errors
     /// A root or records that can't be read.
@@ -124,7 +124,7 @@ fn read_root(root: &[u8]) -> Result<(Head, Kinds), SnapshotError> {
     read().map_err(malformed)
 }
 
-/// Whether a piece ends behind a record. The same records give the same cuts, whatever stands before and behind them.
+/// Whether a piece ends after a record. The same records give the same cuts, whatever comes before and after them.
 fn ends(bytes: &[u8], record: &[u8]) -> bool {
     let mixed = record
         .iter()
@@ -134,8 +134,8 @@ fn ends(bytes: &[u8], record: &[u8]) -> bool {
 }
 
 impl Snapshot {
-    /// Writes the pieces that a store lacks, and gives the root. `pause` is called after each piece that was put.
-    /// `None`: the store can't take it now.
+    /// Writes the pieces that a store lacks, and returns the root. Calls `pause` after each written piece. `None`: the store can't take the snapshot
+    /// now.
     pub fn save(&self, store: &Arc<dyn ColdStore>, pause: &mut dyn FnMut()) -> Option<SavedSnapshot> {
         let (state, mut saver) = (&self.0, Saver { store, pause });
         let mut kinds: Vec<(String, Vec<Arc<List>>)> = Vec::new();
@@ -177,7 +177,7 @@ impl State {
     /// The state of a saved snapshot. Records of orders stay in the store until they are needed.
     ///
     /// # Errors
-    /// See [`SnapshotError`]; a piece that is not there.
+    /// See [`SnapshotError`]; also a missing piece.
     pub fn open_saved(store: &Arc<dyn ColdStore>, root: &[u8]) -> Result<(Self, Needed), SnapshotError> {
         let incomplete = || SnapshotError::Incomplete { expected: "a piece".to_owned(), got: "none".to_owned() };
         let needed = Needed::find(store, root)?.ok_or_else(incomplete)?;

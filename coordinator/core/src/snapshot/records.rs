@@ -1,6 +1,6 @@
-//! Each record as bytes, and back. Destructured without `..`, so that the compiler finds the forgotten field.
+//! Encodes and decodes each record. Records are destructured without `..`, so that the compiler finds a forgotten field.
 //!
-//! Values that follow from others are not written: id indices, the sums and queues of stock keys.
+//! Derived values are not written: id indices, and the sums and queues of stock keys.
 
 use std::sync::Arc;
 

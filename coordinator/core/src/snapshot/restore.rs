@@ -1,4 +1,4 @@
-//! From chunks back to the state. Every chunk is checked before it is used; values that were not written are worked out.
+//! Restores the state from chunks. Every chunk is checked before use, and derived values are recomputed.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ impl State {
         Self::restore_in(None, chunks)
     }
 
-    /// The same, with room for records of orders: they are put away as they come, and never all in memory.
+    /// Restores with a store for records of orders. These records are evicted as they arrive, and are never all in memory.
     ///
     /// # Errors
     /// See [`SnapshotError`].
@@ -66,7 +66,7 @@ impl State {
         Ok(state)
     }
 
-    /// An empty state that stands where the head says, and the records that follow.
+    /// An empty state at the head's position, and the counts of the records that follow.
     pub(super) fn begin(head: Head) -> (Self, Counts) {
         let Head { group, position, requests_forgotten_ms, counts } = head;
         let (feeds, requests) = (Feeds::of(group), Requests::since(requests_forgotten_ms));
@@ -96,7 +96,7 @@ impl State {
         chunks.records("keys", counts.keys, |record: KeyRecord| self.restore_key(record))
     }
 
-    /// Everything behind the records of orders.
+    /// Restores all sections after the records of orders.
     pub(super) fn restore_others<I: Iterator<Item = SnapshotChunk>>(
         &mut self,
         chunks: &mut Chunks<I>,
@@ -139,7 +139,7 @@ impl State {
         chunks.section("holds", |record: HoldRecord| self.restore_hold(record))
     }
 
-    /// Works out indices and queues that are not written, from all records together.
+    /// Recomputes the indices and queues that are not written, from all records.
     pub(super) fn work_out_rest(&mut self) {
         self.work_out_supply();
         self.find_substitutable();
@@ -148,7 +148,7 @@ impl State {
         }
     }
 
-    /// Few of a snapshot's records are needed soon: they go out of memory.
+    /// Evicts restored records, because few are needed soon.
     fn put_away(&mut self, index: u32) {
         if index.is_multiple_of(256) {
             self.orders.cool(u32::MAX, 8);
@@ -175,7 +175,7 @@ impl State {
         self.restore_waiting(index, record)
     }
 
-    /// A line joins those that wait, or those that have more than they want.
+    /// Adds a line to the waiting lines, or to the lines with excess units.
     pub(super) fn restore_waiting(&mut self, index: u32, record: LineRecord) -> Option<()> {
         if record.waiting > 0 {
             self.keys.queue(index, &LineRecord { waiting: 0, ..record }, record.waiting);
@@ -193,12 +193,12 @@ impl State {
 /// Chunks as they come.
 pub(super) struct Chunks<I: Iterator> {
     from: std::iter::Peekable<I>,
-    /// Over all checksums; `None`: somebody else has checked the bytes.
+    /// Hash over all checksums; `None`: the bytes were checked elsewhere.
     seal: Option<Sha256>,
 }
 
 impl<I: Iterator<Item = SnapshotChunk>> Chunks<I> {
-    /// Without a tail, and with bytes that were checked.
+    /// Reads chunks that have no tail and were already checked.
     pub fn believed(from: I) -> Self {
         Self { from: from.peekable(), seal: None }
     }
@@ -223,7 +223,7 @@ impl<I: Iterator<Item = SnapshotChunk>> Chunks<I> {
         Ok((name, bytes))
     }
 
-    /// `count` records of a kind, over as many chunks as they take. `keep` gives `None` for one that leads nowhere.
+    /// Reads `count` records of a kind, from as many chunks as they fill. `keep` returns `None` for a record with a dangling reference.
     fn records<T: Saved>(
         &mut self,
         kind: &str,
@@ -246,8 +246,8 @@ impl<I: Iterator<Item = SnapshotChunk>> Chunks<I> {
         Ok(())
     }
 
-    /// Records of a kind that was added to the format: as many chunks as there are, maybe none. Nothing can be missing
-    /// unseen: the tail is a hash over all chunks.
+    /// Reads the records of a kind that was added to the format, from zero or more chunks. A missing chunk is still detected, because the tail is a
+    /// hash over all chunks.
     fn section<T: Saved>(&mut self, kind: &str, mut keep: impl FnMut(T) -> Option<()>) -> Result<(), SnapshotError> {
         for number in 0u64.. {
             let name = format!("{kind}/{number:08}");

@@ -1,5 +1,5 @@
-//! Supply, documents, refunds, attributes, exceptions: one section of tagged records after those of the first format. A group with none of
-//! these records omits the section, so its snapshot is byte for byte in the first format.
+//! Snapshot section for supply, documents, refunds, attributes and exceptions: tagged records after the sections of the first format. A group with
+//! none of these records omits the section, so its snapshot is byte for byte in the first format.
 
 use std::sync::Arc;
 
@@ -59,7 +59,7 @@ pub(super) enum SupplyRecord {
     PendingRefund(u64, PendingRefund),
 }
 
-/// Everything of a state, in a stated order.
+/// All supply records of a state, in a fixed order.
 pub(super) fn records(state: &State) -> impl Iterator<Item = SupplyRecord> + '_ {
     let supply = &state.supply;
     let counters = SupplyRecord::Counters {
@@ -252,7 +252,7 @@ fn read_incident(from: &mut Reader<'_>) -> Result<Incident, Wrong> {
 }
 
 impl State {
-    /// Keeps one record. `None`: it names one that there is not.
+    /// Restores one record. `None` if a referenced record is missing.
     pub(super) fn restore_supply(&mut self, record: SupplyRecord) -> Option<()> {
         let supply = &mut self.supply;
         match record {
@@ -303,8 +303,7 @@ impl State {
         Some(())
     }
 
-    /// Works out records that were not written: dated supplies with the claims on them, and units that open
-    /// authorisations let come back.
+    /// Recomputes records that were not written: dated supplies with their claims, and the units that open authorisations allow to be returned.
     pub(super) fn work_out_supply(&mut self) {
         let mut rows = Vec::new();
         for (number, order) in self.supply.purchase_orders.iter_from(0).filter(|(_, order)| order.ended_ms() == 0) {

@@ -11,7 +11,7 @@ use crate::rights::MAX_KEYS_BY_ORDERS;
 use crate::validate::{check_purchase_line, check_purchase_order};
 
 impl State {
-    /// Everything that refuses a new purchase order, with paths within it; of each line at most the first problem.
+    /// All problems of a new purchase order, with their paths; only the first problem of each line.
     #[must_use]
     pub fn purchase_order_problems(&self, order: &PurchaseOrder) -> Vec<Reject> {
         let mut problems = Vec::new();
@@ -30,7 +30,7 @@ impl State {
         problems
     }
 
-    /// The item of a line may be handled at the node, and has room for its stock key.
+    /// Checks that the node may handle a line's item, and that the item has room for the stock key.
     pub(crate) fn check_ranged(&self, node: u32, key: &Option<WireKey>) -> Result<(), Reject> {
         let stock_key = convert::stock_key(key, "stock_key")?;
         let item = self.items.known(stock_key.item.as_str(), "stock_key.item")?;
@@ -44,7 +44,7 @@ impl State {
         Ok(())
     }
 
-    /// Each stock key has room for the supplies that a document adds to it.
+    /// Checks that each stock key has room for the supplies that a document adds.
     pub(crate) fn check_room(&self, lines: &[PurchaseOrderLine], before: &[PurchaseOrderLine]) -> Result<(), Reject> {
         for (n, line) in lines.iter().enumerate() {
             let Some(wanted) = &line.stock_key else { continue };

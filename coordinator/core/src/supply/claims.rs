@@ -1,8 +1,8 @@
 //! Claims of waiting lines on dated supply (transition 12).
 //!
-//! The queue of a stock key claims its supplies in sequence: first the units that arrived and await their rights (`due`), then each supply
-//! by date. The node of a supply hears how many of its units are claimed, so that its receipt grants them ahead of floors and walk-ins
-//! (I9). Pickup orders have first claim on the supply of their node.
+//! The queue of a stock key claims its supplies in sequence: first the units that arrived and await their rights (`due`), then each supply by date.
+//! The receiving node is told how many units of a supply are claimed. On receipt the node grants those units ahead of floors and walk-in sales (I9).
+//! Pickup orders have first claim on the supply of their node.
 
 use std::collections::BTreeMap;
 
@@ -33,12 +33,11 @@ pub(super) struct Coming {
     pub with: Option<(i64, String)>,
 }
 
-/// Lines of a queue that one conversion of claims looks at: those that the node declined are passed over.
+/// Lines of a queue that one conversion of claims examines. Lines that the node declined are skipped.
 const LINES_AT_ONCE: usize = 4 * MAX_CELLS;
 
 impl State {
-    /// Where the waiting units of a line should come from, as things stand. Walks the queue up to the line, and no further
-    /// than supply reaches.
+    /// The expected sources of a line's waiting units. Walks the queue up to the line, and no further than supply reaches.
     pub(crate) fn expectations(&self, index: u32, line: &LineRecord) -> Vec<Expectation> {
         let mut expectations = Vec::new();
         if line.waiting <= 0 || self.supply.nothing_comes() {
@@ -89,7 +88,7 @@ impl State {
         expectations
     }
 
-    /// Supplies of a stock key as the API tells them.
+    /// Supplies of a stock key as API messages.
     pub(crate) fn supply_messages(&self, key: u32) -> Vec<Supply> {
         let supplies = self.supply.supplies_of(key).map(|((_, day, document, line), row)| Supply {
             inbound_id: self.supply.inbound_id(*document, row.transfer),
@@ -134,7 +133,7 @@ impl State {
     }
 }
 
-/// Takes up to `units` of the pickup units at a node; gives how many.
+/// Takes up to `units` of the pickup units at a node; returns how many.
 fn take(fetched: &mut BTreeMap<u32, Quantity>, node: u32, units: Quantity) -> Quantity {
     let Some(left) = fetched.get_mut(&node) else { return 0 };
     let taken = units.min(*left).max(0);
@@ -143,21 +142,20 @@ fn take(fetched: &mut BTreeMap<u32, Quantity>, node: u32, units: Quantity) -> Qu
 }
 
 impl Tx<'_> {
-    /// Sets the units of a document's line that are still to arrive; 0 takes the line out. Claims follow with
-    /// [`Tx::refresh_claims`].
+    /// Sets the units of a document's line that are still to arrive; 0 removes the line. [`Tx::refresh_claims`] updates the claims later.
     pub(crate) fn set_supply(&mut self, at: SupplyKey, node: u32, transfer: bool, remaining: Quantity) {
         self.state.supply.set_supply(at, node, transfer, remaining);
         self.touch_claims(at.0);
     }
 
-    /// The claims on supplies of this stock key are worked out again at the end of the command.
+    /// Marks the claims of this stock key for recomputing at the end of the command.
     pub(crate) fn touch_claims(&mut self, key: u32) {
         if !self.state.supply.expects_nothing() {
             self.claims.push(key);
         }
     }
 
-    /// Works claims out again where a queue or a supply changed, and tells nodes. Runs at the end of each command.
+    /// Recomputes claims where a queue or a supply changed, and tells nodes. Runs at the end of each command.
     pub(crate) fn refresh_claims(&mut self) {
         if self.claims.is_empty() {
             return;
@@ -171,7 +169,7 @@ impl Tx<'_> {
         self.claims = keys;
     }
 
-    /// The same, for a document that is announced next: its own claims are told with it.
+    /// Refreshes claims before a document is announced. That document's own claims go out with the announcement.
     pub(crate) fn refresh_claims_announcing(&mut self, document: u64) {
         self.announcing = document;
         self.refresh_claims();
@@ -199,8 +197,8 @@ impl Tx<'_> {
         }
     }
 
-    /// Units of a supply arrived in sellable condition: units that the queue claims are due, and become allocations as
-    /// far as rights go. The caller has not lowered the supply yet.
+    /// Handles sellable units that arrived for a supply. Claimed units become due, and then allocations as far as rights allow. The caller has not
+    /// lowered the supply yet.
     pub(crate) fn claims_arrived(&mut self, at: SupplyKey, node: u32, sellable: Quantity) -> Result<(), Stop> {
         let claimed = self.state.supply.supplies().get(&at).map_or(0, |row| row.claimed);
         let units = sellable.min(claimed);
@@ -256,7 +254,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Waiting units of a stock key were promised from a node: so many fewer are due there.
+    /// Lowers the units due at a node after waiting units of a stock key were promised from there.
     pub(crate) fn claim_met(&mut self, key: u32, node: u32, units: Quantity) {
         let due = self.state.supply.due_at(key, node);
         if due > 0 {

@@ -1,8 +1,8 @@
-//! Documents that a person names: purchase orders, transfers, return authorisations, pending refunds. All open documents are kept, and the
-//! most recently ended ones.
+//! Documents with user-chosen names: purchase orders, transfers, return authorisations, pending refunds. All open documents are kept, and the most
+//! recently ended ones.
 //!
 //! Documents are stored as shared API messages, and copied on write.
-//! Must not know: what they mean.
+//! Must not know: the meaning of documents.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::cow::CowMap;
 
 /// Documents of one kind that may be open at once.
 pub(crate) const MAX_OPEN: usize = 100_000;
-/// Ended documents of one kind that are kept at most.
+/// Maximum ended documents kept per kind.
 pub(crate) const MAX_ENDED: usize = 100_000;
 /// Lines that the ended documents of one kind may have together: some 200 bytes each.
 pub(crate) const MAX_ENDED_LINES: usize = 200_000;
@@ -23,7 +23,7 @@ pub(crate) const MAX_ENDED_LINES: usize = 200_000;
 pub(crate) trait Document: Message + Clone + Default {
     /// For messages: "purchase order".
     const KIND: &'static str;
-    /// When there is none of a name.
+    /// The reject reason for an unknown name.
     const UNKNOWN: Reason;
     /// The field that names it.
     const FIELD: &'static str;
@@ -99,7 +99,7 @@ pub(crate) struct Documents<T> {
     /// By number: the order of their creation.
     all: CowMap<u64, Arc<T>, 32>,
     by_name: CowMap<Arc<str>, u64, 64>,
-    /// Ended ones, by time of their end.
+    /// Ended documents, by end time.
     ended: CowMap<(i64, u64), (), 64>,
     ended_lines: usize,
 }
@@ -129,7 +129,7 @@ impl<T: Document> Documents<T> {
         })
     }
 
-    /// Whether one more may be opened under this name.
+    /// Checks that a new document may be opened under this name.
     pub fn check_new(&self, name: &str) -> Result<(), Reject> {
         if self.number(name).is_some() {
             let message = format!("{} {name} exists: give the new one an id of its own", T::KIND);
@@ -142,8 +142,8 @@ impl<T: Document> Documents<T> {
         Ok(())
     }
 
-    /// Adds a document, or replaces the one with the same number. Ended ones that are too many go, the earliest first.
-    /// The caller has checked a new one's name.
+    /// Adds a document, or replaces the document with the same number. Evicts ended documents beyond the limit, earliest first. The caller has
+    /// checked a new document's name.
     pub fn put(&mut self, number: u64, document: T) {
         let (lines, ended_ms) = (document.lines(), document.ended_ms());
         let name: Arc<str> = Arc::from(document.name());
@@ -169,7 +169,7 @@ impl<T: Document> Documents<T> {
         }
     }
 
-    /// All of them from a number on, in the order of their creation.
+    /// Documents from a number on, in the order of their creation.
     pub fn iter_from(&self, number: u64) -> impl Iterator<Item = (u64, &T)> {
         self.all.iter_from(&number).map(|(number, document)| (*number, &**document))
     }

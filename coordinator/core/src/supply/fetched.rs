@@ -14,13 +14,13 @@ use crate::logged::pickup_of;
 use crate::records::{Declined, NONE};
 
 impl State {
-    /// Where the customer of an order fetches it; `None`: it is shipped.
+    /// The pickup node of an order; `None`: the order is shipped.
     pub(crate) fn fetched_at(&self, order: u32) -> Option<u32> {
         let node = pickup_of(self.orders[order].order());
         if node.is_empty() { None } else { self.nodes.find(node) }
     }
 
-    /// Another number of units of a line waits, both 0 or more.
+    /// Notes a change in a line's waiting units; both counts are 0 or more.
     pub(crate) fn fetched_changed(&mut self, line: u32, before: Quantity, after: Quantity) {
         let record = *self.orders.line(line);
         if before == after || (before > 0 && !record.fetched) {
@@ -36,7 +36,7 @@ impl State {
         self.orders.set_fetched(line, after > 0);
     }
 
-    /// Lines of released transfers to a node that are of a stock key, with their transfer.
+    /// Lines of a stock key in released transfers to a node, each with its transfer.
     fn transferred(&self, key: u32, node: u32) -> impl Iterator<Item = (&Transfer, &TransferLine)> {
         let transfers = self.supply.transfers_to(node).filter_map(|number| self.supply.transfers.get(number));
         let released = transfers.filter(|of| of.state != i32::from(TransferState::Draft));
@@ -71,7 +71,7 @@ impl State {
         }
     }
 
-    /// The node where goods of a transfer are fetched, when it was made for that.
+    /// The pickup node of a transfer that was created for pickups.
     fn brings_to(&self, order: u32) -> Option<u32> {
         let transfer = self.supply.transfers.get(self.supply.transfer_of_order(order)?)?;
         self.nodes.find(&transfer.destination_node).filter(|_| transfer.for_pickups)
@@ -79,7 +79,7 @@ impl State {
 }
 
 impl Tx<'_> {
-    /// Waiting lines of an order are not noted as fetched while it changes where.
+    /// Removes an order's waiting lines from the pickup totals before its pickup node changes, or adds them back afterwards (`waits`).
     pub(crate) fn change_pickup(&mut self, order: u32, waits: bool) {
         let lines: Vec<u32> = self.state.orders.lines_of(&self.state.orders[order]).map(|(line, _)| line).collect();
         for line in lines {
@@ -92,7 +92,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Goods arrived at a node: it may be asked again for pickup lines that it had no goods for.
+    /// Lets pickup lines ask a node again after goods that it lacked have arrived.
     pub(super) fn ask_again(&mut self, key: u32, node: u32) {
         if self.state.supply.fetched.at(key, node).lines == 0 {
             return;
@@ -111,7 +111,7 @@ impl Tx<'_> {
         }
     }
 
-    /// A node declined to send goods to where they are fetched: until its next day another one is asked.
+    /// Notes that a node declined to send goods to a pickup node. Other nodes are asked until its next day.
     pub(crate) fn transfer_declined(&mut self, allocation: u32) {
         let record = *self.state.orders.allocation(allocation);
         let line = *self.state.orders.line(record.line);
@@ -121,7 +121,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Its next day has begun.
+    /// Lets a source that declined be asked again, once its next day has begun.
     pub(crate) fn ask_source_again(&mut self, line: u32, node: u32) {
         let line = *self.state.orders.line(line);
         if let Some(destination) = self.state.brings_to(line.order) {

@@ -10,16 +10,16 @@ use stockmesh_types::{ExceptionCode, Quantity};
 
 use crate::cow::CowMap;
 
-/// Exceptions that are kept, open or resolved: some 300 bytes each. Beyond it the oldest resolved one goes, and when all
-/// are open, the oldest open one.
+/// Maximum exceptions kept, open or resolved, about 300 bytes each. Beyond the limit the oldest resolved exception is evicted, or the oldest open
+/// exception if all are open.
 pub(crate) const MAX_INCIDENTS: usize = 100_000;
-/// Resolved ones that are kept.
+/// Maximum resolved exceptions kept.
 pub(crate) const MAX_RESOLVED: usize = 10_000;
 
-/// Subject of an exception. The number identifies a node's exception, code and document the coordinator's.
+/// Subject of an exception. A node's exception is identified by its number, a coordinator's by code and document.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Subject {
-    /// The node's own number of it; empty for the coordinator's.
+    /// The node's own number for the exception; empty for a coordinator's exception.
     pub exception_id: Arc<str>,
     /// Kind of the document, as nodes name it.
     pub document_kind: Arc<str>,
@@ -49,15 +49,15 @@ type Same = (u32, Arc<str>, Subject);
 /// All exceptions.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Incidents {
-    /// Number of the latest one.
+    /// Number of the latest exception.
     last: u64,
     /// By number.
     all: CowMap<u64, Arc<Incident>, 64>,
     /// Open ones.
     open: CowMap<Same, u64, 64>,
-    /// Resolved ones, by the time of it.
+    /// Resolved exceptions, by resolution time.
     resolved: CowMap<(i64, u64), (), 64>,
-    /// Open ones that had to go.
+    /// Number of open exceptions that were evicted.
     forgotten: u64,
 }
 
@@ -88,17 +88,17 @@ impl Incidents {
         self.last == 0
     }
 
-    /// Number of the latest one.
+    /// Number of the latest exception.
     pub fn last(&self) -> u64 {
         self.last
     }
 
-    /// Open ones that had to go.
+    /// Number of open exceptions that were evicted.
     pub fn forgotten(&self) -> u64 {
         self.forgotten
     }
 
-    /// Takes over both.
+    /// Restores both counts.
     pub fn restore_counts(&mut self, last: u64, forgotten: u64) {
         (self.last, self.forgotten) = (last, forgotten);
     }
@@ -111,7 +111,7 @@ impl Incidents {
         self.all.iter_from(&number).map(|(number, incident)| (*number, &**incident))
     }
 
-    /// Adds one, or replaces the open one about the same.
+    /// Adds an exception, or replaces the open exception with the same identity.
     pub fn raise(&mut self, incident: Incident) {
         let same = incident.same();
         if let Some(number) = self.open.get(&same).copied() {
@@ -123,7 +123,7 @@ impl Incidents {
         self.put(self.last, incident);
     }
 
-    /// Keeps one under its number, and makes room.
+    /// Stores an exception under its number, and evicts others if needed.
     pub fn put(&mut self, number: u64, incident: Incident) {
         if incident.resolved_ms == 0 {
             self.open.insert(incident.same(), number);
@@ -145,12 +145,12 @@ impl Incidents {
         }
     }
 
-    /// The number of the open one about the same; code 0 and [`Subject::of_node`] for a node's.
+    /// The number of the open exception with this identity. For a node's exception, pass code 0 and [`Subject::of_node`].
     pub fn open_one(&self, code: u32, node: &str, subject: &Subject) -> Option<u64> {
         self.open.get(&(code, Arc::from(node), subject.clone())).copied()
     }
 
-    /// Closes one. Gives whether it was open.
+    /// Closes an exception. Returns whether it was open.
     pub fn resolve(&mut self, number: u64, now_ms: i64, resolution: &str) -> bool {
         let Some(incident) = self.get(number).filter(|incident| incident.resolved_ms == 0) else { return false };
         let incident = Incident { resolved_ms: now_ms.max(1), resolution: Arc::from(resolution), ..incident.clone() };

@@ -21,7 +21,7 @@ pub(crate) struct ItemBook {
     details: CowMap<u32, Arc<Details>, 64>,
     /// Item that a scan code belongs to.
     codes: CowMap<Arc<str>, u32, 64>,
-    /// Items that changed, and the first node that was not looked at yet.
+    /// Changed items, each with the first node still to be checked for telling.
     to_tell: CowMap<u32, u32, 64>,
     /// Versions after the first, over all items.
     changes: u64,
@@ -44,7 +44,7 @@ impl ItemBook {
         self.codes.get(&Arc::from(code)).copied()
     }
 
-    /// Sets the details of an item, whose codes belong to nobody else.
+    /// Sets the details of an item. No other item may have its codes.
     pub fn set(&mut self, item: u32, details: Details) {
         let codes = |details: &Details| -> Vec<Arc<str>> {
             let codes = details.attributes.iter().flat_map(|attributes| &attributes.scan_codes);
@@ -62,17 +62,17 @@ impl ItemBook {
         self.details.insert(item, Arc::new(details));
     }
 
-    /// Items that changed, and the first node that was not looked at yet.
+    /// Changed items, each with the first node still to be checked for telling.
     pub fn to_tell(&self) -> &CowMap<u32, u32, 64> {
         &self.to_tell
     }
 
-    /// Nodes from this one on are still to hear of an item.
+    /// Notes that nodes from `node` on still have to be told of an item.
     pub fn tell_from(&mut self, item: u32, node: u32) {
         self.to_tell.insert(item, node);
     }
 
-    /// Every node has heard of an item.
+    /// Notes that every node was told of an item.
     pub fn is_told(&mut self, item: u32) {
         self.to_tell.remove(&item);
     }

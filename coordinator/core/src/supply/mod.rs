@@ -10,9 +10,9 @@
 //!   table       all of it
 //! ```
 //!
-//! Claims are not stored: the queue of a stock key claims its supplies in commit order, earliest supply first. A change of either side
-//! changes all claims at once, so that they never disagree with the queue. A stock key has at most `MAX_SUPPLIES` open supplies, which
-//! bounds the work.
+//! Claims are derived, not stored: the queue of a stock key claims its supplies in commit order, earliest supply first. A change of the queue or of a
+//! supply updates all claims at once, so they never disagree with the queue. A stock key has at most `MAX_SUPPLIES` open supplies, which bounds the
+//! work.
 //! Must not know: the command.
 
 mod checks;
@@ -35,18 +35,18 @@ use pickups::Fetched;
 pub(crate) use pickups::Waits;
 pub(crate) use table::SupplyState;
 
-/// Open supplies of one stock key at most: every change of its queue walks them.
+/// Maximum open supplies per stock key, because every change of its queue walks them.
 pub(crate) const MAX_SUPPLIES: usize = 64;
-/// Refunds of one order line at most.
+/// Maximum refunds per order line.
 pub(crate) const MAX_REFUNDS: usize = 64;
-/// Order of ids of transfers among allocations: the allocation's order is `transfer/<id>`.
+/// Prefix of a transfer's order id in allocations: `transfer/<id>`.
 pub(crate) const TRANSFER_PREFIX: &str = "transfer/";
 /// Expected receipts of purchase orders: `po/<id>`.
 pub(crate) const PURCHASE_PREFIX: &str = "po/";
-/// The day of a supply whose day is not known: after all others.
+/// The day of an undated supply; sorts after all other days.
 const NO_DAY: i64 = i64::MAX;
 
-/// Where a supply stands in the order of claims: stock key, day, number of its document, line.
+/// Sort key of a supply for claims: stock key, day, document number, line.
 pub(crate) type SupplyKey = (u32, i64, u64, u32);
 
 /// A line of a document that is still to arrive.
@@ -54,11 +54,11 @@ pub(crate) type SupplyKey = (u32, i64, u64, u32);
 pub(crate) struct SupplyRow {
     /// Node that it arrives at.
     pub node: u32,
-    /// It comes from another node.
+    /// The supply comes from another node.
     pub transfer: bool,
     /// Base units still to arrive, above 0.
     pub remaining: Quantity,
-    /// Base units of them that the queue lays claim to, as the node was told.
+    /// Base units of `remaining` that the queue claims, as told to the node.
     pub claimed: Quantity,
 }
 
@@ -75,7 +75,7 @@ pub(crate) struct LineRefunds {
     pub refunds: Vec<Refund>,
 }
 
-/// The day of a date; [`NO_DAY`] for an empty one and for one that can't be, which was refused before.
+/// The day of a date; [`NO_DAY`] for an empty or invalid date. Invalid dates were refused earlier.
 pub(crate) fn day_of(date: &str) -> i64 {
     BusinessDate::parse(date).map_or(NO_DAY, BusinessDate::days)
 }

@@ -6,14 +6,14 @@ use stockmesh_types::Quantity;
 
 use crate::cow::CowMap;
 
-/// Goods that wait to be fetched: units, and the lines that they are of.
+/// Goods that wait for pickup: their units and lines.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Waits {
     pub units: Quantity,
     pub lines: usize,
 }
 
-/// Waiting lines that are fetched at nodes.
+/// Waiting pickup lines.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Fetched {
     /// By stock key, node and line.
@@ -21,10 +21,9 @@ pub(crate) struct Fetched {
     /// Their sums by stock key and node, and by stock key.
     by_cell: CowMap<(u32, u32), Waits, 64>,
     by_key: CowMap<u32, Waits, 64>,
-    /// Where goods may have to be brought: something changed since the leader looked. A hint: no answer depends on it, and a
-    /// snapshot leaves it out.
+    /// Cells that changed since the leader's last check, and may need a transfer. Only a hint: no answer depends on it, and snapshots omit it.
     to_look_at: CowMap<(u32, u32), (), 64>,
-    /// Until when a node is not asked again to send units of a stock key, which it declined for want of capacity or time. A hint, too.
+    /// When a node may be asked again to send a stock key that it declined for lack of capacity or time. Also only a hint.
     refused: CowMap<(u32, u32), i64, 64>,
 }
 
@@ -41,13 +40,13 @@ impl Fetched {
         if self.is_empty() { Waits::default() } else { self.by_cell.get(&(key, node)).copied().unwrap_or_default() }
     }
 
-    /// Nodes where a stock key waits to be fetched.
+    /// Nodes where a stock key waits for pickup.
     pub fn nodes(&self, key: u32) -> impl Iterator<Item = (u32, Waits)> {
         let of_key = self.by_cell.iter_from(&(key, 0)).take_while(move |((of, _), _)| *of == key);
         of_key.map(|((_, node), waits)| (*node, *waits))
     }
 
-    /// Units of a stock key that wait to be fetched, by node.
+    /// Units of a stock key that wait for pickup, by node.
     pub fn units_of(&self, key: u32) -> BTreeMap<u32, Quantity> {
         if self.of_key(key).lines == 0 {
             return BTreeMap::new();
@@ -55,7 +54,7 @@ impl Fetched {
         self.nodes(key).map(|(node, waits)| (node, waits.units)).collect()
     }
 
-    /// Lines that wait at one of them, in queue order.
+    /// Lines that wait at one pickup node, in queue order.
     pub fn lines(&self, key: u32, node: u32) -> impl Iterator<Item = u32> {
         let there = self.waiting.iter_from(&(key, node, 0));
         there.take_while(move |((of, at, _), ())| (*of, *at) == (key, node)).map(|((_, _, line), ())| *line)
@@ -98,14 +97,14 @@ impl Fetched {
         self.by_cell.get(&(key, node)).copied().unwrap_or_default()
     }
 
-    /// Something changed that concerns goods for those who fetch there.
+    /// Marks a cell for the leader to check, after a change that concerns its pickups.
     pub fn look_at_cell(&mut self, key: u32, node: u32) {
         if self.at(key, node).lines > 0 {
             self.to_look_at.insert((key, node), ());
         }
     }
 
-    /// The same of a stock key at all nodes.
+    /// Marks a stock key at all nodes.
     pub fn look_at(&mut self, key: u32) {
         if self.of_key(key).lines > 0 {
             let nodes: Vec<u32> = self.nodes(key).map(|(node, _)| node).collect();
@@ -113,7 +112,7 @@ impl Fetched {
         }
     }
 
-    /// The same of all stock keys.
+    /// Marks all stock keys.
     pub fn look_at_all(&mut self) {
         let cells: Vec<(u32, u32)> = self.by_cell.iter().map(|(at, _)| *at).collect();
         cells.into_iter().for_each(|at| _ = self.to_look_at.insert(at, ()));
@@ -127,17 +126,17 @@ impl Fetched {
         self.to_look_at.remove(&(key, node));
     }
 
-    /// A node sends nothing of a stock key at `now_ms`.
+    /// Whether a node refuses to send a stock key at `now_ms`.
     pub fn refuses(&self, key: u32, node: u32, now_ms: i64) -> bool {
         !self.refused.is_empty() && self.refused.get(&(key, node)).is_some_and(|until_ms| *until_ms > now_ms)
     }
 
-    /// Until then a node is not asked again to send units of a stock key.
+    /// Stops asking a node to send a stock key until `until_ms`.
     pub fn refuse(&mut self, key: u32, node: u32, until_ms: i64) {
         self.refused.insert((key, node), until_ms);
     }
 
-    /// It may be asked again.
+    /// Lets the node be asked again.
     pub fn ask_again(&mut self, key: u32, node: u32) {
         self.refused.remove(&(key, node));
     }

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::cow::CowMap;
 
-/// Days of labour that are kept of each node, the latest.
+/// Number of most recent days of labour kept per node.
 const MAX_DAYS: usize = 14;
 
 /// Base units that may come back, by dense index of the order line.
@@ -27,7 +27,7 @@ impl Deref for Authorised {
 }
 
 impl Authorised {
-    /// More units of a line may come back, or fewer (below 0).
+    /// Changes the units of a line that may be returned; negative for fewer.
     pub fn change(&mut self, line: u32, change: Quantity) {
         let now = self.get(&line).copied().unwrap_or(0) + change;
         if now > 0 {
@@ -45,30 +45,29 @@ pub(crate) struct SupplyState {
     pub authorisations: Documents<ReturnAuthorisation>,
     /// Refunds that were above the limit of the caller.
     pub pending_refunds: Documents<PendingRefund>,
-    /// Goods that wait to be fetched at nodes. Worked out from lines and orders.
+    /// Goods that wait for pickup at nodes. Derived from lines and orders.
     pub fetched: Fetched,
     pub items: ItemBook,
     pub incidents: Incidents,
     /// Number of the latest document.
     last_document: u64,
-    /// Transfers whose units are promised: by dense index of the order that stands for them. As long-lived as orders are.
+    /// Transfers whose units are promised, by dense index of their internal order. Kept as long as orders are.
     transfer_orders: CowMap<u32, u64, 64>,
-    /// The other way round.
+    /// The reverse map.
     order_of_transfer: CowMap<u64, u32, 64>,
-    /// Open transfers by where they go. Worked out from them.
+    /// Open transfers by destination. Derived from the transfers.
     transfers_to: CowMap<(u32, u64), (), 64>,
-    /// Worked out from open documents.
+    /// Derived from open documents.
     supplies: CowMap<SupplyKey, SupplyRow, 64>,
-    /// Open documents by expected day, those that are late already left out: `(day, document)`.
+    /// Open documents by expected day, except documents that are already late: `(day, document)`.
     days: CowMap<(i64, u64), (), 64>,
-    /// Base units of claims that have arrived and whose rights are still to come, or to be turned into allocations:
-    /// by stock key and node.
+    /// Claimed base units that have arrived, by stock key and node. They await their rights, or their conversion into allocations.
     due: CowMap<(u32, u32), Quantity, 64>,
     /// By dense index of the order line. As long-lived as the line is.
     refunds: CowMap<u32, Arc<LineRefunds>, 64>,
     /// Refunds that customer service named, by their name: the dense index of their line.
     own_refunds: CowMap<Arc<str>, u32, 64>,
-    /// Units that may come back by open return authorisations. Worked out from these.
+    /// Units that open return authorisations allow to be returned. Derived from the authorisations.
     pub authorised: Authorised,
     /// By node and day: at most [`MAX_DAYS`] for each node.
     capacities: CowMap<(u32, i64), Arc<NodeCapacity>, 64>,
@@ -90,17 +89,17 @@ impl SupplyState {
         self.last_document = number;
     }
 
-    /// Open documents by expected day, those that are late already left out.
+    /// Open documents by expected day, except documents that are already late.
     pub fn days(&self) -> &CowMap<(i64, u64), (), 64> {
         &self.days
     }
 
-    /// A document is late after this day.
+    /// Notes the day after which a document is late.
     pub fn expect_by(&mut self, day: i64, document: u64) {
         self.days.insert((day, document), ());
     }
 
-    /// Nobody waits for this day of a document any more.
+    /// Removes an expected day of a document.
     pub fn forget_day(&mut self, day: i64, document: u64) {
         self.days.remove(&(day, document));
     }
@@ -108,12 +107,12 @@ impl SupplyState {
 
 /// Transfers.
 impl SupplyState {
-    /// The transfer that an order of the group's own stands for.
+    /// The transfer that an internal order represents.
     pub fn transfer_of_order(&self, order: u32) -> Option<u64> {
         if self.transfer_orders.is_empty() { None } else { self.transfer_orders.get(&order).copied() }
     }
 
-    /// The order that stands for a transfer; `None` for a draft.
+    /// A transfer's internal order; `None` for a draft.
     pub fn transfer_order(&self, transfer: u64) -> Option<u32> {
         self.order_of_transfer.get(&transfer).copied()
     }
@@ -128,8 +127,7 @@ impl SupplyState {
         to_node.map(|((_, transfer), ())| *transfer)
     }
 
-    /// An order of the group's own stands for a transfer from now on. Of several the first is looked up by the transfer: others have
-    /// lines that were found after a restore.
+    /// Links an internal order to its transfer. Looking up a transfer gives its first order. Any further orders hold lines found after a restore.
     pub fn stand_for(&mut self, order: u32, transfer: u64) {
         self.transfer_orders.insert(order, transfer);
         if self.order_of_transfer.get(&transfer).is_none() {
@@ -158,12 +156,12 @@ impl SupplyState {
         &self.due
     }
 
-    /// The same of a cell.
+    /// Claimed units that have arrived in a cell.
     pub fn due_at(&self, key: u32, node: u32) -> Quantity {
         self.due.get(&(key, node)).copied().unwrap_or(0)
     }
 
-    /// The same of a stock key, by node.
+    /// Claimed units of a stock key that have arrived, by node.
     pub fn dues_of(&self, key: u32) -> impl Iterator<Item = (u32, Quantity)> {
         let dues = self.due.iter_from(&(key, 0)).take_while(move |((of, _), _)| *of == key);
         dues.map(|((_, node), units)| (*node, *units))
@@ -196,7 +194,7 @@ impl SupplyState {
         self.supplies.is_empty() && self.due.is_empty()
     }
 
-    /// The same, and no transfer is open.
+    /// Whether nothing is expected and no transfer is open.
     pub fn nothing_comes(&self) -> bool {
         self.expects_nothing() && self.transfers_to.is_empty()
     }
@@ -212,7 +210,7 @@ impl SupplyState {
         }
     }
 
-    /// Sets how many units of a supply are claimed; gives the supply. `None`: there is none.
+    /// Sets how many units of a supply are claimed; returns the supply. `None`: there is none.
     pub fn set_claimed(&mut self, at: &SupplyKey, claimed: Quantity) -> Option<SupplyRow> {
         let row = self.supplies.get_mut(at)?;
         row.claimed = claimed;

@@ -12,7 +12,7 @@ use crate::cow::CowVec;
 use crate::index::IdIndex;
 use crate::records::{DestinationRecord, GroupRecord};
 
-/// How the feeds to desks are called: `desk/<id>`.
+/// Name prefix of the feeds to desks: `desk/<id>`.
 pub(crate) const DESK: &str = "desk/";
 
 #[derive(Clone, Debug, Default)]
@@ -57,7 +57,7 @@ impl Feeds {
         self.by_name.get(name)
     }
 
-    /// The group's life begins, with a feed to each finance service. `None`: there are too many to number.
+    /// Starts the group, with a feed to each finance service. `None` if the index would overflow.
     pub fn begin(&mut self, group: Group, incarnation: Incarnation, finance: &[String]) -> Option<()> {
         self.group = Some(GroupRecord { group, incarnation, finance: Vec::new() });
         let finance = finance.iter().map(|name| self.add(name)).collect::<Option<_>>()?;
@@ -65,13 +65,13 @@ impl Feeds {
         Some(())
     }
 
-    /// A new feed, at its start. `None`: there are too many to number, or there is no group.
+    /// Adds an empty feed. `None` if the index would overflow, or there is no group.
     pub fn add(&mut self, name: &str) -> Option<u32> {
         let feed = self.group.as_ref()?.feed(name);
         self.put(DestinationRecord { name: Arc::from(name), feed, head: Head::START, acknowledged: Head::START })
     }
 
-    /// Takes a feed of a snapshot over. `None`: there is no group.
+    /// Restores a feed from a snapshot. `None`: there is no group.
     pub fn restore(&mut self, record: DestinationRecord) -> Option<u32> {
         let feed = self.group.as_ref()?.feed(&record.name);
         self.put(DestinationRecord { feed, ..record })
@@ -87,19 +87,19 @@ impl Feeds {
         Some(index)
     }
 
-    /// Appends an encoded entry to a feed, and gives it with the name of its destination.
+    /// Appends an encoded entry to a feed, and returns it with the name of its destination.
     pub fn append(&mut self, destination: u32, body: Bytes) -> (Arc<str>, FeedEntry) {
         let row = &mut self.rows[destination];
         let entry = row.head.append_encoded(&row.feed, body);
         (row.name.clone(), entry)
     }
 
-    /// Its consumer has everything up to here.
+    /// Records that a feed's consumer has everything up to `cursor`.
     pub fn acknowledge(&mut self, destination: u32, cursor: Head) {
         self.rows[destination].acknowledged = cursor;
     }
 
-    /// All feeds begin anew, in the group's next life.
+    /// Restarts all feeds for the group's next incarnation.
     pub fn begin_anew(&mut self, incarnation: Incarnation) {
         let Some(group) = &mut self.group else { return };
         group.incarnation = incarnation;

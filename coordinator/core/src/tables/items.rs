@@ -37,7 +37,7 @@ impl Items {
         })
     }
 
-    /// Adds an item that is new. `None`: there are too many to number.
+    /// Adds a new item. `None` if the index would overflow.
     pub fn add(&mut self, record: ItemRecord) -> Option<u32> {
         let id = record.id.clone();
         let index = self.rows.push(record)?;

@@ -14,7 +14,7 @@ pub(crate) struct StockKeys {
     waiting_units: Quantity,
     /// Stock keys that have both free rights and waiting units that may use them.
     ready: CowMap<u32, (), 256>,
-    /// Lines that wait again after they were promised, by stock key and line, with the index of the log at which they began to. A hint, as
+    /// Lines that wait again after they were promised, by stock key and line, with the log index at which they began to wait. Only a hint, like
     /// [`Stirred`].
     came_back: CowMap<(u32, u32), u64, 64>,
     /// Cells `(key, node)` with a deficit and promises that were not asked back yet.
@@ -26,9 +26,9 @@ pub(crate) struct StockKeys {
 pub(crate) struct CellTerms {
     /// Of the node.
     pub marks: Marks,
-    /// Only the node can say that something is free: it has not reported after a restore of the group.
+    /// No unit is free, because the node has not reported since a restore of the group.
     pub pinned: bool,
-    /// A new life of the node keeps the shortfall that was reported last.
+    /// A new epoch of the node keeps the last reported shortfall.
     pub keeps_level: bool,
 }
 
@@ -65,13 +65,13 @@ impl StockKeys {
 
 /// Keys and cells.
 impl StockKeys {
-    /// Adds a stock key that is new. `None`: there are too many to number.
+    /// Adds a new stock key. `None` if the index would overflow.
     pub fn add(&mut self, record: KeyRecord) -> Option<u32> {
         self.rows.push(record)
     }
 
-    /// Changes a cell, made now when it is new; gives it as it stood before and as it stands after. Free units go back to the node in the
-    /// same step while it is owed some (I8). `None`: there is no room for a new cell.
+    /// Changes a cell, creating it if needed; the result is the cell before and after. While the node is owed units, free units go back to it in the
+    /// same step (I8). `None`: there is no room for a new cell.
     pub fn change_cell(
         &mut self,
         key: u32,
@@ -102,7 +102,7 @@ impl StockKeys {
         Some((before, after))
     }
 
-    /// Nothing is free in any cell, until its node has reported it.
+    /// Pins every cell: no unit is free until the cell's node has reported it.
     pub fn pin_all(&mut self) {
         for key in 0..u32::try_from(self.rows.len()).unwrap_or(u32::MAX) {
             let row = &mut self.rows[key];
@@ -116,7 +116,7 @@ impl StockKeys {
         self.ready = CowMap::default();
     }
 
-    /// Promised units of a cell are free again, or are promised (below 0): in a copy that nothing is applied to.
+    /// Frees promised units of a cell, or promises them (negative). Only for a scratch copy of the state.
     pub fn pretend_free(&mut self, key: u32, node: u32, units: Quantity) {
         let row = &mut self.rows[key];
         if let Some(cell) = row.cells.get_mut(&node) {
@@ -135,7 +135,7 @@ impl StockKeys {
 
 /// Queues, and notes about them.
 impl StockKeys {
-    /// Another number of units of a line waits. `line`: as it stood before.
+    /// Changes the waiting units of a line. `line` is the record before the change.
     pub fn queue(&mut self, index: u32, line: &LineRecord, waiting: Quantity) {
         let (before, after) = (line.waiting.max(0), waiting.max(0));
         let row = &mut self.rows[line.key];
@@ -151,7 +151,7 @@ impl StockKeys {
         }
     }
 
-    /// A waiting line excludes a node from now on, or none any more.
+    /// Counts a waiting line in or out of the lines that exclude a node.
     pub fn count_excluding(&mut self, key: u32, excludes: bool) {
         let count = &mut self.rows[key].waiting_excluding;
         *count = if excludes { *count + 1 } else { *count - 1 };
@@ -162,7 +162,7 @@ impl StockKeys {
         &mut self.rows[key].stirred
     }
 
-    /// A line waits anew, since an index of the log.
+    /// Notes that a line waits again, since a log index.
     pub fn note_came_back(&mut self, key: u32, line: u32, index: u64) {
         self.came_back.insert((key, line), index);
     }

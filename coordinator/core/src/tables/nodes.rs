@@ -18,7 +18,7 @@ pub(crate) type Areas = BTreeMap<(String, String), Vec<u32>>;
 pub(crate) struct Nodes {
     rows: CowVec<NodeRecord, 16>,
     by_id: IdIndex<NodeId>,
-    /// Worked out when a decision first needs it; `apply` only forgets it.
+    /// Computed when a decision first needs it; `apply` only clears it.
     areas: Arc<OnceLock<Areas>>,
 }
 
@@ -45,7 +45,7 @@ impl Nodes {
         })
     }
 
-    /// The id of a node; empty for one that there is not.
+    /// The id of a node; empty for an unknown index.
     pub fn name(&self, node: u32) -> String {
         self.get(node).map(|record| record.id.to_string()).unwrap_or_default()
     }
@@ -55,7 +55,7 @@ impl Nodes {
         self.areas.get_or_init(|| work_out(self))
     }
 
-    /// Adds a node that is new. `None`: there are too many to number.
+    /// Adds a new node. `None` if the index would overflow.
     pub fn add(&mut self, record: NodeRecord) -> Option<u32> {
         let id = record.id.clone();
         let index = self.rows.push(record)?;
@@ -64,19 +64,19 @@ impl Nodes {
         Some(index)
     }
 
-    /// The node may handle an item. Gives whether that is new.
+    /// Lets the node handle an item. Returns whether that is new.
     pub fn range(&mut self, node: u32, item: u32) -> bool {
         self.rows[node].ranged.insert(item, ()).is_none()
     }
 
-    /// The node's feed is applied up to `cursor`. Gives whether the epoch is new.
+    /// Advances the node's feed cursor. Returns whether the epoch is new.
     pub fn apply_up_to(&mut self, node: u32, epoch: u64, cursor: Head) -> bool {
         let row = &mut self.rows[node];
         row.cursor = cursor;
         std::mem::replace(&mut row.epoch, epoch) != epoch
     }
 
-    /// The node's present epoch ends, and another one begins. Gives where its feed ended.
+    /// Ends the node's current epoch and begins another. Returns the old feed's last position.
     pub fn begin_epoch(&mut self, node: u32, epoch: u64) -> Head {
         let row = &mut self.rows[node];
         row.epoch = epoch;

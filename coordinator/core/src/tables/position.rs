@@ -6,7 +6,7 @@ use stockmesh_types::{Incarnation, LogTime};
 use crate::codec::{Reader, Saved, Writer, Wrong};
 use crate::fault::Fault;
 
-/// Where the state stands.
+/// The state's position in the log.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Position {
     feature_level: u32,
@@ -33,7 +33,7 @@ impl Position {
         self.digest
     }
 
-    /// Goes on to an index of the log.
+    /// Advances to a log index.
     ///
     /// # Errors
     /// [`Fault::OutOfOrder`] when the index was applied before.
@@ -49,17 +49,17 @@ impl Position {
         self.feature_level = self.feature_level.max(level);
     }
 
-    /// An entry or a new life of the group has this stamp.
+    /// Takes the stamp of an entry, or of a new incarnation of the group.
     pub fn stamp(&mut self, stamp: LogTime) {
         self.log_time = self.log_time.max(stamp);
     }
 
-    /// Everything of an entry is applied.
+    /// Stores the digest once an entry is fully applied.
     pub fn seal(&mut self, digest: [u8; 32]) {
         self.digest = digest;
     }
 
-    /// The group's next life begins, one index further.
+    /// Begins the group's next incarnation, one index further.
     pub fn begin_life(&mut self, incarnation: Incarnation, stamp: LogTime) {
         self.stamp(stamp);
         self.applied_index += 1;

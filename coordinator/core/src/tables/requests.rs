@@ -8,7 +8,7 @@ use crate::cow::CowMap;
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Remembered {
     pub hash: [u8; 32],
-    /// The outcome as a snapshot holds it, without the records that it shows: they are shown as they stand when it is repeated.
+    /// The outcome in snapshot encoding, without the records that it shows. A repeat shows those records in their current state.
     pub outcome: Arc<[u8]>,
 }
 
@@ -20,7 +20,7 @@ pub(crate) struct Requests {
 }
 
 impl Requests {
-    /// None yet, for a group that forgot those drawn at or before `forgotten_ms`.
+    /// An empty table, for a group that forgot the requests with timestamps up to `forgotten_ms`.
     pub fn since(forgotten_ms: i64) -> Self {
         Self { forgotten_ms, ..Self::default() }
     }
@@ -37,18 +37,17 @@ impl Requests {
         self.rows.get(&id)
     }
 
-    /// Requests drawn at or before this were remembered once, or may have been, or are older than the group: unknown
-    /// ones are refused.
+    /// Unknown requests with timestamps up to this time are refused: they may have been evicted, or are older than the group.
     pub fn forgotten_ms(&self) -> i64 {
         self.forgotten_ms
     }
 
-    /// When the oldest one was drawn.
+    /// Timestamp of the oldest request.
     pub fn oldest_ms(&self) -> Option<i64> {
         self.rows.first().map(|(id, _)| drawn_ms(id))
     }
 
-    /// Unknown requests drawn at or before this may have run.
+    /// Notes that unknown requests with timestamps up to this time may have run.
     pub fn doubt_until(&mut self, time_ms: i64) {
         self.forgotten_ms = self.forgotten_ms.max(time_ms);
     }

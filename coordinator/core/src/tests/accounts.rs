@@ -25,7 +25,7 @@ fn seen(minor: i64) -> Option<wire::LinePrice> {
     Some(price)
 }
 
-/// A prepaid order of so many units, which the customer saw at a price for all of them, with delivery for 3.99.
+/// A prepaid order of `units` at a displayed total price, with delivery for 3.99.
 fn delivered(id: &str, units: i64, minor: i64) -> wire::Order {
     let mut order = order(id, Backorder, &[("A", units)]);
     order.lines[0].price = seen(minor);
@@ -187,7 +187,8 @@ fn goods_that_return_are_worth_what_was_not_given_back_before() {
     audit(&world.state);
 }
 
-/// The first of two glasses came broken: its 12.00 went back, and the customer keeps it. The second one came later, and returns alone. 5.00 are kept.
+/// The first of two glasses came broken: the customer keeps it, and got its 12.00 back. The second glass came later, and is returned alone. 5.00 are
+/// kept.
 #[test]
 fn a_unit_that_comes_back_alone_is_refunded_beside_one_that_the_customer_keeps() {
     let mut world = world();
@@ -234,7 +235,7 @@ fn what_was_paid_for_cancelled_units_is_owed_and_shown() {
     audit(&world.state);
 }
 
-/// An order that is paid on shipment owes nobody anything for what never ships.
+/// An order that is paid on shipment owes no refund for units that never ship.
 #[test]
 fn nothing_is_refunded_of_cancelled_units_that_nobody_paid() {
     // Without stock: they are cancelled at once.
@@ -285,7 +286,7 @@ fn taxes_that_differ_from_the_rates_are_an_exception_of_the_order() {
     audit(&world.state);
 }
 
-/// Replicas of earlier releases would drop what they don't know, and part from the others.
+/// Replicas of earlier releases would drop unknown fields, and diverge from the others.
 #[test]
 fn what_earlier_releases_do_not_know_needs_feature_level_4() {
     let commit = |order: wire::Order| {

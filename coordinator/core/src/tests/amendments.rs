@@ -123,7 +123,7 @@ fn where_an_order_is_fetched_changes_only_while_no_node_works_on_it() {
     audit(&world.state);
 }
 
-/// An order for 3 of A, of which n0 was told, and n1 has more.
+/// An order for 3 of A, released to n0; n1 has more.
 fn at_work(n1: i64) -> World {
     let mut world = World::with(1, 2);
     world.grant("n0", "A", 3);
@@ -179,7 +179,7 @@ fn an_order_moves_when_the_node_that_works_on_it_has_answered() {
     assert_eq!((opened_at(&world, "n1"), world.cell("A", "n1").free), (vec![1], 4));
 }
 
-/// Somebody accepts that the customer may get the order twice; gives the units that leave elsewhere by it.
+/// One person accepts that the customer may get the order twice; returns the units that now ship from elsewhere.
 fn accept(world: &mut World, who: &str) -> Result<i64, Reason> {
     let kind = Kind::AcceptDoubleDelivery(log::AcceptDoubleDelivery { order_id: "o".into() });
     let id = world.request_id();
@@ -195,7 +195,7 @@ fn accept(world: &mut World, who: &str) -> Result<i64, Reason> {
     }
 }
 
-/// Three of A, on which n0 worked and does not answer, leave n1 as well.
+/// Three of A ship from n1 as well, because n0 has the work and does not answer.
 pub fn twice() -> World {
     let mut world = at_work(5);
     world.amend(&moving("n0")).unwrap();
@@ -204,7 +204,7 @@ pub fn twice() -> World {
     world
 }
 
-/// Units of the order that a node has shipped in all: its work is the first, or what was opened in its place.
+/// Reports a node's total shipped units of the order, for the first allocation or for its replacement.
 fn ships(world: &mut World, node: &str, shipped_total: i64) {
     let line = ShipmentLine {
         allocation: world.order("o").lines[0].allocations[usize::from(node == "n1")].id,
@@ -220,7 +220,7 @@ fn ships(world: &mut World, node: &str, shipped_total: i64) {
     audit(&world.state);
 }
 
-/// The node does not answer. One person is not enough, nor is the same one under another spelling; two have the goods leave elsewhere.
+/// The node does not answer. One person is not enough, nor is the same person under another spelling. Two people make the goods ship from elsewhere.
 #[test]
 fn a_silent_node_is_passed_over_by_two_people_and_keeps_its_units_out_of_reach() {
     let mut world = at_work(5);
@@ -274,7 +274,7 @@ fn an_order_that_leaves_twice_ends_with_the_last_unit_that_may_ship() {
     assert_eq!((open(&world), world.order("o").state()), (0, OrderState::Shipped));
 }
 
-/// A customer who cancels wants nothing of it any more: the node that answers is asked, not only the silent one.
+/// A customer who cancels wants neither parcel, so both the responsive node and the silent node are asked.
 #[test]
 fn whoever_cancels_what_leaves_twice_is_sent_neither() {
     let mut world = twice();

@@ -151,7 +151,7 @@ pub fn audit(state: &State) {
     assert_eq!(state.orders.open(), open_orders);
 }
 
-/// Units that wait to be fetched are counted by node.
+/// Units that wait for pickup are counted by node.
 fn fetched(state: &State, key: u32, waiting: &[u32]) {
     let mut at: BTreeMap<u32, (i64, Vec<u32>)> = BTreeMap::new();
     for line in waiting.iter().filter(|line| state.orders.line(**line).fetched) {
@@ -166,7 +166,7 @@ fn fetched(state: &State, key: u32, waiting: &[u32]) {
     assert_eq!(state.supply.fetched.of_key(key), crate::supply::Waits { units: all, lines });
 }
 
-/// Planned shipments count their open allocations, and take room of their days.
+/// Planned shipments count their open allocations, and use capacity of their days.
 fn shipments(state: &State) {
     let mut open: BTreeMap<(u32, u32), u32> = BTreeMap::new();
     for allocation in state.orders.allocations().iter().filter(|allocation| allocation.open() > 0) {
@@ -184,7 +184,7 @@ fn shipments(state: &State) {
     }
 }
 
-/// Every reserved unit belongs to exactly one open reservation, and is part of what its cell holds.
+/// Every reserved unit belongs to exactly one open reservation, and counts in its cell's held units.
 fn reservations(state: &State, held: &mut BTreeMap<(u32, u32), i64>) {
     let mut said = BTreeMap::new();
     let documents = state.reservations.documents().iter_from(0);

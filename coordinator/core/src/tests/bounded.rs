@@ -41,7 +41,7 @@ fn counted(world: &mut World, kind: Kind, write: bool) -> usize {
     count
 }
 
-/// All promises of one order for each item are at n0; n1 has as much, and could take them over.
+/// One order per item, all promised at n0; n1 has as much stock, and could take them over.
 fn world() -> World {
     let mut world = World::with(ITEMS, 2);
     let items: Vec<String> = (0..ITEMS).map(item_name).collect();
@@ -53,7 +53,7 @@ fn world() -> World {
     world
 }
 
-/// Works everything off, with a new order between any two steps. Gives the steps, and the cells that they touched in all.
+/// Finishes all background work, with a new order between any two steps. Returns the steps, and the total cells that they touched.
 fn work_off(world: &mut World) -> (usize, usize) {
     let (mut steps, mut cells) = (0, 0);
     while let Some(kind) = decide::next_step(&world.state, &Overlay::new(), 256) {

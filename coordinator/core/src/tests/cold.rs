@@ -19,7 +19,7 @@ use crate::piece::Saver;
 use crate::snapshot::Needed;
 use crate::{ColdStore, PieceName, SavedSnapshot, SnapshotChunk, SnapshotError, State, Stored};
 
-/// Keeps bytes in memory, and counts what it is asked.
+/// Keeps bytes in memory, and counts calls.
 #[derive(Debug, Default)]
 pub struct Shelf {
     kept: Mutex<BTreeMap<u64, Vec<u8>>>,
@@ -33,7 +33,7 @@ impl Shelf {
         self.kept.lock().unwrap().len()
     }
 
-    /// How often something was put or read since this was asked last.
+    /// Puts and reads since the last call.
     fn work(&self) -> (usize, usize) {
         (std::mem::take(&mut *self.puts.lock().unwrap()), std::mem::take(&mut *self.reads.lock().unwrap()))
     }
@@ -243,7 +243,7 @@ fn bytes(state: &State) -> Vec<SnapshotChunk> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 60, ..ProptestConfig::default() })]
 
-    /// The naive model is the core itself that never puts anything away.
+    /// The naive model is the same core without eviction.
     #[test]
     fn a_group_that_puts_everything_away_answers_as_one_that_keeps_all_in_memory(
         steps in prop::collection::vec(step(), 1..100),

@@ -1,5 +1,5 @@
-//! Declined work: nodes without capacity are asked again on their next day, and keep their units for it until then. Missing and damaged
-//! units leave the node's stock, and exclude the node from nothing.
+//! Declined work. A node without capacity is asked again on its next day, and its units are kept for the work until then. Missing and damaged units
+//! leave the node's stock, and do not exclude the node.
 
 use stockmesh_proto::common::v1::ShortagePolicy::Backorder;
 use stockmesh_proto::common::v1::{DeliveryTerms, Order};
@@ -16,7 +16,7 @@ use crate::{State, decide};
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 
-/// A node with 5 units, which declined the first order, for 3 of them; a second one wants 4.
+/// A node with 5 units that declined a first order for 3; a second order wants 4.
 fn declined(reason: DeclineReason) -> World {
     declined_at(stockmesh_proto::FEATURE_LEVEL, reason)
 }
@@ -94,7 +94,7 @@ fn an_earlier_group_never_asks_again_for_another_reason_and_does_when_its_level_
     audit(&world.state);
 }
 
-/// The node does not have one unit of its first piece of work.
+/// The node lacks one unit of its first allocation.
 fn lose_one(world: &mut World, order_id: &str, reason: DeclineReason) {
     let fact = AllocationDeclined {
         allocation: world.order(order_id).lines[0].allocations[0].id,

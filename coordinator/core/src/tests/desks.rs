@@ -28,7 +28,7 @@ fn with_desk(items: usize, nodes: usize) -> World {
 /// Units of a line that ship from a node, and the node that lacked them.
 type Part = (String, u32, i64, String);
 
-/// The latest word on how an order ships, and units by line that wait.
+/// The latest fact on how an order ships, and its waiting units by line.
 fn promised(world: &World) -> (String, Vec<Part>, Vec<(u32, i64)>) {
     let told = world.sent(DESK).into_iter().rev().find_map(|fact| match fact {
         Fact::OrderPromised(promised) => Some(promised),

@@ -257,7 +257,7 @@ fn a_serial_number_that_never_left_is_none_of_its_order() {
     audit(&world.state);
 }
 
-/// More units are live than were ordered: one that comes back may have left with a parcel that is not heard of yet.
+/// More units are live than were ordered, so a returned unit may have left in a parcel that is not reported yet.
 #[test]
 fn a_unit_of_the_second_parcel_is_no_stranger() {
     let mut world = super::amendments::twice();

@@ -1,8 +1,8 @@
 //! Logs and snapshots of past formats: every later release reads them to the same state.
 //!
-//! `golden/format-N.log` holds log entries (index u64, length u32, bytes; big-endian) as a leader of that release wrote them;
-//! `golden/format-N.snapshot` the chunks of the state half-way (name length u32, name, version u32, checksum, length u32, bytes);
-//! `golden/format-N.digests` the state's digest half-way and at the end, in hexadecimal, and the half-way index. `golden/level-N.*` are the
+//! `golden/format-N.log` holds log entries (index u64, length u32, bytes; big-endian) as a leader of that release wrote them.
+//! `golden/format-N.snapshot` holds the chunks of the state half-way (name length u32, name, version u32, checksum, length u32, bytes).
+//! `golden/format-N.digests` holds the state's digest half-way and at the end, in hexadecimal, and the half-way index. `golden/level-N.*` are the
 //! same for commands whose outcome depends on the feature level, up to level N.
 //!
 //! The files are never written again. A change of `apply` that shows here must depend on logged input: the entry's feature level, or a
@@ -127,7 +127,7 @@ fn every_feature_level_has_a_log_that_is_read_to_the_same_state() {
     }
 }
 
-/// Writes the log of a feature level. One that was released is never written again; until then remove the files first.
+/// Writes the log of a feature level. A released level is never rewritten. To rewrite an unreleased level, remove its files first.
 #[test]
 #[ignore = "writes the golden files of a feature level"]
 fn write_a_level() {

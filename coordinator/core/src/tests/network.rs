@@ -1,5 +1,5 @@
-//! I1 to I5, I7, I8 and agreement at rest: the core against naive nodes, over a network that delays, loses, doubles and
-//! reorders below the feeds.
+//! Checks I1 to I5, I7, I8 and agreement at rest. Runs the core against naive nodes, over a network that delays, loses, duplicates and reorders
+//! messages below the feeds.
 
 use std::collections::BTreeMap;
 
@@ -66,7 +66,7 @@ pub enum Step {
         units: i64,
         lost: bool,
     },
-    /// Pushes entries `from` back from the applied ones, `count` of them: late, doubled, or with a gap.
+    /// Pushes `count` entries, starting `from` entries before the cursor: late, duplicated, or with a gap.
     Push {
         node: usize,
         from: i64,
@@ -118,7 +118,7 @@ pub enum Step {
     },
     /// The group is backed up.
     BackUp,
-    /// The group is gone, and goes on from its backup.
+    /// The group is lost, and restored from its backup.
     RestoreGroup,
     /// A node reports the next page to a restored group, or repeats one.
     Report {
@@ -183,7 +183,7 @@ pub struct Network {
     /// Entries of epochs that are over, by node.
     old: Vec<(u64, Vec<FeedEntry>)>,
     backup: Option<crate::State>,
-    /// How far each node is with its report to the present life.
+    /// Progress of each node's report to the current incarnation.
     reported: Vec<restores::Walk>,
     restores: i64,
     /// Allocations that only nodes knew.
@@ -383,7 +383,7 @@ impl Network {
         matches!(self.standing(node), Standing::Lost | Standing::Found)
     }
 
-    /// Node and coordinator speak of the same epoch.
+    /// Whether node and coordinator are in the same epoch.
     fn level(&self, node: usize) -> bool {
         !self.nodes[node].recovering && !self.gone(node) && self.epoch(node) == self.nodes[node].epoch
     }

@@ -65,7 +65,8 @@ fn channel(name: &str, nodes: &[&str]) -> ChannelTerms {
     ChannelTerms { channel: name.into(), nodes, ..ChannelTerms::default() }
 }
 
-/// Channels site-0 to site-2 may use one of them each. Sites n0 to n2 work on weekdays; a carrier collects a slow and a fast service at 16:00, delivering on every day but Sunday.
+/// Sites n0 to n2 work on weekdays. Channels site-0 to site-2 may use one site each. A carrier collects a slow and a fast service at 16:00, and
+/// delivers on every day but Sunday.
 pub(super) fn data() -> NetworkData {
     let calendar = |(name, offsets): (&str, Vec<OffsetChange>)| Calendar {
         name: name.into(),

@@ -29,7 +29,7 @@ pub struct Stock {
     pub returned: i64,
     pub consumed: i64,
     pub level: i64,
-    /// Its last word on a shortfall is the coordinator's memory: it is said again even when it did not change.
+    /// The last shortfall level is the coordinator's record of it, so the node reports the level again even if unchanged.
     pub welcome: bool,
 }
 
@@ -56,19 +56,19 @@ pub struct Node {
     pub work: BTreeMap<(u32, u64, u32), Work>,
     pub head: Head,
     pub entries: Vec<FeedEntry>,
-    /// Of the coordinator's feed to it.
+    /// Cursor in the coordinator's feed to the node.
     pub cursor: Head,
     pub epoch: u64,
     /// Life of the group whose feed it follows.
     pub incarnation: u64,
-    /// The store after each entry of this epoch; first as the epoch began.
+    /// The store at the start of this epoch, and after each entry.
     pub past: Vec<Store>,
     /// Units on the shelf, and units shipped by the manifests: no restore changes them.
     pub shelf: BTreeMap<String, i64>,
     pub manifests: BTreeMap<(u32, u64, u32), i64>,
     /// Entries of this epoch that finance has.
     pub archived: usize,
-    /// Its store was rolled back: it does nothing until it is recovered. The id of the recovery, once it was drawn.
+    /// The store was rolled back, and the node does nothing until it is recovered. The next field is the recovery id, once drawn.
     pub recovering: bool,
     pub recovery_id: String,
     /// Order and line of each allocation that was ever heard of.
@@ -105,8 +105,7 @@ impl Node {
         self.past.push(Store { stock: self.stock.clone(), work: self.work.clone() });
     }
 
-    /// The store is gone, and `kept` entries of it are all that a backup has. Finance's archive may have more of them:
-    /// the longer chain is replayed.
+    /// Loses the store; the backup has only `kept` entries. Finance's archive may have more, and the longer chain is replayed.
     pub fn lose_store(&mut self, kept: usize, recovery_id: String) {
         let known = kept.min(self.entries.len()).max(self.archived);
         self.entries.truncate(known);
@@ -122,8 +121,8 @@ impl Node {
         self.recovery_id = recovery_id;
     }
 
-    /// The new epoch begins with the rights that the coordinator still holds and with every allocation as the
-    /// coordinator knows it; then shelves are counted, manifests are audited, and requests are answered.
+    /// Begins the new epoch with the coordinator's remaining rights and its view of every allocation. Then counts shelves, audits manifests and
+    /// answers requests.
     pub fn begin_epoch(&mut self, pages: Vec<WelcomePage>) {
         self.epoch = pages[0].epoch;
         self.cursor = pages[0].work_cursor;
@@ -168,8 +167,7 @@ impl Node {
         self.say(Fact::RecoveryEnded(feed::RecoveryEnded::default()));
     }
 
-    /// Units that manifests show as gone beyond the progress count as consumed, but for units that were signed away
-    /// meanwhile.
+    /// Counts as consumed the units that manifests show as shipped beyond the recorded progress, except units cancelled by signature meanwhile.
     fn audit(&mut self) {
         for (id, gone) in self.manifests.clone() {
             let work = self.work.get_mut(&id).expect("the coordinator knows every allocation that it made");
@@ -297,7 +295,7 @@ impl Node {
         self.report(&item);
     }
 
-    /// The group began a new life: nothing of the one before is heard any more, and its feed is followed from its start.
+    /// Switches to a new incarnation of the group: ignores the previous incarnation, and follows the new feed from its start.
     pub fn meet(&mut self, incarnation: u64) {
         (self.incarnation, self.cursor) = (incarnation, Head::START);
         self.welcomed = self.work.keys().copied().collect();

@@ -1,5 +1,4 @@
-//! Epochs of nodes and their rejects, facts that surface late, and a lost node that owes more than one step can ask
-//! for.
+//! Epochs of nodes and their rejects, late facts, and a lost node that owes more than one step can ask for.
 
 use stockmesh_proto::common::v1::ShortagePolicy;
 use stockmesh_proto::coordinator::v1::GrantPolicy;

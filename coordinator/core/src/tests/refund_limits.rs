@@ -137,8 +137,8 @@ fn a_node_is_told_that_its_refund_needs_a_second_person_and_asks_again() {
     audit(&world.state);
 }
 
-/// The state of a group at level 3 is that of its earlier release: no people, nothing that waits. The leader judges before it logs, and
-/// a node's refund with a limit is refused.
+/// A group at level 3 keeps the state of its earlier release: no people, and no pending refunds. The leader checks limits before logging, and a
+/// node's refund with a limit is refused.
 #[test]
 fn below_level_4_limits_hold_and_change_no_state() {
     let run = |limited: bool| {
@@ -166,8 +166,7 @@ fn sold_at(level: u32) -> World {
 }
 
 proptest! {
-    /// Without a second person no more than the limit leaves for goods that the customer keeps, whoever asks, wherever and in
-    /// whatever parts.
+    /// Without a second person, refunds for kept goods never exceed the limit, whoever asks, wherever and in whatever parts.
     #[test]
     fn a_refund_in_parts_is_no_way_around_a_limit(
         limit in 0i64..700,

@@ -20,7 +20,7 @@ pub fn sold(shipped: i64) -> World {
     sold_at(stockmesh_proto::FEATURE_LEVEL, shipped)
 }
 
-/// The same in a group of an earlier feature level.
+/// Like `sold`, in a group at an earlier feature level.
 pub fn sold_at(level: u32, shipped: i64) -> World {
     let price = wire::LinePrice {
         sales_minor: 1_105,
@@ -284,7 +284,7 @@ fn authorisations_share_what_may_come_back() {
 }
 
 proptest! {
-    /// However refunds of a line are cut, units and money stay within what was shipped, returned and charged.
+    /// However the refunds of a line are split, units and money stay within the shipped, returned and charged totals.
     #[test]
     fn refunds_never_exceed_the_line(
         shipped in 1i64..=7,

@@ -17,7 +17,7 @@ use super::refunds::sold;
 use super::world::{World, command, key, node, order, request_id};
 use crate::{Answer, State};
 
-/// The next life of a state.
+/// The next incarnation of a state.
 fn reborn(backup: &State, undelivered: &[(String, Vec<FeedEntry>)]) -> World {
     let (state, carried) = backup.clone().reborn(LogTime(0), undelivered).unwrap();
     let mut world = World { index: state.applied_index(), start: state.clone(), state, ..World::empty() };
@@ -100,7 +100,7 @@ fn finance_reports_first_then_nodes_and_each_opens_its_own_cells() {
     audit(&world.state);
 }
 
-/// A node had lost its store before the backup, and loses it again after its report: no life's counters pass into the next one.
+/// A node lost its store before the backup, and loses it again after its report. No epoch's counters carry over into the next.
 #[test]
 fn a_node_that_recovers_is_to_cancel_what_was_on_hold() {
     let mut before = World::with(1, 1);
@@ -276,7 +276,7 @@ fn new_feeds_begin_with_what_the_old_ones_had_not_delivered_but_for_work_and_rig
     assert_eq!((standing.feed.epoch, standing.head.seq), (2, before.emitted["finance/main"].len() as u64));
 }
 
-/// A node repeats its facts until they are taken: a refund that a till asks for in these minutes gets a real answer.
+/// A node repeats its facts until they are accepted, so a refund that a till requests during a restore gets a real answer.
 #[test]
 fn a_refund_of_a_till_waits_for_the_reports() {
     let before = sold(5);

@@ -217,7 +217,7 @@ fn before_level_4_a_node_that_declined_a_line_does_not_get_it_back_by_a_receipt(
     audit(&world.state);
 }
 
-/// 240 were typed for 24 that came of 100: the purchase order counted as received.
+/// 24 of 100 units came, but 240 were typed, so the purchase order counted as received.
 #[test]
 fn a_receipt_that_is_taken_back_opens_its_purchase_order_again() {
     use stockmesh_proto::feed::v1::{ReversalReason, ReversedReceipt, StockWrittenOff};

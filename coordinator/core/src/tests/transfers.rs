@@ -41,7 +41,7 @@ fn cancel(id: &str) -> Kind {
     Kind::CancelTransfer(log::CancelTransfer { transfer_id: id.into() })
 }
 
-/// Allocations that a node was told of, with what they are for.
+/// Allocations that a node was told of, with their purpose.
 pub fn opened(world: &World, node: &str) -> Vec<feed::AllocationOpened> {
     let facts = world.sent(&format!("node/{node}")).into_iter();
     facts.filter_map(|fact| if let Fact::AllocationOpened(opened) = fact { Some(opened) } else { None }).collect()
@@ -302,7 +302,7 @@ fn what_has_left_is_called_back_to_its_source() {
     audit(&world.state);
 }
 
-/// Only the call-back tells a source to take its own goods in: a group that goes on from a backup may have forgotten it.
+/// Only a call-back tells a source to receive its own goods. A group restored from a backup may have forgotten the call-back.
 #[test]
 fn goods_that_come_home_were_called_back_whatever_the_group_remembers() {
     let mut world = World::with(1, 2);
@@ -319,7 +319,7 @@ fn goods_that_come_home_were_called_back_whatever_the_group_remembers() {
     audit(&world.state);
 }
 
-/// The source of one transfer receives goods of another, and names the wrong one: what is on its way stays nobody else's.
+/// The source of one transfer receives goods of another, and names the wrong transfer. The goods in transit keep their destination.
 #[test]
 fn a_receipt_that_names_the_wrong_transfer_calls_nothing_back() {
     let mut world = World::with(1, 3);

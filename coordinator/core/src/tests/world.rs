@@ -56,7 +56,7 @@ impl World {
         Self::of_level(stockmesh_proto::FEATURE_LEVEL, items, nodes)
     }
 
-    /// The same of an earlier feature level.
+    /// Like `with`, at an earlier feature level.
     pub fn of_level(level: u32, items: usize, nodes: usize) -> Self {
         let mut world = Self { level, ..Self::empty() };
         world.initialize().unwrap();
@@ -75,7 +75,7 @@ impl World {
         self.run(Kind::InitializeGroup(log::InitializeGroup { group: 1, incarnation: 1, finance }))
     }
 
-    /// A fresh UUIDv7 of the present log time.
+    /// A fresh UUIDv7 of the current log time.
     pub fn request_id(&mut self) -> String {
         self.requests += 1;
         request_id(self.now(), self.requests)
@@ -115,7 +115,7 @@ impl World {
         applied.outcomes
     }
 
-    /// Decides and commits an order; gives it as it stands.
+    /// Decides and commits an order; returns its current state.
     pub fn place(&mut self, order: &wire::Order) -> Result<api::OrderStatus, Reject> {
         match decide::order(&self.state, &Overlay::new(), order, hash(order), 0, START_MS)? {
             OrderDecision::Commit(commit) => {
@@ -126,7 +126,7 @@ impl World {
         Ok(self.order(&order.order_id))
     }
 
-    /// The same for an order that is made of a reservation.
+    /// Places an order that takes over a reservation.
     pub fn place_reserved(&mut self, order: &wire::Order, reservation: &str) -> Result<api::OrderStatus, Reject> {
         let (overlay, now_ms) = (Overlay::new(), self.now());
         match decide::order_of(&self.state, &overlay, order, hash(order), 0, reservation, now_ms)? {
@@ -142,7 +142,7 @@ impl World {
         self.state.order(&OrderId::new(id).unwrap()).unwrap()
     }
 
-    /// Does all work that goes on by itself.
+    /// Finishes all background work.
     pub fn settle(&mut self) {
         while let Some(kind) = decide::next_step(&self.state, &Overlay::new(), 256) {
             let answer = self.run(kind).unwrap();
@@ -238,7 +238,7 @@ pub fn place(latitude_e7: i32) -> wire::Place {
     wire::Place { country_code: "GB".into(), postal_code: "N1".into(), latitude_e7, longitude_e7: 0 }
 }
 
-/// Node n stands n x 1 degree north of the customer, and costs a little more each.
+/// Node n is n degrees north of the customer, and costs a little more than the previous node.
 pub fn node(n: usize) -> api::Node {
     let n_i64 = n as i64;
     api::Node {

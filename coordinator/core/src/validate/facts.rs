@@ -1,4 +1,4 @@
-//! Facts of a node's feed, before they are logged: an unreadable fact in the log would stop every replica.
+//! Validates the facts of a node's feed before they are logged, because an unreadable fact in the log would stop every replica.
 
 use prost::Message;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -128,11 +128,11 @@ fn cells_of_entry(entry: &FeedEntry) -> Result<usize, Reject> {
     cells_of(&fact).ok_or_else(|| refuse("holds a fact that is not a node's".to_owned()))
 }
 
-/// How many of `entries` one command may hold: as many as touch at most [`MAX_CELLS`] cells together, and are at most
-/// `max_bytes` long. Always at least 1 when there are any; cut again after it.
+/// How many of `entries` fit in one command: at most [`MAX_CELLS`] cells and `max_bytes` together. At least 1 if there are any; call again for the
+/// rest.
 ///
 /// # Errors
-/// [`Reason::UnknownFact`] when the first entry can't be logged at all; a later one that can't ends the batch before it.
+/// [`Reason::UnknownFact`] if the first entry can't be logged at all. A later such entry only ends the batch before it.
 pub fn cut_batch(entries: &[FeedEntry], max_bytes: usize) -> Result<usize, Reject> {
     let (mut cells, mut bytes) = (0, 0);
     for (n, entry) in entries.iter().enumerate() {

@@ -18,7 +18,7 @@ fn named(request_id: &str, order_id: &str) -> Result<(), Reject> {
 /// Checks the holds that an order begins with.
 ///
 /// # Errors
-/// [`Reason::UnspecifiedEnum`], [`Reason::InvalidValue`] for one that stands twice.
+/// [`Reason::UnspecifiedEnum`], [`Reason::InvalidValue`] for a duplicate hold.
 pub fn order_holds(holds: &[i32]) -> Result<(), Reject> {
     for (n, hold) in holds.iter().enumerate() {
         let at = || format!("holds[{n}]");

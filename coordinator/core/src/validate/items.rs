@@ -117,7 +117,7 @@ fn at_most(given: usize, most: usize, field: &str) -> Result<(), Reject> {
     Err(Reject::new(Reason::TooManyLines, format!("{given} {field}, and an item has at most {most}")).field(field))
 }
 
-/// Checks every element of a list, and that each name stands once.
+/// Checks every element of a list, and that names are unique.
 fn each<T>(
     list: &[T],
     field: &str,

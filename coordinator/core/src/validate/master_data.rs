@@ -10,7 +10,7 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_types::{ItemId, LegalEntity, NodeId, Reason, Reject, RequestId, StockKey, quantity};
 
-/// Items or stock keys of one call at most.
+/// Maximum items or stock keys per call.
 pub const MAX_ITEMS: usize = 1_000;
 
 /// Heaviest base unit.
@@ -114,7 +114,7 @@ pub fn recall_rights(request: &RecallRightsRequest) -> Result<RequestId, Reject>
 /// Reads the stock keys of an availability request.
 ///
 /// # Errors
-/// The key that is wrong, with its path; none, or more than [`MAX_ITEMS`].
+/// The invalid key, with its path; also no keys, or more than [`MAX_ITEMS`].
 pub fn stock_keys(keys: &[wire::StockKey]) -> Result<Vec<StockKey>, Reject> {
     count(keys.len(), "stock_keys")?;
     let read = |(n, key): (usize, &wire::StockKey)| convert::stock_key(&Some(key.clone()), &format!("stock_keys[{n}]"));

@@ -9,10 +9,10 @@ use stockmesh_proto::coordinator::v1::{AmendOrderRequest, CancelLine, CancelOrde
 use stockmesh_proto::prices::check_charges;
 use stockmesh_types::{BusinessDate, LogTime, NodeId, OrderId, PartyId, Reason, Reject, RequestId, quantity};
 
-/// Lines of an order at most.
+/// Maximum lines per order.
 pub const MAX_LINES: usize = 2_000;
 
-/// How far ahead of the leader's clock an order may say that it was placed: clocks differ a little.
+/// How far an order's placed time may be ahead of the leader's clock, because clocks differ a little.
 const AHEAD_MS: i64 = 5 * 60 * 1_000;
 
 /// Checks the shape of an order.
@@ -82,7 +82,7 @@ fn check_delivery(delivery: &wire::DeliveryTerms) -> Result<(), Reject> {
     Ok(())
 }
 
-/// When an order counts as placed: as it says, and `now_ms` when it says nothing.
+/// An order's placed time: the time that it states, or else `now_ms`.
 ///
 /// # Errors
 /// [`Reason::InvalidDate`]: a time that has not come yet; books would be dated by it.
@@ -103,7 +103,7 @@ pub(crate) fn placed_time(order: &wire::Order, now_ms: i64) -> Result<i64, Rejec
     Ok(placed_ms)
 }
 
-/// Refuses a latest day of delivery that was over when the order was placed, wherever that was.
+/// Refuses a latest delivery day that was over in every time zone when the order was placed.
 ///
 /// # Errors
 /// [`Reason::InvalidDate`].

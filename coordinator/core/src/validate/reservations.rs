@@ -10,16 +10,16 @@ use stockmesh_types::{OrderId, Quantity, Reason, Reject, RequestId, quantity};
 
 use super::orders::check_channel;
 
-/// Lines of a reservation at most.
+/// Maximum lines per reservation.
 pub const MAX_RESERVATION_LINES: usize = 100;
 /// Base units that one reservation may ask for.
 pub const MAX_RESERVED_UNITS: Quantity = 10_000;
-/// How long units are kept when nothing is said, seconds.
+/// Default duration of a reservation, seconds.
 pub const DEFAULT_HOLD_SECONDS: u32 = 15 * 60;
-/// How long units are kept at once at most, seconds.
+/// Maximum duration of a reservation per request, seconds.
 pub const MAX_HOLD_SECONDS: u32 = 60 * 60;
 
-/// The time that is meant, seconds.
+/// The effective duration, seconds.
 pub(crate) fn hold_seconds(given: u32) -> Result<u32, Reject> {
     match given {
         0 => Ok(DEFAULT_HOLD_SECONDS),
@@ -111,10 +111,10 @@ pub fn release_reservation(message: &ReleaseReservationRequest) -> Result<Reques
     Ok(id)
 }
 
-/// Checks the name of the reservation that an order is made of; empty: of none.
+/// Checks the name of the reservation that an order takes over; empty: none.
 ///
 /// # Errors
-/// When it is no name.
+/// The name is invalid.
 pub fn order_reservation(given: &str) -> Result<(), Reject> {
     if given.is_empty() { Ok(()) } else { reservation_id(given).map(|_| ()) }
 }

@@ -11,9 +11,9 @@ use stockmesh_proto::coordinator::v1::{
 use stockmesh_proto::feed::v1::ShipNotice;
 use stockmesh_types::{BusinessDate, NodeId, OrderId, Reason, Reject, RequestId, quantity};
 
-/// Lines of a purchase order, a transfer or an authorisation at most: no command touches more cells.
+/// Maximum lines of a purchase order, a transfer or an authorisation, because no command may touch more cells.
 pub const MAX_DOCUMENT_LINES: usize = 256;
-/// Advance ship notices of a purchase order at most.
+/// Maximum advance ship notices per purchase order.
 const MAX_NOTICES: usize = 64;
 /// Parts of packages in one notice at most.
 const MAX_PARTS: usize = 1_024;
@@ -52,7 +52,7 @@ fn text(given: &str, longest: usize, field: &str) -> Result<(), Reject> {
     Err(Reject::new(Reason::TextTooLong, format!("{field} is longer than {longest} characters")).field(field))
 }
 
-/// Checks how many lines there are, and that each number stands once.
+/// Checks the number of lines, and that line numbers are unique.
 fn lines(numbers: impl ExactSizeIterator<Item = u32>) -> Result<(), Reject> {
     let given = numbers.len();
     if given == 0 {
@@ -270,7 +270,7 @@ pub fn request_refund(message: &RequestRefundRequest) -> Result<RequestId, Rejec
     Ok(id)
 }
 
-/// Checks the shape of a second person's word about a refund that waits.
+/// Checks the shape of a second person's decision on a pending refund.
 ///
 /// # Errors
 /// The field that is missing or wrong, with its path.

@@ -1,7 +1,7 @@
-//! `AmendOrder`: changes a placed order: the whole request, or nothing.
+//! `AmendOrder`: changes a placed order, all or nothing.
 //!
-//! Removed units are cancelled as by `CancelOrder`: only the node's confirmation frees them. New lines are checked and promised like those
-//! of a new order. [`crate::tables::Orders::lines_of`] gives the first lines of an order and the added ones.
+//! Removed units are cancelled as by `CancelOrder`: only the node's confirmation frees them. New lines are checked and promised like the lines of a
+//! new order. [`crate::tables::Orders::lines_of`] returns both the original and the added lines of an order.
 
 use prost::Message;
 use stockmesh_proto::common::v1::{CancelReason, DeliveryTerms, Order, ShortagePolicy};
@@ -24,7 +24,7 @@ use crate::tables::Orders;
 use crate::validate::MAX_LINES;
 
 impl State {
-    /// Refuses another place of pickup once a node has the work: the node would go on as it was told first.
+    /// Refuses a change of pickup node once a node has the work, because that node would follow its first instructions.
     pub(crate) fn check_pickup(&self, order: u32, delivery: &DeliveryTerms) -> Result<(), Reject> {
         let record = &self.orders[order];
         let present = pickup_of(record.order());
@@ -114,7 +114,7 @@ impl Tx<'_> {
         Ok(Answer::OrderCancelled { order, cancelled, requested })
     }
 
-    /// Sources units again that no node knows of yet: they go first in their queue, and the next step promises them.
+    /// Sources unreleased units again: they go first in their queue, and the next step promises them.
     fn source_again(&mut self, order: u32) -> Result<(), Stop> {
         for index in self.state.orders.awaiting_release(order) {
             let record = *self.state.orders.allocation(index);
@@ -124,7 +124,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Checks new lines against the order, and their promises against the rights of this moment.
+    /// Checks new lines against the order, and their promises against the current rights.
     fn check_added(&self, order: u32, added: &Order, promises: &[Promise]) -> Result<Vec<Line>, Reject> {
         let record = &self.state.orders[order];
         let present = self.state.orders.lines_of(record).count();
@@ -154,7 +154,7 @@ impl Tx<'_> {
         Ok(lines)
     }
 
-    /// The order as it stands now.
+    /// Replaces the stored body of an order.
     pub(crate) fn change_body(&mut self, order: u32, body: &Order) {
         let encoded = body.encode_to_vec();
         self.effects.note(&encoded);
@@ -203,7 +203,7 @@ impl Tx<'_> {
     }
 }
 
-/// No node has heard of an order.
+/// Checks that no work of an order was released to a node.
 fn check_no_work(orders: &Orders, order: u32) -> Result<(), Reject> {
     let record = &orders[order];
     let at_nodes = |line: &LineRecord| line.ordered - line.cancelled - line.waiting;

@@ -4,10 +4,10 @@
 
 use super::problem::{Answer, Cost, Problem, Take};
 
-/// Looks at one need at one node that a search may spend.
+/// Budget of a search, in evaluations of one need at one node.
 const EFFORT: i64 = 4_000_000;
 
-/// Nodes beyond those that the cheapest units come from that are tried.
+/// Nodes to try besides the sources of the cheapest units.
 const OTHERS: usize = 40;
 
 /// A good answer, with a lower bound.
@@ -92,7 +92,7 @@ impl Search<'_> {
         used
     }
 
-    /// Nodes worth a try: those of the cheapest units, and those that hold most of the order.
+    /// Nodes worth trying: the sources of the cheapest units, and the nodes that hold most of the order.
     fn tried(&self, used: &[bool]) -> Vec<usize> {
         let problem = self.problem;
         let held = |node: usize| -> i128 {
@@ -107,7 +107,7 @@ impl Search<'_> {
         tried
     }
 
-    /// A small set that has enough: again and again the node that adds units at the least cost for each.
+    /// A small set with enough units, built greedily by adding the node with the least cost per added unit.
     fn cover(&mut self, tried: &[usize]) -> Vec<bool> {
         let problem = self.problem;
         let mut set = vec![false; problem.nodes.len()];
@@ -159,7 +159,7 @@ impl Search<'_> {
         }
     }
 
-    /// Flips nodes in and out of the set, and back when that does not pay; gives the cost after.
+    /// Flips nodes in and out of the set, and reverts if the cost does not fall; returns the resulting cost.
     fn flip(&mut self, set: &mut [bool], nodes: &[usize], cost: Cost) -> Cost {
         nodes.iter().for_each(|node| set[*node] = !set[*node]);
         match self.cost(set) {

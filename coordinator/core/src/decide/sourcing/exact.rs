@@ -12,18 +12,18 @@ use super::problem::{Answer, Cost, Problem, Take, started_kg};
 /// Partial answers that one search looks at before it gives its best answer, with the gap.
 const EFFORT: u32 = 60_000;
 
-/// Partial answers that a search by prices looks at, and sets, each of which costs more to look at: it needs far fewer.
+/// Partial answers and sets that a search by prices may examine. A set costs more to examine, and the search needs far fewer sets.
 const PRICED_EFFORT: u32 = 200_000;
 const PRICED_SETS: u32 = 1_500;
 /// Answers of one search that are polished.
 const POLISHES: u32 = 400;
-/// Rounds of steps that prices take before the search, and steps of one; steps of each set of the search.
+/// Rounds of price steps before the search, steps per round, and steps per set during the search.
 const FIRST_ROUNDS: usize = 8;
 const FIRST_STEPS: usize = 25;
 const STEPS: usize = 10;
 
-/// The optimum, or the best answer within the effort; `None` when more than `max_nodes` remain after dropping those that
-/// can't be part of a better answer.
+/// The optimum, or the best answer within the effort. `None` if more than `max_nodes` remain after dropping the nodes that can't be part of a better
+/// answer.
 pub(crate) fn solve(problem: &Problem, max_nodes: usize) -> Option<Answer> {
     let relaxed = problem.relaxed_over_all();
     let alone = problem.best_alone();
@@ -53,7 +53,7 @@ pub(crate) fn solve(problem: &Problem, max_nodes: usize) -> Option<Answer> {
     Some(Answer { takes, cost, lower_bound })
 }
 
-/// The same for an order with more lines, or over more nodes, 64 at most: a good answer is known, and prices bound sets.
+/// Solves an order with more lines or more nodes (64 at most). Starts from a good known answer, and bounds sets by prices.
 pub(crate) fn solve_priced(problem: &Problem, known: &Answer) -> Option<Answer> {
     let alone = problem.best_alone();
     let mut best = known.clone();
@@ -104,13 +104,13 @@ pub(crate) fn solve_priced(problem: &Problem, known: &Answer) -> Option<Answer> 
     Some(Answer { lower_bound, ..best })
 }
 
-/// The set of the first `count` nodes, 64 at most. None may be left: then the best single node is the answer.
+/// The set of the first `count` nodes, 64 at most. If the set is empty, the best single node is the answer.
 pub(super) fn all_of(count: usize) -> u64 {
     let bits = u32::try_from(count).unwrap_or(u64::BITS);
     u64::MAX.checked_shr(u64::BITS.saturating_sub(bits)).unwrap_or(0)
 }
 
-/// Takes from some of the nodes, by place, as takes from the nodes themselves: sorted.
+/// Maps takes from positions in `nodes` to the nodes themselves, sorted.
 pub(super) fn named(takes: &[Take], nodes: &[usize]) -> Vec<Take> {
     let mut takes: Vec<Take> = takes.iter().map(|take| Take { node: nodes[take.node], ..*take }).collect();
     takes.retain(|take| take.units > 0);
@@ -123,7 +123,7 @@ pub(super) fn all_from(problem: &Problem, node: usize) -> Vec<Take> {
     takes.filter(|take| take.units > 0).collect()
 }
 
-/// Nodes that may be part of an answer better than the best single one.
+/// Nodes that may be part of an answer better than the best single node.
 pub(super) fn candidates(problem: &Problem, relaxed: Cost, best: Option<Cost>) -> Vec<usize> {
     let useful = |node: &usize| (0..problem.needs.len()).any(|need| problem.available(need, *node) > 0);
     let mut nodes: Vec<usize> = (0..problem.nodes.len()).filter(useful).collect();
@@ -144,7 +144,7 @@ pub(super) fn candidates(problem: &Problem, relaxed: Cost, best: Option<Cost>) -
     nodes.iter().copied().filter(|node| !dominated(*node)).collect()
 }
 
-/// The same where parcels go by weight steps: one parcel with everything must not cost more than the two.
+/// `stands_in` for parcels priced by weight steps: one combined parcel must not cost more than two.
 fn stands_in_by_steps(problem: &Problem, other: usize, node: usize) -> bool {
     let (a, b) = (&problem.nodes[other], &problem.nodes[node]);
     let (Some(tariff), Some(theirs)) = (&a.tariff, &b.tariff) else { return false };
@@ -173,14 +173,14 @@ fn stands_in(problem: &Problem, other: usize, node: usize) -> bool {
 }
 
 impl Problem {
-    /// Everything that is wanted is taken.
+    /// Whether the takes cover all wanted units.
     pub(super) fn is_whole(&self, takes: &[Take]) -> bool {
         let taken =
             |need: usize| takes.iter().filter(|take| take.need == need).map(|take| take.units).sum::<Quantity>();
         self.needs.iter().enumerate().all(|(need, of)| taken(need) == of.take)
     }
 
-    /// The same with some of the nodes.
+    /// The problem restricted to some nodes.
     pub(crate) fn only(&self, nodes: &[usize]) -> Self {
         let needs = 0..self.needs.len();
         let available = needs.flat_map(|need| nodes.iter().map(move |node| self.available(need, *node))).collect();
@@ -196,7 +196,7 @@ pub(super) struct Search<'a> {
     /// Nodes of each need by smooth cost, and by unit cost.
     order: Vec<Vec<usize>>,
     unit_order: Vec<Vec<usize>>,
-    /// Started kilograms of everything in one parcel: parcels of any answer have no fewer.
+    /// Started kilograms of the whole order as one parcel: a lower bound for any answer.
     kg: i128,
     pub(super) best: Cost,
     pub(super) best_takes: Option<Vec<Take>>,
@@ -207,7 +207,7 @@ pub(super) struct Search<'a> {
     /// Work space of the search over units.
     grams: Vec<i128>,
     takes: Vec<Take>,
-    /// Needs in the order in which they are placed, and the least cost of the needs from each place on.
+    /// Needs in placement order, and the least cost of the needs from each position on.
     sequence: Vec<usize>,
     smooth_rest: Vec<Cost>,
     unit_rest: Vec<Cost>,
@@ -246,7 +246,7 @@ impl<'a> Search<'a> {
         move |node| set & (1 << node) != 0
     }
 
-    /// All sets that hold `chosen` and lie within `allowed`; `grown`: `chosen` was not looked at before.
+    /// Searches all sets that contain `chosen` and lie within `allowed`; `grown`: `chosen` was not examined before.
     pub(super) fn sets(&mut self, chosen: u64, mut allowed: u64, grown: bool) {
         if self.effort == 0 {
             return;
@@ -274,7 +274,7 @@ impl<'a> Search<'a> {
         self.sets(chosen, allowed & !bit, false);
     }
 
-    /// The same where sets are too many to look at without prices.
+    /// Searches sets with price bounds, when there are too many to search without.
     fn priced(&mut self, chosen: u64, mut allowed: u64, grown: bool, start: &Prices) {
         if self.effort == 0 || self.sets_left == 0 {
             self.effort = 0;
@@ -309,7 +309,7 @@ impl<'a> Search<'a> {
         self.priced(chosen, allowed & !bit, false, &prices);
     }
 
-    /// Least fixed cost of the further nodes that `chosen` needs to have enough; and the node that brings most for it.
+    /// Least fixed cost of the extra nodes that `chosen` needs to have enough units, and the node that adds most for its cost.
     fn further(&self, chosen: u64, undecided: u64) -> (Cost, Option<usize>) {
         let problem = self.problem;
         let nodes = || (0..problem.nodes.len()).filter(Self::within(undecided));
@@ -371,7 +371,7 @@ impl<'a> Search<'a> {
         self.nodes_of(set).map(|shipper| shipper.fixed).min().unwrap_or(0)
     }
 
-    /// Floor under the cost of units and whole kilograms: each chosen node starts one, the rest goes by the cheapest.
+    /// Lower bound on the cost of units and whole kilograms: each chosen node starts a kilogram, and the rest costs the cheapest rate.
     fn by_kilogram(&self, chosen: u64, allowed: u64) -> Cost {
         let of = |(need, nodes): (usize, &Vec<usize>)| {
             self.problem.fill(need, nodes.iter().copied().filter(Self::within(allowed)), Problem::unit_cost)
@@ -389,7 +389,7 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// An undecided node, best one that the cheapest units of some need come from.
+    /// An undecided node, preferably a source of some need's cheapest units.
     fn wanted(&self, allowed: u64, undecided: u64) -> usize {
         let mut firsts = self.order.iter().filter_map(|nodes| nodes.iter().copied().find(Self::within(allowed)));
         let first = firsts.find(Self::within(undecided));
@@ -433,8 +433,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Least cost of the parcels: kilograms started so far, one for each node of the set that has none yet, and as many
-    /// more as all goods together take.
+    /// Least cost of the parcels: the kilograms started so far, one for each node of the set that has none yet, and any more that the total weight
+    /// needs.
     fn parcels(&self) -> Cost {
         let (mut cost, mut kg) = (0, 0);
         for (node, shipper) in self.problem.nodes.iter().enumerate() {

@@ -10,8 +10,7 @@ use super::solve;
 /// Partial answers that a search looks at.
 const EFFORT: u32 = 200_000;
 
-/// The best answer from `most` nodes at most; `None` when so few don't have everything, or none were found within the effort
-/// that do.
+/// The best answer from at most `most` nodes. `None` if so few nodes can't ship everything, or if no such set was found within the effort.
 #[must_use]
 pub fn solve_within(problem: &Problem, most: usize) -> Option<Answer> {
     let any = solve(problem);
@@ -47,8 +46,7 @@ pub fn solve_within(problem: &Problem, most: usize) -> Option<Answer> {
     Some(Answer { lower_bound: floor.min(answer.cost), ..answer })
 }
 
-/// The problem with as much as `most` nodes have of it: again and again the node that adds most units, the cheaper one of those that
-/// add as many.
+/// Reduces the problem to the units that `most` nodes have. Greedily picks the node that adds most units; the cheaper node wins a tie.
 #[must_use]
 pub fn fewer_units(problem: &Problem, most: usize) -> Problem {
     let mut left: Vec<Quantity> = problem.needs.iter().map(|need| need.take).collect();

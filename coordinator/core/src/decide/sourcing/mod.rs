@@ -1,4 +1,4 @@
-//! Sourcing: the nodes that ship an order, with their units, so that fewest units stay short and the total cost is least.
+//! Sourcing: chooses the nodes that ship an order, and their units. Minimises short units first, then total cost.
 //!
 //! ```text
 //!   problem   needs, nodes, available units, costs; prices any answer
@@ -10,8 +10,8 @@
 //!   bounded   local search over sets of nodes with a fixed effort: its gap to a lower bound is reported
 //! ```
 //!
-//! Cost of a node that ships: handling per shipment + parcel fixed + per started kilogram of its parcel + weight x distance + handling per
-//! unit + bid price of the unit there; or, in place of the parcel's part, a tariff by weight steps. Units never stay short to save cost.
+//! Cost of a node that ships: handling per shipment + fixed parcel price + price per started kilogram + weight x distance + handling per unit + the
+//! unit's bid price at the node. A tariff by weight steps may replace the parcel terms. Units never stay short to save cost.
 //!
 //! Must not know: orders, the state, the source of the numbers.
 
@@ -33,12 +33,12 @@ pub(crate) use problem::started_kg;
 pub use problem::{Answer, Cost, MICRO, Need, Problem, Shipper, Take};
 pub use tariff::{Rate, Tariff};
 
-/// Needs up to which the exact search is tried.
+/// Maximum needs for the exact search.
 const EXACT_NEEDS: usize = 8;
-/// Nodes, after those are dropped that can't be in a better answer, up to which the exact search is tried.
+/// Maximum nodes for the exact search, after dropping the nodes that can't be in a better answer.
 const EXACT_NODES: usize = 14;
 
-/// Needs up to which a search by prices is tried on what is beyond that: over 64 nodes at most.
+/// Maximum needs for the search by prices, which takes larger problems of up to 64 nodes.
 const PRICED_NEEDS: usize = 12;
 
 /// Solves a problem: to the proven optimum where it is of ordinary size.

@@ -1,4 +1,5 @@
-//! Polishes an answer for parcels priced by weight steps. The best node for each single unit may start a step that a small move avoids.
+//! Polishes an answer for parcels priced by weight steps. Choosing the best node for each unit may push a parcel into a weight step that a small move
+//! avoids.
 //!
 //! A move shifts units of one need, or all units of a node, to another node. Moves repeat while they lower the cost.
 
@@ -6,9 +7,9 @@ use stockmesh_types::Quantity;
 
 use super::problem::{Cost, Problem, Take};
 
-/// Needs that are looked at at most, for all moves that are tried together.
+/// Maximum needs examined over all tried moves.
 pub(super) const LONG: usize = 480_000;
-/// The same for one of many answers.
+/// The budget when many answers are polished.
 pub(super) const SHORT: usize = 60_000;
 
 /// An answer under way: units by need, then node.
@@ -22,7 +23,7 @@ struct Polish<'a> {
     effort: usize,
 }
 
-/// The takes, or better ones: sorted, none empty.
+/// Returns the takes, improved if possible: sorted, none empty.
 pub(super) fn polish(problem: &Problem, takes: &[Take], effort: usize) -> Vec<Take> {
     let (needs, nodes) = (problem.needs.len(), problem.nodes.len());
     let mut units = vec![0; needs * nodes];
@@ -41,7 +42,7 @@ impl Polish<'_> {
         need * self.problem.nodes.len() + node
     }
 
-    /// Cost of a node with so many units of a need more, or less.
+    /// Cost of a node with `more` extra units of a need; negative for fewer.
     fn with(&self, node: usize, need: usize, more: Quantity) -> Cost {
         let (mut grams, mut cost, mut any) = (0, 0, false);
         for (other, of) in self.problem.needs.iter().enumerate() {
@@ -63,7 +64,7 @@ impl Polish<'_> {
         self.grams[node] = self.problem.needs.iter().enumerate().map(grams).sum();
     }
 
-    /// Moves units of one need from a node to another where that pays: all that fit, or one.
+    /// Moves units of one need between nodes where that lowers the cost: all units that fit, or a single unit.
     fn move_needs(&mut self) -> bool {
         let (needs, nodes) = (self.problem.needs.len(), self.problem.nodes.len());
         let mut better = false;
@@ -98,7 +99,7 @@ impl Polish<'_> {
         better
     }
 
-    /// Moves everything that a node ships to another that has it, where that pays.
+    /// Moves all units of a node to another node that has them, where that lowers the cost.
     fn move_nodes(&mut self) -> bool {
         let (needs, nodes) = (self.problem.needs.len(), self.problem.nodes.len());
         let mut better = false;

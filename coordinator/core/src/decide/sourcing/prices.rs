@@ -1,14 +1,14 @@
 //! Bounds by prices, for orders with too many sets of nodes to look at one by one.
 //!
-//! The fixed cost of a node is spread over the units that it could ship, and so is its first kilogram. For any spread, the cheapest units
-//! at such prices never cost more than any answer does. The spread is improved until the gap is small (subgradient steps on the Lagrangian
-//! dual of `units <= stock x open`). The spread of a set is a good start for the sets within it.
+//! The costs of opening a node and of its first kilogram are spread over the units that the node could ship. For any spread, the cheapest units at
+//! these prices give a lower bound on every answer. The spread is improved until the gap is small (subgradient steps on the Lagrangian dual of `units
+//! <= stock x open`). The spread of a set is a good start for its subsets.
 //!
-//! Floats: a bound is lowered by far more than their error before it decides anything.
+//! Bounds use floats, so each bound is lowered by far more than the float error before it is used.
 
 use super::problem::{Cost, Problem};
 
-/// Floats are off by less than this part of a bound.
+/// Upper limit on the relative float error of a bound.
 const OFF: f64 = 1e-9;
 
 /// A problem in floats, and prices of its units.
@@ -21,7 +21,7 @@ pub(super) struct Prices {
     kilograms: Vec<f64>,
     /// Units that a node can contribute, by need, then node.
     most: Vec<f64>,
-    /// Cost of a unit but for kilograms, the same way.
+    /// Cost of a unit excluding kilograms, by need, then node.
     unit: Vec<f64>,
     fixed: Vec<f64>,
     per_kilogram: Vec<f64>,
@@ -42,7 +42,7 @@ pub(super) struct Bound {
     pub useless: u64,
     /// Nodes that the cheapest units come from.
     pub used: u64,
-    /// The undecided one of them that most units come from.
+    /// The undecided node in `used` that supplies most units.
     pub next: Option<usize>,
 }
 
@@ -73,7 +73,7 @@ impl Prices {
         }
     }
 
-    /// The same prices for some of the nodes, by place.
+    /// The prices restricted to some nodes, by position.
     pub fn only(&self, places: &[usize], problem: &Problem) -> Self {
         let mut some = Self::new(problem);
         for need in 0..self.needs {
@@ -85,8 +85,7 @@ impl Prices {
         some
     }
 
-    /// A bound on all sets that hold `chosen` and lie within `allowed`, after so many steps; `best` is the cost that an
-    /// answer has to beat.
+    /// A bound on all sets that contain `chosen` and lie within `allowed`, after the given steps; `best` is the cost that an answer has to beat.
     pub fn bound(&mut self, chosen: u64, allowed: u64, best: Cost, steps: usize) -> Bound {
         let best = best as f64;
         let (mut top, mut scale, mut stalled) = (f64::NEG_INFINITY, 1.0, 0);
@@ -186,14 +185,13 @@ impl Prices {
         taken.max_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, node)| node)
     }
 
-    /// Undecided nodes that can't be part of an answer below `best`: opening one costs at least this much more.
+    /// Undecided nodes that can't be part of an answer below `best`, given the least extra cost of opening each.
     fn useless(&self, chosen: u64, allowed: u64, value: f64, best: f64) -> u64 {
         let beyond = |node: &usize| (value + self.worth(*node).max(0.0)) * (1.0 - OFF) >= best;
         self.nodes_within(allowed & !chosen).filter(beyond).fold(0, |set, node| set | 1 << node)
     }
 
-    /// Moves shares to where units are taken, by as much as would close `gap` if they went on like this. False: nothing is to
-    /// be moved.
+    /// Moves shares towards the taken units, by the step that would close `gap` at the current slope. False: nothing to move.
     fn step(&mut self, chosen: u64, allowed: u64, open: u64, gap: f64) -> bool {
         let undecided = allowed & !chosen;
         let mut squares = 0.0;

@@ -10,10 +10,10 @@ pub type Cost = i128;
 /// Millionths in a minor unit.
 pub const MICRO: Cost = 1_000_000;
 
-/// Units of one stock key that are wanted and can be had.
+/// Wanted units of one stock key that are available.
 #[derive(Clone, Debug)]
 pub struct Need {
-    /// Units to take, at most the available ones over all nodes: then every answer takes all of them.
+    /// Units to take. Never more than all nodes have, so every answer takes all of them.
     pub take: Quantity,
     /// Of a unit.
     pub weight_grams: i64,
@@ -28,11 +28,11 @@ pub struct Shipper {
     pub per_started_kg: Cost,
     /// For each gram of its parcel: distance.
     pub per_gram: Cost,
-    /// The same with a thousandth of a started kilogram, rounded down.
+    /// Cost per gram including a thousandth of the cost of a started kilogram, rounded down.
     pub smooth_per_gram: Cost,
     /// For each unit.
     pub per_unit: Cost,
-    /// Weight steps of its parcel; the line under them is part of `fixed` and `per_gram`.
+    /// Weight steps of its parcel. Their linear lower bound is part of `fixed` and `per_gram`.
     pub tariff: Option<Box<Tariff>>,
 }
 
@@ -44,7 +44,7 @@ impl Shipper {
         Self { fixed, per_started_kg, per_gram, smooth_per_gram, per_unit, tariff: None }
     }
 
-    /// One whose parcel goes by weight steps; `fixed` is its cost beside the parcel.
+    /// A node whose parcel is priced by weight steps; `fixed` is its cost excluding the parcel.
     #[must_use]
     pub fn with_tariff(fixed: Cost, tariff: Tariff, per_unit: Cost) -> Self {
         let mut shipper = Self::new(fixed + tariff.base, 0, tariff.slope, per_unit);
@@ -75,9 +75,9 @@ pub struct Problem {
 /// Units of a need taken from a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Take {
-    /// Place of the need.
+    /// Index of the need.
     pub need: usize,
-    /// Place of the node.
+    /// Index of the node.
     pub node: usize,
     /// Base units.
     pub units: Quantity,
@@ -95,7 +95,7 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// Nothing costs less.
+    /// Whether the answer is proven optimal.
     #[must_use]
     pub fn proven(&self) -> bool {
         self.cost <= self.lower_bound
@@ -146,12 +146,12 @@ impl Problem {
         self.nodes[node].per_unit + self.bid(need, node)
     }
 
-    /// Cost of one unit of a need at a node, but for the fixed part and the started kilograms.
+    /// Cost of one unit of a need at a node, excluding the fixed part and the started kilograms.
     pub(crate) fn unit_cost(&self, need: usize, node: usize) -> Cost {
         Cost::from(self.needs[need].weight_grams) * self.nodes[node].per_gram + self.flat_cost(need, node)
     }
 
-    /// The same with started kilograms taken as if they could be bought by the gram: never more than they cost.
+    /// The unit cost with started kilograms priced by the gram; never above the true cost.
     pub(crate) fn smooth_cost(&self, need: usize, node: usize) -> Cost {
         Cost::from(self.needs[need].weight_grams) * self.nodes[node].smooth_per_gram + self.flat_cost(need, node)
     }
@@ -212,8 +212,8 @@ impl Problem {
         order.iter().enumerate().map(of).sum()
     }
 
-    /// The same problem with each tariff's line drawn for the heaviest parcel that its node could ship: the lighter
-    /// that is, the closer it lies under the price. `None`: there is no tariff.
+    /// The problem with each tariff's linear bound fitted to the heaviest parcel that its node could ship. A lighter parcel gives a tighter bound.
+    /// `None`: there is no tariff.
     pub(crate) fn fitted(&self) -> Option<Self> {
         self.nodes.iter().any(|node| node.tariff.is_some()).then(|| {
             let mut fitted = self.clone();
@@ -236,7 +236,7 @@ impl Problem {
         self.needs.iter().map(|need| i128::from(need.take) * i128::from(need.weight_grams)).sum()
     }
 
-    /// [`Problem::relaxed`] over all nodes, without sorting them where one look is enough.
+    /// [`Problem::relaxed`] over all nodes, without sorting where one pass is enough.
     pub(crate) fn relaxed_over_all(&self) -> Cost {
         let of = |need: usize| {
             let having = (0..self.nodes.len()).filter(|node| self.available(need, *node) > 0);
@@ -300,7 +300,7 @@ impl Problem {
         (0..self.nodes.len()).filter(can).map(|node| (node, cost(node))).min_by_key(|(node, cost)| (*cost, *node))
     }
 
-    /// The fixed costs of the two cheapest nodes together: a floor under any answer with two nodes or more.
+    /// Sum of the two lowest fixed costs: a lower bound on any answer with two nodes or more.
     pub(crate) fn two_fixed(&self) -> Cost {
         let (mut first, mut second) = (Cost::MAX / 4, Cost::MAX / 4);
         for node in &self.nodes {

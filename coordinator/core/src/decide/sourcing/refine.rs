@@ -1,25 +1,25 @@
-//! Refines an answer that is not proven optimal. With parcels priced by weight steps, the cost of a set of nodes shows only after its units
-//! are polished, and the best set may have no node in common with the first answer.
+//! Refines an answer that is not proven optimal. With parcels priced by weight steps, the cost of a set of nodes is known only after polishing. The
+//! best set may have no node in common with the first answer.
 //!
-//! First small sets that have everything are compared, then nodes are dropped, added and swapped.
+//! First compares small sets that have all wanted units, then drops, adds and swaps nodes.
 
 use stockmesh_types::Quantity;
 
 use super::polish;
 use super::problem::{Answer, Cost, Problem, Take};
 
-/// Looks at one need at one node that all rounds may spend.
+/// Budget of all rounds, in evaluations of one need at one node.
 const EFFORT: usize = 3_000_000;
-/// Sets that are polished at once: the cheapest before.
+/// Sets polished at once, chosen by their cost before polishing.
 const POLISHED: usize = 24;
-/// Rounds at most; each begins with something better.
+/// Maximum rounds; each starts from a better answer.
 const ROUNDS: usize = 12;
-/// Nodes of a small set at most, sets that are tried for having everything, and those that are priced: they cost least for being opened.
+/// Limits for small sets: nodes per set, sets checked for having all units, and sets priced (the cheapest to open).
 const SMALL: usize = 4;
 const TRIED: usize = 200_000;
 const PRICED: usize = 1_500;
 
-/// Makes an answer better from `most` nodes at most, if it can.
+/// Improves an answer if possible, using at most `most` nodes.
 pub(super) fn refine(problem: &Problem, answer: &mut Answer, most: usize) {
     let order = problem.order_by(Problem::smooth_cost);
     let priced = |set: &[bool]| {
@@ -56,7 +56,7 @@ pub(super) fn refine(problem: &Problem, answer: &mut Answer, most: usize) {
     }
 }
 
-/// Polishes the cheapest of some answers, and keeps the best of them when it is better; says whether it was.
+/// Polishes the cheapest of `others`, and keeps the best result if it beats `answer`; returns whether it did.
 fn keep_best(problem: &Problem, answer: &mut Answer, most: usize, mut others: Vec<(Cost, Vec<Take>)>) -> bool {
     others.sort_by_key(|(cost, _)| *cost);
     let polished = others.iter().take(POLISHED).map(|(_, takes)| {
@@ -76,7 +76,7 @@ fn nodes_of(takes: &[Take]) -> usize {
     nodes.len()
 }
 
-/// Nodes to flip, for each set that lies next to one: without a node, with one more, with one in place of another.
+/// Nodes to flip for each neighbouring set: one node dropped, added or swapped.
 fn neighbours(set: &[bool], most: usize) -> Vec<Vec<usize>> {
     let of = |inside: bool| (0..set.len()).filter(move |node| set[*node] == inside);
     let mut flips: Vec<Vec<usize>> = of(true).map(|node| vec![node]).collect();
@@ -87,7 +87,7 @@ fn neighbours(set: &[bool], most: usize) -> Vec<Vec<usize>> {
     flips
 }
 
-/// Small sets that have everything that is wanted, none of them within another.
+/// Small sets that have all wanted units; none is a subset of another.
 struct Small<'a> {
     problem: &'a Problem,
     most: usize,

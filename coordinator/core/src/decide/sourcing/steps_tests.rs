@@ -1,4 +1,4 @@
-//! Parcels that go by weight steps, bid prices, and answers from few nodes, against enumeration.
+//! Checks weight steps, bid prices and answers from few nodes against enumeration.
 
 use std::collections::BTreeSet;
 

@@ -1,13 +1,13 @@
 //! Carriers' parcel prices by weight steps, and a linear lower bound on them for the searches.
 //!
-//! At each weight the cheapest service counts. The line never lies above the price, so that every bound for rates by the gram holds here.
-//! The difference is added when an answer is priced.
+//! At each weight the cheapest service counts. The linear bound never exceeds the price, so every bound for per-gram rates holds here too. The
+//! difference is added when an answer is priced.
 
 use std::sync::Arc;
 
 use super::problem::{Cost, started_kg};
 
-/// Steps from which on nobody looks whether one node can stand in for another.
+/// Limit on the steps compared to decide whether one node can stand in for another.
 const COMPARED: usize = 24;
 
 /// Rates of one service for one parcel.
@@ -28,7 +28,7 @@ impl Rate {
         self.on_top + self.at(grams, |beyond| self.further_kg * started_kg(beyond))
     }
 
-    /// At most that, and without steps beyond the last one.
+    /// A lower bound on the price, linear beyond the last step.
     fn floor(&self, grams: i128) -> Cost {
         self.on_top + self.at(grams, |beyond| self.further_kg * beyond / 1_000)
     }
@@ -47,13 +47,13 @@ impl Rate {
 #[derive(Clone, Debug)]
 pub struct Tariff {
     rates: Vec<Rate>,
-    /// The line under it: at no weight, and for each gram.
+    /// The linear lower bound: its value at zero weight, and its slope per gram.
     pub(super) base: Cost,
     pub(super) slope: Cost,
-    /// Where the price changes, with the price up to there; the last weight is that of the whole order. Empty: it goes on changing
-    /// beyond the last step of some service, or has more steps than are compared.
+    /// Weights where the price changes, each with the price up to that weight; the last weight is the whole order's. Empty if the price keeps
+    /// changing beyond some service's last step, or has too many steps to compare.
     steps: Vec<(i128, Cost)>,
-    /// Two parcels never cost less than one with all that is in them.
+    /// Two parcels never cost less than one combined parcel.
     pub(super) one_is_cheaper: bool,
 }
 
@@ -79,7 +79,7 @@ impl Tariff {
         Self { rates, base, slope, steps, one_is_cheaper }
     }
 
-    /// The same for lighter parcels.
+    /// The tariff refitted for lighter parcels.
     pub(super) fn up_to(self, heaviest: i128) -> Self {
         Self::new(self.rates, heaviest)
     }
@@ -90,7 +90,7 @@ impl Tariff {
         self.rates.iter().map(|rate| rate.price(grams)).min().unwrap_or(0)
     }
 
-    /// Place of the rate with that price; the first of equal ones.
+    /// Index of the cheapest rate at this weight; the first wins a tie.
     #[must_use]
     pub fn cheapest(&self, grams: i128) -> usize {
         let priced = self.rates.iter().map(|rate| rate.price(grams)).enumerate();
@@ -102,7 +102,7 @@ impl Tariff {
         self.price(grams) - self.base - self.slope * grams
     }
 
-    /// At no weight dearer than `other`, with `by` on top of it.
+    /// Whether this tariff never exceeds `other` plus `by`, at any weight.
     pub(super) fn never_above(&self, other: &Self, by: Cost) -> bool {
         let mut ends = self.steps.iter().chain(&other.steps).map(|(up_to, _)| *up_to);
         !self.steps.is_empty()
@@ -116,7 +116,7 @@ fn price_of(steps: &[(i128, Cost)], grams: i128) -> Cost {
     steps.get(place).or(steps.last()).map_or(0, |(_, price)| *price)
 }
 
-/// A line that no point lies under, close to those in the middle: its height at 0, never negative, and its slope.
+/// A line on or below all points, and close to the middle points. Returns its height at 0, never negative, and its slope.
 fn line_under(points: &[(i128, Cost)]) -> (Cost, Cost) {
     let under = |slope: Cost| points.iter().map(|(grams, price)| price - slope * grams).min().unwrap_or(0);
     // The lower hull: each point that is left turns up from the one before.

@@ -167,8 +167,8 @@ proptest! {
     }
 }
 
-/// Stocks so thin that most orders need several nodes: the hard end of what is ordinary. Always the same instances, so
-/// that the share says something.
+/// Stock is so thin that most orders need several nodes: the hard end of ordinary problems. The instances are fixed, so that the proven share is
+/// meaningful.
 #[test]
 fn nearly_all_ordinary_orders_are_proven_even_where_stock_is_thin() {
     let mut runner = TestRunner::deterministic();

@@ -13,7 +13,7 @@ use crate::fault::full;
 use crate::records::{AllocationRecord, Declined, ItemRecord, LineRecord, NONE, OrderRecord};
 
 impl Tx<'_> {
-    /// The item of a reported stock key. One that the backup did not know is made now, to be described by people.
+    /// The item of a reported stock key. An item missing from the backup is created now, for people to describe later.
     pub(super) fn item_of(&mut self, key: &StockKey) -> Result<u32, Stop> {
         if let Some(known) = self.state.items.find(key.item.as_str()) {
             return Ok(known);
@@ -27,7 +27,7 @@ impl Tx<'_> {
         Ok(self.state.items.add(record).ok_or_else(|| full("items"))?)
     }
 
-    /// An allocation that only the node knows takes its place under its order line.
+    /// Adds an allocation that only the node knows to its order line.
     pub(super) fn adopt(&mut self, key: u32, node: u32, reported: &ReportedAllocation) -> Result<u32, Stop> {
         let opened = required(&reported.opened, "opened")?;
         let id = allocation_id(&opened.allocation, "opened.allocation")?;
@@ -82,8 +82,8 @@ impl Tx<'_> {
         Ok(index)
     }
 
-    /// A line that is known from work only was for as many units as all of its work: `more` than were known so far.
-    /// Lines that were placed have a price. Groups of an earlier level take the rest for excess.
+    /// Grows a line known only from nodes' work by `more` units, to the sum of that work. Placed lines, recognised by their price, stay unchanged.
+    /// Groups at an earlier level treat the extra units as excess.
     fn made_of_work(&mut self, line: u32, more: Quantity) {
         let record = *self.state.orders.line(line);
         if more == 0 || self.state.feature_level() < 3 {
@@ -146,7 +146,7 @@ impl Tx<'_> {
         Ok(line)
     }
 
-    /// Takes an order over whose commit is lost; all of its units are looked for. Gives its first line.
+    /// Recreates an order whose commit was lost, with all of its units waiting. Returns its first line.
     pub(super) fn add_found_order(
         &mut self,
         id: &OrderId,
@@ -183,7 +183,7 @@ impl Tx<'_> {
         self.add_found_lines(order, lines)
     }
 
-    /// Adds lines `(number, stock key, units)` to an order; all of their units are looked for.
+    /// Adds lines `(number, stock key, units)` to an order, with all of their units waiting.
     fn add_found_lines(&mut self, order: u32, lines: &[(u32, u32, Quantity)]) -> Result<(), Stop> {
         for (number, key, ordered) in lines {
             let record = LineRecord::new(order, *number, *key, *ordered);

@@ -1,5 +1,5 @@
-//! `ReportLedger`: the tail of our own feed that finance has and the backup lacks. Lost orders, cancellations and refunds are restored from
-//! it. Facts that nodes resend anyway are skipped.
+//! `ReportLedger`: finance hands back the tail of our own feed, which the backup lacks. The tail restores lost orders, cancellations and refunds.
+//! Facts that nodes resend anyway are skipped.
 
 use std::sync::Arc;
 
@@ -101,7 +101,7 @@ impl Tx<'_> {
         Ok(Answer::LedgerReported { cursor })
     }
 
-    /// A participant will never report: facts of the lost time that it alone knew stay lost, and people are told.
+    /// Stops waiting for a participant that will never report. Facts since the backup that only this participant knew stay lost, and people are told.
     pub(crate) fn give_up_waiting(&mut self, command: &GiveUpReport) -> Result<Answer, Stop> {
         let GiveUpReport { participant, person, reason } = command;
         text(person, "person")?;
@@ -134,7 +134,7 @@ impl Tx<'_> {
         Ok(Answer::ReportGivenUp {})
     }
 
-    /// A node that the backup does not know: people register it again, with the data that the fact lacks.
+    /// Notes a node that the backup does not know. People register the node again, with the data that the fact lacks.
     fn node_found(&mut self, name: &str) {
         let Ok(node) = NodeId::new(name) else { return };
         if self.state.nodes.find(node.as_str()).is_some() {
@@ -162,7 +162,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Lines that came to an order after the backup.
+    /// Restores lines that were added to an order after the backup.
     fn lines_found(&mut self, order: u32, added: &Order) -> Result<(), Stop> {
         let mut body = State::order_body(&self.state.orders[order]);
         let mut lines: Vec<(u32, u32, Quantity)> = Vec::with_capacity(added.lines.len());
@@ -184,8 +184,8 @@ impl Tx<'_> {
         self.grow_order(order, &Order { lines: body.lines, charges: body.charges, ..added.clone() }, &lines)
     }
 
-    /// Takes over a cumulative cancellation, as it was told: units leave the order. Cancellations by a node's answer
-    /// are accounted for when the node reports.
+    /// Restores a cumulative cancellation as it was sent: units leave the order. Cancellations by a node's answer are accounted for when the node
+    /// reports.
     fn cancellation_found(&mut self, fact: &OrderLineCancelled) {
         let order = self.state.orders.by_id(&fact.order_id).map(|index| &self.state.orders[index]);
         let Some(line) = order.and_then(|order| self.state.orders.line_index(order, fact.line)) else { return };

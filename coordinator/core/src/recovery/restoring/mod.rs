@@ -13,15 +13,14 @@
 //!   all reports are in: waiting units are promised again, and live units beyond an order are asked back
 //! ```
 //!
-//! *Pinned*: granted = returned + shipped + open + held. A cell stays pinned until its node has reported it, and promises nothing. The
-//! node's feed goes on from the backup's cursor: facts that the report covers come again, and change nothing, because counters are
-//! cumulative.
+//! A *pinned* cell has no free units: granted = returned + shipped + open + held. A cell stays pinned until its node has reported it. The node's feed
+//! resumes from the backup's cursor. Facts that the report covers arrive again, and change nothing because counters are cumulative.
 //!
 //! Our new feeds begin with the backup's unacknowledged entries, under their old numbers (`carried_seq`). A consumer skips entries that it
 //! already has.
 //!
-//! The law holds throughout: units that a node may still ship are promised again only after its answer. Waiting lines get no promise before
-//! every node has reported, because another node may have the work already.
+//! One rule holds throughout: units that a node may still ship are promised again only after its answer. Waiting lines get no promise before every
+//! node has reported, because another node may have the work already.
 //! Must not know: gRPC, files, how nodes are reached.
 
 mod found;
@@ -54,11 +53,11 @@ use crate::records::DestinationRecord;
 pub struct RestoreStanding {
     /// Reports are missing.
     pub restoring: bool,
-    /// The reports are being worked off.
+    /// The reports are being processed.
     pub working: bool,
     /// The group's incarnation.
     pub incarnation: u32,
-    /// Nodes in all, those that were given up not counted.
+    /// Number of nodes, excluding nodes that were given up.
     pub nodes: usize,
     /// Nodes that were registered after the backup, and are to be registered again.
     pub unregistered: Vec<NodeId>,
@@ -66,17 +65,17 @@ pub struct RestoreStanding {
     pub nodes_missing: usize,
     /// Some of them.
     pub missing: Vec<NodeId>,
-    /// Feeds to finance services whose tail is not in, as of the incarnation before, and from where each is wanted.
+    /// The previous incarnation's feeds to finance whose tail is missing, each with the position that the tail should start from.
     pub tails: Vec<(FeedId, Head)>,
 }
 
 impl State {
-    /// The state as the next life of its group begins with it: this is a backup's. `stamp` is the present time;
-    /// `undelivered` are entries of our feeds that the backup holds, by destination, because nobody had acknowledged them: their
-    /// consumers may lack them, so that the new feeds begin with them ([`carry_over`]). Gives the state and those beginnings.
+    /// Turns a backup's state into the start of the group's next incarnation. `stamp` is the current time. `undelivered` holds the backup's
+    /// unacknowledged feed entries, by destination. Their consumers may lack them, so the new feeds begin with them ([`carry_over`]). Returns the
+    /// state and the first entries of the new feeds.
     ///
     /// # Errors
-    /// A state without a group has no next life; an entry that can't be read.
+    /// The state has no group, or an entry can't be read.
     pub fn reborn(
         mut self,
         stamp: LogTime,
@@ -122,9 +121,8 @@ impl State {
         Ok((self, carried))
     }
 
-    /// The new feeds begin with entries of the old ones that consumers may lack, each under its old number: a consumer
-    /// that has an entry passes over it. Rights and work of nodes are not among them: a node's report shows which of
-    /// those it lacks.
+    /// Starts the new feeds with old entries that consumers may lack. Each entry keeps its old number, so a consumer that has it skips it. Rights and
+    /// work of nodes are left out, because a node's report shows which it lacks.
     fn carry_over(&mut self, undelivered: &[(String, Vec<FeedEntry>)]) -> Result<Vec<Emitted>, Reject> {
         let mut carried = Vec::new();
         for (destination, entries) in undelivered {
@@ -150,7 +148,7 @@ impl State {
         Ok(carried)
     }
 
-    /// How far the restore is, with at most `most` of the nodes that are missing.
+    /// Progress of the restore, with at most `most` of the missing nodes.
     #[must_use]
     pub fn restore_standing(&self, most: usize) -> RestoreStanding {
         let restore = &self.recovery.restore;
@@ -176,7 +174,7 @@ impl State {
         }
     }
 
-    /// The page of a node's report that is next; `None`: no report of it is waited for.
+    /// The next expected page of a node's report; `None`: no report is awaited.
     #[must_use]
     pub fn report_wanted(&self, node: &str) -> Option<u32> {
         let report = self.recovery.restore.report(self.nodes.find(node)?)?;
@@ -204,7 +202,7 @@ impl Tx<'_> {
         self.effects.note(b"restored");
     }
 
-    /// A node that finance heard of after the backup is registered again: its report is waited for.
+    /// Awaits the report of a re-registered node that finance learned of after the backup.
     pub(crate) fn await_report(&mut self, node: u32) {
         let name = self.state.nodes[node].id.clone();
         let restore = &mut self.state.recovery.restore;
@@ -213,7 +211,7 @@ impl Tx<'_> {
         }
     }
 
-    /// A node is given up as lost: nobody waits for its report any more.
+    /// Stops waiting for the report of a node that was declared lost.
     pub(crate) fn give_up_report(&mut self, node: u32) {
         let restore = &mut self.state.recovery.restore;
         if !restore.reports.is_empty() && restore.reports.remove(&node).is_some_and(|report| !report.complete) {
@@ -221,7 +219,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Every page of a node was worked off.
+    /// Notes that every page of a node was processed.
     pub(crate) fn complete_report(&mut self, node: u32) {
         let Some(report) = self.state.recovery.restore.reports.get_mut(&node) else { return };
         report.complete = true;

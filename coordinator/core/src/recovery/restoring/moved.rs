@@ -15,7 +15,7 @@ use crate::State;
 use crate::apply::{Stop, Tx};
 use crate::supply::SupplyState;
 
-/// Groups of an earlier level took such work for orders, and go on to.
+/// Groups below this level treated such work as orders, and still do.
 const FROM_LEVEL: u32 = 3;
 
 fn line_of(opened: &AllocationOpened) -> TransferLine {
@@ -42,7 +42,7 @@ fn is_released(supply: &SupplyState, id: &str) -> bool {
 }
 
 impl Tx<'_> {
-    /// Releases every transfer that a page of a node's report tells of, and that is not released here.
+    /// Releases every transfer in a page of a node's report that is not yet released here.
     pub(super) fn release_found(&mut self, node: u32, cells: &[ReportedCell]) -> Result<(), Stop> {
         if self.state.feature_level() < FROM_LEVEL {
             return Ok(());
@@ -63,7 +63,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// The line that work of a transfer belongs to; `None` when it is to be taken for an order's.
+    /// The line that a transfer's work belongs to; `None` if the work counts as an order's.
     pub(super) fn transfer_line(
         &mut self,
         node: u32,
@@ -80,7 +80,7 @@ impl Tx<'_> {
         self.release_as_it_was(node, reference, vec![line_of(opened)]).map(Some)
     }
 
-    /// Gives its first line.
+    /// Releases a transfer as it was released after the backup; returns its first line.
     fn release_as_it_was(&mut self, node: u32, reference: &TransferRef, lines: Vec<TransferLine>) -> Result<u32, Stop> {
         let id = &reference.transfer_id;
         let destination = self.state.nodes.known(&reference.destination_node, "destination_node")?;

@@ -57,7 +57,7 @@ fn check_cell(cell: &ReportedCell) -> Result<StockKey, Reject> {
 }
 
 impl State {
-    /// Checks that a page is the next one of a node's report, and gives the report so far. `None`: a repeat.
+    /// Checks that a page is next in a node's report, and returns the report so far. `None`: a repeat.
     fn next_page(&self, node: u32, command: &ReportRights) -> Result<Option<Report>, Reject> {
         let present = self.incarnation().map_or(0, |incarnation| incarnation.0);
         if command.incarnation != present {
@@ -142,7 +142,7 @@ impl Tx<'_> {
         Ok(Answer::RightsReported { next_page: report.page, adopted })
     }
 
-    /// The first page: a node that had a later epoch than the backup knows goes on in that one.
+    /// Handles the first page. A node with a later epoch than the backup knows continues in that epoch.
     fn begin_report(&mut self, node: u32, command: &ReportRights, report: &mut Report) {
         let known = self.state.nodes[node].epoch.max(FIRST_EPOCH);
         report.epoch = command.epoch;
@@ -166,9 +166,8 @@ impl Tx<'_> {
         self.raise_incident(ExceptionCode::FeedGap, name.as_str(), ("epoch", &about, 0), None, 0, description);
     }
 
-    /// Tells finance of epochs that were opened in the lost time: it may not have heard of them, and keeps their facts
-    /// waiting until it has. All of its entries of such an epoch count: nobody knows any more where it ended. Groups of
-    /// an earlier level said nothing.
+    /// Tells finance of epochs opened since the backup. Finance may not know them, and holds their facts back until it does. All entries that finance
+    /// has of such an epoch count, because the epoch's end is no longer known. Groups at an earlier level sent nothing.
     fn tell_epochs(&mut self, node: &str, known: u64, present: u64, sealed: Head) {
         if self.state.feature_level() < 3 {
             return;
@@ -188,7 +187,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Some of a cell's allocations, before the others and its counters. The cell stays pinned.
+    /// Takes some of a cell's allocations, ahead of the rest and of its counters. The cell stays pinned.
     fn report_part(&mut self, key: u32, node: u32, cell: &ReportedCell) -> Result<u32, Stop> {
         let (known, adopted) = self.take_allocations(key, node, cell)?;
         for index in known {
@@ -212,7 +211,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Takes the reported allocations of a cell. Gives their indices, and how many of them only the node knew.
+    /// Takes the reported allocations of a cell. Returns their indices, and how many of them only the node knew.
     fn take_allocations(&mut self, key: u32, node: u32, cell: &ReportedCell) -> Result<(BTreeSet<u32>, u32), Stop> {
         let (mut known, mut adopted) = (BTreeSet::new(), 0);
         for allocation in &cell.allocations {
@@ -234,7 +233,7 @@ impl Tx<'_> {
         Ok((known, adopted))
     }
 
-    /// One cell: its allocations first, then its counters. Gives the allocations that only the node knew.
+    /// Takes one reported cell: its allocations first, then its counters. Returns the number of allocations that only the node knew.
     pub(super) fn report_cell(
         &mut self,
         key: u32,
@@ -289,8 +288,8 @@ impl Tx<'_> {
         Ok(adopted)
     }
 
-    /// Work and reservations that the node never heard of stay only as far as its rights cover them; the latest go
-    /// first. `room`: units that may be promised or held.
+    /// Drops work and reservations that the node never heard of, latest first, until its rights cover the rest. `room`: units that may be promised or
+    /// held.
     fn make_room(&mut self, key: u32, node: u32, known: &BTreeSet<u32>, room: Quantity) -> Result<(), Stop> {
         let bound = |tx: &Self| tx.state.keys.cell(key, node).map_or(0, |cell| cell.open + cell.held);
         if bound(self) > room {
@@ -313,7 +312,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// An allocation that no node ever heard of: its units wait again.
+    /// Drops an allocation that no node ever heard of: its units wait again.
     pub(super) fn drop_unheard(&mut self, key: u32, index: u32) -> Result<(), Stop> {
         let record = self.state.orders.drop_allocation(index);
         let AllocationRecord { line, node, ask_customer, ask_broken: broken, .. } = record;
@@ -331,7 +330,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Units of a line that their node will not ship wait in the queue; those of a transfer stay where they are.
+    /// Queues units of a line that their node will not ship. Units of a transfer stay where they are.
     fn wait_again(&mut self, line: u32, units: Quantity) {
         if self.is_of_transfer(line) {
             self.cancel_for_good(line, units, CancelReason::Shortage);
@@ -340,14 +339,14 @@ impl Tx<'_> {
         }
     }
 
-    /// Groups of an earlier level have units of transfers wait like others, for ever.
+    /// Whether a line counts as a transfer's. Groups at an earlier level queue units of transfers like others, for ever.
     fn is_of_transfer(&self, line: u32) -> bool {
         self.state.feature_level() >= 3
             && self.state.supply.transfer_of_order(self.state.orders.line(line).order).is_some()
     }
 
-    /// Cancels units that a customer asked back and that will not ship. Units that finance was told of are cancelled
-    /// already; gives the others.
+    /// Cancels units that a customer asked back and that will not ship. Units that finance was told of are cancelled already; returns the other
+    /// units.
     fn cancelled_for_customer(&mut self, line: u32, units: Quantity) -> Quantity {
         let counted = self.state.recovery.restore.cancelled.get(&line).copied().unwrap_or(0);
         let known = counted.min(units);
@@ -358,7 +357,7 @@ impl Tx<'_> {
         units - known
     }
 
-    /// An allocation that both know: the higher counters count.
+    /// Merges an allocation that both sides know: the higher counters win.
     fn merge(&mut self, key: u32, index: u32, reported: &ReportedAllocation) -> Result<(), Stop> {
         // It was released after the backup.
         self.state.recovery.restore.untold.remove(&index);
@@ -387,7 +386,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Work that the node never heard of is sent again, and open requests too: ours of the life before are refused there.
+    /// Resends work that the node never heard of, and open requests. The node refuses our messages of the previous incarnation.
     fn send_again(&mut self, key: u32, node: u32, known: &BTreeSet<u32>, epoch: u64) -> Result<(), Stop> {
         let mut next = self.state.keys.cell(key, node).map_or(NONE, |cell| cell.last_open);
         let (mut unknown, mut asked) = (Vec::new(), Vec::new());

@@ -8,7 +8,7 @@ use super::RestoreState;
 use crate::apply::{Stop, Tx};
 
 impl Tx<'_> {
-    /// One cell of a node whose last page is in: one that no page named is empty there.
+    /// Closes one cell of a node whose last page is in. A cell that no page named is empty at the node.
     pub(crate) fn close_cell(&mut self, key: u32, node: u32, _left: u32) -> Result<(u32, bool), Stop> {
         if self.state.recovery.restore.reported.insert((node, key), ()).is_none() {
             let report = self.state.recovery.restore.reports.get(&node).copied().unwrap_or_default();
@@ -18,8 +18,8 @@ impl Tx<'_> {
         Ok((1, true))
     }
 
-    /// All reports are in: live units beyond an order are asked back, line by line; then waiting lines may use free
-    /// units, key by key. Gives the key to go on with.
+    /// Runs once all reports are in. Asks back live units in excess of an order, line by line. Then lets waiting lines use free units, key by key.
+    /// Returns the key to continue with.
     pub(crate) fn reconcile(&mut self, next_key: u32, limit: u32) -> Result<Option<u32>, Stop> {
         for _ in 0..limit {
             let Some(line) = self.state.recovery.restore.excess.first().map(|(line, ())| *line) else { break };
@@ -46,8 +46,8 @@ impl Tx<'_> {
         Ok((end < keys).then_some(end))
     }
 
-    /// Units that a node cancelled after the backup, and that nobody took over: the customer may have cancelled them. They
-    /// are not sourced anew: people look into it.
+    /// Handles units that a node cancelled after the backup and that no other node took over. The customer may have cancelled them, so people
+    /// investigate and the units are not sourced again.
     fn end_unexplained(&mut self, line: u32, units: Quantity) {
         self.state.recovery.restore.unexplained.remove(&line);
         let record = *self.state.orders.line(line);

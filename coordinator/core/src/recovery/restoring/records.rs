@@ -8,42 +8,42 @@ use crate::cow::CowMap;
 /// Reports that a restored group waits for.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RestoreState {
-    /// By dense index of the node: how far its report is. Gone once its feed is applied up to where it reported.
+    /// Progress of each node's report, by dense index. Removed once the node's feed is applied up to the reported position.
     pub(in crate::recovery) reports: CowMap<u32, Report, 16>,
-    /// By dense index of the destination, and incarnation: finance services whose tail is not in. A backup that was taken during a restore
-    /// lacks the tail of more than one.
+    /// Finance services whose tail is missing, by dense index of the destination and incarnation. A backup taken during a restore lacks the tails of
+    /// several incarnations.
     pub(in crate::recovery) ledgers: CowMap<(u32, u32), Ledger, 16>,
     /// Nodes that finance heard of after the backup: they report once they are registered again.
     pub(in crate::recovery) unregistered: CowMap<NodeId, (), 16>,
     /// Cells `(node, key)` that were reported, until the node's report is complete.
     pub(in crate::recovery) reported: CowMap<(u32, u32), (), 64>,
-    /// Units of lines that the ledger says were cancelled for customers, and that no node's word accounts for yet.
+    /// Units of lines that the ledger shows as cancelled for customers, and that no node's report accounts for yet.
     pub(in crate::recovery) cancelled: CowMap<u32, Quantity, 64>,
     /// Lines with more units live than are wanted.
     pub(in crate::recovery) excess: CowMap<u32, (), 64>,
-    /// Units of lines that a node will not ship, and nobody knows why: they are not sourced anew.
+    /// Units of lines that a node will not ship, for an unknown reason. They are not sourced again.
     pub(in crate::recovery) unexplained: CowMap<u32, Quantity, 64>,
-    /// Allocations of a cell that a report has told a part of: O(allocations of one cell for each node that reports).
+    /// Allocations of partly reported cells: O(allocations of one cell for each node that reports).
     pub(in crate::recovery) parts: CowMap<u32, (), 64>,
     /// Allocations that were not released in the backup, and that may be at their node.
     pub(in crate::recovery) untold: CowMap<u32, (), 64>,
 }
 
-/// How far a node's report is.
+/// Progress of a node's report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Report {
     /// Page that is next.
     pub page: u32,
     /// The node's epoch, once it began.
     pub epoch: u64,
-    /// The epoch is that of the backup: counters of both can be compared.
+    /// The epoch is the backup's, so the counters of both can be compared.
     pub same_epoch: bool,
     pub recovering: bool,
     /// Where its feed ended.
     pub head: Head,
     /// All pages are in.
     pub ended: bool,
-    /// All pages are in and worked off.
+    /// All pages are in and processed.
     pub complete: bool,
     /// Allocations that only the node knew.
     pub adopted: u32,
@@ -56,19 +56,19 @@ impl Default for Report {
     }
 }
 
-/// How far a finance service's report is.
+/// Progress of a finance service's report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Ledger {
     /// The incarnation whose feed it is.
     pub incarnation: u32,
     /// We have its feed up to here.
     pub cursor: Head,
-    /// It had acknowledged everything up to here when the backup was taken.
+    /// The service's acknowledged position when the backup was taken.
     pub acknowledged: u64,
 }
 
 impl RestoreState {
-    /// Reports are missing: only work on reported cells goes on.
+    /// Whether reports are missing. Until they arrive, only work on reported cells continues.
     pub fn waits(&self) -> bool {
         !self.ledgers.is_empty()
             || !self.unregistered.is_empty()
@@ -85,7 +85,7 @@ impl RestoreState {
         self.reports.get(&node)
     }
 
-    /// A report has told a part of this allocation's cell.
+    /// Whether this allocation's cell is partly reported.
     #[cfg(test)]
     pub fn is_in_parts(&self, allocation: u32) -> bool {
         self.parts.get(&allocation).is_some()
@@ -110,7 +110,7 @@ impl RestoreState {
         }
     }
 
-    /// A node's feed is applied up to an entry: a report that ended there has nothing more to say.
+    /// Drops a node's report once its feed is applied up to the report's end.
     pub fn forget_report(&mut self, node: u32, applied_seq: u64) {
         let over = |report: &Report| report.complete && applied_seq >= report.head.seq;
         if !self.reports.is_empty() && self.reports.get(&node).is_some_and(over) {
@@ -118,7 +118,7 @@ impl RestoreState {
         }
     }
 
-    /// The node has not reported the cell yet: it may never have heard of its work.
+    /// Whether the node has yet to report the cell. The node may never have heard of the cell's work.
     pub fn is_unreported(&self, node: u32, key: u32) -> bool {
         self.awaits_report(node) && self.reported.get(&(node, key)).is_none()
     }

@@ -11,7 +11,7 @@ use crate::codec::{Reader, Saved, Writer, Wrong};
 pub(crate) enum RestoreRecord {
     /// Of a node.
     Report(u32, Report),
-    /// Of a destination.
+    /// A finance report, by destination.
     Ledger(u32, Ledger),
     /// A cell `(node, key)`.
     Reported(u32, u32),

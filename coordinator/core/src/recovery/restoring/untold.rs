@@ -1,5 +1,5 @@
-//! Work that the backup shows as unreleased. Its node may have received it since, so it counts as released until the node reports. If the
-//! node does not have the work, it awaits release again.
+//! Work that the backup shows as unreleased. Its node may have received the work since, so the work counts as released until the node reports. Work
+//! that the node does not have awaits release again.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use crate::apply::{Stop, Tx};
 use crate::records::NONE;
 
 impl State {
-    /// Takes all work that awaits its release for released: it may be at its node.
+    /// Marks all work that awaits release as released, because its node may have it.
     pub(super) fn doubt_releases(&mut self) {
         let released = self.due_releases(i64::MAX).map(|(order, _)| order);
         let orders: BTreeSet<u32> = released.chain(self.holds.orders_from(0)).collect();
@@ -24,7 +24,7 @@ impl State {
 }
 
 impl Tx<'_> {
-    /// An order is on hold, and a node that recovers will hear of its work: it is to cancel that at once.
+    /// Asks a recovering node to cancel the work of a held order at once, because the node will hear of that work.
     fn ask_back_held(&mut self, key: u32, node: u32, allocation: u32) -> Result<(), Stop> {
         let units = self.state.orders.allocation(allocation).unasked();
         if units > 0 {
@@ -35,7 +35,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// A node has told all that it knows of a cell.
+    /// Resolves a cell's possibly released work once its node has reported the whole cell.
     pub(super) fn untell(&mut self, key: u32, node: u32, known: &BTreeSet<u32>, recovering: bool) -> Result<(), Stop> {
         if self.state.recovery.restore.untold.is_empty() {
             return Ok(());

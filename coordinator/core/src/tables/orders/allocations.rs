@@ -1,6 +1,6 @@
 //! Allocations: an order line's claims on nodes.
 //!
-//! Units with a pending cancellation request stop counting as such once the node cancels them or can no longer cancel.
+//! A cancellation request stops being pending for a unit once the node cancels the unit or can no longer cancel it.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_types::{AllocationId, Quantity};
@@ -10,20 +10,20 @@ use crate::cold::ColdVec;
 use crate::cow::CowMap;
 use crate::records::{AllocationRecord, Declined, LineRecord, NONE};
 
-/// Change of an allocation by a node's word, in units.
+/// Change of an allocation by a node's report, in units.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Settled {
     pub shipped: Quantity,
     pub cancelled: Quantity,
     /// Part of `cancelled`, as are the next two.
     pub lost: Quantity,
-    /// The customer had asked them back.
+    /// Units that the customer had asked back.
     pub for_customer: Quantity,
-    /// They were asked back for a broken promise.
+    /// Units that were asked back for a broken promise.
     pub broken: Quantity,
     /// Units of a broken promise that are not asked for any more.
     pub answered: Quantity,
-    /// Units of it that are still asked for.
+    /// Units of a broken promise that are still asked for.
     pub asked: Quantity,
 }
 
@@ -33,7 +33,7 @@ impl Orders {
         &self.allocations
     }
 
-    /// An allocation, by an index that a record gave out.
+    /// An allocation, by an index from a record.
     pub fn allocation(&self, index: u32) -> &AllocationRecord {
         &self.allocations[index]
     }
@@ -43,7 +43,7 @@ impl Orders {
         self.indexed_allocations_of(line).map(|(_, allocation)| allocation)
     }
 
-    /// The same with their dense indices.
+    /// Allocations of a line with their dense indices.
     pub fn indexed_allocations_of(&self, line: &LineRecord) -> impl Iterator<Item = (u32, &AllocationRecord)> {
         let mut next = line.first_allocation;
         std::iter::from_fn(move || {
@@ -54,8 +54,8 @@ impl Orders {
         })
     }
 
-    /// Dense index of an allocation. Ids grow with the index, because incarnation, log index and number only go up; but for
-    /// those that came back after a restore of the group.
+    /// Dense index of an allocation. Ids grow with the index, because incarnation, log index and number only go up. The exception is allocations
+    /// recovered after a restore of the group.
     pub fn allocation_index(&self, id: AllocationId) -> Option<u32> {
         let all = u32::try_from(self.allocations.len()).unwrap_or(u32::MAX);
         let starts = std::iter::once(0).chain(self.unordered.iter().map(|(_, end)| *end));
@@ -85,7 +85,7 @@ impl Orders {
 
 /// The life of an allocation.
 impl Orders {
-    /// Adds an allocation behind the others of its line, and behind `earlier_in_cell`. `None`: there are too many to number.
+    /// Appends an allocation to its line's list, and links it after `earlier_in_cell`. `None` if the index would overflow.
     pub fn allocate(&mut self, record: AllocationRecord) -> Option<u32> {
         let AllocationRecord { line, earlier_in_cell, shipped, .. } = record;
         let index = self.restore_allocation(record)?;
@@ -115,7 +115,8 @@ impl Orders {
         Settled { shipped: units, answered: asked - asked_now, asked: asked_now, ..Settled::default() }
     }
 
-    /// A node will not ship units of an allocation. Totals are cumulative; `answers`: the cumulative amount asked that this answers.
+    /// Records units of an allocation that a node will not ship. Totals are cumulative; `answers` is the cumulative requested amount that the node
+    /// answers.
     ///
     /// Units cancelled for whatever reason first fill the customer's open request, then the broken promise's.
     pub fn cancel(
@@ -147,8 +148,7 @@ impl Orders {
         Settled { shipped: 0, cancelled, lost, for_customer, broken, answered, asked: row.ask_broken }
     }
 
-    /// Merges a node's report of an allocation, after a restore of the group: of each cumulative total the higher one
-    /// counts.
+    /// Merges a node's report of an allocation after a restore of the group. The higher value of each cumulative total wins.
     pub fn merge(&mut self, allocation: u32, shipped: Quantity, cancelled: Quantity, lost_total: Quantity) -> Settled {
         self.set_heard(allocation, true);
         let row = &mut self.allocations[allocation];
@@ -168,7 +168,7 @@ impl Orders {
         Settled { shipped, cancelled, lost, for_customer, broken, answered, asked }
     }
 
-    /// Takes units back that the node does not know of yet. Gives the allocation as it stands now.
+    /// Takes back unreleased units. Returns the updated allocation.
     pub fn withdraw(&mut self, allocation: u32, units: Quantity) -> AllocationRecord {
         let row = &mut self.allocations[allocation];
         debug_assert!(!row.released && units <= row.open(), "{row:?}");
@@ -180,7 +180,7 @@ impl Orders {
         record
     }
 
-    /// Cancels everything that is open of an allocation that its node never heard of. Gives the allocation as it stood before.
+    /// Cancels all open units of an allocation that its node never heard of. Returns the allocation as it was before.
     pub fn drop_allocation(&mut self, allocation: u32) -> AllocationRecord {
         self.count_unheard(allocation, -1);
         let row = &mut self.allocations[allocation];
@@ -203,7 +203,7 @@ impl Orders {
         row.requested = row.requested.max(wanted);
     }
 
-    /// The node that declined an allocation in this way may be asked again. `false`: it did not.
+    /// Lets a node that declined an allocation in this way be asked again. `false`: the node did not decline in this way.
     pub fn forgive(&mut self, allocation: u32, declined: Declined) -> bool {
         let declined_so = self.allocations[allocation].declined == declined;
         if declined_so {
@@ -228,7 +228,7 @@ impl Orders {
 
 /// Allocations that nodes have heard of.
 impl Orders {
-    /// Notes that a node has heard of an allocation, or that it has not, as it turns out.
+    /// Sets whether a node has heard of an allocation.
     pub fn set_heard(&mut self, allocation: u32, heard: bool) {
         if self.allocations[allocation].released == heard {
             return;
@@ -261,18 +261,18 @@ impl Orders {
 
 /// Lists beside the allocations.
 impl Orders {
-    /// A node that declined an allocation for want of capacity or time may be asked again from a moment on.
+    /// Schedules when a node that declined an allocation for lack of capacity or time may be asked again.
     pub fn offer_from(&mut self, from_ms: i64, allocation: u32) {
         self.offers.insert((from_ms, allocation), ());
     }
 
-    /// That moment has come. `false`: meanwhile it declined the allocation for a reason that no day mends.
+    /// Processes a due offer. `false`: the node has since declined the allocation for a reason that another day does not fix.
     pub fn offer_again(&mut self, at: (i64, u32)) -> bool {
         self.offers.remove(&at);
         self.forgive(at.1, Declined::ForNow)
     }
 
-    /// Ids of allocations don't ascend from here on: those of the time that is lost come back.
+    /// Begins a range in which allocation ids don't ascend, because allocations made after the backup are recovered.
     pub fn begin_unordered(&mut self) {
         self.end_unordered();
         self.unordered.push((u32::try_from(self.allocations.len()).unwrap_or(u32::MAX), NONE));
@@ -294,7 +294,7 @@ impl Orders {
 
 /// Snapshots.
 impl Orders {
-    /// Takes an allocation over that is linked already. `None`: there are too many to number.
+    /// Restores an allocation that is already linked. `None` if the index would overflow.
     pub fn restore_allocation(&mut self, record: AllocationRecord) -> Option<u32> {
         let index = self.allocations.push(record)?;
         self.count_unheard(index, 1);
@@ -312,7 +312,7 @@ impl Orders {
     }
 }
 
-/// Units beyond the open ones are gone: nobody can give them back.
+/// Caps cancellation requests at the open units, because the other units are gone.
 fn drop_unanswerable(row: &mut AllocationRecord) {
     let open = row.open();
     row.ask_customer = row.ask_customer.min(open);

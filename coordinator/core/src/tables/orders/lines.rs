@@ -15,12 +15,12 @@ impl Orders {
         &self.lines
     }
 
-    /// A line, by an index that a record gave out.
+    /// A line, by an index from a record.
     pub fn line(&self, index: u32) -> &LineRecord {
         &self.lines[index]
     }
 
-    /// Lines of an order with their dense indices: those that it was placed with, then those that were added.
+    /// Lines of an order with their dense indices: the original lines, then the added lines.
     pub fn lines_of(&self, order: &OrderRecord) -> impl Iterator<Item = (u32, &LineRecord)> {
         let first = order.first_line;
         let placed = (first..).zip(self.lines.iter_from(first as usize).take(order.lines as usize));
@@ -49,12 +49,12 @@ impl Orders {
 }
 
 impl Orders {
-    /// Adds a line behind all others. `None`: there are too many to number.
+    /// Appends a line. `None` if the index would overflow.
     pub fn add_line(&mut self, record: LineRecord) -> Option<u32> {
         self.lines.push(record)
     }
 
-    /// Notes a line that does not stand with the others of its order.
+    /// Notes a line stored apart from its order's other lines.
     pub fn note_line(&mut self, index: u32) {
         let LineRecord { order, line, .. } = self.lines[index];
         let OrderRecord { first_line, lines, .. } = self.rows[order];
@@ -63,12 +63,12 @@ impl Orders {
         }
     }
 
-    /// Takes over a line that does not stand with the others of its order: the order's first line, its number, its index.
+    /// Restores a line stored apart from its order's other lines, given the order's first line, the line's number and its index.
     pub fn restore_added(&mut self, first: u32, line: u32, index: u32) {
         self.added_lines.insert((first, line), index);
     }
 
-    /// Sets how many units of a line wait. Below 0: so many more are live than are wanted. Gives the line as it stood before.
+    /// Sets the waiting units of a line. A negative value counts live units in excess of the order. Returns the line as it was before.
     pub fn set_waiting(&mut self, line: u32, waiting: Quantity) -> LineRecord {
         let row = &mut self.lines[line];
         let before = *row;
@@ -76,29 +76,29 @@ impl Orders {
         before
     }
 
-    /// Units of a line will not be supplied, or will after all (below 0).
+    /// Cancels units of a line; a negative value reinstates them.
     pub fn cancel_units(&mut self, line: u32, units: Quantity) {
         self.lines[line].cancelled += units;
     }
 
-    /// A line was for more units than was known.
+    /// Raises a line's ordered units, which were more than was known.
     pub fn order_more(&mut self, line: u32, units: Quantity) {
         self.lines[line].ordered += units;
     }
 
-    /// Customers brought units of a line back. Gives the line as it stands now.
+    /// Records customers' returns on a line. Returns the updated line.
     pub fn bring_back(&mut self, line: u32, units: Quantity) -> LineRecord {
         let row = &mut self.lines[line];
         row.returned = row.returned.saturating_add(units);
         *row
     }
 
-    /// Some node declined a line, or none did any more.
+    /// Sets whether a decline excludes some node from a line.
     pub fn set_excludes(&mut self, line: u32, excludes: bool) {
         self.lines[line].excludes = excludes;
     }
 
-    /// A line waits to be fetched at a node, or does so no more.
+    /// Sets whether a line waits for pickup at a node.
     pub fn set_fetched(&mut self, line: u32, fetched: bool) {
         self.lines[line].fetched = fetched;
     }

@@ -31,7 +31,7 @@ use crate::records::{AllocationRecord, LineRecord, OrderRecord};
 pub(crate) struct Orders {
     rows: ColdVec<OrderRecord, 128>,
     by_id: RecordIndex,
-    /// How many are open.
+    /// Number of open orders.
     open: u64,
     lines: ColdVec<LineRecord, 256>,
     /// Lines that were added to orders: by the first line of the order, and number.
@@ -41,13 +41,13 @@ pub(crate) struct Orders {
     allocations: ColdVec<AllocationRecord, 256>,
     /// Open allocations that no node knows of yet, by stock key and node.
     unheard: CowMap<(u32, u32), u32, 64>,
-    /// Allocations that nodes declined for want of capacity or time, by the moment from which they may be asked again.
+    /// Allocations that nodes declined for lack of capacity or time, by the time from which the node may be asked again.
     offers: CowMap<(i64, u32), (), 64>,
-    /// Dense ranges of allocations whose ids don't ascend, the end excluded; `NONE`: it is still open.
+    /// Dense ranges of allocations whose ids don't ascend, end exclusive; `NONE`: the range is still open.
     unordered: Vec<(u32, u32)>,
     /// Allocations in those ranges.
     found: CowMap<AllocationId, u32, 64>,
-    /// Where rows go that nobody changed for a while; `None`: they stay in memory.
+    /// Store for evicted rows; `None`: rows stay in memory.
     cold: Option<Arc<dyn ColdStore>>,
 }
 
@@ -66,7 +66,7 @@ impl Orders {
         self.by_id.get(id, |index| self.rows.get(index).is_some_and(|record| record.id.as_str() == id))
     }
 
-    /// The same for a request that names it.
+    /// Dense index of the customer order that a request names.
     ///
     /// # Errors
     /// [`Reason::UnknownOrder`].
@@ -98,7 +98,7 @@ impl Orders {
 
 /// Orders.
 impl Orders {
-    /// Adds an order; its lines follow. `by_id`: it is found by its id. `None`: there are too many to number.
+    /// Adds an order; its lines follow. `by_id`: index the order by its id. `None` if the index would overflow.
     pub fn add(&mut self, record: OrderRecord, by_id: bool) -> Option<u32> {
         if by_id {
             self.by_id.insert(record.id.as_str(), u32::try_from(self.rows.len()).ok()?);
@@ -107,7 +107,7 @@ impl Orders {
         self.rows.push(record)
     }
 
-    /// Replaces the encoded order. Its first decision and its hash stay, so that a repeat of it is known.
+    /// Replaces the encoded order. Its first decision and its hash stay, so that a repeat is still recognised.
     pub fn rewrite(&mut self, order: u32, encoded: &[u8]) {
         let row = &mut self.rows[order];
         (row.body, row.order_bytes) = OrderRecord::body_of(encoded, row.sourcing());
@@ -119,7 +119,7 @@ impl Orders {
         (row.body, row.order_bytes) = OrderRecord::body_of(row.order(), &[row.sourcing(), more].concat());
     }
 
-    /// Takes shipped or cancelled units off an order. Gives whether they were the last ones.
+    /// Takes shipped or cancelled units off an order. Returns whether they were the last ones.
     pub fn close_units(&mut self, order: u32, units: Quantity) -> bool {
         self.change_open(order, |orders| orders.rows[order].open_units -= units)
     }
@@ -129,7 +129,7 @@ impl Orders {
         self.change_open(order, |orders| orders.rows[order].open_units += units);
     }
 
-    /// Sets the live units of a line in excess of the order. Gives whether the order ended with that.
+    /// Sets the live units of a line in excess of the order. Returns whether that ended the order.
     pub fn set_beyond(&mut self, line: u32, units: Quantity) -> bool {
         let order = self.lines[line].order;
         self.change_open(order, |orders| {
@@ -157,12 +157,12 @@ impl Orders {
 
 /// Memory.
 impl Orders {
-    /// Lends room for rows that nobody changed for a while.
+    /// Provides a store for evicted rows.
     pub fn keep_in(&mut self, store: Arc<dyn ColdStore>) {
         self.cold = Some(store);
     }
 
-    /// Puts rows away that were not changed after the minute `before`; looks at `looks` chunks of each kind.
+    /// Evicts rows unchanged since the minute `before`; examines `looks` chunks of each kind.
     pub fn cool(&mut self, before: u32, looks: usize) {
         let Self { cold: Some(store), rows, by_id, lines, allocations, .. } = self else { return };
         rows.cool(store, before, looks);
@@ -171,7 +171,7 @@ impl Orders {
         allocations.cool(store, before, looks);
     }
 
-    /// Rows that change from now on changed in this minute.
+    /// Sets the minute that later changes are stamped with.
     pub fn at_minute(&mut self, minute: u32) {
         self.rows.at_minute(minute);
         self.by_id.at_minute(minute);
@@ -179,7 +179,7 @@ impl Orders {
         self.allocations.at_minute(minute);
     }
 
-    /// Chunks of some hundred rows that are out of memory.
+    /// Number of evicted chunks, each with some hundred rows.
     pub fn cold_chunks(&self) -> usize {
         self.rows.cold_chunks() + self.lines.cold_chunks() + self.allocations.cold_chunks()
     }
@@ -212,17 +212,17 @@ impl Orders {
         &self.by_id
     }
 
-    /// No order is found by its id any more: the table that goes on need not copy that index with its next orders.
+    /// Drops the id index, so that the live table need not copy that index for later orders.
     pub fn forget_ids(&mut self) {
         self.by_id = self.by_id.without_tables();
     }
 
-    /// Live units beyond what is wanted, by order and line.
+    /// Live units in excess of the order, by order and line.
     pub fn beyond(&self) -> &CowMap<(u32, u32), Quantity, 64> {
         &self.beyond
     }
 
-    /// Takes rows over that stay out of memory until they are needed.
+    /// Restores rows that stay evicted until they are needed.
     pub fn restore_rows(
         &mut self,
         rows: ColdVec<OrderRecord, 128>,
@@ -233,12 +233,12 @@ impl Orders {
         (self.rows, self.lines, self.allocations, self.by_id) = (rows, lines, allocations, by_id);
     }
 
-    /// Takes over the live units of a line in excess of the order. [`Orders::count_beyond`] counts their orders.
+    /// Restores the live units of a line in excess of the order. [`Orders::count_beyond`] counts their orders.
     pub fn restore_beyond(&mut self, order: u32, line: u32, units: Quantity) {
         self.beyond.insert((order, line), units);
     }
 
-    /// Counts orders as open that only their excess units keep open.
+    /// Adds to the open count the orders that only excess units keep open.
     pub fn count_beyond(&mut self) {
         let orders: BTreeSet<u32> = self.beyond.iter().map(|((order, _), _)| *order).collect();
         let only_beyond = |order: &u32| {

@@ -17,7 +17,7 @@ use stockmesh_proto::raft::v1::{
 use super::super::network_data::data;
 use super::super::world::{World, item, key, order};
 
-/// The log up to a level, and an index at which most is under way.
+/// The log up to a level, and an index at which most work is in progress.
 pub(super) fn log_of(level: u32) -> (World, u64) {
     let mut world = World::of_level(1, 1, 2);
     world.grant("n0", "A", 10_000);
@@ -80,8 +80,8 @@ fn act(world: &mut World) -> u64 {
     busy
 }
 
-/// 4: refunds keep their people, and wait for a second person above a limit; orders have charges, which are
-/// refunded too, as is what was paid for cancelled units.
+/// Level 4: refunds record their people, and wait for a second person above a limit. Orders have charges. Charges and payments for cancelled units
+/// are refunded too.
 fn refunds(world: &mut World, name: &impl Fn(&str) -> String) {
     let delivery = || OrderCharge {
         charge: 1,

@@ -76,7 +76,7 @@ impl Network {
         }
     }
 
-    /// Everything is delivered and worked off.
+    /// Delivers everything, and finishes all background work.
     pub fn heal(&mut self) {
         for node in 0..NODES {
             for _ in 0..2 * ITEMS {

@@ -22,7 +22,7 @@ pub fn hold() -> impl Strategy<Value = Hold> {
 /// The test's own record of holds.
 #[derive(Debug, Default)]
 pub struct Holds {
-    /// By order: its reasons, and the allocations that a node was told of before the first of them.
+    /// By order: its hold reasons, and the allocations released before the first hold.
     kept: BTreeMap<String, (BTreeSet<i32>, BTreeSet<AllocationId>)>,
     pub placed: usize,
     pub lifted: usize,
@@ -87,7 +87,7 @@ impl Network {
         }
     }
 
-    /// A group that was restored has the holds that it had, and those that finance tells of.
+    /// A restored group has the backup's holds, and the holds that finance reports.
     pub(super) fn holds_after_restore(&mut self) {
         let kept: Vec<String> = self.holds.kept.keys().cloned().collect();
         for order_id in kept {

@@ -105,7 +105,7 @@ impl Network {
         self.signed[node] |= lost;
     }
 
-    /// The same person can't be both; once both have signed, further signatures change nothing.
+    /// One person can't give both signatures. Once two have signed, further signatures change nothing.
     fn same_person(&self, node: usize, lost: bool) -> Option<Reason> {
         (!lost || !self.signed[node]).then_some(Reason::SamePerson)
     }

@@ -20,7 +20,7 @@ impl Network {
         network
     }
 
-    /// Lets the time of all work come.
+    /// Advances time until all work is due.
     pub(super) fn release_all(&mut self) {
         while let Some(release_ms) = self.world.state.next_release_ms() {
             self.world.passed_ms = self.world.passed_ms.max(release_ms - START_MS);

@@ -1,4 +1,4 @@
-//! The group is gone and goes on from a backup: finance hands back the tail of our feed, nodes report in pages.
+//! The group is lost and restored from a backup: finance hands back the tail of our feed, and nodes report in pages.
 
 use super::*;
 
@@ -9,7 +9,7 @@ pub struct Walk {
     pub item: usize,
     /// The first part of the item's cell is in.
     pub second: bool,
-    /// Units shipped that the first part told.
+    /// Shipped units that the first part reported.
     pub told: i64,
 }
 
@@ -24,7 +24,7 @@ impl Network {
         self.world.state.recovery.restore.waits()
     }
 
-    /// The group goes on from its backup; finance hands back its tail of our feed.
+    /// Restores the group from its backup; finance hands back its tail of our feed.
     pub(super) fn restore_group(&mut self) {
         let whole = |node: usize| !self.nodes[node].recovering && !self.gone(node) && !self.signed[node];
         let Some(backup) = self.backup.clone().filter(|_| !self.waits() && (0..NODES).all(whole)) else { return };

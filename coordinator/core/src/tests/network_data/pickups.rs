@@ -7,7 +7,7 @@ use super::super::world::item_name;
 use super::*;
 use crate::TransferFilter;
 
-/// Sites n1 and n2 hand goods over until 15:00, and n1 has them brought.
+/// Sites n1 and n2 offer pickups until 15:00, and n1 has missing goods transferred in.
 fn fetched() -> NetworkData {
     let mut data = data();
     data.sites[1].pickup_cut_off_minute = 900;

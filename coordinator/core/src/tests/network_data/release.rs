@@ -8,7 +8,7 @@ use super::*;
 /// 14:00 in London, two hours before the carrier comes; orders are placed at 11:06.
 const RELEASE_MS: i64 = START_MS + 10_400_000;
 
-/// Sites tell their people two hours before the cut-off. The web uses those with an entry.
+/// Sites get their work two hours before the cut-off. The web channel uses the sites that have an entry.
 fn later() -> NetworkData {
     let mut data = data();
     data.channels.push(channel("web", &["n0", "n1", "n2"]));

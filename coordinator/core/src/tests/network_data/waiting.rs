@@ -1,4 +1,4 @@
-//! Orders that wait beside stock which their rules forbid: they cost nothing until something changes that concerns them.
+//! Waiting orders whose rules forbid the available stock. They cost nothing until a change concerns them.
 
 use stockmesh_proto::raft::v1::CancelOrder;
 
@@ -39,7 +39,7 @@ fn looked_at(world: &World, overlay: &Overlay) -> usize {
     look.map_or(0, |mut look| std::iter::from_fn(|| look.next()).count())
 }
 
-/// Runs steps of one leader until there is none; orders that got units, in this order.
+/// Runs one leader's steps until none is left; returns the orders that got units, in sequence.
 fn settle(world: &mut World, overlay: &mut Overlay) -> Vec<String> {
     let mut served = Vec::new();
     while let Some(step) = next(world, overlay) {
@@ -104,7 +104,7 @@ fn those_who_wait_again_are_looked_at_again() {
     audit(&world.state);
 }
 
-/// A step looks at a bounded number of stock keys: those of which nothing can be used don't hold up the others.
+/// A step examines a bounded number of stock keys. Keys with no usable units don't hold up the others.
 #[test]
 fn stock_keys_that_nobody_may_use_hold_up_no_other() {
     const KEYS: usize = 1_100;
