@@ -1,6 +1,6 @@
-//! Stock keys whose availability changed lately. Watchers read them instead of comparing everything.
+//! Stock keys whose availability changed recently. Watchers read this list instead of comparing all keys.
 //!
-//! The latest [`KEPT`] changes are kept, 16 bytes each, for all watchers together. A watcher that is further behind begins anew.
+//! The latest [`KEPT`] changes are kept, 16 bytes each, shared by all watchers. A watcher that is further behind starts over.
 //! Must not know: watchers, availability.
 
 use std::collections::VecDeque;
@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// Changes kept.
 const KEPT: usize = 1 << 17;
 
-/// The latest changes, shared between the thread that applies and watchers.
+/// The latest changes, shared between the apply thread and watchers.
 #[derive(Clone, Debug, Default)]
 pub struct Changes(Arc<Mutex<Kept>>);
 
@@ -17,7 +17,7 @@ pub struct Changes(Arc<Mutex<Kept>>);
 struct Kept {
     /// Log index and dense index of the key, in the order of the log.
     changes: VecDeque<(u64, u32)>,
-    /// Changes at and before this index are not all kept.
+    /// Changes up to and including this index may have been dropped.
     forgotten: u64,
     /// The last index that was noted.
     last: u64,
@@ -26,9 +26,9 @@ struct Kept {
 /// Stock keys that changed after some index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Since {
-    /// These keys, by dense index, sorted, each once; up to this log index.
+    /// The changed keys (dense indices, sorted, distinct), up to this log index.
     Keys(Vec<u32>, u64),
-    /// Not known any more: everything may have, up to this log index.
+    /// No longer known: any key may have changed up to this log index.
     Unknown(u64),
 }
 
@@ -47,13 +47,13 @@ impl Changes {
         }
     }
 
-    /// The state was replaced by one at `index`.
+    /// Drops all changes, because the state was replaced by the state at `index`.
     pub fn forget(&self, index: u64) {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         *kept = Kept { changes: VecDeque::new(), forgotten: index, last: index };
     }
 
-    /// Changes after `index`; none for an index that was not reached here yet.
+    /// Changes after `index`; none if this replica has not reached `index` yet.
     #[must_use]
     pub fn since(&self, index: u64) -> Since {
         let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);

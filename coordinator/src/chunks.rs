@@ -1,4 +1,5 @@
-//! The whole state as one file, a stream of chunks. Backups use this format, as do snapshots of groups below the feature level of pieces.
+//! The whole state as one file: a stream of chunks. Backups use this format. So do snapshots, until the group's feature level allows snapshots of
+//! pieces.
 
 use std::io::{BufRead, Read, Write};
 use std::sync::Arc;
@@ -10,7 +11,7 @@ use crate::storage::StorageFault;
 
 /// File of a snapshot that holds the state's chunks.
 pub(crate) const STATE_FILE: &str = "state";
-/// A longer part of a chunk's frame is damage.
+/// Largest part of a chunk's frame; a longer part means corruption.
 const MAX_CHUNK_BYTES: usize = 64 << 20;
 
 /// File of a snapshot that holds entries of a feed.
@@ -30,7 +31,7 @@ pub(crate) fn write_chunk(chunk: &SnapshotChunk, out: &mut dyn Write) -> std::io
     out.write_all(bytes)
 }
 
-/// Reads the state from a snapshot's file, into memory or with room for records of orders out of it.
+/// Reads the state from a snapshot's file. With `cold`, order records can be kept out of memory.
 ///
 /// # Errors
 /// I/O and damage.
@@ -43,11 +44,11 @@ pub(crate) fn read_state(cold: Option<Arc<dyn ColdStore>>, from: impl Read) -> R
     Ok(restored?)
 }
 
-/// A snapshot's chunks, read one after the other: the state is never in memory as bytes as a whole.
+/// Reads a snapshot's chunks one at a time, so the encoded state is never all in memory.
 struct ReadChunks<R> {
     file: std::io::BufReader<R>,
     number: u64,
-    /// Why it ended early.
+    /// The error that ended the reading early.
     error: Option<std::io::Error>,
 }
 

@@ -19,7 +19,7 @@ use crate::taxes::TaxSettings;
 pub struct ReplicaConfig {
     /// Raft id, from 1; never used again for another replica.
     pub id: u64,
-    /// `host:port` at which the others and clients reach it.
+    /// `host:port` at which other replicas and clients reach this replica.
     pub address: String,
 }
 
@@ -32,32 +32,32 @@ pub struct Config {
     pub group: u32,
     /// Id of this replica, one of `replicas`.
     pub replica_id: u64,
-    /// Where it listens.
+    /// Address to listen on.
     pub listen: SocketAddr,
-    /// Where monitoring reads `GET /metrics`, plain HTTP. None: nowhere.
+    /// Address that serves `GET /metrics` over plain HTTP. None: metrics are not served.
     #[serde(default)]
     pub metrics_listen: Option<SocketAddr>,
-    /// Folder of its own.
+    /// This replica's own data folder.
     pub data_dir: PathBuf,
-    /// The replicas that a fresh group begins with, alike in every replica's file. A group that has begun keeps its members
-    /// in its log: `cluster member` changes them, and this list only says where others may be found at first.
+    /// Initial replicas of a fresh group; the same in every replica's file. A started group keeps its members in its log, and `cluster member`
+    /// changes them. This list then only gives the first addresses to try.
     pub replicas: Vec<ReplicaConfig>,
-    /// This replica joins a group that runs: it was added with `cluster member add` under an id that nobody had, and stands in
-    /// its own file's `replicas` beside those that it may ask. It matters for an empty folder only.
+    /// This replica joins a running group. It was added with `cluster member add` under an unused id. Its own file lists it in `replicas`, with the
+    /// replicas that it may contact. Matters only for an empty folder.
     #[serde(default)]
     pub join: bool,
-    /// Life of the group that this replica belongs to: more than 1 after a restore from a backup, and to be said by replicas
-    /// that join the restored group. A folder that has begun keeps its own; a fresh one begins with 1.
+    /// Incarnation of the group: more than 1 after a restore from a backup. A replica that joins a restored group must set it. An existing folder
+    /// keeps its own incarnation; a fresh folder defaults to 1.
     #[serde(default)]
     pub incarnation: Option<u32>,
-    /// Ids of the finance services that a fresh group tells its facts to.
+    /// Ids of the finance services that a fresh group sends its facts to.
     #[serde(default)]
     pub finance: Vec<String>,
-    /// Ids of the desks that the group tells its facts to, from feature level 4 on. One that is new here is told from then on; none is
-    /// forgotten for being left out.
+    /// Ids of the desks that the group sends its facts to, from feature level 4 on. A newly listed desk gets facts from then on. Omitting a desk does
+    /// not remove it.
     #[serde(default)]
     pub desk: Vec<String>,
-    /// The company's identity provider: people who come by way of a desk need its signed token. None: the desk's word is enough.
+    /// The company's identity provider. People who call through a desk need a token signed by the provider. None: the desk is trusted.
     #[serde(default)]
     pub identity_provider: Option<stockmesh_service::access::provider::ProviderSettings>,
     /// Certificates.
@@ -66,38 +66,38 @@ pub struct Config {
     /// Milliseconds of a tick.
     #[serde(default = "default_tick_ms")]
     pub tick_ms: u64,
-    /// Ticks without a leader before an election; up to twice as many are drawn.
+    /// Ticks without a leader before an election. The actual timeout is random, up to twice this.
     #[serde(default = "default_election_ticks")]
     pub election_ticks: usize,
-    /// A snapshot is taken after this many log entries; the first one after a start later, at all replicas but one.
+    /// Log entries between snapshots. After a start, all replicas but one delay their first snapshot.
     #[serde(default = "default_snapshot_entries")]
     pub snapshot_every_entries: u64,
-    /// Or after this many MiB of them.
+    /// MiB of log entries that also trigger a snapshot.
     #[serde(default = "default_snapshot_mib")]
     pub snapshot_every_mib: u64,
-    /// Entries that stay in the log behind a snapshot, for followers that are a little late.
+    /// Entries kept in the log before a snapshot, for followers that lag a little.
     #[serde(default = "default_keep_entries")]
     pub log_keep_entries: u64,
-    /// Minutes of log time without a change after which records of an order leave memory for the disk, until they are needed.
-    /// 0: at once. Beyond some 130,000 orders they leave sooner. It changes nothing but this replica's memory.
+    /// Minutes of log time without a change before an order's records are evicted to disk until needed. 0: at once. Above about 130,000 orders,
+    /// records are evicted sooner. Affects only this replica's memory use.
     #[serde(default = "default_order_memory_minutes")]
     pub order_memory_minutes: u32,
-    /// Up to how much each role refunds of one order without a second person, where the defaults don't fit.
+    /// Overrides of the default limits: how much of one order each role may refund without a second person.
     #[serde(default)]
     pub refund_limits: Vec<RefundLimitRow>,
-    /// Reasons of returns and refunds beyond those of the list, and other terms of those.
+    /// Additional reasons for returns and refunds, and changed terms for the listed reasons.
     #[serde(default)]
     pub return_reasons: Vec<ReturnReasonRow>,
     /// Tax rates, and the treatment of orders with other taxes.
     #[serde(default)]
     pub taxes: TaxSettings,
-    /// Orders whose prices the desk did not sign.
+    /// Treatment of orders whose prices the desk did not sign.
     #[serde(default)]
     pub prices: crate::prices::PriceSettings,
-    /// Days that entries to finance are kept after it confirmed them: how old a backup may be that finance is restored from.
+    /// Days to keep feed entries after finance has acknowledged them. This bounds the age of a backup that finance can be restored from.
     #[serde(default = "default_feed_retention_days")]
     pub feed_retention_days: u32,
-    /// Or until those of one finance service have this many MiB.
+    /// Most MiB of such entries kept for one finance service.
     #[serde(default = "default_feed_retention_mib")]
     pub feed_retention_mib: u64,
 }
@@ -139,13 +139,13 @@ pub enum ConfigProblem {
     /// `replica_id` is not among `replicas`.
     #[error("replica_id {0} is not among [[replicas]]: add it there, with its address")]
     NotAReplica(u64),
-    /// An id twice, or 0.
+    /// An id is duplicated or 0.
     #[error("replica id {0} stands twice among [[replicas]], or is 0: ids begin at 1 and are unique")]
     ReplicaIds(u64),
-    /// An address that nobody can dial.
+    /// An address can't be dialled.
     #[error("{0:?} among [[replicas]] is no address: give host:port, like 10.0.0.1:7101")]
     Address(String),
-    /// An address twice.
+    /// An address is duplicated.
     #[error("address {0} stands twice among [[replicas]]")]
     Addresses(String),
     /// A number out of range.
@@ -158,16 +158,16 @@ pub enum ConfigProblem {
         /// The range that is allowed.
         range: &'static str,
     },
-    /// A finance id that is none.
+    /// An invalid finance id.
     #[error("finance: {0}")]
     Finance(Reject),
-    /// A desk id that is none.
+    /// An invalid desk id.
     #[error("desk: {0}")]
     Desk(Reject),
-    /// A limit that can't be.
+    /// An invalid refund limit.
     #[error(transparent)]
     RefundLimits(Reject),
-    /// A reason that can't be.
+    /// An invalid return reason.
     #[error(transparent)]
     ReturnReasons(Reject),
     /// A key that is none.
@@ -215,7 +215,7 @@ impl Config {
         self.finance.iter().try_for_each(|id| NodeId::new(id).map(|_| ())).map_err(ConfigProblem::Finance)
     }
 
-    /// How long entries are kept that finance has confirmed.
+    /// Retention of entries that finance has acknowledged.
     #[must_use]
     pub fn feed_retention(&self) -> Retention {
         Retention {

@@ -19,9 +19,9 @@ use crate::replica::hashes::Digest;
 use crate::replica::members::StoreId;
 use crate::transport::expelled;
 
-/// How often, once this replica's clock was found right.
+/// Interval between exchanges, once this replica's clock was found right.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// And before: nothing is stamped until then.
+/// Interval until then. It is short because nothing can be stamped meanwhile.
 const FIRST_INTERVAL: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(2);
 /// Hashes that one message carries.
@@ -102,13 +102,13 @@ fn quiet(peer: u64, status: &Status) {
     }
 }
 
-/// This replica's hashes, to be told.
+/// This replica's hashes, ready to send.
 pub(crate) fn hashes_of(handle: &Handle) -> Vec<StateHash> {
     let hash = |(index, digest): &(u64, Digest)| StateHash { index: *index, digest: digest.to_vec() };
     handle.board().hashes.iter().take(MAX_HASHES).map(hash).collect()
 }
 
-/// Another's hashes; what is no digest is passed over.
+/// Parses a peer's hashes, skipping invalid digests.
 pub(crate) fn digests(hashes: Vec<StateHash>) -> Vec<(u64, Digest)> {
     let digest = |StateHash { index, digest }: StateHash| Some((index, Digest::try_from(digest.as_slice()).ok()?));
     hashes.into_iter().take(MAX_HASHES).filter_map(digest).collect()

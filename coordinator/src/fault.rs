@@ -12,13 +12,13 @@ pub enum Fault {
     /// Disk.
     #[error(transparent)]
     Storage(#[from] StorageFault),
-    /// A feed of our own.
+    /// One of the coordinator's own feeds failed.
     #[error(transparent)]
     Outbox(#[from] OutboxFault),
     /// The state machine refused a log entry.
     #[error("applying the log: {0}")]
     Apply(#[from] stockmesh_coordinator_core::Fault),
-    /// A snapshot on disk, whose checksums are right, is no state.
+    /// A snapshot on disk has correct checksums but holds no valid state.
     #[error("loading a snapshot: {0}")]
     Snapshot(#[from] SnapshotError),
     /// The replica: its log, its members, its disk.
@@ -32,7 +32,7 @@ pub enum Fault {
         /// Why.
         why: String,
     },
-    /// This replica's state is not what the log makes of it elsewhere.
+    /// This replica's state differs from the state that other replicas derive from the log.
     #[error(
         "the state at log index {index} differs from that of replicas {others:?}, a majority: memory, disk or build of this \
          machine is wrong"
@@ -43,7 +43,7 @@ pub enum Fault {
         /// Replicas that agree with each other.
         others: Vec<u64>,
     },
-    /// A backup can't be gone on from.
+    /// A backup can't be restored.
     #[error("{0}")]
     NotRestorable(String),
     /// A thread could not be started.

@@ -1,7 +1,7 @@
-//! Fetches missing acknowledged entries for finance from other replicas. Snapshots do not contain these entries.
+//! Fetches acknowledged entries of finance's feed that this replica lacks from other replicas. Snapshots do not contain these entries.
 //!
-//! Otherwise a group whose replicas were each replaced once would have none of the entries, and a finance service that is restored from a
-//! backup could not read on. Pieces come one at a time, in the background.
+//! Without this, replacing each replica once would lose all such entries. A finance service restored from a backup could then not catch up. The
+//! entries are fetched in the background, one piece at a time.
 
 use std::time::Duration;
 
@@ -18,12 +18,12 @@ use crate::outbox::{Missing, OutboxFault, Piece, Retention, reads_again};
 use crate::storage::StorageFault;
 use crate::transport::MAX_RAFT_BYTES;
 
-/// Pause before the first look at what is missing: a replica that has just started learns from its log where its feeds stand.
+/// Delay before the first check for missing entries. A replica that has just started must first learn its feeds' positions from the log.
 const FIRST: Duration = Duration::from_secs(2);
-/// Longest pause. It doubles from look to look: what nobody has, or was removed for its age, stays missing.
+/// Longest delay between checks. The delay doubles each time, because entries that expired or that no replica has stay missing.
 const LONGEST: Duration = Duration::from_secs(60);
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Entries that would be removed so soon are not fetched any more.
+/// Entries that would expire within this time are not fetched.
 const MARGIN_MS: i64 = 3_600_000;
 
 /// Runs until the process goes down.
@@ -54,7 +54,7 @@ pub async fn run(handle: Handle, dialer: Dialer, retention: Retention, mut shutd
     }
 }
 
-/// Fetches all that the others have.
+/// Fetches all missing entries that other replicas have.
 async fn refill(handle: &Handle, dialer: &Dialer, feed: &FeedId, retention: Retention) -> Result<(), OutboxFault> {
     let mut fetched = 0;
     loop {
@@ -84,7 +84,7 @@ async fn blocking<T: Send + 'static>(
     done.map_err(|error| StorageFault::Corrupt(format!("the work broke off: {error}")))?
 }
 
-/// The first answer that holds something.
+/// Returns the first non-empty answer from the other replicas.
 async fn ask_all(handle: &Handle, dialer: &Dialer, feed: &FeedId, missing: Missing, since: LogTime) -> Option<Piece> {
     let identity = handle.identity();
     let board = handle.board();

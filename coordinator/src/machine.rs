@@ -24,7 +24,7 @@ use crate::taking::SnapshotJob;
 pub struct SharedState(pub(crate) Arc<RwLock<State>>);
 
 impl SharedState {
-    /// For as long as an answer is copied: `apply` waits meanwhile.
+    /// Locks the state for reading. Hold the lock only to copy an answer, because `apply` waits meanwhile.
     pub fn read(&self) -> RwLockReadGuard<'_, State> {
         // Only a panic of the applying thread poisons it, and that ends the process.
         self.0.read().unwrap_or_else(PoisonError::into_inner)
@@ -34,16 +34,16 @@ impl SharedState {
 /// Outcome of one of our own entries.
 #[derive(Debug)]
 pub struct Done {
-    /// Its number, when somebody waits here.
+    /// The proposal number, if a caller waits here.
     pub proposal: Option<u64>,
-    /// One for each command.
+    /// One outcome per command.
     pub outcomes: Vec<Result<Answer, Reject>>,
 }
 
 /// Results of applied entries.
 #[derive(Debug)]
 pub struct Landed {
-    /// One for each entry that held commands.
+    /// One result per entry that held commands.
     pub done: Vec<Done>,
     /// The state's digest at the indices at which replicas compare it.
     pub hashes: Vec<(u64, Digest)>,
@@ -54,12 +54,12 @@ pub struct Machine {
     state: SharedState,
     changes: Changes,
     outbox: Arc<Outbox>,
-    /// Minutes of log time without a change after which records of orders leave memory.
+    /// Minutes of log time without a change before order records are evicted from memory.
     order_memory_minutes: u32,
 }
 
 impl Machine {
-    /// On an opened outbox, with room for records that are out of memory beside the snapshots; before the first entry.
+    /// Creates the machine on an opened outbox, before any entry is applied. Evicted records are stored beside the snapshots.
     #[must_use]
     pub fn new(outbox: Arc<Outbox>, snapshots: &Snapshots) -> Self {
         let mut state = State::new();
@@ -72,8 +72,7 @@ impl Machine {
         }
     }
 
-    /// How long records of orders stay in memory that nobody changes, minutes of log time. Before it is called, only those of a
-    /// snapshot leave.
+    /// Sets how long unchanged order records stay in memory, in minutes of log time. Until this is called, only records in a snapshot are evicted.
     pub fn set_order_memory(&mut self, minutes: u32) {
         self.order_memory_minutes = minutes;
     }
@@ -152,7 +151,7 @@ impl Machine {
         Ok(manifest)
     }
 
-    /// Begins a snapshot, to be written on another thread: it shares the state.
+    /// Begins a snapshot, to be written on another thread. The snapshot shares the state's memory.
     #[must_use]
     pub fn begin_snapshot(&self, identity: Identity, place: Place, members: &Members) -> SnapshotJob {
         let manifest = Manifest {
@@ -172,7 +171,7 @@ impl Machine {
     }
 }
 
-/// The state of a snapshot on disk. One of pieces is opened without reading its orders.
+/// Loads the state from a snapshot on disk. A snapshot of pieces is opened without reading its orders.
 ///
 /// # Errors
 /// I/O and damage.
@@ -187,7 +186,7 @@ pub(crate) fn load(snapshots: &Snapshots, place: Place, manifest: &Manifest) -> 
     Ok(state)
 }
 
-/// Logs a notice of `apply`, for people. Every replica does: each has its own log.
+/// Writes a notice from `apply` to the operators' log. Every replica does so, because each has its own such log.
 fn tell(notice: &Notice) {
     match notice {
         Notice::NodeConnected { node, epoch } => tracing::info!(%node, %epoch, "node connected for the first time"),

@@ -1,7 +1,6 @@
-//! Orders whose prices the desk did not sign: in a group where prices are governed, they begin on hold.
+//! Price holds. In a group with governed prices, an order begins on hold unless the desk signed its prices.
 //!
-//! The signature is checked here alone, so that orders go on while the desk is down. The desk owns the price list, and none of it is in the
-//! log.
+//! The signature is checked locally, so orders continue while the desk is down. The desk owns the price list, which is never in the log.
 //!
 //! Must not know: prices of goods.
 
@@ -11,7 +10,7 @@ use stockmesh_pricing::{Signature, signature};
 use stockmesh_proto::common::v1::{HoldReason, Order};
 use stockmesh_types::{Reason, Reject};
 
-/// The feature level from which on orders can be held for their prices.
+/// The first feature level that supports price holds.
 const HELD_LEVEL: u32 = 4;
 /// Bytes of a public key.
 const KEY_BYTES: usize = 32;
@@ -70,7 +69,7 @@ impl Prices {
         self.keys.iter().any(|key| UnparsedPublicKey::new(&ED25519, key).verify(&signed, &bytes).is_ok())
     }
 
-    /// The hold with which an order begins, or that new lines put it on; `level` gives the group's feature level.
+    /// The price hold, if any, for a new order or for new lines. `level` returns the group's feature level.
     pub(crate) fn hold(&self, order: &Order, signature: &str, now_ms: i64, level: impl FnOnce() -> u32) -> Option<i32> {
         let holds = self.governed && !self.is_signed(order, signature, now_ms) && level() >= HELD_LEVEL;
         holds.then(|| HoldReason::Price.into())

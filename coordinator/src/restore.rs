@@ -5,8 +5,8 @@
 //!      └── entries of our feeds without acknowledgement ──> outbox ─────────┴──> <data_dir>, in one rename
 //! ```
 //!
-//! One replica is written, and is its group's only voter; the others join it as new members do. With a folder for each replica, two people
-//! with two backups would make two groups.
+//! Only one replica is written, as the group's only voter. The others join it as new members. If every replica were restored separately, two people
+//! with two backups could create two groups.
 //!
 //! Works offline, and overwrites nothing.
 //! Must not know: the content of the state.
@@ -34,7 +34,7 @@ use crate::taking::SnapshotJob;
 
 /// Bytes of entries read at once.
 const PIECE: usize = 1 << 20;
-/// Entries that consumers may lack are held in memory while a folder is written: bytes of them at most.
+/// Most bytes of undelivered entries. They are held in memory while the folder is written.
 const MAX_UNDELIVERED: usize = 1 << 30;
 
 /// Result of a restore.
@@ -48,11 +48,11 @@ pub struct Restored {
     pub index: u64,
     /// Log time of the backup, milliseconds since 1970-01-01T00:00:00Z.
     pub backup_time_ms: i64,
-    /// Entries that the new feeds begin with, because their consumers may lack them.
+    /// Entries carried into the new feeds, because their consumers may lack them.
     pub carried: usize,
-    /// Nodes whose report is waited for.
+    /// Nodes that have yet to report.
     pub nodes_missing: usize,
-    /// Finance services whose report is waited for.
+    /// Finance services that have yet to report.
     pub finance_missing: Vec<String>,
 }
 
@@ -60,10 +60,10 @@ fn refused(what: String) -> Fault {
     Fault::NotRestorable(what)
 }
 
-/// Writes the folder of a replica from a backup. `now` is the present time; `tell` hears what is being done.
+/// Writes a replica's folder from a backup. `now` is the current time; `tell` receives progress messages.
 ///
 /// # Errors
-/// A folder that holds something, a backup that is damaged or of another group, I/O. Nothing is left in `data_dir` then.
+/// A non-empty folder, a backup that is damaged or from another group, or I/O. A failed restore leaves nothing in `data_dir`.
 pub fn restore(
     file: &Path,
     config: &Config,
@@ -111,7 +111,7 @@ fn check_fresh(data_dir: &Path) -> Result<(), Fault> {
     }
 }
 
-/// Where the folder is made, before it gets its name.
+/// The temporary path at which the folder is built before it is renamed.
 fn beside(data_dir: &Path) -> PathBuf {
     let mut name = data_dir.file_name().unwrap_or_default().to_owned();
     name.push(".restoring");
@@ -204,14 +204,14 @@ fn read(file: &Path, folder: &Path) -> Result<(Manifest, State), Fault> {
     Ok((manifest, state))
 }
 
-/// Whether this is the state at the manifest's place. Elections and changes of members are entries of the log that say nothing to
-/// the state: it may stand before them.
+/// Whether this state matches the manifest's log position. The state's index may be lower, because entries for elections and membership changes do
+/// not reach the state.
 pub(crate) fn is_of(state: &State, manifest: &Manifest) -> bool {
     let life = (state.group().map(|group| group.0), state.incarnation().map(|life| life.0));
     state.applied_index() <= manifest.index && life == (Some(manifest.group), Some(manifest.incarnation))
 }
 
-/// Entries that the backup holds of our feeds, by destination: nobody had acknowledged them.
+/// The unacknowledged entries of our feeds in the backup, by destination.
 fn undelivered(state: &State, folder: &Path) -> Result<Vec<(String, Vec<FeedEntry>)>, Fault> {
     let outbox: Arc<Outbox> = Outbox::open(&folder.join("outbox"))?;
     outbox.install(state.feed_heads(), state.log_time(), |destination| {

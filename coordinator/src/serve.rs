@@ -23,19 +23,19 @@ use crate::taxes::Taxes;
 use crate::time_zones;
 use crate::transport::{self, GrpcPeers, HeartbeatThread};
 
-/// The life of a group that was never restored from a backup.
+/// The incarnation of a group that was never restored from a backup.
 const FIRST_INCARNATION: u32 = 1;
 
-/// Pings between replicas, and how long one may stay unanswered: after a cut has healed, TCP alone would go on waiting for its next
-/// retransmission for about as long as the cut took.
+/// Interval and timeout of pings between replicas. After a partition heals, TCP alone would wait about as long as the partition lasted for its next
+/// retransmission.
 const PEER_KEEPALIVE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(2));
 
 /// How a replica is asked to stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stop {
-    /// Hand leadership over first, answer what is in flight.
+    /// Hand leadership over first, and answer requests in flight.
     Gracefully,
-    /// At once, as a crash would: for tests of what the others do.
+    /// Stop at once, like a crash. For testing how the other replicas react.
     AtOnce,
 }
 
@@ -147,7 +147,7 @@ fn outcome(ended: Result<Result<(), Fault>, oneshot::error::RecvError>) -> Optio
     }
 }
 
-/// Differs from start to start: nanoseconds of the wall clock, and the process.
+/// A value that differs at every start, from the wall clock's nanoseconds and the process id.
 fn life() -> u64 {
     let nanos = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos());
     // The low 64 bits run over in the year 2554.

@@ -1,7 +1,7 @@
 //! Takes a snapshot on its own thread, gradually writing the changes since the last one to disk.
 //!
-//! Groups below [`PIECES_LEVEL`] have replicas that read only whole snapshots, and such a replica may still be started on this folder. These
-//! groups write the whole state and every pending feed each time.
+//! In a group below [`PIECES_LEVEL`], a release that reads only whole snapshots may still be started on this folder. So each snapshot of such a group
+//! holds the whole state and every pending feed.
 
 #[cfg(test)]
 mod tests;
@@ -21,9 +21,9 @@ use crate::storage::pieces::Pieces;
 use crate::storage::snapshots::{Manifest, Place, ROOT, Snapshots};
 use crate::storage::{StorageFault, backup, steps};
 
-/// Feature level from which on every replica reads snapshots of pieces.
+/// The first feature level at which every replica reads snapshots of pieces.
 const PIECES_LEVEL: u32 = 4;
-/// Bytes between two syncs, about: the log's own sync waits for no more than these.
+/// Approximate bytes between two syncs. The log's own sync waits for at most this much.
 const SYNCED_AT_ONCE: u64 = 1 << 20;
 /// Longest rest.
 const REST: Duration = Duration::from_millis(50);
@@ -32,19 +32,19 @@ const REST: Duration = Duration::from_millis(50);
 pub struct SnapshotJob {
     snapshot: Snapshot,
     outbox: Arc<Outbox>,
-    /// For a whole one: no feed is deleted before it is copied.
+    /// For a whole snapshot: prevents deletion of feeds before they are copied.
     _pin: Option<Pin>,
     manifest: Manifest,
 }
 
 impl SnapshotJob {
-    /// Of a state beside its feeds. On the thread that acknowledges, if there is one.
+    /// Creates a job for a state and its feeds. Call it on the thread that acknowledges, if there is one.
     pub(crate) fn of(state: &State, outbox: &Arc<Outbox>, manifest: Manifest) -> Self {
         let pin = (state.feature_level() < PIECES_LEVEL).then(|| outbox.pin());
         Self { snapshot: state.snapshot().to_be_written(), outbox: outbox.clone(), _pin: pin, manifest }
     }
 
-    /// Writes it. When this returns, the log may be compacted behind it: the feeds up to it are synced as well.
+    /// Writes the snapshot, and syncs the feeds up to it. The log may then be compacted up to the snapshot.
     ///
     /// # Errors
     /// I/O.
@@ -73,7 +73,7 @@ impl SnapshotJob {
         Ok(manifest)
     }
 
-    /// The whole state in one file, and a copy of every feed that waits.
+    /// Writes the whole state into one file, and copies every feed with pending entries.
     fn write_whole(self, snapshots: &Snapshots) -> Result<Manifest, Fault> {
         let mut partial = snapshots.begin("taken")?;
         partial.add(STATE_FILE, |out| {
@@ -92,7 +92,7 @@ impl SnapshotJob {
     }
 }
 
-/// Writes a backup of a snapshot. A backup stands for itself: one of pieces is written as a whole first, beside the others.
+/// Writes a backup of a snapshot. A backup is self-contained, so a snapshot of pieces is first rewritten as a temporary whole snapshot.
 ///
 /// # Errors
 /// I/O and damage; feeds that were replaced since.
@@ -116,7 +116,7 @@ pub fn back_up(
     Ok(backup::write(beside.snapshots(), place, out)?)
 }
 
-/// Leaves disk and processors to orders: syncs little at a time, and rests as long as it took to write that.
+/// Throttles a snapshot in favour of orders: syncs a little at a time, then rests as long as the write took.
 struct Pace<'a> {
     pieces: &'a Pieces,
     /// End of the last rest.

@@ -1,4 +1,4 @@
-//! Taxes of orders by the tax rates of the settings: worked out for orders that ask for it, and compared with taxes that shops name.
+//! Applies the configured tax rates to orders. Taxes are calculated on request; taxes that a shop supplies are compared with the rates.
 //!
 //! Rates are read when the replica starts. The file has future rates as well, each with its first day.
 //!
@@ -22,7 +22,7 @@ const FILE: Columns = Columns {
     dates: &["from"],
 };
 
-/// The feature level from which on differences can be noted with an order.
+/// The first feature level that can record a tax difference with an order.
 const NOTED_LEVEL: u32 = 4;
 
 /// Settings of taxes.
@@ -50,7 +50,7 @@ pub enum Differences {
     Refuse,
 }
 
-/// Tax rates, and what is done by them.
+/// Tax rates, and the treatment of differences.
 #[derive(Clone, Debug, Default)]
 pub struct Taxes {
     rates: TaxRates,
@@ -67,13 +67,13 @@ impl Taxes {
         Ok(Self { rates: rows.into_iter().flatten().flatten().collect(), differences: settings.differences })
     }
 
-    /// Most orders name their taxes, and nobody compares them.
+    /// Whether an order's taxes must be calculated or compared. Most orders state their taxes, and need neither.
     pub(crate) fn concern(&self, compute: bool) -> bool {
         compute || (self.differences != Differences::Accept && !self.rates.is_empty())
     }
 
-    /// Works the taxes of an order out where it asks for it, and compares the others. Gives the difference to be noted with the order; empty:
-    /// none. `now_ms` counts where the order does not say when it was placed.
+    /// Calculates an order's taxes on request, and compares the stated taxes with the rates. Returns the difference to record with the order; empty:
+    /// none. `now_ms` is used if the order has no placement time.
     ///
     /// # Errors
     /// [`Reason::InvalidValue`]: there is no rate. [`Reason::TaxMismatch`]: the taxes differ, and such orders are refused.
@@ -108,7 +108,7 @@ impl Taxes {
     }
 }
 
-/// Rates of a row: one for each beginning of postal codes.
+/// The rates of a row, one per postal code prefix.
 fn rates(row: &Row<'_>) -> Vec<TaxRate> {
     let country_code = row.must("country", row.country("country").map(|country| country.code().to_owned()));
     let levied_by = row.text("levied_by");

@@ -14,10 +14,10 @@ use tokio::sync::watch;
 
 use crate::driver::Handle;
 
-/// How often the leader holds the network data against its own database, which only another release changes.
+/// How often the leader checks the network data against its time zone database, which changes only with a release.
 const PERIOD: Duration = Duration::from_secs(60 * 60);
 
-/// Fills in the offsets of every calendar. One whose time zone is not known gets none, which a check of the data names.
+/// Fills in the offsets of every calendar. A calendar with an unknown time zone gets none, which validation then reports.
 pub fn resolve(data: &mut NetworkData, now_ms: i64) {
     for calendar in &mut data.calendars {
         let offsets = time_zones::offsets(&calendar.time_zone, now_ms).unwrap_or_default();
@@ -26,7 +26,7 @@ pub fn resolve(data: &mut NetworkData, now_ms: i64) {
     }
 }
 
-/// The same network data with other offsets, where some calendar would have others from now on; `None`: nothing differs.
+/// The network data with updated offsets, if any calendar's offsets differ from now on; otherwise `None`.
 #[must_use]
 pub fn changed(data: &NetworkData, now_ms: i64) -> Option<NetworkData> {
     let mut again = data.clone();
@@ -45,7 +45,7 @@ pub fn changed(data: &NetworkData, now_ms: i64) -> Option<NetworkData> {
     data.calendars.iter().zip(&again.calendars).any(differs).then_some(again)
 }
 
-/// While this replica leads, has offsets resolved again that its program knows better, until the process goes down.
+/// While this replica leads, updates offsets that differ from its time zone database. Runs until the process goes down.
 pub async fn follow(handle: Handle, mut stopping: watch::Receiver<bool>) {
     loop {
         let (leads, state) = (handle.status().leads, handle.state().read().clone());

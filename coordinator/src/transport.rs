@@ -1,4 +1,4 @@
-//! Messages to the other replicas: streams and bounded queues for each.
+//! Sends messages to the other replicas, with streams and bounded queues for each peer.
 //!
 //! Messages are opaque bytes, sent in order. A full queue or a broken stream drops them, and the replica is told that the peer is unreachable.
 //! Raft tolerates any such loss and resends. Entries, heartbeats and snapshots use separate streams, and heartbeats have their own thread. So no
@@ -25,23 +25,23 @@ use tonic::transport::Channel;
 use crate::driver::{Control, Handle, Peers};
 use crate::replica::members::{MAX_MEMBERS, Members};
 
-/// Messages that wait for one peer; one more is dropped.
+/// Capacity of one peer's queue. Further messages are dropped.
 const PEER_QUEUE: usize = 1_024;
 /// Snapshots that wait for one peer: Raft sends one at a time.
 const SNAPSHOT_QUEUE: usize = 2;
-/// Messages of one request, by count and bytes.
+/// Limits on the messages of one request, by count and bytes.
 const BATCH_MESSAGES: usize = 128;
 const BATCH_BYTES: usize = 1 << 20;
 /// Requests handed to the connection and not sent yet.
 const STREAM_QUEUE: usize = 8;
-/// Largest request between replicas. A log entry is at most one command of a client (4 MiB) and the commands gathered
-/// before it: it must pass, because nothing behind it can commit until it does.
+/// Largest request between replicas. A log entry holds at most one client command (4 MiB) plus the commands gathered before it. Every entry must fit,
+/// because no later entry can commit before it.
 pub(crate) const MAX_RAFT_BYTES: usize = 16 << 20;
-/// Patience with a peer that accepts and stays silent, or takes nothing.
+/// Timeout for a peer that accepts a connection and stays silent, or reads nothing.
 const PATIENCE: Duration = Duration::from_secs(2);
 /// Bounds of the wait before a lost peer is dialled again.
 const REDIAL: (Duration, Duration) = (Duration::from_millis(50), Duration::from_millis(500));
-/// A stream that stood this long was taken: a peer that refuses says so with the first message, after the stream is open.
+/// A stream that stays open this long counts as accepted. A peer refuses only on the first message, after the stream has opened.
 const STOOD: Duration = Duration::from_secs(1);
 
 struct Queues {
@@ -69,7 +69,7 @@ pub struct PeerQueue {
 }
 
 impl GrpcPeers {
-    /// Without peers yet: the driver names them. [`serve_queues`] has to serve the queues that it opens.
+    /// Starts without peers; the driver adds them. [`serve_queues`] must serve the queues that the driver opens.
     #[must_use]
     pub fn new(me: u64) -> (Self, mpsc::Receiver<PeerQueue>) {
         let (opened, queues) = mpsc::channel(MAX_MEMBERS);
@@ -84,7 +84,7 @@ impl HeartbeatThread {
     /// Begins it.
     ///
     /// # Errors
-    /// The system gives no thread.
+    /// The operating system can't start a thread.
     pub fn begin() -> std::io::Result<Self> {
         let mut runtime = tokio::runtime::Builder::new_multi_thread();
         runtime.worker_threads(1).thread_name("heartbeats").enable_all().build().map(|runtime| Self(Some(runtime)))
@@ -233,7 +233,7 @@ impl<T: Into<String>> From<T> for Lost {
     }
 }
 
-/// Why a peer says that this replica's disk or id is not a member's; `None`: it says something else.
+/// The peer's reason for refusing this replica's disk or id as a member's; `None` for any other status.
 pub(crate) fn expelled(status: &tonic::Status) -> Option<Reason> {
     known_reason(status).filter(|reason| matches!(reason, Reason::StoreReplaced | Reason::MemberRemoved))
 }

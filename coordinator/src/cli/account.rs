@@ -1,4 +1,4 @@
-//! Refundable amounts of an order, and its account: `refund get`, and the end of `order get`.
+//! Shows an order's refundable amounts and its account, for `refund get` and the end of `order get`.
 
 use serde_json::{Value, json};
 use stockmesh_proto::common::v1::OrderAccount;
@@ -52,7 +52,7 @@ pub(super) fn account_json(account: &OrderAccount) -> Value {
     })
 }
 
-/// Shows refunds of an order, what of it may still be refunded, and its account.
+/// Shows an order's refunds, its refundable remainder, and its account.
 pub(super) fn show(asking: &Asking, response: &GetRefundsResponse) {
     let mut table = Table::new(&[
         "line",
@@ -129,7 +129,7 @@ pub(super) fn show(asking: &Asking, response: &GetRefundsResponse) {
     print_account(asking, response);
 }
 
-/// The account below a table. Replicas of an earlier release don't know it.
+/// Prints the account below a table. Replicas of an earlier release send no account.
 pub(super) fn print_account(asking: &Asking, response: &GetRefundsResponse) {
     if let Some(account) = response.account.as_ref().filter(|_| asking.output == OutputFormat::Table) {
         say!("\n{}", told(account, &response.currency_code));

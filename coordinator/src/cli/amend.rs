@@ -20,11 +20,10 @@ use super::{Asking, CliError, call, json};
 pub(super) struct AmendArgs {
     /// Order id
     order_id: String,
-    /// One line more, in the order's currency, its price with tax in it when the order's prices have that; also for further units of a line
-    /// (may be repeated)
+    /// Add a line, or more units of a line (may be repeated). The price is in the order's currency, and includes tax if the order's prices do
     #[arg(long, value_name = "ITEM=QTY@UNIT_PRICE")]
     add: Vec<LineArg>,
-    /// Signature of the desk over the prices of the new lines, as `stockmesh-desk price quote` shows it
+    /// The desk's signature of the new lines' prices, as `stockmesh-desk price quote` shows it
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     price_signature: String,
     /// Units to take off a line (may be repeated)
@@ -39,19 +38,19 @@ pub(super) struct AmendArgs {
     /// Latest date of delivery (2026-12-24)
     #[arg(long, value_name = "DATE")]
     deliver_by: Option<String>,
-    /// Node where the customer fetches units that no node has yet; empty: they are shipped
+    /// Pickup node for units that no node has yet; empty: ship them
     #[arg(long, value_name = "NODE")]
     pickup_at: Option<String>,
-    /// New destination: its country. Only while no node has heard of the order
+    /// Country of the new destination. Allowed only until a node has heard of the order
     #[arg(long, value_parser = typed::country)]
     country: Option<String>,
     /// Its postal code
     #[arg(long, default_value = "", hide_default_value = true, requires = "country")]
     postal_code: String,
-    /// Its latitude in degrees
+    /// Latitude of the new destination in degrees
     #[arg(long, default_value_t = 0.0, allow_negative_numbers = true, requires = "country")]
     latitude: f64,
-    /// Its longitude in degrees
+    /// Longitude of the new destination in degrees
     #[arg(long, default_value_t = 0.0, allow_negative_numbers = true, requires = "country")]
     longitude: f64,
     /// Id of this request, a UUIDv7: give it again to repeat the request
@@ -117,10 +116,10 @@ pub(super) async fn amend(asking: &Asking, args: AmendArgs) -> Result<(), CliErr
 pub(super) struct MoveArgs {
     /// Order id
     order_id: String,
-    /// Only away from this node; without it, from every one that works on the order
+    /// Move work away from this node only; if omitted, from every node that works on the order
     #[arg(long, value_name = "NODE", default_value = "", hide_default_value = true, conflicts_with = "pickup_at")]
     from: String,
-    /// Node where the customer fetches it from now on; empty: it is shipped
+    /// New pickup node; empty: ship the order
     #[arg(long, value_name = "NODE")]
     pickup_at: Option<String>,
     /// Id of this request, a UUIDv7: give it again to repeat the request
@@ -160,7 +159,7 @@ pub(super) async fn move_order(asking: &Asking, args: MoveArgs) -> Result<(), Cl
     Ok(())
 }
 
-/// An order that moves, and whose node does not answer.
+/// Arguments for an order that is being moved away from a node that does not answer.
 #[derive(clap::Args, Debug)]
 pub(super) struct DoubleArgs {
     /// Order

@@ -16,7 +16,7 @@ use crate::restore::is_of;
 use crate::storage::backup;
 use crate::storage::manifest::Manifest;
 
-/// Bytes between two lines of progress.
+/// Bytes between two progress lines.
 const TOLD: u64 = 64 << 20;
 
 /// Content of a backup.
@@ -105,7 +105,7 @@ pub(super) async fn take(asking: &Asking, path: PathBuf) -> Result<(), CliError>
     Ok(())
 }
 
-/// It gets its name only when it was read back.
+/// The file gets its final name only after it has been read back.
 async fn take_as(asking: &Asking, partial: &Path, path: &Path) -> Result<Found, CliError> {
     let io = |error: std::io::Error| CliError::Usage(format!("{}: {error}", partial.display()));
     let mut pieces = call!(asking, BackupServiceClient, backup_group, BackupGroupRequest {})?;

@@ -15,10 +15,10 @@ use super::{Asking, CliError, call};
 const FILE: Columns =
     Columns { needed: &["item", "node", "price_minor"], optional: &[], numbers: &["price_minor"], dates: &[] };
 
-/// A price, and the line that has it.
+/// A price with its line number.
 type Priced = (u64, BidPrice);
 
-/// Reads a row; each item and node stands once.
+/// Reads a row. Each pair of item and node may appear once.
 fn price(row: &Row<'_>, seen: &mut BTreeMap<(String, String), u64>) -> Priced {
     let (item, node) = (row.must("item", row.code("item")), row.must("node", row.node("node")));
     if let Some(before) = seen.insert((item.clone(), node.clone()), row.line()).filter(|_| !item.is_empty()) {
@@ -28,7 +28,7 @@ fn price(row: &Row<'_>, seen: &mut BTreeMap<(String, String), u64>) -> Priced {
     (row.line(), BidPrice { stock_key: Some(key(&item)), node, price_minor })
 }
 
-/// A problem of a request on its line: `prices[3].stock_key.item` is about the item of the fourth price.
+/// Maps a problem in a request to its line in the file: `prices[3].stock_key.item` means the item of the fourth price.
 fn fault(prices: &[Priced], problem: NetworkDataProblem) -> Fault {
     let NetworkDataProblem { field, reason, message } = problem;
     let place = field.strip_prefix("prices[").and_then(|rest| rest.split_once(']'));
@@ -41,7 +41,7 @@ fn fault(prices: &[Priced], problem: NetworkDataProblem) -> Fault {
     Fault { line, column: column.to_owned(), message: format!("{message} [{reason}]") }
 }
 
-/// Prices of a file, once the service has nothing against any of them.
+/// Reads a file's prices, and returns them if the service finds no problem.
 pub(super) async fn read(asking: &Asking, path: &Path, needs_rows: bool) -> Result<Vec<BidPrice>, CliError> {
     let mut seen = BTreeMap::new();
     let prices = files::rows(path, &FILE, |row| price(row, &mut seen))?;

@@ -1,4 +1,4 @@
-//! `bid-price propose`: the value of scarce units to the orders that are still expected, by the planner's fluid model.
+//! `bid-price propose`: estimates the value of scarce units to future orders, with the planner's fluid model.
 //!
 //! The orders of a file represent future orders. The model has room for a few thousand cells. Items whose stock would last longest are left
 //! out first; they have no price anyway.
@@ -17,9 +17,9 @@ use super::master::list_nodes;
 use super::order_file::{key, read_all};
 use super::{Asking, CliError, lookup};
 
-/// The planner's micro in a minor unit.
+/// The planner's micro units per minor unit.
 const MICRO: i64 = 10_000;
-/// Customers within so many ten-millionths of a degree count as one region.
+/// Size of a region of customers, in ten-millionths of a degree.
 const REGION_E7: i32 = 50_000_000;
 
 /// Demand of a file's orders: units by item, and destination.
@@ -28,7 +28,7 @@ struct Wanted {
     units: BTreeMap<String, i64>,
 }
 
-/// Prices of a proposal.
+/// Proposes bid prices.
 pub(super) async fn propose(
     asking: &Asking,
     file: &Path,
@@ -94,10 +94,10 @@ pub(super) async fn propose(
     Ok(prices.filter(|price| price.price_minor > 0).collect())
 }
 
-/// Orders by region, and a place of each region.
+/// Orders by region, with one place that represents each region.
 #[derive(Default)]
 struct Regions {
-    /// Place in the list below, by country and cell of a grid.
+    /// Index into `places`, by country and grid cell.
     known: BTreeMap<(String, (i32, i32)), usize>,
     places: Vec<Place>,
     wanted: Vec<Wanted>,
@@ -120,8 +120,7 @@ impl Regions {
     }
 }
 
-/// The model over some items, and how many orders of the file are of each of its kinds. An order for several units counts as so many
-/// orders.
+/// Builds the model for some items, and counts the file's orders of each kind in the model. An order for n units counts as n orders.
 fn model(nodes: &[Node], places: &[Place], wanted: &[Wanted], items: &[&str], short_minor: i64) -> (Model, Vec<i64>) {
     let mut kinds: BTreeMap<(Vec<usize>, usize), i64> = BTreeMap::new();
     let numbers: BTreeMap<&str, usize> = items.iter().copied().zip(0..).collect();
@@ -164,7 +163,7 @@ mod tests {
 
     use super::*;
 
-    /// Two sites: the near one has a single unit, and two customers live close to it, one far away.
+    /// Two sites: the near site has a single unit. Two customers live close to it, and one lives far away.
     #[test]
     fn a_scarce_unit_has_the_price_of_the_way_around_it() {
         let place =

@@ -24,16 +24,16 @@ use tokio_stream::wrappers::ReceiverStream;
 use super::order_file::{read_all, read_one};
 use super::{Asking, CliError, call, json as told};
 
-/// Orders under way: sent, and not answered.
+/// Most orders in flight: sent and not yet answered.
 const WINDOW: usize = 2_048;
-/// Orders of one message.
+/// Orders per message.
 const AT_ONCE: usize = 100;
-/// How often an order is sent that is answered with "try again".
+/// Most attempts for an order that is answered with "try again".
 const MAX_SENDS: u32 = 20;
-/// Refusals that are listed; the others are counted.
+/// Most refusals listed; the rest are only counted.
 const LISTED: usize = 1_000;
 
-/// Orders under way, and results of the others.
+/// Orders in flight, and the results of answered orders.
 #[derive(Default)]
 struct Progress {
     /// By id: the order, and how often it was sent.
@@ -65,12 +65,12 @@ impl Progress {
         (!orders.is_empty()).then_some(PlaceOrdersRequest { orders })
     }
 
-    /// The connection broke: whatever was not answered is sent again. An order id is placed once.
+    /// Queues all unanswered orders again after the connection broke. This is safe because an order id is placed only once.
     fn begin_again(&mut self) {
         self.waiting = self.under_way.keys().cloned().collect();
     }
 
-    /// Gives true when the order is to be sent again after a pause.
+    /// Returns true if the order must be sent again after a pause.
     fn take(&mut self, answer: OrderOutcome) -> bool {
         let OrderOutcome { order_id, outcome } = answer;
         let Some((_, sends)) = self.under_way.get(&order_id) else { return false };
@@ -95,7 +95,7 @@ impl Progress {
     }
 }
 
-/// Orders of a file on a stream that is taken up again when it breaks. All of them are read before the first is sent.
+/// Places a file's orders on a stream, reconnecting if the stream breaks. The whole file is read before the first order is sent.
 pub(super) async fn place_many(asking: &Asking, path: &Path) -> Result<(), CliError> {
     let documents = files::documents(path)?;
     let mut lines = BTreeMap::new();
@@ -176,7 +176,7 @@ async fn send(
 
 type Answers = tonic::Streaming<stockmesh_proto::coordinator::v1::PlaceOrdersResponse>;
 
-/// A stream to the leader.
+/// Opens a stream to the leader.
 async fn open(asking: &Asking) -> Result<(mpsc::Sender<PlaceOrdersRequest>, Answers), CliError> {
     let opened = Mutex::new(None);
     let answers = asking
@@ -212,7 +212,7 @@ fn report(asking: &Asking, progress: &Progress) {
     }
 }
 
-/// Cost of an order.
+/// Shows the cost of an order.
 pub(super) async fn quote(asking: &Asking, request: QuoteOrderRequest) -> Result<(), CliError> {
     let currency_code = request.order.as_ref().map(|order| order.currency_code.clone()).unwrap_or_default();
     let quote = call!(asking, OrderStreamServiceClient, quote_order, request)?;
@@ -284,7 +284,7 @@ pub(super) async fn totals(
     Ok(())
 }
 
-/// Totals as they change, a line each, until the end of the stream, or of the first pass.
+/// Prints a line for each changed total, until the stream ends or, if asked, the first pass does.
 pub(super) async fn watch(asking: &Asking, mut request: WatchAvailabilityRequest, once: bool) -> Result<(), CliError> {
     let mut breaks = 0;
     loop {

@@ -1,4 +1,4 @@
-//! Charges of orders beside their goods: as options (`delivery=3.99`), in files, and in answers.
+//! Order charges other than goods: in options (`delivery=3.99`), in files, and in answers.
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -55,7 +55,7 @@ pub(super) fn add(order: &mut wire::Order, charges: &[ChargeArg]) -> Result<(), 
     Ok(())
 }
 
-/// A charge of an order file.
+/// A charge in an order file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ChargeFile {
@@ -88,7 +88,7 @@ impl ChargeFile {
     }
 }
 
-/// Price of a charge for the customer, minor units.
+/// The amount that the customer owes for a charge, in minor units.
 fn owed_minor(charge: &wire::OrderCharge) -> i64 {
     charge.price.as_ref().map_or(0, |price| Charge::from(price).owed_minor())
 }
@@ -105,7 +105,7 @@ pub(super) fn told(order: &wire::Order) -> Vec<Value> {
     order.charges.iter().map(one).collect()
 }
 
-/// Price of an order for the customer, below its table: `27.98 GBP, 3.99 GBP of it for delivery`.
+/// The customer's total, shown below the order's table: `27.98 GBP, 3.99 GBP of it for delivery`.
 pub(super) fn total(order: &wire::Order) -> String {
     let money = |minor| convert::money_text(minor, &order.currency_code);
     let parts = order.charges.iter().map(|charge| {
@@ -114,7 +114,7 @@ pub(super) fn total(order: &wire::Order) -> String {
     format!("{}{}", money(prices::order_total_minor(order)), parts.collect::<String>())
 }
 
-/// The same of an order with its state; empty: it has no charges, and its lines say all.
+/// The total for an order's status. Empty if the order has no charges, because its lines then show everything.
 pub(super) fn total_with_charges(status: &OrderStatus) -> String {
     status.order.as_ref().filter(|order| !order.charges.is_empty()).map(total).unwrap_or_default()
 }

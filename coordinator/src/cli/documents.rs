@@ -1,4 +1,4 @@
-//! Shared parts of the verbs about documents: request ids, lines, pages, states as words.
+//! Helpers for the document commands: request ids, lines, pages, state names.
 
 pub(super) use stockmesh_service::request::Once as RequestId;
 use stockmesh_types::Currency;
@@ -12,11 +12,11 @@ pub(super) struct Line {
     pub(super) line: u32,
     pub(super) item: String,
     pub(super) quantity: i64,
-    /// 0 when it is not said.
+    /// 0 if omitted.
     pub(super) amount_minor: i64,
 }
 
-/// Reads the nth line of a command line, counted from 0; without a number it is numbered by its place.
+/// Parses the nth line given on the command line, counted from 0. A line without a number is numbered by its position.
 pub(super) fn line_of(text: &str, n: usize, currency: &str) -> Result<Line, CliError> {
     let wrong = || {
         CliError::usage(format!("line {text:?} is not of the form [NUMBER:]ITEM=UNITS[@AMOUNT], like 1:MUG-1=24@48.00"))
@@ -35,7 +35,7 @@ pub(super) fn line_of(text: &str, n: usize, currency: &str) -> Result<Line, CliE
     Ok(Line { line, item: item.to_owned(), quantity, amount_minor })
 }
 
-/// An amount in major units as minor ones, exactly.
+/// Converts major units to minor units, exactly.
 pub(super) fn minor(amount: &str, currency: &str) -> Result<i64, CliError> {
     minor_of(amount, Currency::entered(currency).map_err(CliError::usage)?)
 }
@@ -45,7 +45,7 @@ pub(super) fn word(name: &str, prefix: &str) -> String {
     name.strip_prefix(prefix).unwrap_or(name).to_ascii_lowercase().replace('_', "-")
 }
 
-/// The number of such a word; 0 for none.
+/// The enum value for a state's name; 0 for none.
 pub(super) fn number<T: Into<i32>>(
     text: &str,
     prefix: &str,
@@ -58,7 +58,7 @@ pub(super) fn number<T: Into<i32>>(
     from(&name).map(Into::into).ok_or_else(|| CliError::usage(format!("{text:?} is not known here: see --help")))
 }
 
-/// Gathers pages until there are enough records, or no more.
+/// Fetches pages until there are enough records or the list ends.
 pub(super) async fn gather<T>(
     limit: usize,
     mut page: impl AsyncFnMut(i32, String) -> Result<(Vec<T>, String), CliError>,

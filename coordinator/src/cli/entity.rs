@@ -1,7 +1,6 @@
-//! Check of the legal entity when a node is registered. A mistyped name would open books of its own, and a node can't
-//! change its entity.
+//! Checks the legal entity when a node is registered. A mistyped name would open separate books, and a node can't change its entity.
 //!
-//! Must not know: what finance does with entities.
+//! Must not know: how finance uses entities.
 
 use std::collections::BTreeSet;
 
@@ -11,8 +10,8 @@ use tonic::Code;
 use super::master::list_nodes;
 use super::{Asking, CliError};
 
-/// Gives the known legal entities when `entity` is new, and none when it is known. Refuses a new one that looks like a mistyped known one,
-/// unless it is `meant`.
+/// Returns the known legal entities if `entity` is new, and none if it is known. Refuses a new name that looks like a typo of a known name, unless
+/// `meant` is set.
 pub(super) async fn check_entity(asking: &Asking, entity: &str, meant: bool) -> Result<BTreeSet<String>, CliError> {
     let Some(known) = known_entities(list_nodes(asking).await)? else { return Ok(BTreeSet::new()) };
     if known.contains(entity) {
@@ -27,7 +26,7 @@ pub(super) async fn check_entity(asking: &Asking, entity: &str, meant: bool) -> 
     }
 }
 
-/// Legal entities of the listed nodes. `None`: the caller may register nodes and not list them, and the entity is accepted unchecked.
+/// Legal entities of the listed nodes. `None`: the caller may register nodes but not list them, so the entity is accepted unchecked.
 fn known_entities(listed: Result<Vec<Node>, CliError>) -> Result<Option<BTreeSet<String>>, CliError> {
     match listed {
         Ok(nodes) => Ok(Some(nodes.into_iter().map(|node| node.legal_entity).collect())),
@@ -36,8 +35,8 @@ fn known_entities(listed: Result<Vec<Node>, CliError>) -> Result<Option<BTreeSet
     }
 }
 
-/// Whether `typed` may be `known`, mistyped: in other capitals, or with two neighbouring letters exchanged. Exchanged digits are no
-/// mistake, nor are exchanged letters in names of two.
+/// Whether `typed` may be a typo of `known`: a different case, or two adjacent letters swapped. Swapped digits do not count, nor do swaps in
+/// two-letter names.
 fn looks_like(typed: &str, known: &str) -> bool {
     let letters = |name: &str| name.to_lowercase().chars().collect::<Vec<char>>();
     let (typed, known) = (letters(typed), letters(known));

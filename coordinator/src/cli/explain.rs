@@ -1,4 +1,4 @@
-//! `order explain`: why an order ships from where it does, for customer service.
+//! `order explain`: tells customer service why an order's nodes were chosen.
 
 use serde_json::{Value, json};
 use stockmesh_proto::coordinator::v1::explain_order_request::Subject;

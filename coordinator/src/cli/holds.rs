@@ -16,17 +16,17 @@ use super::{Asking, CliError, call, json};
 /// Reason of a hold.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 pub(super) enum ReasonArg {
-    /// Its payment is not certain yet
+    /// Payment is not confirmed yet
     Payment,
-    /// It is screened for fraud
+    /// The order is being screened for fraud
     Fraud,
-    /// The customer may not buy so much on account, or nobody has said so yet
+    /// The order exceeds the customer's credit, or credit is not approved yet
     Credit,
-    /// Its address is in doubt
+    /// The address is in doubt
     Address,
-    /// Somebody wants to look at it
+    /// Somebody wants to review the order
     Review,
-    /// Its prices are not signed by the desk
+    /// The desk has not signed the prices
     Price,
 }
 
@@ -62,7 +62,7 @@ pub(super) struct HoldArgs {
 pub(super) struct LiftArgs {
     /// Order id
     order_id: String,
-    /// Hold to lift; credit takes `order approve-credit`
+    /// Hold to lift; for credit, use `order approve-credit`
     #[arg(long, value_enum)]
     reason: ReasonArg,
     /// Id of this request, a UUIDv7: give it again to repeat the request
@@ -81,7 +81,7 @@ pub(super) struct ApproveArgs {
 
 #[derive(clap::Args, Debug)]
 pub(super) struct HeldArgs {
-    /// Only with a hold for this reason
+    /// Only orders with a hold for this reason
     #[arg(long, value_enum)]
     reason: Option<ReasonArg>,
     /// At most this many

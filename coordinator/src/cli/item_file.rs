@@ -1,4 +1,4 @@
-//! Changes of items in a table, a row for each item. Values without a cell or a column stay as they are.
+//! Item changes as a table, one row per item. An empty cell or a missing column leaves the value unchanged.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use stockmesh_proto::coordinator::v1::Item;
 use stockmesh_tables::typed::Measure;
 use stockmesh_tables::{Columns, Fault, Row, Table};
 
-/// For the help of the verb.
+/// Shown in the command's help.
 pub(super) const COLUMNS: &str =
     "COLUMNS, of which only item is needed. An empty cell or a missing column changes nothing:
   item                SKU
@@ -51,13 +51,13 @@ pub(super) const FILE: Columns = Columns {
     dates: &[],
 };
 
-/// Removes a value of an item.
+/// Cell content that clears a value.
 const NOTHING: &str = "-";
 
-/// Digits from which on a number with `.0` behind it is a barcode that a program wrote.
+/// A number with at least this many digits and a trailing `.0` is a barcode that a program wrote.
 const BARCODE_DIGITS: usize = 8;
 
-/// Values of a row; `None`: the item keeps its own.
+/// Values of a row. `None` keeps the item's current value.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Given {
     pub line: u64,
@@ -67,7 +67,7 @@ pub(super) struct Given {
     pub version: Option<u64>,
     pub packs: Option<Vec<Pack>>,
     pub scan_codes: Option<Vec<ScanCode>>,
-    /// Code of a single unit, from a file that knows no packs: their codes stay.
+    /// Scan code of a single unit, from a file without packs. The codes of packs are kept.
     pub unit_code: Option<ScanCode>,
     pub track_lots: Option<bool>,
     pub track_serials: Option<bool>,
@@ -132,14 +132,14 @@ fn given(row: &Row<'_>) -> Given {
     }
 }
 
-/// Notes that an item has a row already. `lines`: those of items before it.
+/// Reports a second row for the same item. `lines` holds the line numbers of earlier items.
 pub(super) fn once(row: &Row<'_>, column: &str, given: &Given, lines: &mut BTreeMap<String, u64>) {
     if let Some(before) = lines.insert(given.item.clone(), given.line).filter(|_| !given.item.is_empty()) {
         row.wrong(column, format!("{} stands in line {before} as well", given.item));
     }
 }
 
-/// Rows of a file, and everything that is wrong with the others. An item has one row.
+/// Returns a file's valid rows, and all faults of the other rows. An item may have only one row.
 pub(super) fn read(table: &Table) -> (Vec<Given>, Vec<Fault>) {
     let mut lines = BTreeMap::new();
     let (rows, faults) = table.sorted(|row| {
@@ -151,7 +151,7 @@ pub(super) fn read(table: &Table) -> (Vec<Given>, Vec<Fault>) {
 }
 
 impl Given {
-    /// The item with the values of the row.
+    /// Applies the row's values to the item.
     ///
     /// # Errors
     /// The item is new, and the row lacks a required value.

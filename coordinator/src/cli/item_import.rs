@@ -19,12 +19,12 @@ use super::item_file::{self, FILE};
 use super::item_order::requests;
 use super::{Asking, CliError, call, item_shop, json, lookup};
 
-/// Items of one request.
+/// Items per request.
 const AT_ONCE: usize = 1_000;
-/// Changes that are listed; the others are counted.
+/// Most changes listed; the rest are only counted.
 const LISTED: usize = 1_000;
 
-/// Something wrong with a row, by the file or by the service.
+/// A problem with a row, found in the file or by the service.
 struct Problem {
     line: u64,
     item: String,
@@ -41,7 +41,7 @@ struct Changed {
     to: Value,
 }
 
-/// Changes, of which so many are kept as are listed.
+/// Changes. Only as many are kept as will be listed.
 #[derive(Default)]
 struct Changes {
     listed: Vec<Changed>,
@@ -82,7 +82,7 @@ fn changes(known: &Item, item: &Item) -> Vec<Changed> {
     both.map(|((field, from), (_, to))| Changed { item: item.item.clone(), field, from, to }).collect()
 }
 
-/// An item that names none of `others`.
+/// A copy of the item without its references to `others`.
 fn without(item: &Item, others: &BTreeSet<&str>) -> Item {
     let mut rest = item.clone();
     if let Some(attributes) = &mut rest.attributes {
@@ -92,7 +92,7 @@ fn without(item: &Item, others: &BTreeSet<&str>) -> Item {
     rest
 }
 
-/// A refusal names an item by its place in a request, which people don't see.
+/// Adds the item's name to a refusal. The service identifies the item by its position in a request, which users don't see.
 fn naming_item(status: &Status, items: &[Item]) -> Status {
     let field = field_of(status).unwrap_or_default();
     let place = field.strip_prefix("items[").and_then(|rest| rest.split_once(']')?.0.parse::<usize>().ok());
@@ -101,7 +101,7 @@ fn naming_item(status: &Status, items: &[Item]) -> Status {
     Status::with_details(status.code(), message, status.details().to_vec().into())
 }
 
-/// Sends requests of items, to be checked or to be kept.
+/// Sends items to the service, to be checked or stored.
 async fn send(
     asking: &Asking,
     requests: &[Vec<Item>],
@@ -139,7 +139,7 @@ async fn send(
     Ok((counts, problems))
 }
 
-/// The column of the file that a path of a request names: `scan_codes` for `items[3].attributes.scan_codes[0].code`.
+/// The file column for a request's field path: `scan_codes` for `items[3].attributes.scan_codes[0].code`.
 fn column_of(field: &str) -> &str {
     let in_item = field.split_once("].").map_or(field, |(_, rest)| rest);
     let column = in_item.strip_prefix("attributes.").unwrap_or(in_item);
@@ -151,7 +151,7 @@ fn of_row(fault: Fault) -> Problem {
     Problem { line, item: String::new(), reason: "INVALID_ROW".to_owned(), field: column, message }
 }
 
-/// `weight`: grams of new items whose row has none.
+/// `weight`: the weight in grams of new items whose row gives none.
 pub(super) async fn import(
     asking: &Asking,
     path: &Path,

@@ -1,4 +1,4 @@
-//! Order of a file's items in requests: parts and substitutes come before the items that name them, or in the same request.
+//! Sorts a file's items into requests. Parts and substitutes are sent before the items that refer to them, or in the same request.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use stockmesh_proto::coordinator::v1::Item;
 /// Not met yet.
 const UNSEEN: usize = usize::MAX;
 
-/// Items that an item names.
+/// Items that an item refers to.
 pub(super) fn named(item: &Item) -> impl Iterator<Item = &str> {
     let attributes = item.attributes.iter();
     attributes.flat_map(|all| {
@@ -15,8 +15,8 @@ pub(super) fn named(item: &Item) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Cuts items into requests of at most `most`. Where no item names another, they stay in order. Items that name each
-/// other go together, but for a ring of more than `most`, which is cut: its items have to be in the catalog already.
+/// Splits items into requests of at most `most`. Items without references keep their order. A cycle of references stays in one request. A cycle of
+/// more than `most` items is split, so its items must already be in the catalog.
 pub(super) fn requests(items: Vec<Item>, most: usize) -> Vec<Vec<Item>> {
     let mut requests: Vec<Vec<Item>> = Vec::new();
     let rings = rings(&items);
@@ -33,8 +33,8 @@ pub(super) fn requests(items: Vec<Item>, most: usize) -> Vec<Vec<Item>> {
     requests
 }
 
-/// Items that name each other, directly or not, by place; a ring stands behind all that it names. Tarjan's strongly connected
-/// components, without recursion: a chain may be as long as the file.
+/// Groups the positions of items that refer to each other, directly or indirectly. Each group follows all groups that it refers to. Uses Tarjan's
+/// strongly connected components without recursion, because a chain may be as long as the file.
 fn rings(items: &[Item]) -> Vec<Vec<usize>> {
     let places: BTreeMap<&str, usize> = (0..).zip(items).map(|(at, item)| (item.item.as_str(), at)).collect();
     let names: Vec<Vec<usize>> =

@@ -1,5 +1,4 @@
-//! Reads Shopify's product export as items, one row for each variant. Only a product's first row has its title, and further pictures have
-//! their own rows.
+//! Reads Shopify's product export as items, one row per variant. Only a product's first row has the title. Additional pictures have their own rows.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +18,7 @@ const OPTIONS: [&str; 3] = ["Option1 Value", "Option2 Value", "Option3 Value"];
 /// Option of a product without variants.
 const NO_OPTION: &str = "Default Title";
 
-/// Columns by which such a file is known, in the names of both its versions.
+/// Columns that identify a Shopify export, under their names in both of its versions.
 pub(super) const COLUMNS: Columns = Columns {
     needed: &[HANDLE, "Title", SKU, PRICE],
     optional: &[GRAMS, BARCODE, OPTIONS[0], OPTIONS[1], OPTIONS[2], "Gift Card"],
@@ -27,14 +26,14 @@ pub(super) const COLUMNS: Columns = Columns {
     dates: &[],
 };
 
-/// Values that stand on the first row of a product alone.
+/// Values that appear only in a product's first row.
 #[derive(Default)]
 struct Product {
     title: String,
     is_gift_card: bool,
 }
 
-/// Weight of a variant. Shopify writes one that was entered in pounds with fractions of a gram.
+/// Weight of a variant. Shopify exports a weight entered in pounds with fractions of a gram.
 fn grams(row: &Row<'_>) -> Option<i64> {
     // Three digits behind a mark may be thousands.
     let is_fraction = |digits: &str| digits.len() != 3 && digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -44,7 +43,7 @@ fn grams(row: &Row<'_>) -> Option<i64> {
     row.measure(GRAMS, Measure::Mass, 1)
 }
 
-/// The variant of a row; `None`: it has a picture alone, or a gift card, which is no goods.
+/// The variant in a row. `None`: the row holds only a picture, or a gift card, which is not stock.
 fn given(row: &Row<'_>, products: &mut BTreeMap<String, Product>) -> Option<Given> {
     let Product { title, is_gift_card } = products.entry(row.text(HANDLE)).or_default();
     if row.has("Title") {
@@ -73,7 +72,7 @@ fn given(row: &Row<'_>, products: &mut BTreeMap<String, Product>) -> Option<Give
     })
 }
 
-/// Variants of a file, and everything that is wrong with its rows.
+/// Returns a file's variants, and all faults of its rows.
 pub(super) fn read(table: &Table) -> (Vec<Given>, Vec<Fault>) {
     let (mut products, mut lines, mut codes) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
     let (rows, faults) = table.sorted(|row| {

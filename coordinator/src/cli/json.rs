@@ -1,4 +1,4 @@
-//! Answers as JSON: field names as in the `.proto` files, enums in their words.
+//! Answers as JSON, with the field names of the `.proto` files and enums as words.
 
 use serde_json::{Value, json};
 use stockmesh_proto::common::v1::{AllocationId, Grade, ItemAttributes, NodeKind, OrderHold, StockKey};
@@ -27,7 +27,7 @@ pub(super) fn allocation_id(allocation: &Allocation) -> String {
     format!("k{incarnation}-{log_index}-{n}")
 }
 
-/// The item, and the other parts of the key where they differ from the usual.
+/// The item, plus any other parts of the key that differ from the defaults.
 pub(super) fn stock_key_text(key: &StockKey) -> String {
     let mut text = key.item.clone();
     if key.grade == i32::from(Grade::Refurbished) {
@@ -73,7 +73,7 @@ fn hold(hold: &OrderHold) -> Value {
     })
 }
 
-/// As the command line takes it.
+/// A hold's reason, spelled as on the command line.
 pub(super) fn hold_reason(hold: &OrderHold) -> String {
     word(hold.reason().as_str_name(), "HOLD_REASON_")
 }

@@ -1,9 +1,9 @@
-//! Parts of an order that come later than the customer asked for.
+//! Parts of an order that will arrive after the date that the customer asked for.
 
 use stockmesh_proto::coordinator::v1::OrderStatus;
 
-/// In words, one entry for each shipment and each awaited delivery that is late, and one for what should have arrived by `today`
-/// (`YYYY-MM-DD`) and is still open. Empty: nothing is late, or the order names no latest day.
+/// Describes each late shipment and each late awaited delivery. One more entry covers open units that were due by `today` (`YYYY-MM-DD`). Empty if
+/// nothing is late or the order has no latest date.
 pub(super) fn told(status: &OrderStatus, today: &str) -> Vec<String> {
     let terms = status.order.as_ref().and_then(|order| order.delivery.as_ref());
     let Some(by) = terms.map(|terms| terms.deliver_by.as_str()).filter(|by| !by.is_empty()) else {

@@ -1,4 +1,4 @@
-//! Fetches the records that a file names: one by one if they are few, or else from a list of all records.
+//! Fetches the records that a file refers to. A few records are fetched one by one; many are picked from a list of all records.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,13 +13,13 @@ use stockmesh_types::Reason;
 use super::documents::gather;
 use super::{Asking, CliError, call};
 
-/// Names up to which each is looked up by itself.
+/// Up to this many names are looked up one by one.
 pub(super) const FEW: usize = 2_000;
 
-/// Calls under way.
+/// Most calls in flight.
 pub(super) const CALLS: usize = 128;
 
-/// Items of the catalog, by name; those that it lacks are left out.
+/// Catalog items by name. Unknown names are left out.
 pub(super) async fn items(asking: &Asking, names: &BTreeSet<&str>) -> Result<BTreeMap<String, Item>, CliError> {
     if names.len() > FEW {
         let found = gather(usize::MAX, async |page_size, page_token| {
@@ -62,7 +62,7 @@ pub(super) async fn cells(asking: &Asking, names: &BTreeSet<&str>) -> Result<Vec
     Ok(cells)
 }
 
-/// Cells of an item that are wanted; empty: of all items.
+/// The wanted cells of an item, or of all items if `item` is empty.
 async fn cells_of(asking: &Asking, item: &str, is_wanted: impl Fn(&Cell) -> bool) -> Result<Vec<Cell>, CliError> {
     gather(usize::MAX, async |page_size, page_token| {
         let request = ListCellsRequest { page_size, page_token, node: String::new(), item: item.to_owned() };

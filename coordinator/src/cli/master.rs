@@ -25,7 +25,7 @@ use super::{Asking, CliError, call, json};
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum ItemCommand {
-    /// Create one item, or those of a table (CSV or .xlsx)
+    /// Create one item, or the items of a table (CSV or .xlsx)
     #[command(group = clap::ArgGroup::new("which").required(true).args(["item", "file"]))]
     Create {
         /// SKU
@@ -40,7 +40,7 @@ pub(super) enum ItemCommand {
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
     },
-    /// Change items, or create them, from a table (CSV or .xlsx): empty cells keep the item's value
+    /// Change or create items from a table (CSV or .xlsx); empty cells keep the item's value
     #[command(after_long_help = super::item_file::COLUMNS)]
     Import {
         /// Table with a heading; see below for its columns
@@ -55,7 +55,7 @@ pub(super) enum ItemCommand {
         #[arg(long, value_name = "GRAMS", value_parser = clap::value_parser!(i64).range(1..))]
         weight: Option<i64>,
     },
-    /// Look one up, with its attributes
+    /// Show an item with its attributes
     Get {
         /// SKU
         item: String,
@@ -98,10 +98,10 @@ pub(super) enum NodeCommand {
     /// Epochs of a node whose store was restored or replaced
     #[command(subcommand)]
     Recovery(RecoveryCommand),
-    /// Give a node up as lost: two people
+    /// Give a node up as lost; takes two people
     #[command(subcommand)]
     Retire(RetireCommand),
-    /// Say which items a node may handle
+    /// Set which items a node may handle
     Range {
         /// Node
         node: String,
@@ -111,7 +111,7 @@ pub(super) enum NodeCommand {
         /// Every item of the catalog
         #[arg(long, conflicts_with = "items")]
         all: bool,
-        /// Wait up to this long until the node has taken it: then it accepts the goods
+        /// Wait up to this long for the node to take the change; from then on it accepts the goods
         #[arg(long, value_name = "SECONDS")]
         wait: Option<u64>,
     },
@@ -119,7 +119,7 @@ pub(super) enum NodeCommand {
 
 #[derive(clap::Args, Debug)]
 pub(super) struct RegisterArgs {
-    /// Node: a-z 0-9 -, the first a letter
+    /// Node id: a-z 0-9 -, starting with a letter
     node: String,
     /// Kind
     #[arg(long, value_enum)]
@@ -136,10 +136,10 @@ pub(super) struct RegisterArgs {
     /// Longitude in 1e-7 degrees
     #[arg(long, default_value_t = 0, allow_negative_numbers = true)]
     longitude_e7: i32,
-    /// Legal entity whose books its stock is in
+    /// Legal entity whose books hold the node's stock
     #[arg(long, value_name = "ENTITY", default_value = "MAIN")]
     entity: String,
-    /// The legal entity is a new one, though it looks like a known one mistyped
+    /// Confirm that the legal entity is new, though its name looks like a typo of a known entity
     #[arg(long)]
     new_entity: bool,
     /// Handling per shipment, minor units
@@ -159,7 +159,7 @@ pub(super) struct RegisterArgs {
     parcel_per_kg_1000km_minor: i64,
 }
 
-/// Items of one request.
+/// Items per request.
 const AT_ONCE: usize = 1_000;
 
 pub(super) async fn run_item(asking: &Asking, command: ItemCommand) -> Result<(), CliError> {
@@ -292,7 +292,7 @@ pub(super) async fn run_node(asking: &Asking, command: NodeCommand) -> Result<()
     Ok(())
 }
 
-/// How often a waiting command looks again.
+/// Polling interval of a waiting command.
 const LOOK_AGAIN: Duration = Duration::from_millis(100);
 
 /// Waits until the node has acknowledged everything that was sent to it so far.

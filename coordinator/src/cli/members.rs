@@ -28,18 +28,18 @@ REPLACING ONE THAT RUNS: `add` and `serve` as above, then `promote 4 --instead-o
 A replica that comes back with an empty or foreign folder under its old id is refused by the others, and stops."
 )]
 pub(super) enum MemberCommand {
-    /// All members, and those that were removed
+    /// List all members, including removed members
     List,
-    /// Let a fresh replica join: it gets the log, and does not vote yet
+    /// Add a fresh replica as a learner: it gets the log but does not vote yet
     Add {
-        /// Replica id that nobody in this group ever had
+        /// Replica id never used in this group
         id: u64,
-        /// Where the others and clients reach it
+        /// Address at which other replicas and clients reach it
         // Not `--address`: that one says where the group is asked, and would be this one here.
         #[arg(long = "at", value_name = "HOST:PORT")]
         at: String,
     },
-    /// Let a replica that has caught up vote
+    /// Make a replica that has caught up a voter
     Promote {
         /// Replica id
         id: u64,
@@ -107,7 +107,7 @@ pub(super) async fn raise_level(asking: &Asking, level: u32) -> Result<(), CliEr
     Ok(())
 }
 
-/// Replicas compare their clocks all the time: with one that is down nobody has lately.
+/// Whether a member seems to be down. Replicas compare clocks all the time, so only a member that is down has no recent comparison.
 fn is_silent(member: &Member) -> bool {
     member.role() != MemberRole::Removed && !member.clock_known
 }

@@ -1,6 +1,6 @@
-//! The command line: `serve` runs a replica, everything else is a client of one.
+//! The command line. `serve` runs a replica; all other commands are clients of a replica.
 //!
-//! It must not know how a replica works. Programs may parse its output (`--output json`).
+//! The command line must not know how a replica works. Programs may parse its output (`--output json`).
 
 mod account;
 mod amend;
@@ -76,7 +76,7 @@ struct Args {
 
 #[derive(clap::Args, Debug)]
 struct ClientArgs {
-    /// Address of a replica, host:port; repeat it for the others of the group
+    /// Address of a replica, host:port; repeat for the group's other replicas
     #[arg(
         long,
         global = true,

@@ -1,4 +1,4 @@
-//! `network …`, `sourcing-profile …` and `bid-price …`: how sites and carriers work, and by which rules orders are sourced.
+//! `network …`, `sourcing-profile …` and `bid-price …`: the data on sites and carriers, and the rules for sourcing orders.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -18,23 +18,23 @@ use super::network_changes::{changes, changes_json, say_changes};
 use super::network_file::{FORMAT, File};
 use super::{Asking, CliError, bid_file, call, json};
 
-/// Prices of one request.
+/// Prices per request.
 pub(super) const AT_ONCE: usize = 5_000;
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum NetworkCommand {
-    /// Replace calendars, carriers, sites, channels and profiles by those of a file, and list the changes
+    /// Replace calendars, carriers, sites, channels and profiles from a file, and list the changes
     #[command(after_help = FORMAT)]
     Import {
         /// The file
         file: PathBuf,
-        /// Say everything that is wrong with it, and change nothing
+        /// List all problems in the file, and change nothing
         #[arg(long)]
         dry_run: bool,
-        /// Take a file that holds nothing: it takes all network data away
+        /// Accept an empty file, which removes all network data
         #[arg(long)]
         allow_empty: bool,
-        /// Refuse when the data changed since this version; 0: whatever it is
+        /// Refuse if the data changed since this version; 0: any version
         #[arg(long, default_value_t = 0)]
         expected_version: u64,
         /// Id of this request, a UUIDv7: give it again to repeat the request
@@ -47,16 +47,16 @@ pub(super) enum NetworkCommand {
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum ProfileCommand {
-    /// Sourcing profiles in force, and which channels go by them
+    /// Sourcing profiles in force, and the channels that use them
     List,
-    /// Source past orders by a profile or other network data, beside today's; changes nothing
+    /// Source past orders with another profile or other network data, and compare with today's; changes nothing
     Try {
-        /// Profile that every order goes by; left out: that of its channel
+        /// Profile to use for every order; if omitted, the profile of the order's channel
         profile: Option<String>,
-        /// Network data to try, as `network import` takes it; left out: the data in force
+        /// Network data to try, in the format of `network import`; if omitted, the data in force
         #[arg(long)]
         file: Option<PathBuf>,
-        /// How many orders, the latest ones
+        /// Number of latest orders to try
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(i32).range(1..=1_000))]
         orders: i32,
         /// Only orders of this channel
@@ -67,32 +67,32 @@ pub(super) enum ProfileCommand {
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum BidCommand {
-    /// Set what units are worth to later orders, from a table (item, node, price_minor); 0 takes a price away, and one below 0 is what a
-    /// unit loses by staying, because it will be marked down
+    /// Set the value of units to later orders, from a table (item, node, price_minor). 0 removes a price. A negative price is the value that a unit
+    /// loses to markdowns by staying
     Import {
         /// The file
         file: PathBuf,
-        /// Say everything that is wrong with it, and change nothing
+        /// List all problems in the file, and change nothing
         #[arg(long)]
         dry_run: bool,
-        /// Take away all that are not in the file
+        /// Remove all prices that are not in the file
         #[arg(long)]
         replace: bool,
-        /// With --replace, take a file without rows: it takes all prices away
+        /// With --replace, accept a file without rows, which removes all prices
         #[arg(long, requires = "replace")]
         allow_empty: bool,
     },
-    /// Work out what scarce units are worth, from free units and orders like those that are expected until the next delivery
+    /// Estimate the value of scarce units, from free units and a sample of the orders expected until the next delivery
     Propose {
-        /// Such orders, one JSON order a line, as `order place-many` takes them
+        /// Sample orders, one JSON order per line, as for `order place-many`
         orders: PathBuf,
-        /// How many are expected; left out: as many as the file holds
+        /// Number of orders expected; if omitted, the number in the file
         #[arg(long)]
         expected: Option<u32>,
         /// Cost of a unit that can't be shipped, minor units
         #[arg(long, default_value_t = 2_000, value_parser = clap::value_parser!(i64).range(0..=10_000_000))]
         short: i64,
-        /// Set them, in place of all that are in force but those below 0; without it, nothing changes
+        /// Set the proposed prices, replacing all prices in force except negative prices; otherwise nothing changes
         #[arg(long)]
         set: bool,
     },
@@ -100,7 +100,7 @@ pub(super) enum BidCommand {
     List,
 }
 
-/// Network data of a file, which holds some unless nothing is meant.
+/// Reads network data from a file. An empty file is refused unless `allow_empty` is set.
 fn read(path: &Path, allow_empty: bool) -> Result<NetworkData, CliError> {
     let data = files::document::<File>(path)?.wire();
     if data == NetworkData::default() && !allow_empty {
@@ -138,7 +138,7 @@ pub(super) async fn run(asking: &Asking, command: NetworkCommand) -> Result<(), 
     }
 }
 
-/// Lists everything that is wrong; exit status 1 when anything is.
+/// Lists all problems, and exits with status 1 if there are any.
 async fn check(asking: &Asking, data: NetworkData) -> Result<(), CliError> {
     let changes = changes(get(asking).await?.data.unwrap_or_default(), data.clone());
     let request = SetNetworkDataRequest { data: Some(data), validate_only: true, ..Default::default() };
@@ -263,10 +263,10 @@ pub(super) async fn run_profile(asking: &Asking, command: ProfileCommand) -> Res
     Ok(())
 }
 
-/// Name of a figure, and its reader.
+/// Name of a figure, and the function that reads it.
 type TotalsRow = (&'static str, fn(&SourcingTotals) -> String);
 
-/// With one decimal, half up.
+/// The mean with one decimal, rounded half up.
 fn mean(sum: u32, count: u32) -> String {
     if count == 0 {
         return "not known".to_owned();

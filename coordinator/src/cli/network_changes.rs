@@ -38,7 +38,7 @@ fn named(data: NetworkData) -> BTreeMap<(&'static str, String), Vec<u8>> {
 /// A change of network data: kind, name and result.
 type Change = (&'static str, String, &'static str);
 
-/// Changes that other data makes: kind, name, and effect.
+/// The changes from `before` to `after`: kind, name, and effect.
 pub(super) fn changes(before: NetworkData, after: NetworkData) -> Vec<Change> {
     let (before, after) = (named(before), named(after));
     let all: BTreeSet<&(&str, String)> = before.keys().chain(after.keys()).collect();

@@ -8,7 +8,7 @@ use stockmesh_tables::{CountryCode, Day as Date};
 
 use super::master::KindArg;
 
-/// For the help of the verb: a whole file, which loads when it is pasted. No line is so long that a terminal would break it.
+/// Shown in the command's help: a complete file that loads when pasted. Lines are short enough for a terminal not to wrap them.
 pub(super) const FORMAT: &str = r#"# FILE, in TOML or JSON. Money is in minor units; times of day and dates
 # are the site's own. This example is a whole file:
 dimensional_cm3_per_kg = 5000        # 0 or left out: only weight counts
@@ -292,7 +292,7 @@ struct Profile {
     bid_price_percent: Option<u32>,
 }
 
-/// A kind of nodes, as `node register --kind` takes it.
+/// A node kind, spelled as for `node register --kind`.
 #[derive(Clone, Copy, Deserialize)]
 #[serde(try_from = "String")]
 struct Kind(NodeKind);
@@ -331,7 +331,7 @@ impl TryFrom<String> for Minute {
 }
 
 impl File {
-    /// The API's message.
+    /// Converts the file to the API's message.
     pub(super) fn wire(self) -> api::NetworkData {
         let Self { dimensional_cm3_per_kg, calendars, carriers, sites, groups, channels, profiles } = self;
         api::NetworkData {

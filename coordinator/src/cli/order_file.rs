@@ -144,14 +144,14 @@ struct OrderFile {
     order_id: String,
     #[serde(default = "web")]
     channel: String,
-    /// Left out: set by the coordinator, so that the same file is the same order whenever it is sent.
+    /// If omitted, the coordinator sets the time, so the same file is the same order whenever it is sent.
     #[serde(default)]
     placed_time_ms: i64,
     #[serde(default = "guest")]
     customer: String,
     ship_to: PlaceFile,
     currency_code: String,
-    /// Amounts of lines and charges have their taxes in them, as the customer saw them: taxes are then rates alone.
+    /// Amounts of lines and charges include tax, as the customer saw them. Taxes are then given as rates only.
     #[serde(default)]
     prices_with_tax: bool,
     lines: Vec<LineFile>,
@@ -212,7 +212,7 @@ struct LineFile {
     owner: String,
     #[serde(default)]
     shelf_life_class: String,
-    /// The customer takes a substitute of the item.
+    /// The customer accepts a substitute for the item.
     #[serde(default)]
     allow_substitution: bool,
     /// Lines with the same number leave together.
@@ -239,7 +239,7 @@ pub(super) struct TaxFile {
     regime: String,
     #[serde(deserialize_with = "whole")]
     rate_ppm: u32,
-    /// Both amounts, or neither: then they are worked out.
+    /// Give both amounts or neither. Omitted amounts are calculated.
     #[serde(default, deserialize_with = "some_whole")]
     taxable_minor: Option<i64>,
     #[serde(default, deserialize_with = "some_whole")]
@@ -255,7 +255,7 @@ fn vat() -> String {
     "vat".to_owned()
 }
 
-/// Taxes a price as a file says: with its amounts, or by rates alone.
+/// Applies a file's taxes to a price, from the given amounts or from the rates alone.
 pub(super) fn taxes_of(price: &mut wire::LinePrice, taxes: Vec<TaxFile>) -> Result<(), String> {
     let stated = taxes.iter().filter(|tax| tax.taxable_minor.is_some() && tax.tax_minor.is_some()).count();
     let half = taxes.iter().any(|tax| tax.taxable_minor.is_some() != tax.tax_minor.is_some());
@@ -296,7 +296,7 @@ pub(super) fn read(path: &Path) -> Result<wire::Order, CliError> {
 /// Reads all orders of a file, one after the other.
 ///
 /// # Errors
-/// Everything that is wrong with any of them, `take`'s word included.
+/// All faults of all orders, including errors returned by `take`.
 pub(super) fn read_all(
     documents: &Documents,
     mut take: impl FnMut(u64, wire::Order) -> Result<(), String>,
@@ -310,7 +310,7 @@ pub(super) fn read_all(
     if faults.is_empty() { Ok(()) } else { Err(Faults(faults)) }
 }
 
-/// Reads one of many orders of a file.
+/// Reads one order from a file of many.
 pub(super) fn read_one(documents: &Documents, at: usize) -> Result<wire::Order, Fault> {
     let file: OrderFile = documents.read(at)?;
     file.wire().map_err(|wrong| Fault::line(documents.line(at), wrong))

@@ -21,17 +21,17 @@ use super::{Asking, CliError, account, call, json};
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum OrderCommand {
-    /// Place an order, from options or from a file (JSON or TOML); options beside a file count
+    /// Place an order, from options or from a file (JSON or TOML); options given with a file apply too
     Place(Box<PlaceArgs>),
-    /// Place many orders on one stream, from a file in JSON: one order a line, or an array. Nothing is placed before all of it can be read;
-    /// safe to run again: an id is placed once
+    /// Place many orders on one stream, from a JSON file: one order per line, or an array. Nothing is placed unless the whole file can be read. Safe
+    /// to run again: an id is placed only once
     PlaceMany {
         /// File; each line as for `order place --file`
         file: PathBuf,
     },
     /// Show the cost and the nodes of an order, with the options of `order place`; promises nothing
     Quote(Box<PlaceArgs>),
-    /// Explain the nodes of an order: the first decision, the next best ones now, and the rule that excludes each other node
+    /// Explain an order's nodes: the original decision, the next best choices now, and the rule that excludes each other node
     Explain {
         /// Order id
         order_id: String,
@@ -41,7 +41,7 @@ pub(super) enum OrderCommand {
         /// Order id
         order_id: String,
     },
-    /// List orders in the order in which they were placed
+    /// List orders, oldest first
     List {
         /// Only orders in this state
         #[arg(long, value_enum)]
@@ -50,20 +50,19 @@ pub(super) enum OrderCommand {
         #[arg(long, default_value_t = 100)]
         limit: usize,
     },
-    /// Change an order: take units off, add lines, change its delivery; all of it or nothing
+    /// Change an order: take units off, add lines, change its delivery; all or nothing
     Amend(Box<super::amend::AmendArgs>),
-    /// Have an order shipped from elsewhere, or in another way, though nodes work on it: they are asked to cancel, and may answer that it is too
-    /// late
+    /// Ship an order from elsewhere, or in another way, after nodes began work on it. They are asked to cancel, and may answer that it is too late
     Move(Box<super::amend::MoveArgs>),
-    /// Have an order that moves leave elsewhere though its node does not answer: two people accept that the customer may get it twice
+    /// Let a moved order ship from elsewhere though its node does not answer. Two people must accept that the customer may get it twice
     AcceptDouble(super::amend::DoubleArgs),
-    /// Keep the work of an order from nodes until each of its holds is lifted; work at nodes goes on
+    /// Keep an order's work from nodes until all its holds are lifted; work already at nodes goes on
     Hold(super::holds::HoldArgs),
-    /// End a hold: with the last one the work goes out
+    /// Lift a hold; lifting the last hold releases the work
     LiftHold(super::holds::LiftArgs),
-    /// End a hold for credit against finance's word, or before it
+    /// Lift a credit hold, overriding finance's decision or without waiting for it
     ApproveCredit(super::holds::ApproveArgs),
-    /// End a hold for prices that are not those of the list; another person does than the one who placed the order
+    /// Lift a hold for prices that differ from the price list; the person who placed the order may not do this
     ApprovePrices(super::holds::ApproveArgs),
     /// Orders on hold, the oldest first
     Held(super::holds::HeldArgs),
@@ -88,7 +87,7 @@ pub(super) struct PlaceArgs {
     /// One line (may be repeated); the unit price without tax, in the currency's main unit
     #[arg(long = "line", value_name = "ITEM=QTY@UNIT_PRICE")]
     lines: Vec<LineArg>,
-    /// Order id: give it again to repeat the order safely; drawn when left out
+    /// Order id: give it again to repeat the order safely; generated if omitted
     #[arg(long, value_name = "ID")]
     id: Option<String>,
     /// Sales channel [default: web]
@@ -97,13 +96,13 @@ pub(super) struct PlaceArgs {
     /// Currency, ISO 4217 [default: GBP]
     #[arg(long)]
     currency: Option<String>,
-    /// Country that it ships to [default: GB]
+    /// Destination country [default: GB]
     #[arg(long, value_parser = typed::country)]
     country: Option<String>,
     /// Postal code
     #[arg(long)]
     postal_code: Option<String>,
-    /// Latitude in degrees; without a place, country and postal code tell roughly where it goes
+    /// Latitude in degrees; without coordinates, country and postal code give a rough location
     #[arg(long, allow_negative_numbers = true)]
     latitude: Option<f64>,
     /// Longitude in degrees
@@ -118,19 +117,19 @@ pub(super) struct PlaceArgs {
     /// Treatment of units that can't be promised now [default: backorder]
     #[arg(long, value_enum)]
     shortage: Option<Shortage>,
-    /// Everything leaves together: nothing does before all of it is there
+    /// Ship everything together: nothing leaves until all units are there
     #[arg(long)]
     together: bool,
     /// When the customer pays [default: prepaid]
     #[arg(long, value_enum)]
     payment: Option<Payment>,
-    /// Open reservation that the order is made of: its units are promised where they are kept
+    /// Open reservation to turn into this order: its units are promised where they are reserved
     #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
     reservation: String,
-    /// Signature of the desk over the prices, as `stockmesh-desk price quote` shows it
+    /// The desk's signature of the prices, as `stockmesh-desk price quote` shows it
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     price_signature: String,
-    /// Hold that the order begins with (may be repeated): no node hears of it until each is lifted
+    /// Initial hold (may be repeated): no node hears of the order until all holds are lifted
     #[arg(long = "hold", value_enum, value_name = "REASON")]
     holds: Vec<super::holds::ReasonArg>,
     /// Service that the customer chose, as the network data names it
@@ -139,19 +138,19 @@ pub(super) struct PlaceArgs {
     /// Latest date of delivery (2026-12-24)
     #[arg(long, value_name = "DATE")]
     deliver_by: Option<String>,
-    /// Node where the customer fetches everything
+    /// Node where the customer picks up the whole order
     #[arg(long, value_name = "NODE")]
     pickup_at: Option<String>,
     /// VAT on every line and charge, percent, levied by the country
     #[arg(long, value_name = "PERCENT", value_parser = typed::percent, group = "taxed")]
     vat_percent: Option<u32>,
-    /// Lines and charges that name no tax get those of the group's tax rates
+    /// Apply the group's tax rates to lines and charges that name no tax
     #[arg(long, group = "taxed")]
     compute_taxes: bool,
-    /// Prices of --line and --charge have their taxes in them: what the customer saw (a file says `prices_with_tax`)
+    /// Prices of --line and --charge include tax, as the customer saw them (`prices_with_tax` in a file)
     #[arg(long, requires = "taxed", conflicts_with = "file")]
     tax_included: bool,
-    /// Charge beside the goods: delivery, gift-wrap or service (may be repeated). Taxed like the goods unless it names a VAT of its own
+    /// Extra charge: delivery, gift-wrap or service (may be repeated). Taxed like the goods unless it names its own VAT
     #[arg(long = "charge", value_name = "KIND=AMOUNT[@PERCENT]")]
     charges: Vec<ChargeArg>,
 }
@@ -194,7 +193,7 @@ pub(super) fn degrees_e7(degrees: f64, limit: f64) -> Result<i32, CliError> {
     Ok((degrees * 1e7).round() as i32)
 }
 
-/// The order of a file, or of lines alone, changed by the options.
+/// Builds the order from a file or from `--line` options, then applies the other options.
 fn order_of(args: PlaceArgs) -> Result<wire::Order, CliError> {
     let mut order = match &args.file {
         Some(path) => read(path)?,
@@ -218,7 +217,7 @@ fn order_of(args: PlaceArgs) -> Result<wire::Order, CliError> {
 }
 
 impl PlaceArgs {
-    /// Changes an order by the options that were given.
+    /// Applies the given options to an order.
     fn apply(self, order: &mut wire::Order) -> Result<(), CliError> {
         fn set<T>(field: &mut T, given: Option<T>) {
             if let Some(given) = given {
@@ -353,7 +352,7 @@ pub(super) fn today() -> String {
     stockmesh_types::LogTime(stockmesh_service::clock::now_ms()).date().to_string()
 }
 
-/// Holds, dates of shipments and expected units of an order, below a table.
+/// Prints an order's holds, shipment dates and expected units below a table.
 pub(super) fn print_dates(asking: &Asking, status: &OrderStatus) {
     if asking.output == stockmesh_service::output::OutputFormat::Table {
         let total = charges::total_with_charges(status);

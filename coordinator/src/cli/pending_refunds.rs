@@ -18,13 +18,13 @@ const STATE: &str = "PENDING_REFUND_STATE_";
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum PendingCommand {
-    /// Approve a refund above the limit of its caller: another person, whose own limit covers it
+    /// Approve a refund above its requester's limit; takes another person, whose own limit covers it
     Approve(Approval),
     /// Reject a refund that waits for approval
     Reject(Rejection),
-    /// List refunds that wait for approval; those of nodes wait at their node
+    /// List refunds that wait for approval; refunds made at a node wait at that node
     Pending {
-        /// Decided ones too
+        /// Include decided refunds
         #[arg(long)]
         all: bool,
         /// Only in this state: waiting, approved, rejected

@@ -1,7 +1,7 @@
-//! `plan …`: proposed transfers with their reasons, and transfers made of approved proposals.
+//! `plan …`: proposes transfers with reasons, and turns approved proposals into transfers.
 //!
-//! The planner runs here, in the client, on a replica's answers. The coordinator keeps nothing before an approval, and then checks each
-//! transfer against the state of that moment.
+//! The planner runs in the client, on data from a replica. The coordinator stores nothing until a plan is approved. It then checks each transfer
+//! against the current state.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -20,7 +20,7 @@ use super::plan_file::{COLUMNS, PlanFile, PlannedLine, PlannedTransfer, read_dem
 use super::plan_seen::{Seen, check_names};
 use super::{Asking, CliError, call};
 
-/// Lines that one transfer may have.
+/// Most lines in one transfer.
 const LINES: usize = 256;
 
 #[derive(clap::Subcommand, Debug)]
@@ -28,36 +28,36 @@ pub(super) enum PlanCommand {
     /// Propose transfers, each with its reason; nothing is created
     #[command(after_long_help = COLUMNS)]
     Transfers {
-        /// Table of the ways between nodes (CSV or .xlsx)
+        /// Table of the lanes between nodes (CSV or .xlsx)
         #[arg(long, value_name = "FILE")]
         lanes: PathBuf,
         /// Table of the expected demand (CSV or .xlsx)
         #[arg(long, value_name = "FILE")]
         demand: PathBuf,
-        /// Keep the plan in this file, to be approved
+        /// Save the plan to this file, for approval
         #[arg(long, value_name = "FILE")]
         out: Option<PathBuf>,
-        /// Units that moved do not move back within so many days
+        /// Do not move units back within this many days
         #[arg(long, default_value_t = 14, value_name = "DAYS")]
         no_return_days: u16,
         /// Count purchase orders that are expected by this day, like 2026-12-01
         #[arg(long, value_name = "DATE")]
         arriving_by: Option<String>,
     },
-    /// Make transfers of a plan's proposals: drafts, or released at once
+    /// Turn a plan's proposals into transfers, as drafts or released at once
     Approve {
         /// File that `plan transfers --out` wrote
         plan: PathBuf,
         /// Only the proposals with these numbers
         #[arg(long, value_delimiter = ',', value_name = "N,N")]
         only: Vec<usize>,
-        /// Day on which they should arrive, like 2026-12-01
+        /// Day on which the transfers should arrive, like 2026-12-01
         #[arg(long, value_name = "DATE", default_value = "", hide_default_value = true)]
         expected: String,
         /// Promise the units at the source too, and send the work there
         #[arg(long)]
         release: bool,
-        /// Make nothing: show the transfers
+        /// Show the transfers, and create nothing
         #[arg(long)]
         dry_run: bool,
     },
@@ -94,7 +94,7 @@ fn major(micro: i64) -> String {
     format!("{}{}.{:02}", if micro < 0 && cents > 0 { "-" } else { "" }, cents / 100, cents % 100)
 }
 
-/// Proposals as transfers: those of one lane together, at most [`LINES`] in one.
+/// Groups proposals into transfers by lane, with at most [`LINES`] lines each.
 fn plan_file(request: &Request, plan: &Plan, plan_id: String, now_ms: i64) -> PlanFile {
     let mut file = PlanFile::new(plan_id, now_ms);
     file.before_micro = micro(plan.before_micro);

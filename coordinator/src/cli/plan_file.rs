@@ -1,4 +1,4 @@
-//! Files of planners: lanes and demand as tables, a plan as JSON. All errors are listed at once.
+//! Planners' files: lanes and demand as tables, a plan as JSON. All errors are listed at once.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -10,7 +10,7 @@ use stockmesh_tables::{Columns, Row};
 
 use super::CliError;
 
-/// For the help of the verb.
+/// Shown in the command's help.
 pub(super) const COLUMNS: &str = "COLUMNS of the file of lanes, one row for each direction between two nodes:
   from, to
   each           cost of moving a unit, in major units; empty: 0
@@ -36,7 +36,7 @@ EXAMPLE:
   MUG-1,dc-1,20,,4.50,0.05,,
   MUG-1,store-1,6.5,11,4.50,0.08,2,";
 
-/// The form of a plan that this build writes and reads.
+/// The plan format version that this build writes and reads.
 const FORMAT: u32 = 1;
 
 /// A lane of the file.
@@ -49,7 +49,7 @@ pub(super) struct FileLane {
     pub(super) minimum_units: i64,
     pub(super) pack: String,
     pub(super) capacity_grams: Option<i64>,
-    /// Row of the file, as an editor counts.
+    /// Row number, as an editor shows it.
     pub(super) row: u64,
 }
 
@@ -64,7 +64,7 @@ pub(super) struct FileDemand {
     pub(super) hold_micro: i64,
     pub(super) kept: i64,
     pub(super) stays: i64,
-    /// Row of the file, as an editor counts.
+    /// Row number, as an editor shows it.
     pub(super) row: u64,
 }
 
@@ -84,7 +84,7 @@ pub(super) const DEMAND: Columns = Columns {
     dates: &[],
 };
 
-/// A number from 0 on.
+/// A non-negative number.
 fn from_0(row: &Row<'_>, column: &str, value: Option<i64>) -> Option<i64> {
     if value.is_some_and(|value| value < 0) {
         row.wrong(column, "it is below 0");
@@ -92,12 +92,12 @@ fn from_0(row: &Row<'_>, column: &str, value: Option<i64>) -> Option<i64> {
     value
 }
 
-/// A number from 0 on with up to so many decimals.
+/// A non-negative number with at most `decimals` decimals.
 fn decimal(row: &Row<'_>, column: &str, decimals: u32) -> Option<i64> {
     from_0(row, column, row.decimal(column, decimals))
 }
 
-/// Reads a row of lanes; each pair of ends stands once.
+/// Reads a lane row. Each pair of nodes may appear once.
 fn lane(row: &Row<'_>, seen: &mut BTreeSet<(String, String)>) -> FileLane {
     let (from, to) = (row.must("from", row.node("from")), row.must("to", row.node("to")));
     if !from.is_empty() && !seen.insert((from.clone(), to.clone())) {
@@ -115,7 +115,7 @@ fn lane(row: &Row<'_>, seen: &mut BTreeSet<(String, String)>) -> FileLane {
     }
 }
 
-/// Reads a row of demand; each item and node stands once.
+/// Reads a demand row. Each pair of item and node may appear once.
 fn demand(row: &Row<'_>, seen: &mut BTreeSet<(String, String)>) -> FileDemand {
     let (item, node) = (row.must("item", row.code("item")), row.must("node", row.node("node")));
     if !item.is_empty() && !seen.insert((item.clone(), node.clone())) {
@@ -162,7 +162,7 @@ pub(super) struct PlannedLine {
 #[serde(deny_unknown_fields)]
 pub(super) struct PlannedTransfer {
     pub(super) transfer_id: String,
-    /// Ids of the requests that create and release it, kept in the file: approving it twice makes it once.
+    /// Ids of the requests that create and release the transfer. They are kept in the file, so approving twice creates only one transfer.
     pub(super) request_id: String,
     pub(super) release_request_id: String,
     pub(super) from: String,
@@ -170,7 +170,7 @@ pub(super) struct PlannedTransfer {
     pub(super) lines: Vec<PlannedLine>,
 }
 
-/// A plan, as it is kept until it is approved.
+/// A plan, as saved for approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct PlanFile {
@@ -178,7 +178,7 @@ pub(super) struct PlanFile {
     pub(super) plan_id: String,
     /// Milliseconds since 1970-01-01T00:00:00Z, by the planner's clock.
     pub(super) planned_time_ms: i64,
-    /// Expected lost sales and holding without the plan; with it and moving; what no plan can be below. In micro.
+    /// Three costs, in micro units: expected lost sales and holding without the plan; the same plus moving with the plan; a lower bound for any plan.
     pub(super) before_micro: i64,
     pub(super) cost_micro: i64,
     pub(super) bound_micro: i64,
@@ -213,7 +213,7 @@ impl PlanFile {
         std::fs::write(path, text).map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))
     }
 
-    /// Only the proposals with these numbers; none: all.
+    /// Keeps only the proposals with these numbers; an empty list keeps all.
     pub(super) fn only(&mut self, numbers: &[usize]) -> Result<(), CliError> {
         if numbers.is_empty() {
             return Ok(());

@@ -1,4 +1,4 @@
-//! The data that a plan of transfers starts from: stock, supply and recent moves of the items in question, as the coordinator answers them.
+//! Input of a transfer plan, fetched from the coordinator: stock, supply and recent moves of the planned items.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -28,7 +28,7 @@ use super::{Asking, CliError, call};
 
 const DAY_MS: i64 = 86_400_000;
 
-/// The coordinator's answers about the items in question.
+/// The coordinator's data on the planned items.
 pub(super) struct Seen {
     pub(super) now_ms: i64,
     pub(super) items: BTreeMap<String, Item>,
@@ -203,7 +203,7 @@ async fn purchases(asking: &Asking, names: &BTreeSet<&str>, day: &str) -> Result
     Ok(all)
 }
 
-/// The same of one purchase order.
+/// The units of one purchase order that arrive in time and that no order waits for.
 fn in_time(order: &PurchaseOrder, names: &BTreeSet<&str>, day: &str) -> Units {
     let arrives = |line: &&PurchaseOrderLine| {
         let expected = if line.expected_date.is_empty() { &order.expected_date } else { &line.expected_date };
@@ -229,7 +229,7 @@ async fn purchases_of(asking: &Asking, item: &str, day: &str) -> Result<Units, C
     Ok(in_time.map(|supply| ((item.to_owned(), supply.node), supply.quantity - supply.claimed)).collect())
 }
 
-/// Rows that name items or nodes that there are not: nothing would be planned for them.
+/// Checks for rows that name unknown items or nodes: nothing would be planned for them.
 pub(super) async fn check_names(
     asking: &Asking,
     (lanes_file, lanes): (&Path, &[FileLane]),
@@ -256,10 +256,10 @@ pub(super) async fn check_names(
     if told.is_empty() { Ok(()) } else { Err(CliError::Usage(told.join("\n"))) }
 }
 
-/// How the supply of a transfer is named.
+/// Prefix of the name of a transfer's supply.
 const TRANSFER_PREFIX: &str = "transfer/";
 
-/// Plans move new units that are the retailer's own and of no shelf-life class.
+/// Whether plans may move this stock: new units, owned by the retailer, with no shelf-life class.
 pub(super) fn is_plain(of: &wire::StockKey) -> bool {
     let new = matches!(of.grade(), wire::Grade::Unspecified | wire::Grade::New);
     new && of.owner.is_empty() && of.shelf_life_class.is_empty()

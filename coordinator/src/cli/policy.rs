@@ -17,7 +17,7 @@ use super::{Asking, CliError, call, json};
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum PolicyCommand {
-    /// Set how much nodes keep back. Raising it gives free rights back to them
+    /// Set how many units nodes keep back. Raising the number returns free rights to the nodes
     #[command(group = clap::ArgGroup::new("nodes").required(true).args(["node", "kind"]))]
     Set {
         /// One node
@@ -29,7 +29,7 @@ pub(super) enum PolicyCommand {
         /// Only this item
         #[arg(long, conflicts_with = "segment")]
         item: Option<String>,
-        /// Only items of this ABC class; without it and without --item: every item that nothing else is said of
+        /// Only items of this ABC class; without --segment and --item: every item that no other policy covers
         #[arg(long, value_name = "A|B|C")]
         segment: Option<String>,
         /// Units that stay for display
@@ -38,7 +38,7 @@ pub(super) enum PolicyCommand {
         /// Units for walk-in sales until the next delivery
         #[arg(long, default_value_t = 0)]
         walk_in_reserve: i64,
-        /// Refuse when the policies changed since this version; 0: whatever it is
+        /// Refuse if the policies changed since this version; 0: any version
         #[arg(long, default_value_t = 0)]
         expected_version: u64,
         /// Id of this request, a UUIDv7: give it again to repeat the request
@@ -47,7 +47,7 @@ pub(super) enum PolicyCommand {
     },
     /// Policies in force
     List,
-    /// Walk-in reserves that counter sales at a node ask for. Nothing changes until they are set
+    /// Propose walk-in reserves from a node's counter sales. Nothing changes until they are set
     Propose {
         /// Node
         node: String,
@@ -59,7 +59,7 @@ pub(super) enum PolicyCommand {
 
 #[derive(clap::Args, Debug)]
 pub(super) struct MetricsArgs {
-    /// A node counts as out of reach when nothing was heard of it for so long
+    /// A node counts as unreachable after this long a silence
     #[arg(long, default_value_t = 600, value_name = "SECONDS")]
     silent: u32,
 }

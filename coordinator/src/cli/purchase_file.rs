@@ -17,7 +17,7 @@ use super::lookup::CALLS;
 use super::order_file::key;
 use super::{Asking, CliError, call};
 
-/// For the help of the verb.
+/// Shown in the command's help.
 pub(super) const COLUMNS: &str = "COLUMNS, one row for each line of a purchase order:
   purchase_order, supplier, node, expected_date, item, units
   currency            GBP when the column is missing or empty
@@ -47,7 +47,7 @@ const FILE: Columns = Columns {
 /// Currency of a row that names none.
 const USUAL: &str = "GBP";
 
-/// Something wrong, and where: rows are counted as an editor shows them.
+/// A problem and its location. Rows are numbered as an editor shows them.
 #[derive(Debug, PartialEq, Eq)]
 struct Problem {
     row: u64,
@@ -56,16 +56,16 @@ struct Problem {
     message: String,
 }
 
-/// An order of the file, and the row of each of its lines.
+/// A purchase order from the file, with the row number of each line.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Read {
     order: PurchaseOrder,
     rows: Vec<u64>,
-    /// Highest number of a line.
+    /// Highest line number.
     last: u32,
 }
 
-/// Content of a row: its order, and its line.
+/// Reads a row's purchase order and line.
 fn line_of(row: &Row<'_>) -> (PurchaseOrder, PurchaseOrderLine) {
     let day = |column| row.day(column).map(|day| day.to_string());
     // A code that is no currency is noted, and the amount read by the usual one.
@@ -142,7 +142,7 @@ fn read(table: &Rows) -> (Vec<Read>, Vec<Problem>) {
     (orders, faults.into_iter().map(problem).collect())
 }
 
-/// The line that a path names: `purchase_order.lines[2].quantity`.
+/// The line index in a field path such as `purchase_order.lines[2].quantity`.
 fn line_named(field: &str) -> Option<usize> {
     let (_, rest) = field.split_once("lines[")?;
     rest.split_once(']')?.0.parse().ok()

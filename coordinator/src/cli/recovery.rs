@@ -14,7 +14,7 @@ use super::{Asking, CliError, call, json};
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum RecoveryCommand {
-    /// Show how far the coordinator has a node's feed: epoch, last entry, its hash
+    /// Show the coordinator's position in a node's feed: epoch, last entry, its hash
     Epoch {
         /// Node
         node: String,
@@ -23,24 +23,24 @@ pub(super) enum RecoveryCommand {
     Seal {
         /// Node
         node: String,
-        /// The epoch that ends, as `epoch` shows it
+        /// The epoch to seal, as `epoch` shows it
         #[arg(long)]
         epoch: u64,
-        /// Last entry of it that exists anywhere: SEQ:HASH, the hash in hexadecimal; 0 when there is none
+        /// The epoch's last entry that exists anywhere: SEQ:HASH, the hash in hexadecimal; 0 if there is none
         #[arg(long, value_name = "SEQ:HASH", value_parser = position)]
         last: FeedPosition,
-        /// The coordinator's last entry, as `epoch` shows it, when nobody has the entries up to it any more
+        /// The coordinator's last entry, as `epoch` shows it; give it if the entries up to it are lost everywhere
         #[arg(long, value_name = "SEQ:HASH", value_parser = position)]
         lost_to: Option<FeedPosition>,
-        /// UUID drawn fresh for this recovery: give it again to repeat the request
+        /// Fresh UUID for this recovery: give it again to repeat the request
         #[arg(long, value_name = "UUID")]
         recovery_id: Option<String>,
     },
-    /// Show the begin of a node's new epoch: rights, and every allocation with its progress
+    /// Show the start of a node's new epoch: rights, and every allocation with its progress
     Welcome {
         /// Node
         node: String,
-        /// Id of its present recovery
+        /// Id of the node's current recovery
         #[arg(long, value_name = "UUID")]
         recovery_id: String,
     },
@@ -48,7 +48,7 @@ pub(super) enum RecoveryCommand {
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum RetireCommand {
-    /// Give a node up as lost: the first of two people. Nothing changes before the second agrees
+    /// Propose to give a node up as lost. Nothing changes until a second person agrees
     Propose {
         /// Node
         node: String,
@@ -59,7 +59,7 @@ pub(super) enum RetireCommand {
         #[arg(long, default_value = "")]
         person: String,
     },
-    /// Agree as the second person: the node gets no more orders, and its open ones are reserved elsewhere
+    /// Agree as the second person: the node gets no more orders, and its open orders are reserved elsewhere
     Approve {
         /// Node
         node: String,
@@ -67,7 +67,7 @@ pub(super) enum RetireCommand {
         #[arg(long, default_value = "")]
         person: String,
     },
-    /// Sign that units of a lost node may ship twice: two people, one call each. Units reserved elsewhere then leave
+    /// Accept that units of a lost node may ship twice; two people make one call each. Units reserved elsewhere then ship
     AcceptDuplicates {
         /// Node
         node: String,
@@ -75,10 +75,10 @@ pub(super) enum RetireCommand {
         #[arg(long, default_value = "")]
         person: String,
     },
-    /// The node was found: it stops selling and comes back by a recovery of its store
+    /// Reinstate a node that was found again: it stops selling, and returns through a recovery of its store
     ///
-    /// A node that is alive goes into its recovery by itself. Then, at the node: `stockmesh-node recovery begin`, counts, and
-    /// `stockmesh-node recovery open`.
+    /// A running node enters recovery by itself. Then, at the node: run `stockmesh-node recovery begin`, count the stock, and run `stockmesh-node
+    /// recovery open`.
     Reinstate {
         /// Node
         node: String,

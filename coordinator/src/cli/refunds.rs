@@ -25,8 +25,8 @@ const CODE: &str = "EXCEPTION_CODE_";
 pub(super) enum RefundCommand {
     /// Commit a refund of an order line: at most the shipped, returned and charged units and amounts
     ///
-    /// Above the limit of your role the refund waits for a second person: see `refund pending` and `refund approve`. All refunds
-    /// of an order count, those of goods that came back apart from those of goods that the customer keeps.
+    /// A refund above your role's limit waits for a second person: see `refund pending` and `refund approve`. All refunds of an order count towards
+    /// the limit. Refunds of returned goods are summed separately from refunds of goods that the customer keeps.
     Request {
         /// Id of the refund
         refund: String,
@@ -34,42 +34,42 @@ pub(super) enum RefundCommand {
         order: String,
         /// Line of the order
         line: u32,
-        /// Units that it is for
+        /// Units to refund
         units: i64,
         /// The goods came back; otherwise the customer keeps them
         #[arg(long)]
         returned: bool,
-        /// Amount in major units, tax included; none: all that was charged for the units
+        /// Amount in major units, tax included; if omitted, the full amount charged for the units
         #[arg(long)]
         amount: Option<String>,
-        /// Cashier, where a till asks for several people
+        /// Cashier, if several people share a till
         #[arg(long, value_name = "NAME", default_value = "", hide_default_value = true)]
         cashier: String,
-        /// Reason: `refund reasons` lists them. Its restocking fee is kept of the price of goods that came back
+        /// Reason (see `refund reasons`). Its restocking fee is deducted from the price of returned goods
         #[arg(long, value_name = "CODE", default_value = "", hide_default_value = true)]
         reason: String,
-        /// Prepaid order that the refund pays for, in place of money: goods were exchanged, or sent again. The rest is paid out
+        /// Prepaid order to pay with the refund, for an exchange or a replacement. The remainder is paid out
         #[arg(long, value_name = "ORDER", default_value = "", hide_default_value = true)]
         pays: String,
         #[command(flatten)]
         request: RequestId,
     },
-    /// Commit a refund of what was paid for cancelled units and charges of a prepaid order
+    /// Commit a refund of the amount paid for cancelled units and charges of a prepaid order
     Cancelled {
         /// Id of the refund
         refund: String,
         /// Order
         order: String,
-        /// Amount in major units, tax included; none: all that is not refunded yet
+        /// Amount in major units, tax included; if omitted, the whole amount not yet refunded
         #[arg(long)]
         amount: Option<String>,
-        /// Prepaid order that the refund pays for, in place of money. The rest is paid out
+        /// Prepaid order to pay with the refund. The remainder is paid out
         #[arg(long, value_name = "ORDER", default_value = "", hide_default_value = true)]
         pays: String,
         #[command(flatten)]
         request: RequestId,
     },
-    /// Commit a refund of a charge of an order, once something of the order has shipped: delivery, gift wrap
+    /// Commit a refund of a charge (delivery, gift wrap), once part of the order has shipped
     Charge {
         /// Id of the refund
         refund: String,
@@ -78,7 +78,7 @@ pub(super) enum RefundCommand {
         /// Number of the charge: `refund get` lists them
         #[arg(default_value_t = 1)]
         charge: u32,
-        /// Amount in major units, tax included; none: what is left of the charge
+        /// Amount in major units, tax included; if omitted, the remainder of the charge
         #[arg(long)]
         amount: Option<String>,
         #[command(flatten)]
@@ -106,10 +106,10 @@ pub(super) enum AuthorisationCommand {
         /// LINE=UNITS; repeat it
         #[arg(long = "line", required = true, value_name = "LINE=UNITS")]
         lines: Vec<String>,
-        /// Node that they should come back to; none: any
+        /// Node to return the goods to; if omitted, any node
         #[arg(long, default_value = "", hide_default_value = true)]
         node: String,
-        /// Last day, like 2026-12-01; none: open
+        /// Last day, like 2026-12-01; if omitted, no limit
         #[arg(long, value_name = "DATE", default_value = "", hide_default_value = true)]
         until: String,
         #[command(flatten)]
@@ -127,7 +127,7 @@ pub(super) enum AuthorisationCommand {
         /// Authorisation
         id: String,
     },
-    /// List them in the order of their creation
+    /// List return authorisations, oldest first
     List {
         /// Only in this state: open, received, cancelled
         #[arg(long, default_value = "", hide_default_value = true)]
@@ -161,7 +161,7 @@ pub(super) enum ExceptionCommand {
         #[arg(long, default_value_t = 1_000)]
         limit: usize,
     },
-    /// Close one that the coordinator raised; those of nodes are resolved at the node
+    /// Close an exception that the coordinator raised; a node's exceptions are resolved at the node
     Resolve {
         /// Number of the exception
         number: u64,
@@ -170,7 +170,7 @@ pub(super) enum ExceptionCommand {
         #[command(flatten)]
         request: RequestId,
     },
-    /// Open one again that was closed too early, under a new number
+    /// Reopen an exception that was closed too early, under a new number
     Reopen {
         /// Number of the closed exception
         number: u64,
@@ -251,7 +251,7 @@ async fn request_refund(asking: &Asking, message: RequestRefundRequest) -> Resul
     Ok(())
 }
 
-/// Part of an order that a refund is of: `1`, `charge 1`, `cancelled`.
+/// The refunded part of an order: `1`, `charge 1`, `cancelled`.
 pub(super) fn part_of(line: u32, charge: u32, cancelled: bool) -> String {
     match (charge, cancelled) {
         (0, false) => line.to_string(),
@@ -260,7 +260,7 @@ pub(super) fn part_of(line: u32, charge: u32, cancelled: bool) -> String {
     }
 }
 
-/// Where the goods of a refund are; empty: it is of none.
+/// Where a refund's goods are; empty if the refund covers no goods.
 pub(super) fn goods_of(units: i64, with_return: bool) -> &'static str {
     match (units, with_return) {
         (0, _) => "",

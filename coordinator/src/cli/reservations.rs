@@ -22,14 +22,14 @@ const STATE: &str = "RESERVATION_STATE_";
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum ReservationCommand {
-    /// Keep units for a cart; nobody else is promised them until it is ordered, released, or its time is over
+    /// Reserve units for a cart; nobody else is promised them until the reservation is ordered, is released or expires
     Create(Box<CreateArgs>),
     /// Show one reservation
     Get {
         /// Reservation
         id: String,
     },
-    /// List reservations in the order in which they were made
+    /// List reservations, oldest first
     List {
         /// Only in this state: open, ordered, released, expired
         #[arg(long, default_value = "", hide_default_value = true)]
@@ -41,7 +41,7 @@ pub(super) enum ReservationCommand {
         #[arg(long, default_value_t = 1_000)]
         limit: usize,
     },
-    /// Keep units longer, counted from now; never shortens it, and at most a day in all
+    /// Extend a reservation, counted from now; never shortens it, and at most to a day in all
     Extend {
         /// Reservation
         id: String,
@@ -51,7 +51,7 @@ pub(super) enum ReservationCommand {
         #[command(flatten)]
         request: RequestId,
     },
-    /// Give units up: they can be promised to others
+    /// Release the units, so that they can be promised to others
     Release {
         /// Reservation
         id: String,
@@ -62,22 +62,22 @@ pub(super) enum ReservationCommand {
 
 #[derive(clap::Args, Debug)]
 pub(super) struct CreateArgs {
-    /// Its id; drawn when left out
+    /// Reservation id; generated if omitted
     #[arg(long, value_name = "ID")]
     id: Option<String>,
     /// ITEM=UNITS (may be repeated); at most 100 lines and 10,000 units
     #[arg(long = "line", required = true, value_name = "ITEM=UNITS")]
     lines: Vec<String>,
-    /// Seconds from now that units are kept, 1 to 3600
+    /// Seconds from now until the reservation expires, 1 to 3600
     #[arg(long, default_value_t = 900)]
     seconds: u32,
     /// Keep the available units; otherwise the reservation is refused unless all can be kept
     #[arg(long)]
     partial: bool,
-    /// Sales channel; the order that is made of it has the same
+    /// Sales channel; the resulting order has the same channel
     #[arg(long, default_value = "web")]
     channel: String,
-    /// Country that it would ship to
+    /// Destination country
     #[arg(long, default_value = "GB", value_parser = stockmesh_tables::typed::country)]
     country: String,
     /// Postal code

@@ -45,7 +45,7 @@ pub(super) struct RestoreArgs {
 
 #[derive(clap::Args, Debug)]
 pub(super) struct GiveUpArgs {
-    /// finance/ID, or node/ID of a node that was registered after the backup and will not be again
+    /// finance/ID, or node/ID of a node that was registered after the backup and will not be registered again
     #[arg(value_parser = participant)]
     participant: String,
     /// Reason
@@ -106,7 +106,7 @@ pub(super) fn run(output: OutputFormat, args: RestoreArgs) -> Result<(), CliErro
     Ok(())
 }
 
-/// Missing reports of a restore.
+/// Shows the reports that a restore still waits for.
 pub(super) async fn status(asking: &Asking) -> Result<(), CliError> {
     let response = call!(asking, GroupRestoreServiceClient, get_restore, GetRestoreRequest::default())?;
     let GetRestoreResponse { restoring, incarnation, nodes, nodes_reported, nodes_missing, finance_missing, .. } =
@@ -147,7 +147,7 @@ pub(super) async fn status(asking: &Asking) -> Result<(), CliError> {
     Ok(())
 }
 
-/// A finance service will never report.
+/// Gives up a participant that will never report.
 pub(super) async fn give_up(asking: &Asking, args: GiveUpArgs) -> Result<(), CliError> {
     let GiveUpArgs { participant, reason, person, request_id } = args;
     let request_id = request_id.unwrap_or_else(|| drawn_for("--request-id"));

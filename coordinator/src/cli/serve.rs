@@ -1,4 +1,4 @@
-//! `serve`: one replica, until a signal.
+//! `serve`: runs one replica until a signal stops it.
 
 use stockmesh_service::TlsFiles;
 use stockmesh_service::program::{self, Places, ServeFlags, Settings};

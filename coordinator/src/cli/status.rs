@@ -18,7 +18,7 @@ use super::order_file::key;
 use super::policy::{self, MetricsArgs, PolicyCommand};
 use super::{Asking, CliError, call, json};
 
-/// How long one replica may take to tell its status.
+/// Timeout for one replica's status.
 const ONE_PATIENCE: Duration = Duration::from_secs(3);
 
 #[derive(clap::Subcommand, Debug)]
@@ -28,36 +28,36 @@ pub(super) enum AtpCommand {
         /// Items
         #[arg(required = true)]
         items: Vec<String>,
-        /// Read the state as committed now, not as this replica has it
+        /// Read the latest committed state, rather than this replica's possibly stale state
         #[arg(long)]
         linearizable: bool,
-        /// For orders of this sales channel: its nodes, less its safety stock and units protected for other channels
+        /// For this sales channel: count its nodes only, less its safety stock and units protected for other channels
         #[arg(long)]
         channel: Option<String>,
     },
-    /// Totals of items over all nodes, with how old they may be
+    /// Totals of items over all nodes, with their staleness
     Totals {
         /// Items, up to 10,000
         #[arg(required = true)]
         items: Vec<String>,
-        /// Ask the leader first when the replica's state may be older; 0: take it as it is
+        /// Ask the leader first if the replica's state may be older than this; 0: accept any staleness
         #[arg(long, value_name = "MS", default_value_t = 0)]
         max_staleness_ms: u32,
-        /// For orders of this sales channel: its nodes, less its safety stock and units protected for other channels
+        /// For this sales channel: count its nodes only, less its safety stock and units protected for other channels
         #[arg(long)]
         channel: Option<String>,
     },
-    /// Totals, and then each change as it happens; goes on at another replica when one ends
+    /// Show totals, then each change as it happens; continues at another replica if the stream ends
     Watch {
         /// Items; none: all
         items: Vec<String>,
-        /// Gather changes for so long, 10 to 60,000
+        /// Gather changes for this long, 10 to 60,000
         #[arg(long, value_name = "MS", default_value_t = 100)]
         interval_ms: u32,
-        /// End when everything was shown once
+        /// Exit after showing everything once
         #[arg(long)]
         once: bool,
-        /// For orders of this sales channel: its nodes, less its safety stock and units protected for other channels
+        /// For this sales channel: count its nodes only, less its safety stock and units protected for other channels
         #[arg(long)]
         channel: Option<String>,
     },
@@ -81,7 +81,7 @@ pub(super) enum RightsCommand {
     /// How much nodes keep back for their counters
     #[command(subcommand)]
     Policy(PolicyCommand),
-    /// Rights behind silent nodes, and counter sales that promises cost
+    /// Rights stuck at silent nodes, and counter sales lost to promises
     Metrics(MetricsArgs),
     /// Give free rights back to a node, for its counter
     Recall {
@@ -99,36 +99,36 @@ pub(super) enum RightsCommand {
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum ClusterCommand {
-    /// Every address given, as it sees the group: leader, term, log, state
+    /// Show each given replica's view of the group: leader, term, log, state
     Status,
     /// Members of the group: voters, learners, removed ones
     #[command(subcommand)]
     Member(super::members::MemberCommand),
-    /// Write a backup of the group to a file, while it goes on, and read it back
+    /// Write a backup of the running group to a file, and read it back
     Backup {
         /// File that does not exist yet
         file: std::path::PathBuf,
     },
-    /// Check a backup as a restore would, and show its content; asks no service
+    /// Check a backup as a restore would, and show its content; works offline
     VerifyBackup {
         /// Backup file
         file: std::path::PathBuf,
     },
-    /// Write the folder of a replica from a backup, for a group that is lost. Offline; overwrites nothing
+    /// Restore a lost group: write a replica's folder from a backup. Offline; overwrites nothing
     Restore(super::restore::RestoreArgs),
-    /// Show the nodes and finance whose report a restored group still lacks
+    /// Show the nodes and finance services that have not yet reported to a restored group
     RestoreStatus,
-    /// Give up a participant that will never report to a restored group: facts that only it had stay lost
+    /// Give up a participant that will never report to a restored group: facts known only to it stay lost
     RestoreGiveUp(super::restore::GiveUpArgs),
-    /// Let another voter lead: before its machine goes down, or because its clock is off
+    /// Hand leadership to another voter: before the leader's machine goes down, or because its clock is off
     Transfer {
-        /// Replica id of the voter; none: the one that has most of the log
+        /// Replica id of the voter; if omitted, the voter with the most of the log
         #[arg(long, default_value_t = 0, hide_default_value = true)]
         to: u64,
     },
     /// Allow the new functions of this release, once every replica runs it. There is no way back
     RaiseLevel {
-        /// Feature level; none: the highest that all members speak
+        /// Feature level; if omitted, the highest that all members support
         #[arg(long, default_value_t = 0, hide_default_value = true)]
         level: u32,
     },
@@ -303,7 +303,7 @@ fn row_of(address: &str, status: &GetClusterStatusResponse) -> Vec<String> {
     ]
 }
 
-/// One replica, whatever it is: the cluster's client would go on to the next.
+/// Asks exactly this replica. The cluster client would fail over to the next.
 async fn ask_one(asking: &Asking, address: &str) -> Result<GetClusterStatusResponse, Status> {
     let channel = asking.dialer.channel(address).map_err(|error| Status::invalid_argument(error.to_string()))?;
     let call = async { ClusterServiceClient::new(channel).get_cluster_status(GetClusterStatusRequest {}).await };

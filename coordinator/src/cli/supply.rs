@@ -26,7 +26,7 @@ const STATE: &str = "PURCHASE_ORDER_STATE_";
   stockmesh-coordinator purchase notice PO-17 ASN-9 --expected 2026-12-07 --carrier DPD
   stockmesh-coordinator purchase close PO-17")]
 pub(super) enum PurchaseCommand {
-    /// Order goods from a supplier: waiting orders lay claim to them at once
+    /// Order goods from a supplier; waiting orders claim them at once
     Create {
         /// Id of the purchase order
         id: String,
@@ -42,13 +42,13 @@ pub(super) enum PurchaseCommand {
         /// Currency of costs
         #[arg(long, default_value = "GBP")]
         currency: String,
-        /// ITEM=UNITS@COST, COST of the whole line in major units; NUMBER: before it numbers the line
+        /// ITEM=UNITS@COST, with COST for the whole line in major units; a NUMBER: prefix sets the line number
         #[arg(long = "line", required = true, value_name = "[N:]ITEM=UNITS[@COST]")]
         lines: Vec<String>,
         #[command(flatten)]
         request: RequestId,
     },
-    /// Create the purchase orders of a table (CSV or .xlsx), or say everything that is wrong with it
+    /// Create purchase orders from a table (CSV or .xlsx), or list all its problems
     #[command(after_long_help = purchase_file::COLUMNS)]
     Import {
         /// File, one row for each line
@@ -56,43 +56,43 @@ pub(super) enum PurchaseCommand {
         /// Change nothing: list new orders and all faults
         #[arg(long)]
         dry_run: bool,
-        /// Leave purchase orders that exist as they are, instead of refusing the file
+        /// Skip existing purchase orders instead of refusing the file
         #[arg(long)]
         skip_existing: bool,
     },
-    /// Change the expected day or lines of an open one; a line with 0 units is taken away
+    /// Change the expected day or lines of an open purchase order; a line with 0 units is removed
     Amend {
         /// Purchase order
         id: String,
         /// New expected day of the whole order
         #[arg(long, value_name = "DATE", default_value = "", hide_default_value = true)]
         expected: String,
-        /// Lines that change, or new ones: N:ITEM=UNITS@COST
+        /// Changed or new lines: N:ITEM=UNITS@COST
         #[arg(long = "line", value_name = "N:ITEM=UNITS[@COST]")]
         lines: Vec<String>,
-        /// Refuse when somebody changed it since this revision; 0: whatever it is now
+        /// Refuse if the order changed since this revision; 0: any revision
         #[arg(long, default_value_t = 0, hide_default_value = true)]
         revision: u64,
         #[command(flatten)]
         request: RequestId,
     },
-    /// Close an order for further deliveries: lines that wait for it get another promise
+    /// Close a purchase order to further deliveries; order lines that wait for it get another promise
     Close {
         /// Purchase order
         id: String,
-        /// Call it off: refused when something has arrived
+        /// Cancel the order; refused if any goods have arrived
         #[arg(long)]
         cancel: bool,
         #[command(flatten)]
         request: RequestId,
     },
-    /// Record an advance ship notice of the supplier; the same number again replaces it
+    /// Record a supplier's advance ship notice; repeating a number replaces that notice
     Notice {
         /// Purchase order
         id: String,
         /// The supplier's number of the notice
         notice: String,
-        /// Day on which it should arrive: becomes that of the lines named, of the whole order when none is
+        /// Expected day of arrival; applies to the named lines, or to the whole order if no line is named
         #[arg(long, value_name = "DATE", default_value = "", hide_default_value = true)]
         expected: String,
         /// Carrier
@@ -112,7 +112,7 @@ pub(super) enum PurchaseCommand {
         /// Purchase order
         id: String,
     },
-    /// List them in the order of their creation
+    /// List purchase orders, oldest first
     List {
         /// Only in this state: open, partially-received, received, closed, cancelled
         #[arg(long, default_value = "", hide_default_value = true)]
@@ -120,7 +120,7 @@ pub(super) enum PurchaseCommand {
         /// Only for this node
         #[arg(long, default_value = "", hide_default_value = true)]
         node: String,
-        /// Only those whose day is past
+        /// Only overdue orders
         #[arg(long)]
         late: bool,
         /// At most this many

@@ -40,7 +40,7 @@ pub(super) enum TransferCommand {
         #[command(flatten)]
         request: RequestId,
     },
-    /// Promise the units at the source to it, and send the work there
+    /// Promise the source's units to a transfer, and send the work to the source
     Release {
         /// Transfer
         id: String,
@@ -57,18 +57,18 @@ pub(super) enum TransferCommand {
         #[command(flatten)]
         request: RequestId,
     },
-    /// Call back units that have left: their source expects them, and books them in with `stockmesh-node transfer receive`
+    /// Call back units that have left: the source expects them, and receives them with `stockmesh-node transfer receive`
     CallBack {
         /// Transfer
         id: String,
         #[command(flatten)]
         request: RequestId,
     },
-    /// Change the day on which it should arrive
+    /// Change a transfer's expected day of arrival
     Date {
         /// Transfer
         id: String,
-        /// New day; none: not known
+        /// New day; if omitted, unknown
         #[arg(default_value = "", hide_default_value = true)]
         expected: String,
         #[command(flatten)]
@@ -79,7 +79,7 @@ pub(super) enum TransferCommand {
         /// Transfer
         id: String,
     },
-    /// List them in the order of their creation
+    /// List transfers, oldest first
     List {
         /// Only in this state: draft, ready-to-ship, in-transit, partially-received, received, cancelled
         #[arg(long, default_value = "", hide_default_value = true)]

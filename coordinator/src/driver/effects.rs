@@ -14,7 +14,7 @@ use crate::storage::log::Write;
 use crate::storage::snapshots::Place;
 
 impl<P: Peers> Driver<P> {
-    /// Lets the replica have its turns: one at least, then others `until` a moment, or until it has nothing left to do.
+    /// Runs the replica's turns: at least one, then more until the deadline `until` or until no work is left.
     pub(super) fn turns(&mut self, until: Option<Instant>) -> Result<(), Fault> {
         loop {
             // Fields apart, because a turn borrows the replica.

@@ -22,23 +22,22 @@ use crate::replica::members::{Change, Members, StoreId};
 use crate::storage::identity::Identity;
 use crate::storage::snapshots::{Manifest, Place, Snapshots};
 
-/// Requests that may wait; one more is refused as overloaded.
+/// Capacity of the request queue. Further requests are refused as overloaded.
 pub const REQUEST_QUEUE: usize = 4_096;
-/// Raft messages that may wait; one more is dropped, and Raft repeats what matters.
+/// Capacity of the Raft message queue. Further messages are dropped; Raft resends as needed.
 pub const MESSAGE_QUEUE: usize = 4_096;
-/// Notices of transport and snapshots that may wait; their senders wait.
+/// Capacity of the queue for notices from transport and snapshots. Senders wait when it is full.
 pub const CONTROL_QUEUE: usize = 256;
 /// How long a read waits for a quorum to confirm it.
 const READ_PATIENCE: Duration = Duration::from_secs(5);
 
-/// Orders of one stream that may be under way: decided, in flight, or answered and not taken yet.
+/// Most orders in flight on one stream, from the decision until the client takes the answer.
 pub const STREAM_WINDOW: usize = 4_096;
-/// Outcomes that a stream is told at once.
+/// Most outcomes sent to a stream at once.
 pub const OUTCOMES_AT_ONCE: usize = 500;
-/// Bundles of orders from streams that may wait; streams wait with the next.
+/// Capacity of the queue for streams' order bundles. Streams wait when it is full.
 pub const BULK_QUEUE: usize = 8;
-/// How long a request may wait before it is taken. Later it is refused, so that accepted requests stay quick under any
-/// load.
+/// Longest wait in the queue. A request that waited longer is refused, so that accepted requests stay fast under any load.
 pub const MAX_WAIT: Duration = Duration::from_millis(500);
 
 /// Receiver of a request's outcome.
@@ -55,11 +54,11 @@ pub enum Reply {
 pub struct StreamOutcome {
     /// Id of the order.
     pub order_id: String,
-    /// Its units as it was placed. `None`: it was placed before, and may be out of memory.
+    /// The order's units as placed. `None`: the order was placed earlier, and may have been evicted from memory.
     pub placed: Result<Option<OrderTotals>, Reject>,
 }
 
-/// Queue of a stream's outcomes, at most [`OUTCOMES_AT_ONCE`] at a time. Its writer wakes up once for all of them.
+/// Queue of a stream's outcomes, in batches of at most [`OUTCOMES_AT_ONCE`]. The stream's writer wakes once per batch.
 pub type Outcomes = mpsc::Sender<Vec<StreamOutcome>>;
 
 /// Orders of a stream, taken together.
@@ -67,7 +66,7 @@ pub type Outcomes = mpsc::Sender<Vec<StreamOutcome>>;
 pub struct Bundle {
     /// Orders.
     pub orders: Vec<OrderRequest>,
-    /// Queue for the outcome of each. The stream keeps room for all of them.
+    /// Queue for the orders' outcomes. The stream reserves room for all of them.
     pub outcomes: Outcomes,
 }
 
@@ -78,9 +77,9 @@ pub enum Request {
     Order(Box<OrderRequest>, oneshot::Sender<Result<Answer, Reject>>),
     /// Log a command.
     Command(Box<Command>, oneshot::Sender<Result<Answer, Reject>>),
-    /// Say when everything that is committed now has been applied here.
+    /// Reply once everything committed so far has been applied here.
     Read(oneshot::Sender<Result<(), Reject>>),
-    /// Change the members, or who leads.
+    /// Change the members or the leader.
     Members(MemberCommand, oneshot::Sender<Result<(), Reject>>),
 }
 
@@ -89,24 +88,24 @@ pub enum Request {
 pub enum MemberCommand {
     /// Change them.
     Change(Change),
-    /// Let this voter lead; 0: the one that has most of the log.
+    /// Hand leadership to this voter; 0: the voter with the most of the log.
     Transfer(u64),
 }
 
-/// A peer's report of itself.
+/// A peer's report about itself.
 #[derive(Clone, Debug)]
 pub struct Heard {
     /// Raft id of the peer.
     pub peer: u64,
     /// Its disk.
     pub store: StoreId,
-    /// Highest feature level that it speaks.
+    /// Highest feature level that the peer supports.
     pub feature_level: u32,
     /// Digests of its state, by index.
     pub hashes: Vec<(u64, Digest)>,
-    /// Its wall clock, and ours before and after it was asked.
+    /// The peer's wall clock, and our readings before and after the request.
     pub clock: Option<(i64, Reading, Reading)>,
-    /// It has applied every change of members that its log holds, and did not refuse this replica.
+    /// The peer has applied every membership change in its log, and did not refuse this replica.
     pub settled: bool,
 }
 
@@ -118,7 +117,7 @@ pub struct Clock {
 }
 
 impl Clock {
-    /// Both clocks now.
+    /// Reads both clocks.
     #[must_use]
     pub fn now(&self) -> Reading {
         // A process does not run for 292 million years.
@@ -130,11 +129,11 @@ impl Clock {
 /// Last known state of a member.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PeerView {
-    /// Highest feature level that it speaks; 0: not heard of.
+    /// Highest feature level that the member supports; 0: unknown.
     pub feature_level: u32,
-    /// Its clock minus ours, when it was compared lately.
+    /// The member's clock minus ours, if compared recently.
     pub clock_offset_ms: Option<i64>,
-    /// Log index up to which it has everything, when this replica leads.
+    /// The member's match index, known only while this replica leads.
     pub matched: Option<u64>,
 }
 
@@ -152,7 +151,7 @@ pub struct Board {
 }
 
 impl Request {
-    /// Says no. A caller that has gone away is told nothing.
+    /// Sends a refusal, unless the caller has gone away.
     pub(super) fn refuse(self, reject: &Reject) {
         match self {
             Self::Order(_, reply) | Self::Command(_, reply) => {
@@ -169,11 +168,11 @@ impl Request {
 pub enum Control {
     /// A peer can't be reached.
     Unreachable(u64),
-    /// A snapshot was sent, or failed to be.
+    /// Sending a snapshot succeeded or failed.
     SnapshotSent {
         /// Peer.
         peer: u64,
-        /// It is stored there.
+        /// The peer has stored the snapshot.
         arrived: bool,
     },
     /// A snapshot was received and is stored; this is the message that announced it.
@@ -182,20 +181,20 @@ pub enum Control {
     SnapshotTaken {
         /// Place of the snapshot.
         place: Place,
-        /// Its manifest, or why not.
+        /// The snapshot's manifest, or the fault.
         taken: Result<Manifest, Fault>,
     },
     /// Somebody wants a snapshot of the applied state.
     WantSnapshot,
-    /// A peer told of itself.
+    /// A peer reported on itself.
     Heard(Heard),
     /// A peer has proof that this replica must not go on.
     Refused {
         /// Raft id of the peer.
         peer: u64,
-        /// It was removed; otherwise it joined on another disk.
+        /// True: this replica was removed. False: its id joined on another disk.
         removed: bool,
-        /// Why, in its words.
+        /// The peer's explanation.
         why: String,
     },
     /// Hand leadership over and stop.
@@ -219,11 +218,11 @@ pub struct NodeStatus {
     pub applied_index: u64,
     /// First index still in the log.
     pub first_index: u64,
-    /// It has applied every change of members that its log holds.
+    /// This replica has applied every membership change in its log.
     pub settled: bool,
 }
 
-/// The way to the driver. Cheap to clone.
+/// Handle to the driver. Cheap to clone.
 #[derive(Clone)]
 pub struct Handle {
     pub(super) identity: Identity,
@@ -268,10 +267,10 @@ impl Handle {
         self.clock.now()
     }
 
-    /// Changes the members, or who leads.
+    /// Changes the members or the leader.
     ///
     /// # Errors
-    /// A refusal by the members; `NOT_LEADER`, `OVERLOADED`, `OUTCOME_UNKNOWN`, `SHUTTING_DOWN`.
+    /// A refused membership change; `NOT_LEADER`, `OVERLOADED`, `OUTCOME_UNKNOWN`, `SHUTTING_DOWN`.
     pub async fn members(&self, command: MemberCommand) -> Result<(), Reject> {
         let (reply, answer) = oneshot::channel();
         self.ask(Request::Members(command, reply))?;
@@ -324,10 +323,10 @@ impl Handle {
         answer.await.map_err(|_| shutting_down())?
     }
 
-    /// Places orders of a stream; waits while others are taken. Each is answered where the bundle says.
+    /// Places a stream's orders, waiting for room in the queue. Each outcome goes to the bundle's queue.
     ///
     /// # Errors
-    /// `SHUTTING_DOWN`: none was taken.
+    /// `SHUTTING_DOWN`: no order was accepted.
     pub async fn place_bundle(&self, bundle: Bundle) -> Result<(), Reject> {
         self.bulk.send(bundle).await.map_err(|_| shutting_down())
     }
@@ -342,7 +341,7 @@ impl Handle {
         answer.await.map_err(|_| shutting_down())?
     }
 
-    /// Returns when everything that was committed at the call has been applied here.
+    /// Returns once everything committed before the call has been applied here.
     ///
     /// # Errors
     /// `OVERLOADED`, `SHUTTING_DOWN`, and `NOT_LEADER` when no quorum confirms in time.
@@ -368,19 +367,19 @@ impl Handle {
         })
     }
 
-    /// Hands a peer's message over. False: dropped, because the queue is full. Raft tolerates a lost message, and a
-    /// sender that waited here would only deliver staler ones.
+    /// Queues a peer's message. Returns false if the queue is full and the message was dropped. Raft tolerates the loss, and a sender that waited
+    /// here would only deliver staler messages.
     #[must_use]
     pub fn deliver(&self, message: Message) -> bool {
         self.messages.try_send(message).is_ok()
     }
 
-    /// Tells the driver something; waits when it is busy. An error means that it has stopped: nothing is left to tell.
+    /// Sends the driver a notice, waiting if it is busy. An error means that the driver has stopped and needs no notice.
     pub async fn tell(&self, control: Control) {
         let _ = self.control.send(control).await;
     }
 
-    /// Notes that a consumer has everything up to `cursor`; the latest of each is logged a few times a second.
+    /// Notes that a consumer has everything up to `cursor`. Each consumer's latest cursor is logged a few times a second.
     pub fn note_acknowledged(&self, destination: &str, cursor: Head) {
         let mut waiting = self.acknowledged.lock().unwrap_or_else(PoisonError::into_inner);
         match waiting.get_mut(destination) {
@@ -392,7 +391,7 @@ impl Handle {
         }
     }
 
-    /// Takes the positions that were noted since, as far as they are news to the state.
+    /// Takes the positions noted since the last call that the state does not have yet.
     #[must_use]
     pub fn take_acknowledged(&self) -> Vec<FeedAcknowledgement> {
         let waiting = std::mem::take(&mut *self.acknowledged.lock().unwrap_or_else(PoisonError::into_inner));

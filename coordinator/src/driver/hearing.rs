@@ -1,8 +1,8 @@
 //! Detects starved ticks, in which this replica had no processor time to receive from its peers.
 //!
-//! On a busy machine, messages wait in sockets while the driver's thread counts ticks. The replica would take a live leader for a dead one,
-//! and leadership would move again and again. So each tick starts a small task on the runtime that serves the sockets. The next tick is
-//! starved if that task has not run yet, or if the tick itself is late.
+//! On a busy machine, messages wait in sockets while the driver's thread counts ticks. The replica would then mistake a live leader for dead, and
+//! leadership would keep moving. So each tick starts a small task on the runtime that serves the sockets. The next tick is starved if that task has
+//! not run yet, or if the tick itself is late.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,17 +17,17 @@ pub(super) struct Hearing {
     started: u64,
     /// Number of the last task that ran.
     ran: Arc<AtomicU64>,
-    /// Delay from which on a tick is starved.
+    /// Delay at which a tick counts as starved.
     late: Duration,
 }
 
 impl Hearing {
-    /// Watches the runtime that this is called in.
+    /// Watches the current runtime.
     pub(super) fn new(late: Duration) -> Self {
         Self { runtime: Handle::current(), started: 0, ran: Arc::default(), late }
     }
 
-    /// Whether there was time to hear since the last tick. `late`: delay of this one.
+    /// Whether there was time to receive messages since the last tick. `late` is this tick's delay.
     pub(super) fn had_time(&mut self, late: Duration) -> bool {
         let heard = self.ran.load(Ordering::Relaxed) == self.started;
         if heard {

@@ -1,4 +1,4 @@
-//! Raft membership changes: operators' requests, and the binding of each member's id to the disk that the leader first saw it on.
+//! Raft membership changes. Operators request some. The leader makes others, to bind each member's id to the disk that it first saw the member on.
 
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::oneshot;
@@ -73,7 +73,7 @@ impl<P: Peers> Driver<P> {
         Err(Reject::new(Reason::NotAVoter, format!("replica {heir} is no voter: it can't lead")).field("replica_id"))
     }
 
-    /// The leader binds each member's id to the disk that it was met on, one at a time.
+    /// On the leader, binds each member's id to the disk that the member was first seen on, one member at a time.
     pub(super) fn meet(&mut self) {
         if !self.takes_writes() || self.machine.state().read().feature_level() < LEVEL {
             return;

@@ -9,11 +9,11 @@
 //!
 //! The driver has its own thread because a synced write blocks it. All input waits in bounded queues.
 //!
-//! Orders are decided on this thread too. A decision needs the newest state and all decisions in flight: a second thread would wait for the
-//! same lock. A turn ends after half a tick, and the next one decides and applies the rest, so that heartbeats go out under any load.
+//! Orders are decided on this thread too. A decision needs the newest state and all decisions in flight, so a second thread would only wait for the
+//! same lock. A turn ends after half a tick, so that heartbeats go out under any load. The next turn decides and applies the rest.
 //!
-//! Three measures keep leadership stable on a busy machine. Heartbeats have their own thread (`crate::transport`). A follower answers them while
-//! its disk syncs (`crate::replica`). Starved ticks hardly count (`hearing`).
+//! Three measures keep leadership stable on a busy machine. Heartbeats have their own thread (`crate::transport`). A follower answers heartbeats
+//! while its disk syncs (`crate::replica`). Ticks without processor time rarely count towards timeouts (`hearing`).
 
 mod effects;
 mod handle;
@@ -55,13 +55,13 @@ use watched::Watched;
 
 /// Messages taken in one go before the replica gets its turn.
 const MESSAGES_AT_ONCE: usize = 1_024;
-/// How long the log is kept from a snapshot's place on for a peer that has got it and has not gone on yet.
+/// How long the log after a snapshot is kept for a peer that has received the snapshot but not advanced yet.
 const CATCH_UP_TICKS: u32 = 600;
-/// Orders of streams taken in one go: calls and decided orders go first.
+/// Most stream orders taken in one go. Single calls and decided orders go first.
 const BULK_AT_ONCE: usize = 512;
-/// Decisions taken in one go before their callers are told.
+/// Most decisions made before their callers are answered.
 const DECIDED_AT_ONCE: usize = 64;
-/// Reads that may wait for a quorum; one more is refused as overloaded.
+/// Most reads that wait for a quorum. Further reads are refused as overloaded.
 const MAX_READS: usize = 8_192;
 
 /// Where messages to peers go.
@@ -69,18 +69,18 @@ pub trait Peers: Send {
     /// Hands a message over without waiting. False: it was dropped, because the peer's queue is full.
     fn send(&mut self, message: Message) -> bool;
 
-    /// The members are these now: queues of others are closed, new ones are opened.
+    /// Updates the members: closes the queues of former members, and opens queues for new members.
     fn members(&mut self, members: &Members);
 }
 
-/// When snapshots are taken, and how much of the log stays behind them.
+/// When snapshots are taken, and how much of the log before them is kept.
 #[derive(Clone, Copy, Debug)]
 pub struct SnapshotPolicy {
     /// After this many applied entries.
     pub every_entries: u64,
     /// Or after this many bytes of them.
     pub every_bytes: u64,
-    /// Entries that stay behind a snapshot, for followers that are only a little late.
+    /// Entries kept before a snapshot, for followers that lag only a little.
     pub keep_entries: u64,
 }
 
@@ -112,7 +112,7 @@ pub struct Driver<P: Peers> {
     peers: P,
     leader: Leader<Reply>,
     reads: BTreeMap<u64, oneshot::Sender<Result<(), Reject>>>,
-    /// Changes of members that somebody waits for, by number of their proposal. Raft lets one be under way at a time.
+    /// Callers waiting for membership changes, by proposal number. Raft allows one change in flight at a time.
     changing: BTreeMap<u64, oneshot::Sender<Result<(), Reject>>>,
     /// Clocks, hashes and other reports of the peers.
     watched: Watched,
@@ -123,15 +123,15 @@ pub struct Driver<P: Peers> {
     applied_bytes: u64,
     snapshotting: bool,
     snapshot_costs: snapshotting::Costs,
-    /// The members changed since the last snapshot: a new member can only be sent one that names it.
+    /// The members changed since the last snapshot. A new member can only be sent a snapshot that lists it.
     snapshot_wanted: bool,
-    /// Snapshots under way to peers, and ticks that are left to those that arrived until the peer has gone on from there.
+    /// Snapshot transfers by peer. Once a snapshot has arrived, also the ticks left for the peer to advance past it.
     transfers: BTreeMap<u64, (Hold, Option<u32>)>,
     leaving: Option<u32>,
     purge: Option<std::thread::JoinHandle<()>>,
 }
 
-/// The ends of the queues that the driver takes from.
+/// The receiving ends of the driver's queues.
 pub struct Inbox {
     requests: mpsc::Receiver<(Instant, Request)>,
     bulk: mpsc::Receiver<Bundle>,
@@ -152,7 +152,7 @@ enum Woken {
 }
 
 impl<P: Peers> Driver<P> {
-    /// Puts an opened replica together with its peers. Call it in the runtime that serves them.
+    /// Joins an opened replica with its peers. Call it in the runtime that serves the peers.
     ///
     /// # Errors
     /// When Raft refuses the log.
@@ -218,7 +218,7 @@ impl<P: Peers> Driver<P> {
         Ok((driver, Inbox { requests, bulk, messages, control }, handle))
     }
 
-    /// Runs until it is told to stop, or a fault. Call it on a thread of its own: it blocks while it writes.
+    /// Runs until a stop request or a fault. Call it on a dedicated thread, because writes block.
     ///
     /// # Errors
     /// [`Fault`]: the process must stop.
@@ -401,7 +401,7 @@ impl<P: Peers> Driver<P> {
         }
     }
 
-    /// Lets the leader act on the state as it is, and tells callers their answers.
+    /// Lets the leader act on the current state, and answers callers.
     fn lead<T>(&mut self, act: impl FnOnce(&mut Leader<Reply>, &mut View<'_, DiskLog>) -> T) -> T {
         let state = self.machine.state();
         let done = {
@@ -428,7 +428,7 @@ impl<P: Peers> Driver<P> {
         self.leader.has_room() && !self.leader.has_undecided() && Instant::now() < turn_ends
     }
 
-    /// Takes decisions until the turn ends; one at least, so that the queue moves.
+    /// Makes decisions until the turn ends. Always makes at least one, so that the queue moves.
     fn decide_until(&mut self, turn_ends: Instant) {
         let mut goes_on = true;
         while goes_on {

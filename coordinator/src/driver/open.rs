@@ -15,13 +15,13 @@ use crate::storage::identity::{self, Identity};
 use crate::storage::log::DiskLog;
 use crate::storage::snapshots::{Manifest, Place, Snapshots, hex};
 
-/// An opened replica, its state as of the newest good snapshot. Replaying the log is the replica's first turn.
+/// An opened replica, with the state of the newest valid snapshot. The replica's first turn replays the log.
 pub struct Opened {
     /// The folder.
     pub data_dir: PathBuf,
     /// Group, incarnation and replica that the folder belongs to.
     pub identity: Identity,
-    /// Raft's settings, at the snapshot's place; to be tuned before the driver starts.
+    /// Raft's settings at the snapshot's log position; to be tuned before the driver starts.
     pub settings: Settings,
     /// The log.
     pub log: DiskLog,
@@ -29,11 +29,11 @@ pub struct Opened {
     pub machine: Machine,
     /// Snapshots.
     pub snapshots: Snapshots,
-    /// Where the state stands; index 0: no snapshot.
+    /// Log position of the state; index 0: no snapshot.
     pub snapshot: Place,
 }
 
-/// Members that a fresh folder begins with; one that has begun keeps its own.
+/// Initial members for a fresh folder. An existing folder keeps its own members.
 #[derive(Clone, Debug, Default)]
 pub struct Beginning {
     /// Voters of a fresh group; none for a replica that joins one.
@@ -42,10 +42,10 @@ pub struct Beginning {
     pub addresses: BTreeMap<u64, String>,
 }
 
-/// Opens or makes `data_dir`. `life` differs from that of every earlier start.
+/// Opens or creates `data_dir`. `life` must differ from the value at every earlier start.
 ///
 /// # Errors
-/// I/O, damage that no other copy on this disk mends, and a folder that is another replica's.
+/// I/O, damage that no other copy on this disk can repair, or a folder of another replica.
 pub fn open(data_dir: &Path, identity: Identity, beginning: &Beginning, life: u64) -> Result<Opened, Fault> {
     let store = identity::claim(data_dir, identity, identity::draw)?;
     let log = DiskLog::open(&data_dir.join("log"), &beginning.voters)?;
@@ -74,7 +74,7 @@ pub fn open(data_dir: &Path, identity: Identity, beginning: &Beginning, life: u6
     Ok(Opened { data_dir: data_dir.to_owned(), identity, settings, log, machine, snapshots, snapshot })
 }
 
-/// Removes the records that an earlier release had out of memory: it makes them anew, should it come back.
+/// Removes the records that an earlier release evicted to disk. That release rebuilds them after a rollback.
 fn remove_copies(folder: &Path) -> Result<(), StorageFault> {
     match std::fs::remove_dir_all(folder) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {

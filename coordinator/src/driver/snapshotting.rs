@@ -3,27 +3,27 @@
 //! A snapshot is written on its own thread, from a clone of the state that shares all unchanged records. The log is compacted only after the
 //! snapshot is synced, and keeps a tail.
 //!
-//! A snapshot waits until as many bytes were logged as the previous snapshot wrote. Cheap snapshots do not wait ([`CHEAP`]), and a long log is
-//! compacted at any cost ([`LONGEST`]).
+//! The next snapshot waits until the log has grown by as many bytes as the previous snapshot wrote. Cheap snapshots do not wait ([`CHEAP`]), and a
+//! long log is compacted at any cost ([`LONGEST`]).
 //!
-//! Replicas apply the same log at the same time, so their snapshots are staggered. The first ones after a start are spread over one snapshot
-//! interval, and later ones stay apart. Snapshots thus do not compete with orders for processors and disks on a majority at once.
+//! Replicas apply the same log at the same time, so they stagger their snapshots. After a start, the first snapshots are spread over one snapshot
+//! interval, and later snapshots stay apart. So snapshots never slow orders on a majority at once by competing for processors and disks.
 
 use super::{Control, Driver, Peers, SnapshotPolicy};
 use crate::fault::Fault;
 use crate::storage::snapshots::{Manifest, Place, ROOT, Snapshots};
 
-/// Snapshots that write less than this cost nothing.
+/// Snapshots that write at most this many bytes count as free.
 const CHEAP: u64 = 4 << 20;
-/// A log that is so many times as long as asked for is cut whatever it costs: a restart replays it.
+/// A log this many times its configured size is compacted at any cost, because a restart replays it.
 const LONGEST: u64 = 4;
 
 /// Bytes that snapshots write.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Costs {
-    /// Bytes of the last one; `None`: none was taken since the start.
+    /// Bytes written by the last snapshot; `None`: no snapshot since the start.
     last: Option<u64>,
-    /// Bytes of pieces that had been written when it began.
+    /// Total bytes of pieces written when the snapshot began.
     before: u64,
 }
 
@@ -35,14 +35,14 @@ impl Costs {
     }
 }
 
-/// Logged entries or bytes as they count towards the first snapshot of a voter, by its rank among all voters.
+/// Scales logged entries or bytes by a voter's rank, to stagger the voters' first snapshots.
 fn spread(logged: u64, rank: usize, voters: usize) -> u64 {
     let voters = voters.max(1) as u64;
     logged.saturating_mul(voters) / (voters + rank as u64)
 }
 
 impl SnapshotPolicy {
-    /// Whether so much was logged since the last snapshot that one should begin, if it writes what that one did.
+    /// Whether enough was logged to justify a snapshot, assuming that it costs as much as the last.
     fn is_due(&self, entries: u64, bytes: u64, costs: Costs) -> bool {
         let asked = entries >= self.every_entries || bytes >= self.every_bytes;
         let last = costs.last.unwrap_or(0);
@@ -51,7 +51,7 @@ impl SnapshotPolicy {
 }
 
 impl<P: Peers> Driver<P> {
-    /// Begins one when it is time.
+    /// Begins a snapshot when one is due.
     pub(super) fn maybe_snapshot(&mut self) -> Result<(), Fault> {
         let policy = self.options.snapshots;
         let (index, term) = self.replica.applied();
@@ -85,7 +85,7 @@ impl<P: Peers> Driver<P> {
         Ok(())
     }
 
-    /// One is written and synced, or failed.
+    /// Handles a snapshot that was written and synced, or that failed.
     pub(super) fn snapshot_taken(&mut self, place: Place, taken: Result<Manifest, Fault>) -> Result<(), Fault> {
         self.snapshotting = false;
         if place <= self.last_snapshot {

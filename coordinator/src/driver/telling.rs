@@ -8,7 +8,7 @@ use super::{OUTCOMES_AT_ONCE, Outcomes, Reply, StreamOutcome};
 use crate::leader::Told;
 use crate::machine::SharedState;
 
-/// Tells callers the outcomes of their requests. One that has gone away is told nothing; its command stands.
+/// Sends callers the outcomes of their requests. A caller that has gone away gets nothing, but its command stands.
 pub(super) fn tell(outcomes: impl Iterator<Item = Told<Reply>>, state: &SharedState) {
     let mut applied = None;
     let mut streams: Vec<(Outcomes, Vec<StreamOutcome>)> = Vec::new();

@@ -23,9 +23,9 @@ pub(super) struct Watched {
     clocks: ClockWatch,
     pub(super) hashes: HashWatch,
     verdict: Verdict,
-    /// The wall clock that the verdict speaks of.
+    /// Wall clock at the last verdict.
     judged_ms: i64,
-    /// A group of the first release has replicas that tell no clocks: their leader stamps as it did.
+    /// False in a group of the first release, whose replicas report no clocks. Its leader stamps unchecked, as that release did.
     clocks_are_told: bool,
     peers: BTreeMap<u64, (StoreId, u32)>,
     board: watch::Sender<Arc<Board>>,
@@ -67,7 +67,7 @@ impl Watched {
         }
     }
 
-    /// Disks of the others, as they said.
+    /// The disk identities that the peers reported.
     pub(super) fn stores(&self) -> impl Iterator<Item = (u64, StoreId)> {
         self.peers.iter().map(|(id, (store, _))| (*id, *store))
     }
@@ -87,7 +87,7 @@ impl Watched {
 }
 
 impl<P: Peers> Driver<P> {
-    /// A peer told of itself.
+    /// Records a peer's report about itself.
     pub(super) fn heard(&mut self, heard: Heard) -> Result<(), Fault> {
         let Heard { peer, store, feature_level, hashes, clock, settled } = heard;
         if !self.replica.members().contains(peer) {
@@ -131,7 +131,7 @@ impl<P: Peers> Driver<P> {
         }
     }
 
-    /// Looks at the clock before anything is stamped; a leader that is off lets another lead.
+    /// Checks the clock before anything is stamped. A leader whose clock is off hands leadership over.
     pub(super) fn judge_clock(&mut self) {
         let now = self.watched.clock.now();
         let voters = &self.replica.members().conf.voters;
@@ -157,7 +157,7 @@ impl<P: Peers> Driver<P> {
         self.replica.set_fit(!matches!(verdict, Verdict::Off(_)));
     }
 
-    /// Once a tick: what others may look at.
+    /// Called every tick to keep the published `Board` up to date.
     pub(super) fn watch(&mut self) -> Result<(), Fault> {
         let watched = &mut self.watched;
         watched.ticks += 1;

@@ -1,6 +1,5 @@
-//! Logs the acknowledgements of our feeds' consumers, so that every replica can delete entries. The latest acknowledgement of each
-//! destination is logged a few times a second. Followers forward acknowledgements to the leader. A later acknowledgement makes up for a
-//! lost one.
+//! Logs acknowledgements from the consumers of our feeds, so that every replica can delete delivered entries. The latest acknowledgement of each
+//! destination is logged a few times a second. Followers forward acknowledgements to the leader. A later acknowledgement makes up for a lost one.
 
 use std::sync::Arc;
 use std::time::Duration;

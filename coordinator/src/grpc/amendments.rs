@@ -18,7 +18,7 @@ use super::{ORDERS, service};
 service!(Amendments);
 
 impl Amendments {
-    /// The hold of an order that gets new lines with prices that the desk did not sign.
+    /// The hold to place when the desk did not sign the prices of an order's new lines.
     fn holds_of(&self, request: &AmendOrderRequest) -> Vec<i32> {
         if request.add.is_empty() || !self.prices.is_governed() {
             return Vec::new();

@@ -1,7 +1,7 @@
-//! Availability for channels: totals in bulk with their staleness, and as they change.
+//! Availability for sales channels: totals in bulk with their staleness, and a stream of changes.
 //!
-//! Answered from this replica's memory. Nothing is kept for a watcher: it gets the totals of the moment, and begins anew when it is further
-//! behind than the remembered changes.
+//! Answers come from this replica's memory. Nothing is queued for a watcher: it gets the current totals. A watcher that falls behind the retained
+//! changes starts over.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -23,15 +23,15 @@ use super::{Context, READERS};
 use crate::changes::Since;
 use crate::driver::NodeStatus;
 
-/// Stock keys of one request at most.
+/// Most stock keys per request.
 const MAX_KEYS: usize = 10_000;
-/// Keys that are read under one lock: applying waits no longer than for these.
+/// Most keys read under one lock. This bounds how long `apply` waits.
 const KEYS_AT_ONCE: usize = 1_000;
-/// Watchers of one replica, some 1 MB each at most.
+/// Most watchers per replica. Each uses up to about 1 MB.
 const MAX_WATCHERS: usize = 256;
-/// How long changes are gathered when the watcher does not say.
+/// Default interval for gathering changes.
 const USUAL_INTERVAL_MS: u32 = 100;
-/// A watcher hears from a quiet stream this often, and is never told of a state that is older than it.
+/// Keepalive interval of a quiet stream. A watcher is never sent a state that is staler than this.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(5);
 
 pub(super) struct AvailabilityStreams {
@@ -49,7 +49,7 @@ impl AvailabilityStreams {
 /// How far this replica may be behind its group.
 struct Freshness {
     context: Arc<Context>,
-    /// When a quorum was last asked how far this replica has to be, of the times when it got there.
+    /// Start time of the latest successful linearizable read.
     confirmed: Mutex<Option<Instant>>,
 }
 
@@ -58,7 +58,7 @@ impl Freshness {
         self.confirmed.lock().unwrap_or_else(PoisonError::into_inner).map(|asked| asked.elapsed())
     }
 
-    /// Makes sure that everything is here that was committed `most` ago.
+    /// Ensures that everything committed at least `most` ago has been applied here.
     async fn freshen(&self, most: Duration) -> Result<(), Status> {
         if self.staleness().is_some_and(|staleness| staleness <= most) {
             return Ok(());
@@ -72,7 +72,7 @@ impl Freshness {
     }
 }
 
-/// Milliseconds, and the most that there is beyond.
+/// Whole milliseconds, saturating at `u32::MAX`.
 fn whole_ms(time: Duration) -> u32 {
     u32::try_from(time.as_millis()).unwrap_or(u32::MAX)
 }
@@ -167,25 +167,25 @@ impl AvailabilityStreamService for AvailabilityStreams {
 struct Watcher {
     context: Arc<Context>,
     freshness: Arc<Freshness>,
-    /// Keys that it follows; none: all.
+    /// Watched keys; empty: all keys.
     names: Vec<StockKey>,
-    /// Sales channel that it wants totals for; empty: over all nodes.
+    /// Sales channel of the totals; empty: totals over all nodes.
     channel: String,
     interval: Duration,
     messages: mpsc::Sender<Result<WatchAvailabilityResponse, Status>>,
     _permit: OwnedSemaphorePermit,
 }
 
-/// It has gone away.
+/// The watcher has gone away.
 struct Gone;
 
 /// Reason why a watcher wakes.
 enum More {
-    /// Something was applied, or it is time for a sign of life.
+    /// Something was applied, or a keepalive is due.
     Look,
     /// The process goes down.
     Down,
-    /// Nobody listens any more, or nothing comes.
+    /// The watcher has gone away, or no more updates will come.
     Gone,
 }
 
@@ -235,7 +235,7 @@ impl Watcher {
         }
     }
 
-    /// Tells a watcher that nothing it follows has changed, once the group has confirmed that; otherwise ends the stream.
+    /// Tells a watcher that its keys are unchanged, once the group has confirmed this. Without confirmation, ends the stream.
     async fn show_life(&self, cursor: Option<WatchCursor>) -> Result<(), Gone> {
         if let Err(status) = self.freshness.freshen(SIGN_OF_LIFE).await {
             // One that has gone away needs no status.
@@ -257,8 +257,8 @@ impl Watcher {
         self.freshness.staleness().map_or(u32::MAX, whole_ms)
     }
 
-    /// Sends changes after `cursor`; everything when they are not known, or when other network data limits the channel.
-    /// Gives how far it came, and whether it sent anything.
+    /// Sends the changes after `cursor`. Sends everything if the changes are unknown, or if the network data that limits the channel has changed.
+    /// Returns the new cursor, and whether anything was sent.
     async fn pass(&self, cursor: Option<WatchCursor>) -> Result<(WatchCursor, bool), Gone> {
         let (applied, network_version) = {
             let state = self.context.handle.state().read();
@@ -292,7 +292,7 @@ impl Watcher {
         Ok((reached, true))
     }
 
-    /// The keys that it follows, as far as they were ever granted or ordered.
+    /// The watched keys that were ever granted or ordered.
     fn followed(&self) -> BTreeSet<u32> {
         let chunks = self.names.chunks(KEYS_AT_ONCE);
         let of = |names: &[StockKey]| {

@@ -18,11 +18,11 @@ use crate::taking;
 
 /// Bytes of a piece.
 const PIECE: usize = 256 << 10;
-/// Pieces that wait for a slow reader.
+/// Most pieces queued for a slow reader.
 const PIECES: usize = 4;
 /// How long a snapshot may take.
 const PATIENCE: Duration = Duration::from_secs(600);
-/// How often it is looked for.
+/// Polling interval while waiting for the snapshot.
 const LOOK: Duration = Duration::from_millis(50);
 
 service!(Backups);
@@ -59,7 +59,7 @@ impl BackupService for Backups {
     }
 }
 
-/// Has a snapshot taken of the applied state, and waits until it is on disk.
+/// Requests a snapshot of the applied state, and waits until it is on disk.
 async fn fresh(handle: &Handle) -> Result<Place, Reject> {
     let wanted = handle.status().applied_index;
     handle.tell(Control::WantSnapshot).await;
@@ -80,7 +80,7 @@ async fn fresh(handle: &Handle) -> Result<Place, Reject> {
     })
 }
 
-/// Sends the written bytes, in pieces. A reader that has gone away ends the writing.
+/// Sends written bytes in pieces. Writing stops if the reader goes away.
 struct Pieces<'a> {
     pieces: &'a mpsc::Sender<Result<BackupGroupResponse, Status>>,
     waiting: Vec<u8>,

@@ -19,7 +19,7 @@ use super::logged::{filter, logged_by, next, page_of};
 use super::{Asked, MASTER_DATA, READERS, service};
 
 const LIST: &str = "exceptions";
-/// Longest word of a person on an exception, in characters.
+/// Longest note by a person on an exception, in characters.
 const MAX_WORDS: usize = 200;
 
 service!(Exceptions);
@@ -45,7 +45,8 @@ fn check_reopen(message: &ReopenExceptionRequest) -> Result<RequestId, Reject> {
 }
 
 impl Exceptions {
-    /// An exception is closed and reopened by the role that it names, or by a role that closes any. The replica that the caller asked has looked.
+    /// Only the exception's owner role, or a role that may close any exception, may close or reopen it. A forwarded request was checked by the
+    /// replica that the caller asked.
     async fn check_owner<T>(&self, request: &Request<T>, asked: &Asked, number: u64) -> Result<(), Status> {
         if asked.forwarded {
             return Ok(());
@@ -58,7 +59,7 @@ impl Exceptions {
         check_owner(&roles, CLOSE_ANY, &owner).map_err(|reject| to_status(&reject))
     }
 
-    /// A role of a site closes and reopens exceptions about that site.
+    /// A site role may close and reopen only exceptions about its site.
     async fn check_site<T>(&self, request: &Request<T>, number: u64) -> Result<(), Status> {
         let site = Site::of(request);
         if site == Site::Everywhere {

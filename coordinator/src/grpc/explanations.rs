@@ -1,4 +1,4 @@
-//! Explanations of decisions, worked out on whichever replica is asked, off the log.
+//! Explanations of sourcing decisions. Any replica computes them, without writing to the log.
 
 use stockmesh_coordinator_core::{State, decide, validate};
 use stockmesh_proto::coordinator::v1::explain_order_request::Subject;

@@ -1,4 +1,4 @@
-//! Feeds: nodes push theirs to the leader, nodes and finance pull ours from any replica.
+//! Feeds. Nodes push their feeds to the leader. Nodes and finance pull the coordinator's feeds from any replica.
 
 use std::sync::{Arc, OnceLock};
 
@@ -20,9 +20,9 @@ use super::sessions::Session;
 use crate::driver::Handle;
 use crate::outbox::OutboxFault;
 
-/// Bytes of facts in one command, about.
+/// Approximate limit on the bytes of facts in one command.
 const MAX_COMMAND_BYTES: usize = 256 << 10;
-/// Bytes of one fact: a node's own store takes no more than 100 KiB.
+/// Most bytes in one fact. A node's own store accepts at most 100 KiB.
 const MAX_ENTRY_BYTES: usize = 256 << 10;
 
 service!(Feeds);
@@ -94,10 +94,10 @@ impl FeedService for Feeds {
     }
 }
 
-/// A node's feed, taken into the log. The cursor is in the state: it moves with the effect.
+/// Writes a node's feed to the log. The cursor is part of the state, so it advances together with the entries' effects.
 struct NodeFacts {
     handle: Handle,
-    /// Its place among the participant's streams.
+    /// Counts this stream towards the participant's limit.
     _session: Arc<OnceLock<Session>>,
 }
 
@@ -176,7 +176,7 @@ struct OurFeed {
     handle: Handle,
     feed: FeedId,
     heads: watch::Receiver<u64>,
-    /// Its place among the participant's streams.
+    /// Counts this stream towards the participant's limit.
     _session: Session,
 }
 
@@ -207,7 +207,8 @@ impl OurFeed {
     }
 }
 
-/// I/O on our own feed: the driver meets the same fault and stops the process; the reader goes elsewhere.
+/// The reject for a fault of our own feed. On an I/O error the driver meets the same fault and stops the process, and the reader tries another
+/// replica.
 fn rejected(fault: &OutboxFault) -> Reject {
     tracing::error!(%fault, "a feed can't be read");
     Reject::new(Reason::ShuttingDown, "the feed can't be read here: ask another replica")

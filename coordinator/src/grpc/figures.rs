@@ -12,7 +12,7 @@ use super::Context;
 use super::policy::SILENT_MS;
 use crate::outbox::{KeptStanding, Outbox, reads_again};
 
-/// Nodes and exceptions that are looked at for one reading.
+/// Most nodes and exceptions scanned for one reading.
 const LOOKED_AT: usize = 20_000;
 
 impl Observed for Context {
@@ -51,7 +51,7 @@ impl Observed for Context {
     }
 }
 
-/// Entries that are kept after a reader confirmed them.
+/// Figures on entries retained after a reader acknowledged them.
 fn kept(outbox: &Outbox, reader: &str, now: LogTime) -> Vec<Figure> {
     // A fault of the disk stops the process; monitoring needs not tell of it.
     let Ok(KeptStanding { bytes, since, short_of_room }) = outbox.kept_standing(reader) else { return Vec::new() };

@@ -1,4 +1,4 @@
-//! Order holds, placed and lifted at the leader, listed anywhere.
+//! Order holds: placed and lifted at the leader, and listed at any replica.
 
 use stockmesh_coordinator_core::{Answer, validate};
 use stockmesh_proto::common::v1::HoldReason;
@@ -31,8 +31,8 @@ const LIFTERS: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System, 
 
 service!(OrderHolds);
 
-/// Refuses callers who may not lift a hold. Orders belong to no site, and whether one is paid or honest is not known at any: that takes a role
-/// without a site. An address is put right, and a review made, wherever the customer turns up.
+/// Refuses callers who may not lift a hold. Orders belong to no site, and no site knows whether an order is paid or fraudulent. Payment and fraud
+/// holds therefore need a role without a site. Address and review holds can be lifted wherever the customer turns up.
 fn check_lift(request: &Request<LiftHoldRequest>) -> Result<(), Reject> {
     match request.get_ref().reason() {
         HoldReason::Payment => Site::of(request).check_everywhere("a hold for payment"),
@@ -44,7 +44,7 @@ fn check_lift(request: &Request<LiftHoldRequest>) -> Result<(), Reject> {
     }
 }
 
-/// A desk knows payments and prices, and nothing else that keeps an order back.
+/// A desk may handle only payment and price holds: it knows nothing about the other reasons.
 fn check_desk(principal: &Principal, reason: HoldReason) -> Result<(), Reject> {
     if principal.kind != PrincipalKind::Desk || matches!(reason, HoldReason::Payment | HoldReason::Price) {
         return Ok(());
@@ -53,13 +53,13 @@ fn check_desk(principal: &Principal, reason: HoldReason) -> Result<(), Reject> {
     Err(Reject::new(Reason::NotAllowed, message).field("reason"))
 }
 
-/// A matter that keeps an order back until it is approved.
+/// A kind of hold that needs approval.
 struct Matter {
-    /// Word for refusals.
+    /// Name used in refusals.
     name: &'static str,
-    /// Callers of its method.
+    /// Callers allowed for the approval method.
     callers: &'static [PrincipalKind],
-    /// Service that judges orders by itself.
+    /// The service that checks orders automatically.
     judge: PrincipalKind,
 }
 
@@ -67,7 +67,8 @@ const CREDIT: Matter = Matter { name: "credit", callers: JUDGES, judge: Principa
 const PRICES: Matter = Matter { name: "prices", callers: LIFTERS, judge: PrincipalKind::Desk };
 
 impl Matter {
-    /// A service approves orders that it judged, and a person takes the rest on themselves. A system does neither: a shop would approve its own.
+    /// A service may approve only orders that it checked. A person takes responsibility for the rest. A system may not approve at all, or a shop
+    /// could approve its own orders.
     fn check(&self, principal: &Principal, judged_lines: u32) -> Result<(), Reject> {
         let judge = self.judge.word();
         let refuse = |why: String| Err(Reject::new(Reason::NotAllowed, format!("{principal} {why}")));
@@ -82,7 +83,7 @@ impl Matter {
 }
 
 impl OrderHolds {
-    /// The caller that approves a matter of an order. A person who placed the order does not.
+    /// Checks the caller that approves an order's hold. The person who placed the order may not approve it.
     async fn approver<T>(
         &self,
         request: &Request<T>,

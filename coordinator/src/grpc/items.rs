@@ -12,7 +12,7 @@ use tonic::{Request, Response, Status};
 use super::logged::logged;
 use super::{MASTER_DATA, READERS, service};
 
-/// Problems that a dry run names at most.
+/// Most problems that a dry run reports.
 const MAX_PROBLEMS: usize = 1_000;
 
 service!(Items);

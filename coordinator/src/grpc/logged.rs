@@ -1,7 +1,7 @@
 //! The path of every client write: caller, checks, leader, log, answer.
 
-/// `logged!(handlers, request, roles, check, Client::method, kind, answer => response)`: `check` gives a `Result<_, Reject>`
-/// of the message; `kind` makes the command of it; what matches `answer` becomes the response.
+/// `logged!(handlers, request, roles, check, Client::method, kind, answer => response)`: `check` validates the message and returns a `Result<_,
+/// Reject>`. `kind` builds the command from the result. An answer that matches the pattern `answer` becomes `response`.
 macro_rules! logged {
     (
         $handlers:expr, $request:expr, $roles:expr, $check:expr, $client:ident :: $method:ident,
@@ -14,7 +14,7 @@ macro_rules! logged {
     }};
 }
 
-/// The same for a caller that the handler has checked.
+/// Like `logged!`, for a caller that the handler has already checked.
 macro_rules! logged_by {
     (
         $handlers:expr, $asked:expr, $request:expr, $check:expr, $client:ident :: $method:ident,
@@ -37,7 +37,7 @@ macro_rules! logged_by {
     }};
 }
 
-/// A page's size, and the number to go on after.
+/// A page's size, and the number to continue after.
 macro_rules! page_of {
     ($list:expr, $request:expr) => {{
         let limit = stockmesh_service::page::page_size($request.page_size)
@@ -50,7 +50,7 @@ macro_rules! page_of {
 
 pub(super) use {logged, logged_by, page_of};
 
-/// A value of a filter's enumeration: 0 is any.
+/// Parses a filter's enum value; 0 means any.
 pub(super) fn filter<T: TryFrom<i32>>(value: i32, field: &str) -> Result<i32, tonic::Status> {
     T::try_from(value).map(|_| value).map_err(|_| {
         let message = format!("{field} {value} is not known");
@@ -59,7 +59,7 @@ pub(super) fn filter<T: TryFrom<i32>>(value: i32, field: &str) -> Result<i32, to
     })
 }
 
-/// The token of the page after.
+/// The token of the next page.
 pub(super) fn next(list: &str, next: Option<u64>) -> String {
     next.map_or_else(String::new, |next| stockmesh_service::page::encode_token(list, next))
 }

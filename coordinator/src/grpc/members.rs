@@ -1,4 +1,4 @@
-//! Members of the group, and changes of them.
+//! Listing and changing the members of the group.
 
 use std::time::Duration;
 
@@ -22,9 +22,9 @@ use crate::driver::{Board, MemberCommand};
 use crate::replica::members::{Change, Members as Known};
 use crate::storage::snapshots::hex;
 
-/// How long a voter may take to lead after it was asked to: several elections, and less than callers wait for an answer.
+/// Timeout of a leadership transfer: several elections long, and shorter than the callers' timeout.
 const TRANSFER_PATIENCE: Duration = Duration::from_secs(4);
-/// After this long it is asked again; Raft ignores that while it still tries.
+/// The transfer is retried after this long. Raft ignores a retry while an attempt is in progress.
 const TRANSFER_ATTEMPT: Duration = Duration::from_secs(1);
 
 service!(MemberHandlers);
@@ -67,7 +67,7 @@ impl MemberHandlers {
         Ok(self.member(&self.handle.board(), id))
     }
 
-    /// Has the leader ask this voter to lead; 0: the one that has most of the log.
+    /// Starts a leadership transfer to this voter; 0: the voter with the most of the log.
     async fn begin_transfer(&self, asked: &Asked, replica_id: u64) -> Result<(), Status> {
         if self.leads() {
             let begun = self.handle.members(MemberCommand::Transfer(replica_id)).await;
@@ -80,7 +80,7 @@ impl MemberHandlers {
         forwarded.await.map(|_| ())
     }
 
-    /// The highest level that all members speak, and one that does not speak `wanted`.
+    /// The highest feature level that all members support, and a member that does not support `wanted`.
     fn spoken(&self, wanted: u32) -> (u32, Option<(u64, u32)>) {
         let (board, me) = (self.handle.board(), self.handle.identity().replica_id);
         let levels = board.members.directory.iter().filter(|(id, _)| *id != me && board.members.contains(*id));
@@ -93,7 +93,7 @@ impl MemberHandlers {
     }
 }
 
-/// Forwards to the leader, or goes on here.
+/// Forwards the request to the leader, or continues if this replica leads.
 macro_rules! at_leader {
     ($self:ident, $request:ident, $asked:ident, $method:ident) => {
         $self.await_leader().await;

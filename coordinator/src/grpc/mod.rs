@@ -1,7 +1,7 @@
-//! gRPC: access, routing to the leader, and answers as messages.
+//! The gRPC layer: checks access, routes requests to the leader, and encodes answers.
 //!
-//! Handlers check the caller and the shape of a request, hand it to the driver, and wait: a caller that goes away loses only the answer. A
-//! follower forwards writes to the leader, with the caller's principal, and answers reads itself. Business rules are in the core.
+//! A handler checks the caller and the request's shape, hands the request to the driver, and waits. A caller that goes away loses only the answer. A
+//! follower answers reads itself, and forwards writes to the leader with the caller's principal. Business rules are in the core.
 //!
 //! The replica that the client called checks roles, including site roles. Forwarded requests carry a name and no roles.
 
@@ -90,9 +90,9 @@ use crate::transport::MAX_RAFT_BYTES;
 pub use acknowledgements::report_acknowledgements;
 pub use silence::watch_nodes;
 
-/// Metadata of a forwarded request: the principal that asked, as in a certificate. Believed from coordinators only.
+/// Metadata key of a forwarded request: the original principal, written as in a certificate. Trusted only from coordinators.
 const ON_BEHALF_OF: &str = "stockmesh-on-behalf-of";
-/// Beside it, where the answer depends on them: the roles of that principal, with commas between them.
+/// Metadata key for that principal's roles, comma-separated. Sent only if the answer depends on the roles.
 const ROLES: &str = "stockmesh-roles";
 /// How long a request waits for a leader to be elected.
 const LEADER_PATIENCE: Duration = Duration::from_secs(2);
@@ -101,7 +101,7 @@ const FORWARD_PATIENCE: Duration = Duration::from_secs(10);
 
 /// Callers that may place, cancel and read orders.
 const ORDERS: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System];
-/// Readers of one order: the desk tells people when waiting goods are expected, and a site takes goods of any order back.
+/// Callers that may read one order. The desk tells people when awaited goods are expected, and a site accepts returns for any order.
 const ORDER_READERS: &[PrincipalKind] =
     &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Desk, PrincipalKind::Node];
 /// Callers that may change master data.
@@ -133,7 +133,7 @@ pub struct Context {
     return_reasons: stockmesh_service::reasons::ReturnReasons,
     taxes: Taxes,
     prices: crate::prices::Prices,
-    /// Held while a refund is judged and logged, where `apply` does not judge it.
+    /// Held while a refund is checked and logged, in groups where `apply` does not check it.
     refunds: tokio::sync::Mutex<()>,
 }
 
@@ -142,7 +142,7 @@ struct Asked {
     principal: Principal,
     /// Roles, where the answer depends on them.
     roles: Vec<Role>,
-    /// Another replica forwarded it: it is not forwarded again.
+    /// Another replica forwarded the request, so it is not forwarded again.
     forwarded: bool,
 }
 
@@ -176,7 +176,7 @@ impl Context {
         })
     }
 
-    /// Taxes an order as its caller and the settings say. Gives the difference to be noted with it; empty: none.
+    /// Taxes an order according to the request and the settings. Returns the tax difference to record with the order; empty: none.
     fn tax(&self, order: &mut Order, compute: bool) -> Result<String, Reject> {
         if !self.taxes.concern(compute) {
             return Ok(String::new());
@@ -185,7 +185,7 @@ impl Context {
         self.taxes.judge(&self.handle.state().read(), order, compute, now_ms)
     }
 
-    /// Holds that an order begins with: those that its caller names, and one for its prices unless the desk signed them.
+    /// An order's initial holds: the holds that the caller named, plus a price hold unless the desk signed the prices.
     fn holds(&self, order: &Order, price_signature: &str, mut named: Vec<i32>) -> Vec<i32> {
         if self.prices.is_governed() {
             let level = || self.handle.state().read().feature_level();
@@ -195,15 +195,15 @@ impl Context {
         named
     }
 
-    /// Checks the caller of a request that belongs to no site. Where the method's row of the table of access has roles
-    /// of a site count there only, such a role is refused.
+    /// Checks the caller of a request that belongs to no site. Refuses a site role if the access table limits such roles to their own site for this
+    /// method.
     fn asked<T>(&self, request: &Request<T>, kinds: &[PrincipalKind]) -> Result<Asked, Status> {
         let asked = self.identified(request, kinds)?;
         Site::of(request).check_everywhere("this").map_err(|reject| to_status(&reject))?;
         Ok(asked)
     }
 
-    /// Checks the caller of a request about a node: a role of a site counts at that site.
+    /// Checks the caller of a request about a node. A site role counts only at its own site.
     fn asked_at<T>(&self, request: &Request<T>, kinds: &[PrincipalKind], node: &str) -> Result<Asked, Status> {
         let asked = self.identified(request, kinds)?;
         let site = Site::of(request);
@@ -214,14 +214,14 @@ impl Context {
         Ok(asked)
     }
 
-    /// Checks the caller of any request: the handler holds the caller against the [`Site`] of the request. A
-    /// coordinator replica may forward what another caller asked it.
+    /// Checks the caller of any request. The handler must still check the caller against the request's [`Site`]. A coordinator replica may forward
+    /// another caller's request.
     fn identified<T>(&self, request: &Request<T>, kinds: &[PrincipalKind]) -> Result<Asked, Status> {
         let caller = Caller::of(request, &self.security).map_err(|reject| to_status(&reject))?;
         self.asker(caller, request.metadata().get(ON_BEHALF_OF), kinds)
     }
 
-    /// The caller, or the principal in whose name a replica asks.
+    /// The caller, or the principal on whose behalf a replica calls.
     fn asker(
         &self,
         caller: Caller,
@@ -249,8 +249,8 @@ impl Context {
         Ok(Asked { principal, roles: Vec::new(), forwarded: true })
     }
 
-    /// The same with the caller's roles. A caller without one that is known (a service, or a person whose request came through a
-    /// replica of an earlier release) counts as a till.
+    /// Checks the caller, and returns its roles too. A caller without a known role counts as a till. Such a caller is a service, or a person whose
+    /// request came through a replica of an earlier release.
     fn asked_with_roles<T>(&self, request: &Request<T>, kinds: &[PrincipalKind]) -> Result<Asked, Status> {
         let mut asked = self.asked(request, kinds)?;
         let forwarded = request.metadata().get(ROLES).filter(|_| asked.forwarded);
@@ -275,7 +275,7 @@ impl Context {
         self.handle.status().leads
     }
 
-    /// Address of a member, or of one that was.
+    /// Address of a present or former member.
     fn address(&self, replica: u64) -> Option<String> {
         let board = self.handle.board();
         let record = board.members.directory.get(replica)?;
@@ -329,7 +329,7 @@ impl Context {
         }
     }
 
-    /// The leader that a request is forwarded to, and a request that names its caller.
+    /// The leader to forward to, and a request that names the original caller.
     fn leader_for(&self, asked: &Asked) -> Result<(ForwardedTo, Channel, Request<()>), Status> {
         let id = self.handle.status().leader_id;
         let address = self.address(id).filter(|_| id != self.handle.identity().replica_id);
@@ -375,13 +375,13 @@ struct ForwardedTo {
 }
 
 impl ForwardedTo {
-    /// No answer, or one that says nothing of the request: its outcome is unknown.
+    /// The status when the leader gave no answer about the request: the outcome is unknown.
     fn silent(&self, why: &str) -> Status {
         let message = format!("the leader at {} did not answer ({why}): repeat with the same id", self.address);
         to_status(&Reject::new(Reason::OutcomeUnknown, message))
     }
 
-    /// The leader's own words, where it gives a reason.
+    /// Passes on the leader's refusal, if it gives a reason.
     fn refused(&self, status: &Status) -> Status {
         if reason_of(status).is_some() {
             return Status::with_details(status.code(), status.message(), status.details().to_vec().into());
@@ -390,7 +390,7 @@ impl ForwardedTo {
     }
 }
 
-/// A client's command, with the hash by which a repeat is known.
+/// A client's command, with the hash that identifies a retry.
 fn command_of<M: prost::Message>(asked: &Asked, request_id: &str, request: &M, kind: command::Kind) -> Command {
     Command {
         principal: Some((&asked.principal).into()),
@@ -400,13 +400,13 @@ fn command_of<M: prost::Message>(asked: &Asked, request_id: &str, request: &M, k
     }
 }
 
-/// A command of the coordinator's own.
+/// A command that the coordinator issues itself.
 fn own_command(group: String, kind: command::Kind) -> Command {
     let principal = Principal { kind: PrincipalKind::Coordinator, id: group };
     Command { principal: Some((&principal).into()), kind: Some(kind), ..Command::default() }
 }
 
-/// `apply` answered a command with another kind's answer: a fault of this build, not of the caller.
+/// `apply` returned an answer of the wrong kind for the command. This is a bug in this build, not the caller's fault.
 fn other_answer(answer: &Answer) -> Status {
     stockmesh_service::status::internal(&format!("a command was answered with {answer:?}"))
 }

@@ -19,7 +19,7 @@ use super::{MASTER_DATA, READERS, command_of, other_answer, service};
 use crate::time_zones;
 
 const BIDS: &str = "bid-prices";
-/// Orders of a trial, unless the caller says otherwise.
+/// Default number of orders in a trial.
 const TRIED: usize = 100;
 
 service!(NetworkDataHandlers);
@@ -29,7 +29,7 @@ fn problem(Reject { reason, message, field, .. }: Reject) -> NetworkDataProblem 
 }
 
 impl NetworkDataHandlers {
-    /// Offsets are known for years from log time on; a fresh group has none yet, and takes this machine's.
+    /// Resolves time zone offsets for the years from log time on. A fresh group has no log time yet, and uses this machine's clock.
     fn resolve(&self, data: &mut NetworkData) {
         let log_ms = self.handle.state().read().log_time().0;
         let now_ms = if log_ms > 0 { log_ms } else { jiff::Timestamp::now().as_millisecond() };

@@ -6,8 +6,8 @@
 //!                        └──────────── room for as many ───────────┘
 //! ```
 //!
-//! A stream has at most [`STREAM_WINDOW`] orders under way. While a client takes no answers, its orders are not read: a slow client costs
-//! that window and nothing more.
+//! A stream has at most [`STREAM_WINDOW`] orders in flight. Its orders are not read while the client takes no answers, so a slow client costs only
+//! that window.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -32,14 +32,14 @@ use super::{Context, ORDERS};
 use crate::driver::{Bundle, OUTCOMES_AT_ONCE, Outcomes, STREAM_WINDOW, StreamOutcome};
 use crate::leader::OrderRequest;
 
-/// Orders of one message at most.
+/// Most orders per message.
 const MAX_ORDERS: usize = 500;
 /// Answers that wait for the transport.
 const ANSWERS_WAITING: usize = 4;
 
 pub(super) struct OrderStreams {
     context: Arc<Context>,
-    /// Overlays with the caches of earlier quotes, one for each that ran at a time.
+    /// Overlays that hold the caches of earlier quotes, one per concurrent quote.
     worked_out: Arc<Mutex<Vec<Overlay>>>,
 }
 
@@ -168,7 +168,7 @@ impl Reader {
     }
 }
 
-/// Tells the client the outcomes of its orders, as many at once as there are.
+/// Sends the client the outcomes of its orders, batching all that are ready.
 async fn write(
     context: Arc<Context>,
     mut came: mpsc::Receiver<Vec<StreamOutcome>>,

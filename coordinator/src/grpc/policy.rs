@@ -18,7 +18,7 @@ use super::{MASTER_DATA, READERS, command_of, other_answer, service};
 const LIST: &str = "policies";
 const PROPOSALS: &str = "policy-proposals";
 const METRICS: &str = "rights-metrics";
-/// A node of which nothing was heard for so long counts as out of reach, unless the caller says otherwise.
+/// Default length of silence after which a node counts as unreachable.
 pub(super) const SILENT_MS: i64 = 10 * 60 * 1_000;
 
 service!(GrantPolicies);

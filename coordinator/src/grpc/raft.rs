@@ -1,4 +1,4 @@
-//! Messages of other replicas: Raft messages, snapshots, acknowledgements of consumers that pull there.
+//! Receives from other replicas: Raft messages, snapshots, and the acknowledgements of consumers that pull feeds from those replicas.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -24,14 +24,14 @@ use crate::replica::members::{NotAdmitted, in_order};
 use crate::storage::log::DiskLog;
 use crate::storage::snapshots::{Place, Snapshots};
 
-/// Acknowledgements of one report.
+/// Most acknowledgements per report.
 const MAX_ACKNOWLEDGEMENTS: usize = 1_000;
 
 pub(super) struct Raft {
     context: Arc<Context>,
     /// One snapshot is received at a time: each may be as large as the state.
     receiving: Arc<Semaphore>,
-    /// Incarnation of others whose messages were refused, and people told; 0: none.
+    /// The foreign incarnation whose refused messages were already reported to operators; 0: none.
     told: Arc<AtomicU32>,
 }
 
@@ -49,7 +49,7 @@ impl Raft {
     }
 }
 
-/// A message of another group or life must never be stepped: it would mix two histories.
+/// Refuses a message from another group or incarnation. Stepping it would mix two histories.
 pub(super) fn check_group(handle: &Handle, group: u32, incarnation: u32) -> Result<(), Status> {
     let identity = handle.identity();
     if (group, incarnation) == (identity.group, identity.incarnation) {
@@ -65,8 +65,7 @@ pub(super) fn check_group(handle: &Handle, group: u32, incarnation: u32) -> Resu
     )))
 }
 
-/// Messages of a replica on another disk than the one that joined, or of one that was removed, must never be stepped: it
-/// would vote a second time.
+/// Refuses messages from a removed replica, or from a replica on a disk that it did not join with. Stepping them could let it vote twice.
 pub(super) fn check_sender(handle: &Handle, replica: u64, store: &[u8]) -> Result<(), Status> {
     handle.board().members.admit(replica, store).map_err(|not| {
         let reason = match not {
@@ -222,7 +221,7 @@ async fn receive(
     Ok(SendSnapshotResponse {})
 }
 
-/// Whether the snapshot is here whole, and good.
+/// Whether the snapshot is stored here, complete and valid.
 async fn is_complete(snapshots: &Snapshots, place: Place) -> Result<bool, Status> {
     let snapshots = snapshots.clone();
     let check = move || Ok(snapshots.progress(place)?.complete && snapshots.verify(place).is_ok());

@@ -1,7 +1,7 @@
-//! Recovery of nodes: sealed epochs, welcomes in pages, and nodes that two people give up as lost.
+//! Node recovery: sealing epochs, paging the Welcome that starts a new epoch, and retiring lost nodes with two people's approval.
 //!
-//! A node speaks for itself, operators for any. The certificate names the person. The request names the person only without authentication
-//! (--insecure-dev).
+//! A node may act only for itself; operators may act for any node. The certificate identifies the person. Only without authentication
+//! (--insecure-dev) does the request name the person.
 
 use stockmesh_coordinator_core::Answer;
 use stockmesh_proto::coordinator::v1::node_recovery_service_client::NodeRecoveryServiceClient;
@@ -24,7 +24,7 @@ use tonic::{Request, Response, Status};
 
 use super::{Asked, READERS, command_of, other_answer, own_command, service};
 
-/// Callers that may speak of a node's recovery: the node itself, and people.
+/// Callers that may act on a node's recovery: the node itself, and people.
 const RECOVERERS: &[PrincipalKind] = &[PrincipalKind::Node, PrincipalKind::User];
 /// Callers that may give a node up.
 const PEOPLE: &[PrincipalKind] = &[PrincipalKind::User];
@@ -40,7 +40,7 @@ fn check_node(node: &str) -> Result<NodeId, Status> {
     NodeId::new(node).map_err(|reject| to_status(&reject.field("node")))
 }
 
-/// A node speaks for itself only.
+/// Checks that a node acts only for itself.
 fn check_own(principal: &Principal, node: &NodeId) -> Result<(), Status> {
     if principal.kind != PrincipalKind::Node || principal.id == node.as_str() {
         return Ok(());
@@ -50,7 +50,7 @@ fn check_own(principal: &Principal, node: &NodeId) -> Result<(), Status> {
 }
 
 impl Recoveries {
-    /// The caller: of a process that hosts several nodes, the one that is meant.
+    /// The caller. For a process that hosts several nodes, this is the node that the request names.
     fn asked_of<T>(&self, request: &Request<T>, kinds: &[PrincipalKind], node: &str) -> Result<Asked, Status> {
         let mut asked = self.asked_at(request, kinds, node)?;
         if !asked.forwarded {
@@ -128,7 +128,7 @@ impl NodeRecoveryService for Recoveries {
     }
 }
 
-/// The person who signs: from the certificate, or from the request where nobody is authenticated.
+/// The signing person: from the certificate, or from the request if authentication is off.
 pub(super) fn person(principal: &Principal, named: &str) -> Result<String, Status> {
     if principal.kind != PrincipalKind::Insecure {
         return Ok(principal.id.clone());
@@ -167,7 +167,7 @@ impl Retirements {
         }
     }
 
-    /// How far it is, worked out apart from the state that goes on.
+    /// The progress of a node's retirement, computed on a snapshot of the state.
     async fn status_of(&self, node: &str) -> Result<Retirement, Status> {
         let node = check_node(node)?;
         let snapshot = self.handle.state().read().snapshot();

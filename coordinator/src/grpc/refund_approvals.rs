@@ -1,4 +1,4 @@
-//! Refunds and their second person: requested, approved, rejected, listed.
+//! Refunds that may need a second person's approval: requested, approved, rejected, listed.
 //!
 //! The caller's limit is derived here from their roles; `apply` only adds up amounts. This module also checks that the two people differ,
 //! before a decision is logged.
@@ -70,8 +70,9 @@ impl Refunds {
         }
     }
 
-    /// Groups below feature level 4 keep no refund waiting: one above the caller's limit is refused here. Of two refunds that fit alone
-    /// and not together, the second one is judged when the first one is applied: whoever holds the guard logs the next one.
+    /// Refuses a refund above the caller's limit in groups below feature level 4, which have no pending refunds. Two refunds may each fit the limit
+    /// and exceed it together. The returned guard serializes them: only its holder logs a refund, so the second is checked after the first is
+    /// applied.
     async fn check_early(&self, asked: &Asked, refund: &RequestRefund) -> Result<Option<MutexGuard<'_, ()>>, Status> {
         if self.handle.state().read().counts_refund_limits() {
             return Ok(None);
@@ -86,7 +87,7 @@ impl Refunds {
         Err(to_status(&self.refund_limits.needs_approval(&large, &asked.roles)))
     }
 
-    /// Why the caller of a refund does not get it.
+    /// The reject that tells the caller why a refund was not granted.
     fn not_given(&self, refund: &PendingRefund, asked: &Asked) -> Reject {
         let people = refund.people.clone().unwrap_or_default();
         if refund.state() == PendingRefundState::Rejected {

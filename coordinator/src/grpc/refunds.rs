@@ -22,10 +22,10 @@ use super::{ORDERS, service};
 const LIST: &str = "return-authorisations";
 const PENDING: &str = "pending-refunds";
 
-/// A node may check an authorisation that a customer shows there, and what of an order may be refunded. A desk shows both to the customer.
+/// A node may check an authorisation that a customer presents, and an order's refundable remainder. A desk shows both to the customer.
 const CHECKERS: &[PrincipalKind] =
     &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Node, PrincipalKind::Desk];
-/// Callers who let goods come back: the desk for customers who start a return by themselves.
+/// Callers that may authorise returns. The desk does so for customers who start a return themselves.
 const AUTHORISERS: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Desk];
 
 service!(Refunds);

@@ -1,7 +1,7 @@
-//! Reports of nodes and finance to a group that was restored from a backup, and the progress of the restore.
+//! After a restore from backup: takes the reports of nodes and finance, and shows the restore's progress.
 //!
-//! A node reports for itself, finance hands back the feed that goes to it. Any replica answers questions about the progress from its
-//! applied state: a restore never goes backwards.
+//! A node reports for itself. Finance hands back the feed that it received. Any replica reports progress from its applied state, because a restore
+//! never goes backwards.
 
 use stockmesh_coordinator_core::{Answer, RestoreStanding};
 use stockmesh_proto::coordinator::v1::group_restore_service_client::GroupRestoreServiceClient;
@@ -21,13 +21,13 @@ use tonic::{Request, Response, Status};
 use super::recovery::person;
 use super::{Asked, READERS, command_of, other_answer, service};
 
-/// Nodes that are named as missing at most.
+/// Most missing nodes listed by name.
 const MOST_NAMED: usize = 100;
 
 service!(GroupRestores);
 
 impl GroupRestores {
-    /// The caller, as `kind` with this id: a report is nobody else's to make.
+    /// Checks that the caller is the `kind` with this id. Nobody may report for another participant.
     fn asked_as<T>(&self, request: &Request<T>, kind: PrincipalKind, id: &str) -> Result<Asked, Status> {
         let mut asked = self.asked(request, &[kind])?;
         if !asked.forwarded {
@@ -52,7 +52,7 @@ fn reported(asked: &Asked, kind: command::Kind) -> Command {
     Command { principal: Some((&asked.principal).into()), kind: Some(kind), ..Command::default() }
 }
 
-/// Of the leader, for what a follower was asked: a report may be as large as a message can be.
+/// A client that forwards to the leader. A report may be as large as the message limit.
 fn client(channel: Channel) -> GroupRestoreServiceClient<Channel> {
     GroupRestoreServiceClient::new(channel).max_encoding_message_size(super::MAX_MESSAGE_BYTES)
 }

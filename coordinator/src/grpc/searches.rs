@@ -1,7 +1,7 @@
-//! Searches through the state that may take long: quotes, explanations, trials of other rules.
+//! Long-running searches of the state: quotes, explanations, and trials of other sourcing rules.
 //!
-//! Searches use a copy-on-write copy of the state. A few run at a time, apart from the threads that answer requests, so they delay neither
-//! the log nor a leader's heartbeats. Excess searches are refused with a retry delay.
+//! Searches use a copy-on-write copy of the state. Only a few run at a time, off the request threads, so they delay neither the log nor a leader's
+//! heartbeats. Excess searches are refused with a retry delay.
 //! Must not know: the aim of a search.
 
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,24 +16,24 @@ use tonic::{Response, Status};
 
 use crate::machine::SharedState;
 
-/// Quotes at a time at most, however many processors there are.
+/// Most concurrent quotes, regardless of the number of processors.
 const MAX_QUOTES: usize = 4;
-/// Searches that may wait for their turn; one more is refused at once.
+/// Most searches that may wait for their turn. Further searches are refused at once.
 const MAX_WAITING: usize = 64;
-/// How long one waits for its turn.
+/// How long a search waits for its turn.
 const PATIENCE: Duration = Duration::from_secs(1);
-/// How long quotes share a copy. After each copy, `apply` copies each changed part once: it is not to pay that for
-/// every quote.
+/// How long quotes share a copy of the state. Each new copy makes `apply` copy every part that it changes once more, which would be too costly per
+/// quote.
 const SHARED_FOR: Duration = Duration::from_millis(50);
 
-/// Room for searches of one kind.
+/// Limits the concurrent searches of one kind.
 pub(super) struct Searches {
     state: SharedState,
-    /// For those that run and those that wait.
+    /// Permits for running and waiting searches.
     places: Arc<Semaphore>,
     turns: Arc<Semaphore>,
     patience: Duration,
-    /// Zero: each search has a copy of its own, as new as can be.
+    /// Zero: each search gets its own fresh copy.
     shared_for: Duration,
     shared: Arc<Mutex<Option<Arc<State>>>>,
 }
@@ -62,7 +62,7 @@ impl Searches {
         }
     }
 
-    /// Runs a search. A caller that goes away while it runs gives its turn back when it has ended.
+    /// Runs a search. If the caller goes away, the search keeps its permit until it ends.
     pub(super) async fn run<T: Send + 'static>(
         &self,
         search: impl FnOnce(&State) -> Result<T, Reject> + Send + 'static,
@@ -88,8 +88,7 @@ impl Searches {
     }
 }
 
-/// The copy that is shared now, or a new one. It is given up in time though nobody asks any more: as long as it is
-/// held, changed parts are in memory twice.
+/// The current shared copy, or a new copy. The copy is dropped on time even without further requests, because it keeps changed parts in memory twice.
 fn recent(state: &SharedState, shared: &Arc<Mutex<Option<Arc<State>>>>, shared_for: Duration) -> Arc<State> {
     let mut kept = shared.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(copy) = &*kept {

@@ -5,15 +5,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use stockmesh_types::{Reason, Reject};
 
-/// Streams of one participant and direction: the one in use, and those that it left behind when its link broke, which end
-/// when keepalive finds them dead.
+/// Most streams per participant and direction. One stream is in use. The others are left over from broken links, and end when keepalive finds them
+/// dead.
 const MAX_SESSIONS: usize = 8;
 
 /// Counts open streams by participant and direction.
 #[derive(Clone, Default)]
 pub(super) struct Sessions(Arc<Mutex<BTreeMap<String, usize>>>);
 
-/// An open stream; its place is free when this is dropped.
+/// An open stream. Dropping this frees its slot.
 pub(super) struct Session {
     sessions: Sessions,
     name: String,

@@ -11,15 +11,15 @@ use tokio::time::MissedTickBehavior;
 use super::policy::SILENT_MS;
 use super::{Context, own_command};
 
-/// How often the leader looks.
+/// How often the leader checks for silent nodes.
 const INTERVAL: Duration = Duration::from_secs(20);
 
-/// When each node was connected last, since this replica leads.
+/// When each node was last connected during this replica's leadership.
 #[derive(Default)]
 struct Seen(BTreeMap<String, Instant>);
 
 impl Seen {
-    /// Notes who is connected. Says which nodes are not, and have not been for `patience`: a new leader gives everybody that long.
+    /// Records the connected nodes. Returns the nodes that have been disconnected for `patience`. A new leader gives every node the full `patience`.
     fn look(&mut self, now: Instant, nodes: &[(String, bool)], patience: Duration) -> Vec<String> {
         let mut silent = Vec::new();
         for (node, connected) in nodes {
@@ -56,7 +56,7 @@ pub async fn watch_nodes(context: Arc<Context>) {
     }
 }
 
-/// News for the group.
+/// The command that reports newly silent and returned nodes, if any.
 fn news(context: &Context, seen: &mut Seen) -> Option<command::Kind> {
     let patience = Duration::from_millis(SILENT_MS.unsigned_abs());
     // Every cell is looked at: apart from the state that goes on.

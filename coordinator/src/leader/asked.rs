@@ -13,15 +13,15 @@ pub struct OrderRequest {
     pub principal: Principal,
     /// The order, its shape checked.
     pub order: Order,
-    /// SHA-256 of it as sent.
+    /// SHA-256 of the order as sent.
     pub hash: [u8; 32],
     /// Incarnation that the client named; 0: none.
     pub incarnation: u32,
-    /// Reservation that it is made of; empty: none.
+    /// Reservation that becomes this order; empty: none.
     pub reservation_id: String,
-    /// Reasons of the holds that it begins with, beside those of its channel.
+    /// Reasons of the order's initial holds, in addition to its channel's holds.
     pub holds: Vec<i32>,
-    /// Difference of its taxes from the tax rates; empty: none.
+    /// How the order's taxes differ from the tax rates; empty: no difference.
     pub tax_difference: String,
 }
 
@@ -30,11 +30,11 @@ pub struct OrderRequest {
 pub enum Asked {
     /// Decide and place an order.
     Order(Box<OrderRequest>),
-    /// Log a command; where it promises units, decide from which nodes.
+    /// Log a command. If it promises units, choose their nodes first.
     Command(Box<Command>),
 }
 
-/// The key by which a repeat of a decided request is known.
+/// The key that identifies a retry of a decided request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Name<'a> {
     Order(&'a str),
@@ -43,16 +43,16 @@ pub(super) enum Name<'a> {
 
 /// The leader's decision about a request.
 pub(super) enum Decision {
-    /// This command, which promises units.
+    /// Log this command, which promises units.
     Promise(Box<Command>),
-    /// The command as it was asked.
+    /// Log the command unchanged.
     AsAsked,
-    /// It is in the state: no leader can take that back.
+    /// The answer is already in the state, so no leader can undo it.
     Done(Answer),
 }
 
 impl Asked {
-    /// `None`: nothing is decided about it, and its repeats are known when they are applied.
+    /// `None`: the request needs no decision, and its retries are detected when they are applied.
     pub(super) fn name(&self) -> Option<Name<'_>> {
         match self {
             Self::Order(request) => Some(Name::Order(&request.order.order_id)),
@@ -63,7 +63,7 @@ impl Asked {
         }
     }
 
-    /// `now_ms`: the leader's clock. An order moves into the command that promises it units, until [`Asked::take_back`].
+    /// Decides the request; `now_ms` is the leader's clock. An order is moved into the command that promises its units, until [`Asked::take_back`].
     pub(super) fn decide(&mut self, state: &State, overlay: &Overlay, now_ms: i64) -> Result<Decision, Reject> {
         let command = match self {
             Self::Order(request) => return request.decide(state, overlay, now_ms),
@@ -82,7 +82,7 @@ impl Asked {
         Ok(Decision::Promise(Box::new(Command { kind: Some(kind), ..(**command).clone() })))
     }
 
-    /// Takes an order back out of its command: it is decided again when rights change under the decision.
+    /// Moves an order back out of its command, to be decided again if rights change after the decision.
     pub(super) fn take_back(&mut self, command: Command) {
         if let (Self::Order(request), Some(command::Kind::CommitOrder(CommitOrder { order: Some(order), .. }))) =
             (self, command.kind)
@@ -120,7 +120,7 @@ impl OrderRequest {
 pub(super) struct Undecided<W> {
     pub(super) asked: Asked,
     pub(super) waiter: W,
-    /// How often it was decided before.
+    /// How often the request was decided before.
     pub(super) decided: u32,
 }
 

@@ -16,22 +16,22 @@ use super::asked::{Decision, Undecided};
 use super::under_way::UnderWay;
 use super::{Told, outcome_unknown};
 
-/// Number of `LogEntry.commands`, the last of its fields.
+/// Field number of `LogEntry.commands`, the message's last field.
 const COMMANDS: u32 = 5;
-/// Commands that one log entry may hold. They are applied at once, and a leader tells nobody that it is there meanwhile.
+/// Most commands per log entry. They are applied in one go, and the leader sends no heartbeat meanwhile.
 const MAX_COMMANDS: usize = 256;
-/// Bytes of commands that one log entry may hold, about: a single larger command still goes, alone.
+/// Approximate limit on the bytes of commands per log entry. A larger command gets an entry to itself.
 const MAX_BYTES: usize = 512 << 10;
-/// Commands in flight; above it, requests stay in their queue.
+/// Most commands in flight. Further requests stay in their queue.
 const MAX_IN_FLIGHT: usize = 4_096;
-/// How often a request is decided again when rights changed under its decision.
+/// Limit on deciding a request again because rights changed after its decision.
 const MAX_DECISIONS: u32 = 3;
 
-/// The one that waits for a command.
+/// The waiter for a command's outcome.
 enum Waiter<W> {
-    /// The caller of a command that is logged as it was asked.
+    /// The caller of a command that is logged unchanged.
     Call(W),
-    /// The caller of a request that is decided again when rights change under its decision.
+    /// The caller of a decided request. The request is decided again if rights change after the decision.
     Decided(Undecided<W>),
     /// The backlog worker.
     Backlog,
@@ -43,35 +43,35 @@ enum Waiter<W> {
 pub(super) struct Landed<W> {
     /// Requests to decide again.
     pub(super) again: Vec<Undecided<W>>,
-    /// The backlog worker's step is done; units that it promised or asked back.
+    /// Set when the backlog worker's step is done: the units that it promised or asked back.
     pub(super) backlog: Option<i64>,
 }
 
 /// Commands in flight.
 pub(super) struct Flight<W> {
     overlay: Overlay,
-    /// Commands gathered, each encoded as a field of the entry to come: encoded once, and dropped at once.
+    /// Gathered commands, each encoded as a field of the next entry. A command is encoded once and then dropped.
     gathered: Vec<u8>,
-    /// One for each command that is gathered.
+    /// One waiter per gathered command.
     waiters: Vec<Waiter<W>>,
-    /// Number of the batch that is gathered. It is not its proposal's: a change of members may take that one before the batch is proposed.
+    /// Number of the batch being gathered. It is separate from the proposal number, which a membership change may take before the batch is proposed.
     batch: u64,
     /// Batches in flight, by proposal.
     proposed: BTreeMap<u64, (u64, Vec<Waiter<W>>)>,
     in_flight: usize,
     /// The group's feature level; 0 before its first command.
     level: u32,
-    /// Refused, and not asked to be confirmed yet.
+    /// Refusals whose confirmation has not been requested yet.
     refusals: Vec<(W, Reject)>,
-    /// By ticket of the read that confirms them.
+    /// Refusals by the ticket of the read that confirms them.
     confirming: BTreeMap<u64, Vec<(W, Reject)>>,
-    /// By the last batch whose promises they were refused for: they are final once that has landed.
+    /// Refusals by the last batch whose promises caused them. They become final once that batch is applied.
     behind: BTreeMap<u64, Vec<(W, Reject)>>,
     /// Decided requests in flight.
     under_way: UnderWay,
-    /// Repeats of these, by that batch. Decided at once, a repeat would take its units from others a second time.
+    /// Retries of requests in flight, by the original's batch. Deciding a retry at once would take its units from other requests a second time.
     repeated: BTreeMap<u64, Vec<Undecided<W>>>,
-    /// Answers that nobody took yet.
+    /// Answers not yet collected.
     told: Vec<Told<W>>,
 }
 
@@ -169,10 +169,10 @@ impl<W> Flight<W> {
         }
     }
 
-    /// Refusals that wait to be confirmed: a refusal decided on the state of a leader that was deposed without knowing it
-    /// could be wrong, and is final to its caller; and so could one for the sake of promises that are lost in flight. It is given
-    /// out once all that was in flight before it has landed. With nothing in flight, `ticket` is a read that was asked for after they
-    /// were decided: when it may be answered, this replica led at that moment, and its state was the latest.
+    /// Starts confirming the pending refusals. A refusal is final to its caller, but could be wrong for two reasons. The leader may have been deposed
+    /// without knowing it, or the promises that caused the refusal may be lost in flight. So a refusal is returned only once all earlier proposals
+    /// are applied. With nothing in flight, it waits for `ticket`, a read requested after the decision. That read proves that this replica still led
+    /// and had the latest state.
     pub(super) fn confirm_refusals(&mut self, ticket: impl FnOnce() -> u64) {
         if self.refusals.is_empty() {
             return;
@@ -187,15 +187,14 @@ impl<W> Flight<W> {
         }
     }
 
-    /// The read may be answered.
+    /// Releases the refusals that this read confirms.
     pub(super) fn confirmed(&mut self, ticket: u64) {
         for (waiter, reject) in self.confirming.remove(&ticket).unwrap_or_default() {
             self.tell(waiter, Err(reject));
         }
     }
 
-    /// Leadership is lost: what was refused and not confirmed may be wrong. Nothing was done. Gives the reads that nobody
-    /// waits for any more.
+    /// Handles lost leadership. Unconfirmed refusals may be wrong, and their requests had no effect. Returns the reads that are no longer needed.
     pub(super) fn deposed(&mut self) -> Vec<u64> {
         let confirming = std::mem::take(&mut self.confirming);
         let tickets = confirming.keys().copied().collect();
@@ -209,7 +208,7 @@ impl<W> Flight<W> {
         tickets
     }
 
-    /// Gathers the next step of work that goes on by itself; false when there is none now.
+    /// Gathers the next step of background work. Returns false if there is none now.
     pub(super) fn backlog(&mut self, state: &State, budget: usize, principal: &Principal, now_ms: i64) -> bool {
         self.level = state.feature_level();
         let Some(kind) = decide::next_step_at(state, &self.overlay, budget, now_ms) else { return false };
@@ -221,7 +220,7 @@ impl<W> Flight<W> {
         self.gather(&command, Waiter::Backlog)
     }
 
-    /// Adds a command to the entry to come; false: the group does not speak it yet, and its caller was told.
+    /// Adds a command to the next entry. Returns false, and answers the caller, if the group's feature level does not support the command yet.
     fn gather(&mut self, command: &Command, waiter: Waiter<W>) -> bool {
         match self.encode(command) {
             Ok(()) => self.waiters.push(waiter),
@@ -233,7 +232,7 @@ impl<W> Flight<W> {
         true
     }
 
-    /// The same for one whose waiter follows.
+    /// Encodes a command into the next entry. The caller adds the waiter afterwards.
     fn encode(&mut self, command: &Command) -> Result<(), Reject> {
         let needed = command.kind.as_ref().map_or(0, required_feature_level);
         if self.level > 0 && needed > self.level {
@@ -267,7 +266,7 @@ impl<W> Flight<W> {
         self.batch += 1;
     }
 
-    /// The entry was not appended: nothing can come of it.
+    /// The entry was not appended, so it can have no effect.
     pub(super) fn refused(&mut self, reject: &Reject) {
         let waiters = std::mem::take(&mut self.waiters);
         self.give_up(self.batch, waiters, reject);
@@ -334,7 +333,7 @@ impl<W> Flight<W> {
         landed
     }
 
-    /// Leadership was lost while these were in flight: their outcome is not known here.
+    /// Leadership was lost while these proposals were in flight, so their outcome is unknown here.
     pub(super) fn unknown(&mut self, numbers: &[u64]) {
         let reject = outcome_unknown();
         for number in numbers {
@@ -344,13 +343,13 @@ impl<W> Flight<W> {
         }
     }
 
-    /// Another replica leads: its decisions count, not ours.
+    /// Drops our decisions, because another replica leads.
     pub(super) fn forget_decisions(&mut self) {
         self.overlay.clear();
     }
 }
 
-/// How far a step of the backlog got; 0: nowhere, and the next one waits for a tick.
+/// The progress of a backlog step. After 0, the next step waits for a tick.
 fn moved(outcome: &Result<Answer, Reject>) -> i64 {
     match outcome {
         Ok(answer) => answer.moved(),

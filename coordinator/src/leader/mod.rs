@@ -6,7 +6,7 @@
 //!                        └──> confirmed by a quorum ──> told <── landed, unknown ───────────┘
 //! ```
 //!
-//! No threads, sockets, disks or clocks: the service's driver and the simulations of groups and networks run the same leader.
+//! The leader uses no threads, sockets, disks or clocks. The service's driver and the group and network simulations run the same code.
 //! Must not know: waiting callers (`W` stands for them), the transport of entries and messages.
 
 mod asked;
@@ -27,7 +27,7 @@ use crate::replica::{ProposeError, Replica};
 use asked::Undecided;
 use flight::Flight;
 
-/// Entries in flight while which another is proposed only when it is full.
+/// With this many entries in flight, only a full entry is proposed.
 const PROPOSALS_AT_ONCE: usize = 2;
 /// Promises that one step of the backlog may make.
 const BACKLOG_BUDGET: usize = 64;
@@ -46,17 +46,17 @@ pub struct Origin {
     pub replica_id: u64,
     /// Finance participants of a fresh group: ids.
     pub finance: Vec<String>,
-    /// Desks that the group tells: ids.
+    /// Ids of the desks that the group sends facts to.
     pub desks: Vec<String>,
 }
 
-/// The leader's view while it works: the replica that it speaks through, what is applied, and the time.
+/// The leader's working context: its replica, the applied state, and the time.
 pub struct View<'a, L: Storage> {
     /// Replica.
     pub replica: &'a mut Replica<L>,
     /// The applied state.
     pub state: &'a State,
-    /// This replica's clock when it was judged last, milliseconds since 1970-01-01T00:00:00Z. Not read anew: it could have jumped
+    /// This replica's clock when last checked, in milliseconds since 1970-01-01T00:00:00Z. The clock is not read again, because it could have jumped
     /// since.
     pub clock_ms: i64,
     /// A majority found that clock right.
@@ -66,15 +66,15 @@ pub struct View<'a, L: Storage> {
 }
 
 impl<L: Storage> View<'_, L> {
-    /// Leads, and has applied everything that was committed before its term: its first entry of the term stands behind it
-    /// all. A refusal decided on less could be wrong, and refusals are final to their caller.
+    /// Whether this replica leads and has applied the first entry of its term, and so everything committed earlier. A refusal decided on an older
+    /// state could be wrong, and refusals are final to their caller.
     #[must_use]
     pub fn takes_writes(&self) -> bool {
         let status = self.replica.status();
         status.leads && self.replica.applied().1 == status.term && !self.leaving && self.may_stamp
     }
 
-    /// Why a write is not taken.
+    /// The reason why writes are refused.
     fn why_not(&self) -> Reject {
         if self.replica.leads() && !self.may_stamp {
             return Reject::new(
@@ -85,7 +85,7 @@ impl<L: Storage> View<'_, L> {
         not_leader()
     }
 
-    /// The clock, and never before log time, which does not run backwards whatever the clock does.
+    /// The later of the clock and log time. Log time never runs backwards, even if the clock does.
     fn now_ms(&self) -> i64 {
         self.clock_ms.max(self.state.log_time().0)
     }
@@ -95,14 +95,14 @@ impl<L: Storage> View<'_, L> {
 pub struct Leader<W> {
     origin: Origin,
     flight: Flight<W>,
-    /// To decide: again, or left when the time of a round was over.
+    /// Requests to decide again, or left over when a round ran out of time.
     undecided: VecDeque<Undecided<W>>,
     next_ticket: u64,
     led: bool,
     initializing: bool,
     /// Desks are being added.
     adding_desks: bool,
-    /// A step of the backlog is in flight, or the last one got nowhere: not before the next tick.
+    /// A backlog step is in flight (busy), or the last step made no progress and the next waits for a tick (rests).
     backlog_busy: bool,
     backlog_rests: bool,
     /// Log index at which the backlog last got stuck; 0: not since the last tick.
@@ -110,7 +110,7 @@ pub struct Leader<W> {
 }
 
 impl<W> Leader<W> {
-    /// At the start of a process.
+    /// Creates the leader at process start.
     #[must_use]
     pub fn new(origin: Origin) -> Self {
         Self {
@@ -133,13 +133,13 @@ impl<W> Leader<W> {
         self.flight.has_room()
     }
 
-    /// Requests wait to be decided: nothing else is taken in before them.
+    /// Whether requests wait for a decision. No new request is accepted before them.
     #[must_use]
     pub fn has_undecided(&self) -> bool {
         !self.undecided.is_empty()
     }
 
-    /// A number for a read that a quorum confirms: no other read has it.
+    /// A unique number for a read that a quorum confirms.
     pub fn ticket(&mut self) -> u64 {
         let ticket = self.next_ticket;
         self.next_ticket += 1;
@@ -151,7 +151,7 @@ impl<W> Leader<W> {
         self.flight.take_told()
     }
 
-    /// Some time has passed: what rested is tried again.
+    /// Handles a tick: paused work is retried.
     pub fn tick(&mut self) {
         (self.backlog_rests, self.backlog_stuck) = (false, 0);
     }
@@ -184,7 +184,7 @@ impl<W> Leader<W> {
         }
     }
 
-    /// The first leader of a fresh group gives it its number, life and finance; each leader adds the desks that its file names.
+    /// The first leader of a fresh group logs the group's number, incarnation and finance services. Every leader adds the desks in its configuration.
     pub fn initialize<L: Storage>(&mut self, view: &View<'_, L>) {
         if !view.takes_writes() {
             return;
@@ -210,7 +210,7 @@ impl<W> Leader<W> {
         );
     }
 
-    /// Desks that the group does not know, once its level has the command.
+    /// Adds desks that the group does not know yet, once its feature level supports the command.
     fn add_desks(&mut self, state: &State) {
         let desks: Vec<_> = self.origin.desks.iter().map(|id| format!("desk/{id}")).collect();
         let new: Vec<_> = desks.into_iter().filter(|desk| state.feed_head(desk).is_none()).collect();
@@ -231,8 +231,7 @@ impl<W> Leader<W> {
         }
     }
 
-    /// Has refusals confirmed: a refusal is final to its caller, and one by a leader that was deposed without knowing it could be
-    /// wrong.
+    /// Requests confirmation of refusals. A refusal is final to its caller, and could be wrong if this leader was deposed without knowing it.
     pub fn confirm<L: Storage>(&mut self, view: &mut View<'_, L>) {
         let next_ticket = &mut self.next_ticket;
         self.flight.confirm_refusals(|| {
@@ -243,7 +242,7 @@ impl<W> Leader<W> {
         });
     }
 
-    /// Goes on with work that goes on by itself, one step at a time.
+    /// Advances background work, one step at a time.
     pub fn work_off<L: Storage>(&mut self, view: &View<'_, L>) {
         let applied = view.replica.applied().0;
         if self.backlog_busy || self.backlog_rests || self.backlog_stuck == applied || !view.takes_writes() {
@@ -268,16 +267,15 @@ impl<W> Leader<W> {
         Principal { kind: PrincipalKind::Coordinator, id: self.origin.replica_id.to_string() }
     }
 
-    /// Something is gathered that [`Leader::propose`] would propose. An entry costs every replica a write, a sync and messages,
-    /// however little it holds: while some are in flight, requests are gathered for the next. The busier the group, the fuller its
-    /// entries.
+    /// Whether [`Leader::propose`] would propose now. Even a small entry costs every replica a write, a sync and messages. So requests are gathered
+    /// for the next entry while others are in flight. The busier the group, the fuller its entries.
     #[must_use]
     pub fn may_propose<L: Storage>(&self, replica: &Replica<L>) -> bool {
         let holds_back = replica.leads() && self.flight.proposals() >= PROPOSALS_AT_ONCE && !self.flight.is_full();
         !self.flight.is_empty() && !holds_back
     }
 
-    /// Proposes what was gathered as one log entry, unless it is held back.
+    /// Proposes the gathered commands as one log entry, unless the entry is held back.
     pub fn propose<L: Storage>(&mut self, view: &mut View<'_, L>) {
         if self.may_propose(view.replica) {
             self.propose_now(view);
@@ -314,7 +312,7 @@ impl<W> Leader<W> {
         }
     }
 
-    /// Leadership was lost while these were in flight: what came of them is not known here.
+    /// Leadership was lost while these proposals were in flight, so their outcome is unknown here.
     pub fn unknown(&mut self, numbers: &[u64]) {
         self.flight.unknown(numbers);
     }
@@ -324,7 +322,7 @@ impl<W> Leader<W> {
         self.flight.confirmed(ticket);
     }
 
-    /// Follows a change of leadership; true: there was one.
+    /// Handles a change of leadership. Returns true if there was a change.
     pub fn follow<L: Storage>(&mut self, replica: &mut Replica<L>) -> bool {
         let leads = replica.leads();
         if self.led == leads {
@@ -345,7 +343,7 @@ pub fn not_leader() -> Reject {
     Reject::new(Reason::NotLeader, "this replica does not lead")
 }
 
-/// Refusal when leadership was lost on the way.
+/// Refusal when leadership was lost with the request in flight.
 #[must_use]
 pub fn outcome_unknown() -> Reject {
     Reject::new(

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use super::asked::Name;
 
-/// Each with the number of its batch. Never iterated.
+/// Maps each id to its batch number. Never iterated.
 #[derive(Debug, Default)]
 pub(super) struct UnderWay {
     orders: HashMap<String, u64>,
@@ -12,7 +12,7 @@ pub(super) struct UnderWay {
 }
 
 impl UnderWay {
-    /// The batch of a request that is under way.
+    /// The batch of a request in flight.
     pub(super) fn batch(&self, name: Name<'_>) -> Option<u64> {
         match name {
             Name::Order(id) => self.orders.get(id).copied(),

@@ -6,7 +6,7 @@ use stockmesh_proto::feed::v1::FeedEntry;
 
 use super::segment::{RECORD_HEADER, put_record};
 
-/// Entries that follow each other.
+/// Consecutive entries.
 #[derive(Default)]
 pub(super) struct Batch {
     records: Vec<u8>,
@@ -42,7 +42,7 @@ impl Batch {
         Some(self.entries[at].0)
     }
 
-    /// Entries after `after`, until they have `max_bytes`; at least one, if there is one.
+    /// Reads entries after `after`, up to `max_bytes`. Returns at least one entry if any exists.
     pub fn read(&self, after: u64, max_bytes: usize) -> Vec<FeedEntry> {
         let from = self.entries.partition_point(|(position, _)| position.seq <= after);
         let mut begins = self.entries[from..].iter().map(|(_, begin)| *begin);

@@ -8,7 +8,7 @@
 //! all the data that startup and removal need. A replica that was replaced or long absent fetches missing segments from its peers
 //! ([`crate::history`]).
 //!
-//! These segments are copies for the books, not part of the state. A damaged one is removed and fetched again.
+//! These segments are copies for finance, not part of the state. A damaged segment is removed and fetched again.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -23,7 +23,7 @@ use super::lock;
 use super::segment::{Found, Segment};
 use crate::storage::{StorageFault, make_folder};
 
-/// How long acknowledged entries are kept, and how much room they may take: whichever comes first.
+/// Age and size limits for acknowledged entries. The first limit reached applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Retention {
     /// Milliseconds of log time after their acknowledgement; 0: not at all.
@@ -44,20 +44,20 @@ pub struct KeptStanding {
     pub bytes: u64,
     /// When the oldest of them were acknowledged.
     pub since: Option<LogTime>,
-    /// Room, not age, decided what was removed last.
+    /// The last removal was due to the size limit, not to age.
     pub short_of_room: bool,
 }
 
-/// Entries that this replica lacks: those after `after`, up to the position `upto`.
+/// Entries that this replica lacks: from after `after` up to the position `upto`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Missing {
-    /// The last entry before them that is kept; 0: none.
+    /// The last kept entry before the gap; 0: none.
     pub after: u64,
-    /// The last of them.
+    /// The last missing entry.
     pub upto: Head,
 }
 
-/// One file, as its name says.
+/// One file, as described by its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct KeptFile {
     first: u64,
@@ -81,13 +81,13 @@ impl KeptFile {
 
 #[derive(Default)]
 struct Shelf {
-    /// By number. Entries may be missing between two of them, and both may have some.
+    /// Sorted by number. Neighbouring files may leave a gap or overlap.
     files: VecDeque<KeptFile>,
     bytes: u64,
     short_of_room: bool,
 }
 
-/// Acknowledged entries to one destination. Readers never hold up the driver: it only moves and removes files.
+/// Acknowledged entries to one destination. Readers never block the driver, which only moves and removes files.
 pub(super) struct Kept {
     destination: String,
     folder: PathBuf,
@@ -117,7 +117,7 @@ impl Kept {
         Ok(Self { destination: destination.to_owned(), folder, shelf: Mutex::new(shelf), reading: Mutex::default() })
     }
 
-    /// Takes segments that were acknowledged, in order, and removes what is too old or too much.
+    /// Takes over acknowledged segments, in order, and removes segments beyond the age or size limit.
     pub(super) fn take(
         &self,
         acknowledged: Vec<Segment>,
@@ -150,7 +150,7 @@ impl Kept {
         Ok(())
     }
 
-    /// Costs what it removes, however much is kept.
+    /// Removes expired files. The cost depends on the files removed, not on the files kept.
     fn remove_expired(&self, now: LogTime, retention: Retention) -> Result<(), StorageFault> {
         let mut shelf = lock(&self.shelf);
         while let Some(oldest) = shelf.files.front().copied() {
@@ -185,7 +185,7 @@ impl Kept {
         }
     }
 
-    /// Entries after `after`, until they have `max_bytes`; `None`: the next one is not kept.
+    /// Reads entries after `after`, up to `max_bytes`. `None`: the next entry is not kept.
     pub(super) fn read(&self, after: u64, max_bytes: usize) -> Result<Option<Vec<FeedEntry>>, StorageFault> {
         let Some((segment, _)) = self.segment_with(after + 1)? else { return Ok(None) };
         match segment.read(after, max_bytes) {
@@ -204,8 +204,7 @@ impl Kept {
         segment.position(seq)
     }
 
-    /// The segment that has this entry, and when it was acknowledged. One that was removed meanwhile is not there, and neither is one
-    /// that is damaged.
+    /// The segment that holds this entry, and when it was acknowledged. A segment that is damaged or was just removed counts as absent.
     pub(super) fn segment_with(&self, seq: u64) -> Result<Option<(Arc<Segment>, LogTime)>, StorageFault> {
         loop {
             let file = {
@@ -247,7 +246,7 @@ impl Kept {
         }
     }
 
-    /// The newest entries that are missing before `tail`, where the outbox begins; `None`: nothing, or there is no room for more.
+    /// The newest missing entries before `tail`, the start of the outbox. `None`: nothing is missing, or there is no room for more.
     pub(super) fn missing(&self, tail: Head, retention: Retention) -> Result<Option<Missing>, StorageFault> {
         let (mut first, mut after) = (tail.seq + 1, 0);
         {
@@ -271,7 +270,7 @@ impl Kept {
         Ok(upto.map(|upto| Missing { after, upto }))
     }
 
-    /// Takes entries that another replica had: they begin after `base`, and must end at `upto`.
+    /// Stores entries from another replica. They begin after `base`, and must end at `upto`.
     pub(super) fn fill(&self, base: Head, entries: &Batch, acknowledged: LogTime) -> Result<(), StorageFault> {
         let Some(last) = entries.head().map(|head| head.seq) else { return Ok(()) };
         // Its name is not that of a kept file until all of it is there.

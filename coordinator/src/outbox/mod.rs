@@ -1,7 +1,7 @@
 //! The coordinator's own feeds on disk: one for each node, finance service and desk.
 //!
-//! Every replica has the same entries, because `apply` emits them, and every replica can serve them. New entries are not synced: replaying the
-//! log reproduces them byte for byte, which is checked. They are synced before a snapshot lets the log be compacted. A snapshot for another
+//! Every replica has the same entries, because `apply` emits them, and every replica can serve them. New entries are not synced: replaying the log
+//! reproduces them byte for byte, and the replay checks this. They are synced before a snapshot lets the log be compacted. A snapshot for another
 //! replica includes the unacknowledged entries. An absent consumer costs disk, not memory: at most [`MAX_PENDING`] bytes and one batch wait to be
 //! written.
 //!
@@ -39,13 +39,13 @@ pub use refill::{Piece, Span};
 use segment::Segment;
 use syncing::Syncing;
 
-/// A fault of a feed of our own. All but `Gone` end the process.
+/// A fault in one of the coordinator's own feeds. All faults but `Gone` end the process.
 #[derive(Debug, thiserror::Error)]
 pub enum OutboxFault {
     /// I/O or damage.
     #[error(transparent)]
     Storage(#[from] StorageFault),
-    /// An entry is missing before one that was emitted.
+    /// There is a gap before an emitted entry.
     #[error("entry {got} to {destination} was emitted, and the outbox ends at {head}")]
     Gap {
         /// Destination.
@@ -55,7 +55,7 @@ pub enum OutboxFault {
         /// Sequence number of the emitted entry.
         got: u64,
     },
-    /// Replaying the log made another entry than before: this replica differs from the others.
+    /// Replaying the log produced a different entry, so this replica differs from the others.
     #[error("replaying the log made another entry {seq} to {destination} than was sent before")]
     Diverged {
         /// Destination.
@@ -78,9 +78,9 @@ pub enum OutboxFault {
     },
 }
 
-/// Bytes of entries of all feeds that wait to be written, about. Beyond it, each batch is written as it comes.
+/// Approximate limit on unwritten bytes across all feeds. Above it, each batch is written immediately.
 const MAX_PENDING: usize = 16 << 20;
-/// Folder of acknowledged entries. No destination's folder has this name: they have a dot.
+/// Folder of acknowledged entries. It can't clash with a destination's folder, whose name has a dot.
 const KEPT: &str = "kept";
 
 type Shared = Arc<Mutex<Destination>>;
@@ -92,14 +92,14 @@ pub struct Outbox {
     /// Acknowledged entries, by destination. Locked after the feed.
     kept: Mutex<BTreeMap<String, Arc<Kept>>>,
     retention: Mutex<Retention>,
-    /// Snapshots that are being written: nothing is deleted meanwhile.
+    /// Number of snapshots being written. Nothing is deleted meanwhile.
     pins: AtomicUsize,
     /// Bytes of entries that are not in a file yet.
     pending: AtomicUsize,
     syncing: Syncing,
 }
 
-/// While it lives, nothing is deleted.
+/// Prevents deletion of entries until dropped.
 pub struct Pin(Arc<Outbox>);
 
 impl Drop for Pin {
@@ -108,14 +108,14 @@ impl Drop for Pin {
     }
 }
 
-/// Whether a destination may come back from a backup, and then reads anew what it had confirmed: books and desks do.
+/// Whether a destination may be restored from a backup and then read acknowledged entries again. True for finance and desks.
 #[must_use]
 pub fn reads_again(destination: &str) -> bool {
     destination.starts_with("finance/") || destination.starts_with("desk/")
 }
 
-/// Entries of each feed, in their order; feeds in the order of their first entry. Not sorted by name: that would compare texts thousands of
-/// times for each entry of the log.
+/// Groups entries by feed, keeping their order. Feeds are ordered by their first entry. Sorting by name would compare strings thousands of times per
+/// log entry.
 fn by_destination(emitted: &[Emitted]) -> Vec<(&str, Vec<&FeedEntry>)> {
     let (mut places, mut feeds) = (HashMap::new(), Vec::<(&str, Vec<&FeedEntry>)>::new());
     for Emitted { destination, entry } in emitted {
@@ -151,7 +151,7 @@ impl Outbox {
         }))
     }
 
-    /// Sets how long entries are kept that finance acknowledged. Before it is called, all of them are.
+    /// Sets how long entries are kept after finance acknowledged them. Until this is called, all are kept.
     pub fn retain(&self, retention: Retention) {
         *lock(&self.retention) = retention;
     }
@@ -160,12 +160,11 @@ impl Outbox {
         *lock(&self.retention)
     }
 
-    /// Makes sure that every feed reaches the place where a snapshot's state stands; missing entries are taken from the
-    /// snapshot's own files, which `exported` opens. A snapshot that was taken here has none: it was synced after its
-    /// feeds. `now` is the snapshot's time.
+    /// Ensures that every feed reaches its position in a snapshot's state. Missing entries come from the snapshot's own files, which `exported`
+    /// opens. A local snapshot has no such files, because its feeds were synced first. `now` is the snapshot's time.
     ///
     /// # Errors
-    /// I/O, damage, and a feed that says something else than the snapshot.
+    /// I/O, damage, or a feed that contradicts the snapshot.
     pub fn install(
         &self,
         standings: impl Iterator<Item = FeedStanding>,
@@ -200,7 +199,7 @@ impl Outbox {
         self.feed_from(destination, 0)
     }
 
-    /// The same where everything up to entry `durable` is known to have been synced, should it be opened now.
+    /// Returns a feed, opening it if needed. Everything up to entry `durable` is known to be synced.
     fn feed_from(&self, destination: &str, durable: u64) -> Result<Shared, OutboxFault> {
         let mut feeds = lock(&self.feeds);
         if let Some(shared) = feeds.get(destination) {
@@ -212,7 +211,7 @@ impl Outbox {
         Ok(shared)
     }
 
-    /// Acknowledged entries to a destination; `None` for one that never reads them again.
+    /// Acknowledged entries to a destination; `None` if the destination never reads them again.
     fn kept(&self, destination: &str) -> Result<Option<Arc<Kept>>, StorageFault> {
         if !reads_again(destination) {
             return Ok(None);
@@ -236,7 +235,7 @@ impl Outbox {
     /// Takes the entries that `apply` emitted, and makes them readable. Each feed is looked up once for all of them.
     ///
     /// # Errors
-    /// I/O, gaps, and an entry that differs from the one that was there.
+    /// I/O, a gap, or an entry that differs from the stored entry.
     pub fn take(&self, emitted: &[Emitted]) -> Result<(), OutboxFault> {
         for (destination, entries) in by_destination(emitted) {
             let shared = self.feed(destination)?;
@@ -250,7 +249,7 @@ impl Outbox {
         Ok(())
     }
 
-    /// A feed had so many bytes to be written, and has so many now.
+    /// Updates the total after a feed's pending bytes changed from `before` to `now`.
     fn count_pending(&self, before: usize, now: usize) {
         // Wraps around where it is less: so does the sum.
         self.pending.fetch_add(now.wrapping_sub(before), Ordering::Relaxed);
@@ -275,7 +274,7 @@ impl Outbox {
         Ok(self.syncing.check()?)
     }
 
-    /// The consumer has everything up to `seq`, as the log says at `now`.
+    /// Records the logged acknowledgement, at log time `now`, that the consumer has everything up to `seq`.
     ///
     /// # Errors
     /// I/O.
@@ -298,9 +297,8 @@ impl Outbox {
         Pin(self.clone())
     }
 
-    /// Writes the part of the feed that a snapshot with this standing needs: the position before the first entry (u64,
-    /// 32 bytes), then records. Holds the feed piece by piece only: a consumer that is a week behind must not hold up
-    /// the driver, which appends to the same feed.
+    /// Writes the part of a feed that a snapshot with this `standing` needs: the position before the first entry (u64, 32 bytes), then records. The
+    /// feed is locked for one piece at a time. The driver appends to the same feed, and must not be blocked by a consumer that is a week behind.
     ///
     /// # Errors
     /// I/O; [`OutboxFault::Gone`] when an installed snapshot replaced the feed meanwhile.
@@ -336,7 +334,7 @@ impl Outbox {
         Ok(lock(&*self.feed(destination)?).watch())
     }
 
-    /// Entries after `after`, until they have `max_bytes`; at least one, if there is one.
+    /// Reads entries after `after`, up to `max_bytes`. Returns at least one entry if any exists.
     ///
     /// # Errors
     /// I/O, and [`OutboxFault::Gone`].

@@ -12,7 +12,7 @@ use super::destination::SEGMENT_BYTES;
 use super::segment::Segment;
 use super::{Missing, Outbox, OutboxFault, lock};
 
-/// Bytes of a piece, about: a segment is little longer than [`SEGMENT_BYTES`], and goes as a whole.
+/// Approximate size limit of a piece. A segment is slightly longer than [`SEGMENT_BYTES`], and is sent whole.
 const PIECE_BYTES: u64 = SEGMENT_BYTES * 3 / 2;
 /// Bytes of entries read at once.
 const READ_BYTES: usize = 256 << 10;
@@ -20,7 +20,7 @@ const READ_BYTES: usize = 256 << 10;
 /// A part of a feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Span {
-    /// The entry before it.
+    /// The entry before the span.
     pub after: u64,
     /// Its last entry.
     pub upto: u64,
@@ -29,11 +29,11 @@ pub struct Span {
 /// Entries of a feed, in order.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Piece {
-    /// The position before the first.
+    /// The position before the first entry.
     pub base: Head,
     /// Entries.
     pub entries: Vec<FeedEntry>,
-    /// When they were acknowledged; `None`: lately.
+    /// When the entries were acknowledged; `None`: recently.
     pub acknowledged: Option<LogTime>,
 }
 
@@ -48,8 +48,8 @@ impl Outbox {
         Ok(kept.missing(tail, self.retention())?)
     }
 
-    /// Entries that another replica lacks: the last ones of a span, a segment at most. `None`: they are not kept here, or were
-    /// acknowledged before `since`.
+    /// The last entries of a span, at most one segment, for a replica that lacks them. `None`: they are not kept here, or were acknowledged before
+    /// `since`.
     ///
     /// # Errors
     /// I/O.
@@ -79,7 +79,7 @@ impl Outbox {
         Ok(Some(Piece { base, entries, acknowledged }))
     }
 
-    /// Takes what another replica had of what is missing. False: it does not fit, and nothing is changed.
+    /// Stores missing entries fetched from another replica. Returns false, and changes nothing, if the piece does not fit.
     ///
     /// # Errors
     /// I/O.

@@ -24,9 +24,9 @@ use crate::storage::StorageFault;
 const MAGIC: &[u8; 8] = b"SMFEED01";
 const HEADER: usize = 52;
 pub(super) const RECORD_HEADER: usize = 8;
-/// A longer record is damage: a feed entry has one fact, at most an order of 2,000 lines.
+/// Largest record; a longer record means corruption. A feed entry holds one fact, at most an order of 2,000 lines.
 const MAX_RECORD: usize = 8 << 20;
-/// Distance of the index's marks in the file: each mark costs 16 bytes of memory.
+/// Bytes of file between two index marks. Each mark costs 16 bytes of memory.
 const MARK_EVERY_BYTES: u64 = 64 << 10;
 const READ_CHUNK: usize = 256 << 10;
 
@@ -36,16 +36,15 @@ pub(super) struct Segment {
     pub(super) base: Head,
     pub(super) head: Head,
     pub(super) bytes: u64,
-    /// Sparse: sequence number and offset of a record, every [`MARK_EVERY_BYTES`]. Worked out when a file is first read that was not
-    /// read through when it was opened.
+    /// Sparse index: a record's sequence number and offset, every [`MARK_EVERY_BYTES`]. Built on first read if the file was not scanned when opened.
     marks: OnceLock<Vec<(u64, u64)>>,
 }
 
 /// Result of opening a file.
 pub(super) enum Found {
-    /// All of it is good, or its torn tail was cut.
+    /// The file is valid, or its torn tail was truncated.
     Segment(Segment),
-    /// Not even its header: it was being made.
+    /// The file has no header: its creation was interrupted.
     Nothing,
 }
 
@@ -62,7 +61,7 @@ impl Segment {
         Ok(Self { path, base, head: base, bytes: HEADER as u64, marks: OnceLock::from(Vec::new()) })
     }
 
-    /// The position before the first entry of a file; `None`: not even its header is there.
+    /// The position before a file's first entry; `None` if the header is missing.
     pub(super) fn base_of(path: &Path) -> Result<Option<Head>, StorageFault> {
         let file = File::open(path).map_err(StorageFault::io("could not open", path))?;
         let length = file.metadata().map_err(StorageFault::io("could not read", path))?.len();
@@ -81,7 +80,7 @@ impl Segment {
         Ok(Found::Segment(Self { path: path.to_owned(), base, head, bytes, marks: OnceLock::new() }))
     }
 
-    /// Reads a file through, and cuts it at the first record that is not whole.
+    /// Scans a file, and truncates it at the first incomplete record.
     pub(super) fn open(path: &Path) -> Result<Found, StorageFault> {
         let Some(base) = Self::base_of(path)? else { return Ok(Found::Nothing) };
         let file = File::open(path).map_err(StorageFault::io("could not open", path))?;
@@ -122,7 +121,7 @@ impl Segment {
         })
     }
 
-    /// Appends entries that follow its head; readable at once, durable once the file is synced.
+    /// Appends entries after the segment's head. They are readable at once, and durable once the file is synced.
     pub(super) fn append(&mut self, batch: &Batch) -> Result<(), StorageFault> {
         // Opened for each append: a feed for each of ten thousand nodes must not hold a file each.
         OpenOptions::new()
@@ -147,7 +146,7 @@ impl Segment {
         std::fs::remove_file(&self.path).map_err(StorageFault::io("could not remove", &self.path))
     }
 
-    /// Entries after `after`, until they have `max_bytes`; at least one, if there is one.
+    /// Reads entries after `after`, up to `max_bytes`. Returns at least one entry if any exists.
     pub(super) fn read(&self, after: u64, max_bytes: usize) -> Result<Vec<FeedEntry>, StorageFault> {
         let marks = self.marks();
         let from = marks.partition_point(|(seq, _)| *seq <= after + 1);
@@ -182,7 +181,7 @@ impl Segment {
         Ok(hash.map(|hash| Head { seq, hash }))
     }
 
-    /// After which entry to begin, for a piece that ends at `upto` to have some `max_bytes`.
+    /// The entry after which a piece must begin to end at `upto` with about `max_bytes`.
     pub(super) fn begin_of_piece(&self, upto: u64, max_bytes: u64) -> u64 {
         let marks = self.marks();
         let next = marks.partition_point(|(seq, _)| *seq <= upto);
@@ -240,7 +239,7 @@ impl<'a> Records<'a> {
         Self { file, at, end, buffer: Vec::new(), used: 0 }
     }
 
-    /// The next record with its offset and that of its end; `None` at the end, or at a torn record.
+    /// The next record with its start and end offsets; `None` at the end, or at a torn record.
     pub(super) fn next(&mut self) -> std::io::Result<Option<(FeedEntry, u64, u64)>> {
         if !self.fill(RECORD_HEADER)? {
             return Ok(None);
@@ -261,7 +260,7 @@ impl<'a> Records<'a> {
         Ok(Some((entry, offset, self.at + self.used as u64)))
     }
 
-    /// Makes sure that this many bytes are there after `used`; false when the file ends before.
+    /// Ensures that `wanted` bytes are buffered after `used`. Returns false if the file ends first.
     fn fill(&mut self, wanted: usize) -> std::io::Result<bool> {
         if self.buffer.len() - self.used >= wanted {
             return Ok(true);

@@ -11,19 +11,19 @@ use super::destination::sync_files;
 use super::lock;
 use crate::storage::StorageFault;
 
-/// Files that wait. One more is left to the kernel.
+/// Capacity of the queue. Further files are left to the kernel.
 const QUEUE: usize = 64;
 
-/// The thread's end, once there was something to do.
+/// Handle to the sync thread, which starts with the first file.
 #[derive(Default)]
 pub(super) struct Syncing {
     files: Mutex<Option<SyncSender<PathBuf>>>,
-    /// A sync that failed is not said again: what it was about may be gone.
+    /// Keeps a failed sync. A later sync would not report the failure again, and the data may be lost.
     failed: Arc<Mutex<Option<StorageFault>>>,
 }
 
 impl Syncing {
-    /// Has a file synced.
+    /// Queues a file for syncing.
     pub fn ask(&self, path: PathBuf) {
         let mut files = lock(&self.files);
         if files.is_none() {

@@ -7,22 +7,22 @@ use raft::{Raft, StateRole, Storage};
 /// Why a message is not stepped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
-    /// Local messages, proposals, transfers: nothing that a peer sends.
+    /// A kind that peers never send: local messages, proposals, transfers.
     #[error("a peer does not send this kind of message")]
     Kind,
-    /// No sender, or this replica as its own peer.
+    /// The sender is missing, or is this replica.
     #[error("the sender is nobody, or this replica itself")]
     Sender,
-    /// Only forwarded requests have no term.
+    /// The term is missing. Only forwarded requests may have none.
     #[error("the message has no term")]
     Term,
-    /// Entries don't follow each other, or their terms fall or go beyond the message's.
+    /// Entries are not consecutive, or their terms decrease or exceed the message's term.
     #[error("its entries do not follow each other")]
     Entries,
-    /// It would replace an entry that is committed here: one of the two has changed.
+    /// The message would replace an entry that is committed here, so one of the two copies has changed.
     #[error("it replaces entry {0}, which is committed here")]
     Committed(u64),
-    /// It speaks of entries that this replica does not have and would have to.
+    /// The message refers to entries that this replica should have but lacks.
     #[error("it takes entry {0} for stored here, and the log ends before")]
     Beyond(u64),
     /// A read request or answer without its context.
@@ -89,7 +89,7 @@ pub(super) fn check<L: Storage>(raft: &Raft<L>, message: &Message) -> Result<(),
     }
 }
 
-/// This replica acknowledged a heartbeat's commit index: it has those entries, unless its disk was replaced.
+/// Checks that a heartbeat's commit index is within the log. This replica acknowledged those entries, so it has them unless its disk was replaced.
 fn within_log<L: Storage>(raft: &Raft<L>, message: &Message, index: u64) -> Result<(), Malformed> {
     if message.term >= raft.term && index > raft.raft_log.last_index() {
         return Err(Malformed::Beyond(index));

@@ -9,8 +9,8 @@ use super::members::{Change, ChangeError};
 const PROMOTE_WITHIN: u64 = 1_000;
 
 impl<L: Storage> Replica<L> {
-    /// Proposes a change of members. It ends in [`super::Effect::MembersChanged`] under the returned number, or in
-    /// [`super::Effect::Unknown`]. `None`: it is so already.
+    /// Proposes a membership change. The result is [`super::Effect::MembersChanged`] with the returned number, or [`super::Effect::Unknown`]. `None`:
+    /// the change is already in effect.
     ///
     /// # Errors
     /// [`ChangeError`]; nothing was appended.
@@ -52,8 +52,8 @@ impl<L: Storage> Replica<L> {
         Ok(Some(number))
     }
 
-    /// A voter that answers must not leave when those who stay could commit nothing without it: no later command would mend
-    /// that. One that is silent may always go.
+    /// Refuses to remove a responsive voter if the remaining voters could not commit without it. No later command could repair that. A silent voter
+    /// may always be removed.
     fn check_majority(&self, leaves: u64, joins: Option<u64>) -> Result<(), ChangeError> {
         if !self.members.is_voter(leaves) || !self.answers(leaves) {
             return Ok(());

@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 
 /// How far a clock may be off.
 pub const TOLERANCE_MS: i64 = 500;
-/// A comparison older than this says nothing any more.
+/// Comparisons older than this are ignored.
 const FRESH_MS: i64 = 10_000;
-/// A comparison whose round trip took longer is too vague.
+/// Comparisons with a longer round trip are too imprecise to use.
 const MAX_ROUND_TRIP_MS: i64 = 1_500;
 
 /// Both clocks of this machine at one moment.
@@ -28,9 +28,9 @@ pub struct Reading {
 /// A peer's clock against ours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Compared {
-    /// Theirs minus ours.
+    /// The peer's clock minus ours.
     offset_ms: i64,
-    /// Half of the round trip: how much the offset may be off.
+    /// Half of the round trip: the offset's margin of error.
     error_ms: i64,
     at_monotonic_ms: i64,
 }
@@ -40,7 +40,7 @@ struct Compared {
 pub enum Verdict {
     /// Within the tolerance of a majority's median.
     Right,
-    /// It was never compared with a majority, or jumped since.
+    /// The clock was never compared with a majority, or has jumped since.
     Unknown,
     /// Off by this much (ours minus the median).
     Off(i64),
@@ -52,12 +52,12 @@ pub struct ClockWatch {
     compared: BTreeMap<u64, Compared>,
     /// Wall minus monotonic time, as of the last comparison.
     anchor_ms: Option<i64>,
-    /// Found right, and neither found off nor seen to jump since: that holds when peers are slow to answer.
+    /// The clock was found right, and has not been found off or seen to jump since. This stays true when peers are slow to answer.
     trusted: bool,
 }
 
 impl ClockWatch {
-    /// A peer answered with its clock; `asked` and `answered` are our readings before and after.
+    /// Records a peer's clock. `asked` and `answered` are our readings before and after the request.
     pub fn compare(&mut self, peer: u64, theirs_ms: i64, asked: Reading, answered: Reading) {
         let round_trip = answered.monotonic_ms - asked.monotonic_ms;
         if !(0..=MAX_ROUND_TRIP_MS).contains(&round_trip) {
@@ -81,14 +81,14 @@ impl ClockWatch {
         self.compared.insert(peer, Compared { offset_ms, error_ms, at_monotonic_ms: answered.monotonic_ms });
     }
 
-    /// A peer's clock minus ours, when it was compared lately.
+    /// A peer's clock minus ours, if compared recently.
     #[must_use]
     pub fn offset_ms(&self, peer: u64, now: Reading) -> Option<i64> {
         let compared = self.compared.get(&peer)?;
         (!self.jumped(now) && now.monotonic_ms - compared.at_monotonic_ms <= FRESH_MS).then_some(compared.offset_ms)
     }
 
-    /// Forgets peers that are no members any more.
+    /// Forgets peers that are no longer members.
     pub fn retain(&mut self, mut member: impl FnMut(u64) -> bool) {
         self.compared.retain(|peer, _| member(*peer));
     }
@@ -140,7 +140,7 @@ mod tests {
         Reading { wall_ms: 1_000_000 + monotonic_ms + ahead_ms, monotonic_ms }
     }
 
-    /// Replica 1, whose clock is `ours` ahead, has compared itself with the others.
+    /// Replica 1, with its clock ahead by `ours`, after comparing clocks with the others.
     fn watch(ours: i64, theirs: &[(u64, i64)]) -> ClockWatch {
         let mut watch = ClockWatch::default();
         for (peer, ahead) in theirs {

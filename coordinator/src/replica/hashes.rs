@@ -17,14 +17,14 @@ pub type Digest = [u8; 32];
 /// Result of the comparison at one index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Divergence {
-    /// A majority has another state at this index: this replica must stop.
+    /// A majority has a different state at this index, so this replica must stop.
     Ours {
         /// Log index.
         index: u64,
         /// Replicas that agree with each other, and not with this one.
         others: Vec<u64>,
     },
-    /// Another replica's state differs from this one's, which a majority shares, or nobody has a majority.
+    /// Another replica's state differs. Either this replica agrees with a majority, or no state has a majority.
     Theirs {
         /// Log index.
         index: u64,
@@ -38,7 +38,7 @@ pub enum Divergence {
 pub struct HashWatch {
     /// By index: digest by replica.
     seen: BTreeMap<u64, BTreeMap<u64, Digest>>,
-    /// Divergences of others that were told already.
+    /// Divergences of other replicas that were already reported.
     told: BTreeSet<(u64, u64)>,
 }
 
@@ -70,12 +70,12 @@ impl HashWatch {
         self.seen.iter().rev().filter_map(move |(index, digests)| Some((*index, *digests.get(&replica)?)))
     }
 
-    /// Forgets replicas that are no members any more.
+    /// Forgets replicas that are no longer members.
     pub fn retain(&mut self, mut member: impl FnMut(u64) -> bool) {
         self.seen.values_mut().for_each(|digests| digests.retain(|replica, _| member(*replica)));
     }
 
-    /// Compares the known hashes, for a group of `members` replicas. [`Divergence::Theirs`] is told once for each.
+    /// Compares the known hashes, for a group of `members` replicas. Each [`Divergence::Theirs`] is reported only once.
     pub fn judge(&mut self, me: u64, members: usize) -> Option<Divergence> {
         let mut theirs = None;
         for (index, digests) in &self.seen {

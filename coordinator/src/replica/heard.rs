@@ -1,10 +1,10 @@
-//! Members that answered recently, measured in ticks. The leader checks them before a membership change.
+//! Tracks which members answered recently, in ticks. The leader checks this before a membership change.
 //!
 //! Raft has its own activity flag but clears it at every quorum check. Right after a check, every member seems silent.
 
 use std::collections::BTreeMap;
 
-/// Elections' patience after which somebody who said nothing counts as silent, and a leader has heard everyone who answers.
+/// Election timeouts after which a quiet member counts as silent. After as long, a leader has heard from every responsive member.
 const PATIENCE: u64 = 2;
 
 /// See the module.
@@ -12,9 +12,9 @@ const PATIENCE: u64 = 2;
 pub(super) struct Heard {
     patience: u64,
     ticks: u64,
-    /// The tick at which each was heard last.
+    /// The tick at which each member was last heard.
     last: BTreeMap<u64, u64>,
-    /// The term that this replica leads, and the tick since which it does.
+    /// The term that this replica leads, and the tick at which it became leader.
     leads: Option<(u64, u64)>,
 }
 
@@ -23,7 +23,7 @@ impl Heard {
         Self { patience: PATIENCE * election_ticks as u64, ticks: 0, last: BTreeMap::new(), leads: None }
     }
 
-    /// A tick has passed; `term` is the one that this replica leads, if it does.
+    /// Counts a tick. `term` is the term that this replica leads, if any.
     pub(super) fn tick(&mut self, term: Option<u64>) {
         self.ticks += 1;
         self.leads = term.map(|term| match self.leads {
@@ -43,7 +43,7 @@ impl Heard {
         self.last.contains_key(&peer)
     }
 
-    /// This replica leads `term` for so long that who is silent now does not answer.
+    /// Whether this replica has led `term` long enough to have heard from every responsive member.
     pub(super) fn everyone(&self, term: u64) -> bool {
         self.leads.is_some_and(|(led, since)| led == term && self.ticks - since >= self.patience)
     }

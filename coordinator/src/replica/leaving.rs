@@ -1,12 +1,12 @@
 //! How a removed replica leaves its group.
 //!
-//! A change of several members ends with an entry that a majority of the old members must also hold. An old member may be the first to learn that
-//! this entry is committed. The others elect by the old rule until they learn it too. If that member stopped at once and another one was lost,
-//! they could never elect a leader. So a removed replica stays and votes until a majority of the voters knows of its removal.
+//! A change of several members ends with an entry that a majority of the old members must also hold. A departing member may be the first to learn
+//! that this entry is committed. Until the others learn it too, they elect by the old configuration. If the departing member stopped at once and
+//! another member failed, they could never elect a leader. So a removed replica stays and votes until a majority of the voters knows of its removal.
 
 use std::collections::BTreeSet;
 
-/// Elections that a removed replica stays for at most, from the first refusal on: the members that it knows may be gone for good.
+/// Most election timeouts that a removed replica stays after the first refusal. The members that it knows may be gone for good.
 const PATIENCE: usize = 100;
 
 /// Peers that refused this replica because it was removed.
@@ -21,7 +21,7 @@ impl Leaving {
         self.ticks += usize::from(!self.refused_by.is_empty());
     }
 
-    /// True: nobody needs this replica's vote any more.
+    /// Records a peer's refusal. Returns true if this replica's vote is no longer needed.
     pub(super) fn refused(&mut self, peer: u64, voters: &[u64], election_ticks: usize) -> bool {
         self.refused_by.insert(peer);
         let know = voters.iter().filter(|id| self.refused_by.contains(id)).count();

@@ -1,7 +1,7 @@
 //! Members of the group: Raft's configuration, and a directory of all present and former members with address and disk.
 //!
-//! Both are replicated. A membership change is a log entry that also carries the directory's records and the members at the time of the decision.
-//! A replica whose own member list differs from the entry's does not belong to this group, and stops.
+//! Both are replicated. A membership change is a log entry. The entry also carries the directory's records, and the member list at the time of the
+//! decision. A replica whose own member list differs does not belong to this group, and stops.
 //!
 //! The directory makes a lost disk harmless: it binds an id to the disk that joined under it. A replica on another disk has forgotten its
 //! votes; its peers refuse it, and it stops.
@@ -12,12 +12,12 @@ use prost::Message as _;
 use raft::eraftpb::{ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, ConfState};
 use stockmesh_proto::raft::v1::{MemberChange, MemberRecord};
 
-/// Identity of a disk: random, drawn when a replica's folder is made.
+/// Identity of a disk: a random value, generated when a replica's folder is created.
 pub type StoreId = [u8; 16];
 
-/// Ids that one group may ever have used; removed ones count, because they are never used again.
+/// Most ids that a group may ever use. Removed ids count, because they are never reused.
 pub const MAX_RECORDS: usize = 1_024;
-/// Voters and learners at a time.
+/// Most voters and learners at a time.
 pub const MAX_MEMBERS: usize = 32;
 
 /// A present or former member.
@@ -25,7 +25,7 @@ pub const MAX_MEMBERS: usize = 32;
 pub struct Record {
     /// host:port.
     pub address: String,
-    /// The disk that joined; `None` until it was met.
+    /// The disk that joined; `None` until the member is first seen.
     pub store: Option<StoreId>,
     /// It was removed.
     pub removed: bool,
@@ -36,7 +36,7 @@ pub struct Record {
 pub struct Directory(BTreeMap<u64, Record>);
 
 impl Directory {
-    /// Of a fresh group, or of one that kept none so far: addresses as configured.
+    /// A directory from the configured addresses, for a fresh group or a group without a directory.
     pub fn seeded(addresses: impl IntoIterator<Item = (u64, String)>) -> Self {
         Self(addresses.into_iter().map(|(id, address)| (id, Record { address, ..Record::default() })).collect())
     }
@@ -83,7 +83,7 @@ impl Directory {
         self.0.iter().map(|(id, record)| (*id, record))
     }
 
-    /// Takes a logged record. A disk that was met, and a removal, stay.
+    /// Applies a logged record. A bound disk and a removal are permanent.
     fn take(&mut self, record: MemberRecord) -> Result<(), MalformedRecord> {
         let MemberRecord { replica_id, address, store_id, removed } = record;
         let store = match store_id.len() {
@@ -106,16 +106,16 @@ pub struct MalformedRecord(u64);
 /// Raft's members and the directory, as of the last applied change.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Members {
-    /// Voters, learners, and those of a change that is under way.
+    /// Voters and learners, including those of a change in progress.
     pub conf: ConfState,
     /// Everyone who ever belonged.
     pub directory: Directory,
 }
 
-/// Why a replica's messages are not taken.
+/// Why a replica's messages are refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotAdmitted {
-    /// Another disk than the one that joined.
+    /// The replica's disk is not the disk that joined.
     #[error(
         "replica {0} joined on another disk: what it voted for is lost with that disk, so this one must not go on under \
          the same id. Remove {0} from the group, and add this machine under a new id: `cluster member remove {0}`, then \
@@ -131,26 +131,26 @@ pub enum NotAdmitted {
 }
 
 impl Members {
-    /// True for voters and learners, and for those who leave when the change that is under way is over.
+    /// True for voters and learners, including members that leave when the change in progress ends.
     #[must_use]
     pub fn contains(&self, id: u64) -> bool {
         let ConfState { voters, learners, voters_outgoing, learners_next, .. } = &self.conf;
         [voters, learners, voters_outgoing, learners_next].iter().any(|ids| ids.contains(&id))
     }
 
-    /// Voters of the configuration that is in force or coming.
+    /// True for voters of the current or incoming configuration.
     #[must_use]
     pub fn is_voter(&self, id: u64) -> bool {
         self.conf.voters.contains(&id)
     }
 
-    /// A change is under way: old and new majorities are both asked.
+    /// Whether a change is in progress, so that both the old and the new majority are needed.
     #[must_use]
     pub fn is_joint(&self) -> bool {
         !self.conf.voters_outgoing.is_empty()
     }
 
-    /// Addresses of the members, by id. One that has just joined knows no members yet: then all that it was told of.
+    /// Addresses of the members, by id. A replica that has just joined knows no members yet, and gets all addresses that it was given.
     pub fn addresses(&self) -> impl Iterator<Item = (u64, &str)> {
         let knows_none = self.conf.voters.is_empty();
         let meant = move |id: u64, record: &Record| {
@@ -163,8 +163,7 @@ impl Members {
     /// Whether messages of `replica`, on the disk `store`, may be stepped.
     ///
     /// # Errors
-    /// [`NotAdmitted`], for which the log holds proof. Of an id that is not known here nothing is concluded: this replica may
-    /// be behind.
+    /// [`NotAdmitted`], only when the log proves it. An unknown id is not refused, because this replica may be behind.
     pub fn admit(&self, replica: u64, store: &[u8]) -> Result<(), NotAdmitted> {
         let Some(record) = self.directory.get(replica) else { return Ok(()) };
         if record.removed && !self.contains(replica) {
@@ -199,7 +198,7 @@ pub enum Change {
         /// Member.
         id: u64,
     },
-    /// A member's disk was met for the first time.
+    /// A member's disk was seen for the first time.
     Met {
         /// Member.
         id: u64,
@@ -214,7 +213,7 @@ pub enum ChangeError {
     /// Another replica leads.
     #[error("this replica does not lead")]
     NotLeader,
-    /// The leader is new and has not applied what was committed before it, or another is about to lead.
+    /// The leader is new and has not applied earlier commits yet, or leadership is being transferred.
     #[error("leadership has just moved, or is being handed over")]
     Moving,
     /// Too much is in flight.
@@ -240,13 +239,13 @@ pub enum ChangeError {
     /// The learner is not ready.
     #[error("{0}")]
     Behind(String),
-    /// It is no learner, or no voter, as the change needs it to be.
+    /// The member is not the learner or voter that the change requires.
     #[error("member {0} votes already, or does not vote: see `cluster member list`")]
     Role(u64),
     /// The group would have no voter left.
     #[error("the group would have no voter left")]
     LastVoter,
-    /// Too few of the voters that stay answer: nothing could be committed any more, not even a change that mends it.
+    /// Too few of the remaining voters answer. Nothing could be committed any more, not even a change to repair this.
     #[error(
         "without member {leaves}, {answer} of {voters} voters would answer, which is no majority: the group would stop for good. \
          {} not answer: start what can be started, and remove what is lost first (`cluster member remove {}`)",
@@ -265,10 +264,10 @@ pub enum ChangeError {
     /// The leader can't remove itself: another must lead first.
     #[error("{0} leads: another replica must lead first")]
     Leads(u64),
-    /// Too many members, or ids ever used.
+    /// Too many members, or too many ids used in total.
     #[error("a group has at most {MAX_MEMBERS} members, and {MAX_RECORDS} ids in its life")]
     Full,
-    /// The id or the address can't be.
+    /// The id or the address is invalid.
     #[error("{0}")]
     Invalid(String),
 }
@@ -278,7 +277,7 @@ fn silent_ones(silent: &[u64]) -> String {
     format!("{} {}", ids.join(", "), if silent.len() == 1 { "does" } else { "do" })
 }
 
-/// A change as Raft takes it.
+/// A change in Raft's form.
 #[derive(Debug, PartialEq)]
 pub(super) struct Planned {
     pub(super) conf_change: ConfChangeV2,
@@ -391,7 +390,7 @@ impl Members {
         Ok(false)
     }
 
-    /// Takes the records of an applied change, the members being changed already.
+    /// Stores the records of an applied change, after the members have been changed.
     ///
     /// # Errors
     /// A context that can't be read: corruption.
@@ -400,7 +399,7 @@ impl Members {
     }
 }
 
-/// The members in ascending order: Raft names them in any, and replicas must write the same bytes.
+/// Sorts the members. Raft lists them in any order, but replicas must write the same bytes.
 #[must_use]
 pub fn in_order(mut conf: ConfState) -> ConfState {
     for ids in [&mut conf.voters, &mut conf.learners, &mut conf.voters_outgoing, &mut conf.learners_next] {

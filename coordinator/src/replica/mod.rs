@@ -1,14 +1,14 @@
 //! One replica of the group, without I/O: a struct over raft-rs's `RawNode`.
 //!
-//! It takes ticks, messages, proposals and reads, and returns [`Effect`]s (send, persist, apply, answer) in the only safe order. The service's
-//! driver and the simulations run this same struct. It knows no socket, disk or clock, and no command's meaning.
+//! The replica takes ticks, messages, proposals and reads. It returns [`Effect`]s (send, persist, apply, answer) in the only safe order. The
+//! service's driver and the simulations run this same struct. It knows nothing of sockets, disks, clocks or the meaning of commands.
 //!
 //! ```text
 //!   tick, step, propose, read ──> Replica ──turn()──> Turn ──next()──> Effect, Effect, … ──> done
 //! ```
 //!
-//! A [`Turn`] borrows the replica until it is done: raft-rs forbids stepping, proposing and campaigning between `ready` and `advance`, and
-//! so does the compiler.
+//! A [`Turn`] borrows the replica until it is done. raft-rs forbids stepping, proposing and campaigning between `ready` and `advance`, and the borrow
+//! makes the compiler enforce this.
 
 mod admission;
 mod changing;
@@ -38,12 +38,12 @@ use members::{Directory, MalformedRecord, Members, StoreId, in_order};
 use proposals::Proposals;
 use reads::Reads;
 
-/// How a replica runs. Times are in ticks; the driver says how long one is.
+/// Settings of a replica. Times are in ticks, whose length the driver sets.
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// Raft id of this replica, from 1.
     pub id: u64,
-    /// A value that no earlier life of this replica used: keeps its read contexts from being taken for older ones.
+    /// A value that no earlier run of this replica used. It distinguishes this run's read contexts from older contexts.
     pub life: u64,
     /// Ticks without a leader's message before an election; raft-rs draws from `election_ticks + 1 ..= 2 * election_ticks`.
     pub election_ticks: usize,
@@ -55,7 +55,7 @@ pub struct Settings {
     pub max_message_bytes: u64,
     /// Append messages in flight for each follower.
     pub max_inflight_messages: usize,
-    /// Bytes of proposals that are not committed; more are refused.
+    /// Limit on uncommitted proposal bytes. Further proposals are refused.
     pub max_uncommitted_bytes: u64,
     /// Bytes of committed entries handed out at once.
     pub max_committed_bytes_per_turn: u64,
@@ -65,7 +65,7 @@ pub struct Settings {
     pub store: StoreId,
     /// Present and former members of the group, as of `applied`; the log holds Raft's members as of there.
     pub directory: Directory,
-    /// Index that the state machine has applied already: that of the snapshot it was loaded from.
+    /// Index already applied by the state machine: the index of the snapshot that it was loaded from.
     pub applied: u64,
     /// Term of that entry.
     pub applied_term: u64,
@@ -120,7 +120,7 @@ impl Settings {
     }
 }
 
-/// Why a proposal was not taken. It was not appended: nothing can come of it.
+/// Why a proposal was refused. It was not appended, so it can have no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
     /// Another replica leads, or none.
@@ -148,7 +148,7 @@ pub enum ReplicaFault {
         /// The problem, as text.
         what: String,
     },
-    /// This replica is not of the group whose log it has.
+    /// This replica does not belong to the group whose log it has.
     #[error(
         "the change of members at log index {index} was decided in a group of voters {theirs:?}, and this replica knows \
          {ours:?}: it began with another configuration. Stop it, and add this machine anew under a new id"
@@ -156,9 +156,9 @@ pub enum ReplicaFault {
     OtherMembers {
         /// Log index.
         index: u64,
-        /// As the log says.
+        /// The members according to the log.
         theirs: Vec<u64>,
-        /// As this replica knows.
+        /// The members according to this replica.
         ours: Vec<u64>,
     },
     /// The log says that this replica's id joined on another disk.
@@ -196,38 +196,38 @@ pub struct Replica<L: Storage> {
     members: Members,
     store: StoreId,
     writes_behind: bool,
-    /// Term and vote as they were written last.
+    /// Term and vote as last written.
     stands: (u64, u64),
     /// The last [`Effect::Append`], until it is written.
     unwritten: Option<u64>,
     /// Everything up to the write of this number is durable.
     written_number: u64,
-    /// Acknowledgements of entries, with the number of the write that they wait for.
+    /// Acknowledgements of entries, each with the number of the write that it waits for.
     promises: VecDeque<(u64, Vec<Message>)>,
     /// Starved ticks since the last one that counted.
     starved_ticks: usize,
     election_ticks: usize,
-    /// False: it may vote, and neither campaigns nor stays leader.
+    /// If false, the replica may vote but neither campaigns nor stays leader.
     fit: bool,
     /// Ticks for which an unfit replica has held back from an election.
     held_back: usize,
-    /// The last entry that is durable here, and ticks for which others have committed later ones and it has not moved.
+    /// The last locally durable entry, and the ticks for which it has not advanced while others committed later entries.
     stalled: (u64, usize),
-    /// A voter on an empty disk: it may be one of a fresh group, or one that lost its disk and forgot its votes. Holds
-    /// the others that it has met, until there are enough of them to know.
+    /// Set for a voter on an empty disk. Such a voter either belongs to a fresh group, or lost its disk and forgot its votes. Holds the peers met so
+    /// far, until there are enough to tell which.
     dormant: Option<BTreeSet<u64>>,
-    /// No change of members stands in the log behind this index.
+    /// The log has no membership change after this index.
     last_change: u64,
     /// The latest answers of the others.
     heard: Heard,
     leaving: Leaving,
 }
 
-/// One in so many starved ticks counts, so that a lost leader is replaced all the same.
+/// One in this many starved ticks counts, so that a lost leader is still replaced.
 const STARVED_TICKS: usize = 4;
 
-/// Elections that an unfit replica sits out before it campaigns all the same: it may be the only one with the whole log, and
-/// hands over as soon as another has it.
+/// Elections that an unfit replica sits out before it campaigns anyway. It may be the only replica with the whole log. It hands over as soon as
+/// another replica has caught up.
 const ELECTIONS_SAT_OUT: usize = 6;
 
 impl<L: Storage> Replica<L> {
@@ -272,8 +272,8 @@ impl<L: Storage> Replica<L> {
         })
     }
 
-    /// One tick of time has passed, without the processor time to hear the peers. Most such ticks count neither towards an election nor
-    /// against a leader, and a leader sends heartbeats at each of them.
+    /// Handles a tick without processor time to receive from peers. Most such ticks count neither towards an election nor against a leader. A leader
+    /// sends heartbeats on every such tick.
     pub fn tick_starved(&mut self) {
         self.starved_ticks += 1;
         if self.starved_ticks >= STARVED_TICKS {
@@ -306,15 +306,14 @@ impl<L: Storage> Replica<L> {
         }
     }
 
-    /// True for a voter on an empty disk that has not met enough of the others yet to know that it is none that lost its disk.
+    /// True for a voter on an empty disk until it has met enough peers to rule out a lost disk.
     #[must_use]
     pub fn is_dormant(&self) -> bool {
         self.dormant.is_some()
     }
 
-    /// A peer that has applied every change of members in its log ([`Self::is_settled`]) did not refuse this replica: it knows
-    /// of no other disk under this id. As many as any majority lacks, and one more, know of every disk that the group's log
-    /// has bound: then this replica takes part.
+    /// Records that a settled peer ([`Self::is_settled`]) did not refuse this replica, and so knows no other disk under this id. The replica takes
+    /// part once these peers overlap every majority. Together they then know every disk that the group's log has bound.
     pub fn met_settled(&mut self, peer: u64) {
         let Some(met) = &mut self.dormant else { return };
         let voters = &self.members.conf.voters;
@@ -326,12 +325,12 @@ impl<L: Storage> Replica<L> {
         }
     }
 
-    /// A peer refused this replica because it was removed. True: it may stop, and no election waits for its vote.
+    /// Records that a peer refused this replica as removed. Returns true if no election needs its vote, so that it may stop.
     pub fn refused_by(&mut self, peer: u64) -> bool {
         self.leaving.refused(peer, &self.members.conf.voters, self.election_ticks)
     }
 
-    /// It has applied every change of members that its log holds.
+    /// Whether this replica has applied every membership change in its log.
     #[must_use]
     pub fn is_settled(&self) -> bool {
         self.last_change <= self.applied.0
@@ -343,12 +342,12 @@ impl<L: Storage> Replica<L> {
         !self.leads() && raft.election_elapsed + 1 >= raft.randomized_election_timeout()
     }
 
-    /// A replica whose entries are being written begins no election: raft-rs takes all that a new leader has for written.
+    /// A replica starts no election while its entries are being written, because raft-rs assumes that a new leader's whole log is durable.
     fn awaits_disk(&self) -> bool {
         self.unwritten.is_some() && self.at_the_brink()
     }
 
-    /// An unfit replica waits at the brink of an election, where it still gives its vote.
+    /// An unfit replica waits one tick short of its election timeout, where it still grants votes.
     fn holds_back(&mut self) -> bool {
         if self.fit || !self.at_the_brink() {
             return false;
@@ -361,8 +360,8 @@ impl<L: Storage> Replica<L> {
         false
     }
 
-    /// Whether this replica may lead: its clock is right. An unfit one votes on, hands leadership over, and campaigns only
-    /// when nobody else did for long.
+    /// Sets whether this replica is fit to lead, meaning that its clock is right. An unfit replica still votes. It hands leadership over, and
+    /// campaigns only if no other replica has done so for a long time.
     pub fn set_fit(&mut self, fit: bool) {
         if fit {
             self.held_back = 0;
@@ -370,8 +369,7 @@ impl<L: Storage> Replica<L> {
         self.fit = fit;
     }
 
-    /// Ends the joint configuration that a change of several members began. The leader does it, as soon as it knows of
-    /// it.
+    /// Ends the joint configuration that a change of several members began. The leader does this as soon as it sees that configuration.
     fn end_joint(&mut self) {
         if !self.members.is_joint() || !self.settled() || self.node.raft.has_pending_conf() {
             return;
@@ -387,17 +385,17 @@ impl<L: Storage> Replica<L> {
         }
     }
 
-    /// Leads, and has applied an entry of its own term: everything that was committed before stands behind it.
+    /// Whether this replica leads and has applied an entry of its own term, and so everything committed earlier.
     fn settled(&self) -> bool {
         self.leads() && self.applied.1 == self.node.raft.term
     }
 
-    /// Another replica was told to lead; until it does, or the try is over, raft-rs takes no proposal.
+    /// Whether a leadership transfer is in progress. raft-rs takes no proposal until the transfer succeeds or is abandoned.
     fn hands_over(&self) -> bool {
         self.node.raft.lead_transferee.is_some()
     }
 
-    /// A peer's message. One that can't be taken is dropped: Raft repeats what matters.
+    /// Steps a peer's message. An unacceptable message is dropped; Raft resends as needed.
     ///
     /// # Errors
     /// [`Malformed`]: no replica that is well sends it.
@@ -425,7 +423,7 @@ impl<L: Storage> Replica<L> {
         Ok(())
     }
 
-    /// An encoded message, as peers send it; `None` when it can't be decoded.
+    /// Decodes a peer's message; `None` if it is malformed.
     #[must_use]
     pub fn decode(bytes: &[u8]) -> Option<Message> {
         Message::parse_from_bytes(bytes).ok()
@@ -437,8 +435,7 @@ impl<L: Storage> Replica<L> {
         self.proposals.next()
     }
 
-    /// Appends an entry, when this replica leads. It ends in [`Effect::Apply`] under the returned number, or in
-    /// [`Effect::Unknown`].
+    /// Appends an entry, if this replica leads. The result is [`Effect::Apply`] with the returned number, or [`Effect::Unknown`].
     ///
     /// # Errors
     /// [`ProposeError`]; nothing was appended.
@@ -457,8 +454,8 @@ impl<L: Storage> Replica<L> {
         Ok(number)
     }
 
-    /// Asks for a moment at which everything that was committed when this is called has been applied.
-    /// Ends in [`Effect::Readable`] with the same ticket, unless it is forgotten first.
+    /// Requests a linearizable read. [`Effect::Readable`] returns the ticket once everything committed before this call has been applied, unless the
+    /// read is forgotten first.
     pub fn read(&mut self, ticket: u64) {
         self.reads.ask(ticket);
     }
@@ -473,13 +470,12 @@ impl<L: Storage> Replica<L> {
         self.node.report_unreachable(peer);
     }
 
-    /// How the transfer of a snapshot ended. Until it is told, Raft sends that peer nothing else.
+    /// Reports how a snapshot transfer ended. Until then, Raft sends that peer nothing else.
     pub fn report_snapshot(&mut self, peer: u64, arrived: bool) {
         self.node.report_snapshot(peer, if arrived { SnapshotStatus::Finish } else { SnapshotStatus::Failure });
     }
 
-    /// Hands leadership to the voter that has most of the log. Returns its id; `None` when this replica does not lead,
-    /// or is alone.
+    /// Hands leadership to the voter with the most of the log, and returns that voter's id. `None`: this replica does not lead, or is alone.
     pub fn hand_over(&mut self) -> Option<u64> {
         if !self.leads() {
             return None;
@@ -512,7 +508,7 @@ impl<L: Storage> Replica<L> {
         self.promises.drain(..written).flat_map(|(_, messages)| messages).collect()
     }
 
-    /// Something has gathered for a turn.
+    /// Whether there is work for a turn.
     #[must_use]
     pub fn has_turn(&self) -> bool {
         self.node.has_ready()
@@ -520,7 +516,7 @@ impl<L: Storage> Replica<L> {
             || self.proposals.any_lost(self.leads(), self.node.raft.term)
     }
 
-    /// Begins to work off gathered work; `None` when there is none.
+    /// Begins a turn to process pending work; `None` if there is none.
     pub fn turn(&mut self) -> Option<Turn<'_, L>> {
         // Asked here, not when the read came: one round of heartbeats serves all reads that wait together.
         if let Some(context) = self.reads.begin_attempt() {
@@ -549,7 +545,7 @@ impl<L: Storage> Replica<L> {
         }
     }
 
-    /// Index and term of the last applied entry: where a snapshot of the state machine stands.
+    /// Index and term of the last applied entry: the position of a snapshot taken now.
     #[must_use]
     pub fn applied(&self) -> (u64, u64) {
         self.applied
@@ -570,13 +566,13 @@ impl<L: Storage> Replica<L> {
         self.node.raft.prs().get(member).map(|progress| progress.matched)
     }
 
-    /// Whether a member answered lately, as far as a leader knows; of itself it knows.
+    /// Whether a member answered recently, as far as the leader knows. The leader itself always counts as answering.
     #[must_use]
     pub fn answers(&self, member: u64) -> bool {
         member == self.node.raft.id || self.heard.lately(member)
     }
 
-    /// Hands leadership to this voter. False when this replica does not lead, or it is no other voter.
+    /// Hands leadership to this voter. Returns false if this replica does not lead, or if `heir` is not another voter.
     pub fn hand_over_to(&mut self, heir: u64) -> bool {
         if !self.leads() || heir == self.node.raft.id || !self.members.is_voter(heir) {
             return false;

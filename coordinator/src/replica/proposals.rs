@@ -5,15 +5,15 @@
 
 use std::collections::BTreeMap;
 
-/// Changes of members are numbered from here, apart from the others: the leader gathers commands under the number of
-/// the proposal to come, and must find it unused.
+/// First number of membership changes. They have their own range, because the leader gathers commands under the next proposal number and needs that
+/// number to stay unused.
 const CHANGES: u64 = 1 << 63;
 
 pub(super) struct Proposals {
     proposer: u64,
     next: u64,
     next_change: u64,
-    /// By number: the index and term that it was appended at. Bounded by Raft's limit of uncommitted bytes.
+    /// Index and term of each proposal, by number. Bounded by Raft's limit on uncommitted bytes.
     waiting: BTreeMap<u64, (u64, u64)>,
 }
 
@@ -41,8 +41,8 @@ impl Proposals {
         self.waiting.insert(number, (index, term));
     }
 
-    /// The proposal that this committed entry is, when it is one that waits here. Numbers begin anew with each life of a
-    /// process; the term tells an entry of an earlier life apart, because leading again takes a new term.
+    /// The number of the waiting proposal that this committed entry matches, if any. Numbers restart with each process. The term identifies entries
+    /// from an earlier process, because leading again takes a new term.
     pub(super) fn committed(&mut self, context: &[u8], index: u64, term: u64) -> Option<u64> {
         let (proposer, number) = context.split_at_checked(8)?;
         if proposer != self.proposer.to_be_bytes() {

@@ -17,9 +17,9 @@ pub(super) struct Reads {
     next_attempt: u64,
     /// Not asked yet.
     fresh: Vec<u64>,
-    /// Asked, by attempt.
+    /// Reads sent to Raft, by attempt.
     asked: BTreeMap<u64, Attempt>,
-    /// Answered: by the index that must be applied first.
+    /// Confirmed reads, by the index that must be applied first.
     answered: BTreeMap<u64, Vec<u64>>,
 }
 
@@ -40,7 +40,7 @@ impl Reads {
         self.fresh.push(ticket);
     }
 
-    /// `gone`: sorted. One pass over what waits, however many they are.
+    /// Forgets the reads in `gone`, which must be sorted. Takes one pass over the waiting reads, however many are forgotten.
     pub(super) fn forget(&mut self, gone: &[u64]) {
         let stays = |waiting: &u64| gone.binary_search(waiting).is_err();
         self.fresh.retain(stays);
@@ -64,7 +64,7 @@ impl Reads {
         }
     }
 
-    /// The context to ask with, when reads wait that are not asked yet.
+    /// The context for a new attempt, if any waiting reads have not been sent yet.
     pub(super) fn begin_attempt(&mut self) -> Option<Vec<u8>> {
         if self.fresh.is_empty() {
             return None;
@@ -76,7 +76,7 @@ impl Reads {
         Some([self.replica.to_be_bytes(), self.life.to_be_bytes(), number.to_be_bytes()].concat())
     }
 
-    /// A quorum confirmed: what was asked under this context may be read once `index` is applied.
+    /// Records a quorum's confirmation. The reads under this context may proceed once `index` is applied.
     pub(super) fn confirmed(&mut self, context: &[u8], index: u64) {
         let Some((who, number)) = context.split_at_checked(16) else { return };
         let Ok(number) = <[u8; 8]>::try_from(number) else { return };
@@ -88,7 +88,7 @@ impl Reads {
         }
     }
 
-    /// Takes out those that may be read now.
+    /// Takes out the reads that may proceed now.
     pub(super) fn take_readable(&mut self, applied: u64) -> Vec<u64> {
         let later = self.answered.split_off(&(applied + 1));
         std::mem::replace(&mut self.answered, later).into_values().flatten().collect()

@@ -1,7 +1,7 @@
 //! One turn: processes a raft-rs `Ready` in the only order that keeps Raft's guarantees. Nothing is announced before it is durable.
 //!
-//! Each step is an [`Effect`]. Asking for the next effect confirms that the previous one is done (for [`Effect::Persist`]: durable). Dropping a
-//! turn half-way leaves the replica unusable. Only a fault that ends the process drops one.
+//! Each step is an [`Effect`]. Asking for the next effect confirms that the previous effect is done (for [`Effect::Persist`]: durable). Dropping a
+//! turn half-way leaves the replica unusable, so this happens only on a fault that ends the process.
 
 #[cfg(test)]
 mod tests;
@@ -30,48 +30,48 @@ pub struct Committed {
     pub term: u64,
     /// Proposed data. Empty for a new leader's first entry.
     pub data: Bytes,
-    /// The number under which it was proposed here, when somebody waits for it.
+    /// The local proposal number, if a caller waits for the entry.
     pub proposal: Option<u64>,
 }
 
 /// Next step of the driver.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// Hand these to their peers. A message that is lost is repeated by Raft; it must not be delayed by waiting.
+    /// Send these messages to their peers without blocking. Raft resends a lost message.
     Send(Vec<Message>),
-    /// Load the snapshot that stands at this place; its files are on disk, durably, since before its message was stepped.
+    /// Load the snapshot at this position. Its files were durable before its message was stepped.
     Install(SnapshotMetadata),
-    /// Write all of it in *one* durable write.
+    /// Write all these fields in *one* durable write.
     Persist {
-        /// The log is replaced by this snapshot: everything that it held before is gone.
+        /// This snapshot replaces the whole log.
         snapshot: Option<SnapshotMetadata>,
-        /// Entries; they replace what the log holds from the first one's index on.
+        /// Entries that replace the log from their first index on.
         entries: Vec<Entry>,
         /// Term, vote, commit.
         hard_state: Option<HardState>,
         /// False when only the commit index moved: then the write may be lost in a crash.
         sync: bool,
     },
-    /// Entries behind all that the log holds: take them, so that it has them from now on, and write them in order while other things go
-    /// on. Nobody is promised anything by this write before [`Replica::written`] is told its number.
+    /// Append these entries to the log at once, and write them in order in the background. Nothing that depends on this write is acknowledged until
+    /// [`Replica::written`] gets its number.
     Append {
-        /// Of this write; numbers ascend.
+        /// Number of this write; numbers ascend.
         number: u64,
         /// Entries.
         entries: Vec<Entry>,
-        /// The commit index moved: it may be written with them.
+        /// Set if the commit index moved. It may be written with the entries.
         hard_state: Option<HardState>,
     },
     /// The commit index moved. Raft finds it again after a crash: write it without syncing.
     PersistCommit(u64),
-    /// The members changed. Nothing is to be written: they are part of the log and of snapshots.
+    /// The members changed. Nothing needs writing, because the log and snapshots record the members.
     MembersChanged {
-        /// As they are now.
+        /// The new members.
         members: Members,
-        /// The number under which the change was proposed here, when somebody waits for it.
+        /// The local proposal number, if a caller waits for the change.
         proposal: Option<u64>,
     },
-    /// Apply in order, and answer those that have a proposal number.
+    /// Apply these entries in order, and answer the callers of entries with a proposal number.
     Apply(Vec<Committed>),
     /// Outcome unknown: leadership was lost while these proposals were in flight.
     Unknown(Vec<u64>),
@@ -85,7 +85,7 @@ enum Phase {
     Persist(Box<Ready>),
     PersistedMessages(Box<Ready>),
     ApplyCommitted(Box<Ready>),
-    /// As before, of a ready whose entries are being written.
+    /// Like `ApplyCommitted`, for a `Ready` whose entries are still being written.
     ApplyBehind(Box<Ready>),
     AdvanceBehind(Box<Ready>),
     Advance(Box<Ready>),
@@ -115,7 +115,7 @@ impl<'a, L: Storage> Turn<'a, L> {
         turn
     }
 
-    /// The next thing to do; the one before is done. `None`: the turn is over.
+    /// Returns the next effect; calling this confirms that the previous effect is done. `None`: the turn is over.
     ///
     /// # Errors
     /// [`ReplicaFault`]: the replica must stop.
@@ -236,8 +236,8 @@ impl<'a, L: Storage> Turn<'a, L> {
         }
     }
 
-    /// True for entries behind all others, and for turns while these are written: a follower with a slow disk still hears and answers its
-    /// leader. Votes, terms, and entries in place of others are written before anything else happens.
+    /// True for pure appends, and for turns while appends are being written. A follower with a slow disk thus still hears and answers its leader.
+    /// Votes, terms, and entries that replace others are written before anything else happens.
     fn may_write_behind(&self, ready: &Ready) -> bool {
         let last = || self.replica.node.store().last_index().ok();
         self.replica.writes_behind
@@ -247,8 +247,8 @@ impl<'a, L: Storage> Turn<'a, L> {
             && ready.hs().is_none_or(|state| (state.term, state.vote) == self.replica.stands)
     }
 
-    /// Holds a follower's acknowledgements back until their entries are written. Heartbeat responses and requests for a read promise nothing,
-    /// and leave at once: the commit index in a response is one that the leader told, and no leader counts an entry by it.
+    /// Holds back a follower's acknowledgements until their entries are written. Heartbeat responses and read requests promise nothing, so they leave
+    /// at once. The commit index in a response came from the leader, and no leader uses it to count an entry as replicated.
     fn answer_behind(&mut self, messages: Vec<Message>) {
         let promises_nothing = |message: &Message| {
             matches!(message.get_msg_type(), MessageType::MsgHeartbeatResponse | MessageType::MsgReadIndex)
@@ -339,8 +339,8 @@ impl<'a, L: Storage> Turn<'a, L> {
         self.check_own_disk()
     }
 
-    /// Compares the members that the change was decided on with those that are known here; a replica that has just joined
-    /// knows none, and begins with them.
+    /// Compares the members at the time of the change's decision with the members known here. A replica that has just joined knows none, and adopts
+    /// the change's list.
     fn begin_with(&mut self, index: u64, voters: Vec<u64>, learners: &[u64]) -> Result<(), ReplicaFault> {
         let Members { conf, .. } = &self.replica.members;
         if conf.voters.is_empty() && conf.learners.is_empty() {
@@ -361,7 +361,7 @@ impl<'a, L: Storage> Turn<'a, L> {
         Err(ReplicaFault::OtherMembers { index, theirs: voters, ours: sorted(&conf.voters) })
     }
 
-    /// The log knows another disk under this replica's id: that one voted under this id.
+    /// Fails if the log binds this replica's id to another disk, which has voted under this id.
     fn check_own_disk(&self) -> Result<(), ReplicaFault> {
         let Replica { node, members, store, .. } = &*self.replica;
         match members.directory.get(node.raft.id).and_then(|record| record.store) {
@@ -376,7 +376,7 @@ impl<'a, L: Storage> Turn<'a, L> {
     }
 }
 
-/// True when `me` is no member any more after the change.
+/// Whether the change removes `me`.
 fn leaves(members: &Members, me: u64, change: &ConfChangeV2) -> bool {
     let conf = &members.conf;
     if change.changes.is_empty() {
@@ -388,7 +388,7 @@ fn leaves(members: &Members, me: u64, change: &ConfChangeV2) -> bool {
     change.changes.len() == 1 && change.changes.iter().any(removed)
 }
 
-/// A change in Raft's older form, which earlier tools may have written.
+/// Converts a change from Raft's older form, which earlier tools may have written.
 fn raft_proto_v2(change: &ConfChange) -> ConfChangeV2 {
     let mut single = ConfChangeSingle { node_id: change.node_id, ..ConfChangeSingle::default() };
     single.set_change_type(change.get_change_type());

@@ -23,13 +23,13 @@ use crate::fault::Fault;
 const MAGIC: &[u8; 29] = b"stockmesh-coordinator-backup\n";
 /// The version that this build writes and reads.
 pub const VERSION: u32 = 1;
-/// Largest manifest that is believed.
+/// Largest manifest accepted.
 const MAX_MANIFEST_BYTES: u32 = 64 << 20;
 
-/// Writes a snapshot as a backup file. It is not removed meanwhile.
+/// Writes a snapshot as a backup file. The snapshot is protected from removal meanwhile.
 ///
 /// # Errors
-/// I/O, and a snapshot that is damaged on disk: the file is then no backup, and its end says so.
+/// I/O, or a snapshot that is damaged on disk. The output is then not a valid backup, which its end shows.
 pub fn write(snapshots: &Snapshots, place: Place, out: &mut dyn Write) -> Result<Manifest, StorageFault> {
     let _hold = snapshots.hold(place);
     let wrap = || StorageFault::io("could not write", Path::new("the backup"));
@@ -60,11 +60,10 @@ pub fn write(snapshots: &Snapshots, place: Place, out: &mut dyn Write) -> Result
     Ok(manifest)
 }
 
-/// Reads a backup, hands each of its files to `each`, and checks every sum. The work of `each` counts only when this
-/// succeeds.
+/// Reads a backup, passes each of its files to `each`, and verifies every checksum. The results of `each` are valid only if this succeeds.
 ///
 /// # Errors
-/// I/O, a file that is no backup, a version that this build does not read, damage; errors of `each`.
+/// I/O, a file that is not a backup, an unsupported version, damage, or an error from `each`.
 pub fn read(
     from: &mut dyn Read,
     mut each: impl FnMut(&ManifestFile, &mut dyn Read) -> Result<(), Fault>,

@@ -1,4 +1,4 @@
-//! Owner of a replica's disk. Starting a folder under another replica's id would let it vote twice in one term.
+//! Records which replica owns a disk. Starting a folder under another replica's id would let it vote twice in one term.
 
 use std::io::Write;
 use std::path::Path;
@@ -16,7 +16,7 @@ pub struct Identity {
     pub format: u32,
     /// Coordinator group.
     pub group: u32,
-    /// Life of the group.
+    /// Incarnation of the group.
     pub incarnation: u32,
     /// Raft id.
     pub replica_id: u64,
@@ -33,15 +33,15 @@ struct OnDisk {
     group: u32,
     incarnation: u32,
     replica_id: u64,
-    /// Hexadecimal; empty: not drawn yet.
+    /// Hexadecimal; empty: not generated yet.
     #[serde(default)]
     store: String,
 }
 
-/// Why a folder must not be opened again, for people.
+/// File that tells operators why a folder must not be opened again.
 const DIVERGED: &str = "diverged.txt";
 
-/// Forbids to open a folder again whose state is not what the log makes of it elsewhere; durable when this returns.
+/// Marks a folder as never to be opened again, because its state diverged from the other replicas'. The mark is durable when this returns.
 ///
 /// # Errors
 /// I/O.
@@ -69,11 +69,10 @@ fn check_allowed(data_dir: &Path) -> Result<(), StorageFault> {
     }
 }
 
-/// Checks the folder's identity, or gives a fresh folder this one. Gives the identity of the disk itself, which `draw` makes
-/// for a folder that has none yet.
+/// Checks the folder's identity, or assigns it to a fresh folder. Returns the disk's own identity, which `draw` generates if the folder has none yet.
 ///
 /// # Errors
-/// I/O, [`StorageFault::WrongIdentity`] when the folder belongs to another, and [`StorageFault::Diverged`] after [`forbid`].
+/// I/O, [`StorageFault::WrongIdentity`] if the folder belongs to another replica, and [`StorageFault::Diverged`] after [`forbid`].
 pub fn claim(
     data_dir: &Path,
     identity: Identity,

@@ -33,7 +33,7 @@ const HARD_STATE: &[u8] = b"hard_state";
 const MEMBERS: &[u8] = b"members";
 const BOUNDS: &[u8] = b"bounds";
 
-/// Recent entries kept in memory: what followers and `apply` ask for next. Bounded by both.
+/// Limits, by count and by bytes, on the recent entries cached in memory. Followers and `apply` ask for these entries next.
 const RECENT_ENTRIES: usize = 4_096;
 const RECENT_BYTES: usize = 16 << 20;
 
@@ -54,11 +54,11 @@ struct Kept {
     /// Last entry before the log: index and term.
     before: (u64, u64),
     last_index: u64,
-    /// Entries up to here are in the engine; later ones are on their way to it, and in memory.
+    /// Entries up to this index are in the engine. Later entries are in memory, waiting to be written.
     engine_index: u64,
     recent: VecDeque<Entry>,
     recent_bytes: usize,
-    /// The newest snapshot on disk, as offered to followers: its place and members, and the directory as its data.
+    /// The newest snapshot on disk, as offered to followers: its position and members, with the member directory as its data.
     snapshot: Option<Snapshot>,
 }
 
@@ -77,7 +77,7 @@ pub struct DiskLog(Arc<Inner>);
 pub struct Write {
     /// Replaces the whole log.
     pub snapshot: Option<SnapshotMetadata>,
-    /// Entries, replacing what is there from the first one on.
+    /// Entries that replace the log from their first index on.
     pub entries: Vec<Entry>,
     /// Term, vote, commit.
     pub hard_state: Option<HardState>,
@@ -147,8 +147,8 @@ impl DiskLog {
         Ok(log)
     }
 
-    /// Has entries from now on, and writes them while the caller goes on: [`DiskLog::written`] says when they are durable. Later
-    /// writes come after them.
+    /// Adds entries to the log at once, and writes them in the background. [`DiskLog::written`] reports when they are durable. Later writes are
+    /// ordered after them.
     ///
     /// # Errors
     /// I/O: the process must stop, because what is on disk is not known any more.
@@ -176,13 +176,13 @@ impl DiskLog {
         self.0.behind.add(&self.0.engine, &self.0.kept, later)
     }
 
-    /// The number of the last write that [`DiskLog::write_behind`] was given and that is durable. Ask [`DiskLog::check`] when it changes.
+    /// The number of the last durable write from [`DiskLog::write_behind`]. Call [`DiskLog::check`] when it changes.
     #[must_use]
     pub fn written(&self) -> watch::Receiver<u64> {
         self.0.behind.written()
     }
 
-    /// Whether writing behind goes well.
+    /// Checks that background writes have not failed.
     ///
     /// # Errors
     /// Reports a failed write of the log's own thread: the process must stop.
@@ -190,7 +190,7 @@ impl DiskLog {
         self.0.behind.check()
     }
 
-    /// Writes all of it at once; durable when this returns, if `sync`.
+    /// Performs the whole write at once. If `sync` is set, the write is durable when this returns.
     ///
     /// # Errors
     /// I/O: the process must stop, because what is on disk is not known any more.
@@ -261,13 +261,13 @@ impl DiskLog {
         self.kept_mut().snapshot = Some(snapshot);
     }
 
-    /// The state machine stands at a snapshot whose members are these: changes behind it come from the log once more.
-    /// Without this, the members would be those of a later index than the state, and the same changes be made twice.
+    /// Sets the members to those of the state machine's snapshot. Later changes are replayed from the log. Without this, the members would be newer
+    /// than the state, and the same changes would be applied twice.
     pub fn stand_at(&self, members: ConfState) {
         self.kept_mut().members = members;
     }
 
-    /// Drops entries up to `index` (included). Only behind a snapshot that is synced.
+    /// Drops entries up to and including `index`. A synced snapshot must cover them.
     ///
     /// # Errors
     /// I/O, and an index that is not in the log.
@@ -318,7 +318,7 @@ impl DiskLog {
         self.kept().hard_state.clone()
     }
 
-    /// Members: those of the snapshot that the state stands at, or of the beginning.
+    /// The members of the state's snapshot, or the initial members.
     #[must_use]
     pub fn members(&self) -> ConfState {
         self.kept().members.clone()
@@ -359,7 +359,7 @@ impl Kept {
         self.engine_index = self.engine_index.max(index);
     }
 
-    /// The hard state as it may be written beside entries up to `index`: the disk must never name a commit beyond its log.
+    /// The hard state to write with entries up to `index`. The commit index on disk must never exceed the log on disk.
     fn hard_state_upto(&self, index: u64) -> HardState {
         let mut state = self.hard_state.clone();
         state.commit = state.commit.min(index);
@@ -403,8 +403,8 @@ fn other(error: raft_engine::Error) -> raft::Error {
     })
 }
 
-/// Reads, and after a failure once more. Raft-engine looks up in which file an entry is, and opens the file after that: a purge on
-/// another thread may have moved the entry meanwhile, and removed the file. It moves an entry once, so that a second failure is a fault.
+/// Reads, and retries once on failure. raft-engine first looks up an entry's file and then opens it. In between, a purge on another thread may move
+/// the entry and remove the file. A purge moves an entry only once, so a second failure is a fault.
 fn read_again<T>(read: impl Fn() -> raft_engine::Result<T>) -> raft::Result<T> {
     read().or_else(|error| {
         tracing::debug!(%error, "reading the log once more: its files may have been purged");
@@ -481,8 +481,8 @@ impl Storage for DiskLog {
         Ok(self.kept().last_index)
     }
 
-    /// The place of the newest snapshot on disk, with the directory of members for its data. Its files go to the follower by
-    /// a stream of their own.
+    /// The position of the newest snapshot on disk, with the member directory as its data. The snapshot's files reach the follower on a separate
+    /// stream.
     fn snapshot(&self, request_index: u64, to: u64) -> raft::Result<Snapshot> {
         match &self.kept().snapshot {
             // A replica that has joined since would not take it: its name is not among the members. The next one will do.

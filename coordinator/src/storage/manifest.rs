@@ -24,7 +24,7 @@ pub struct ManifestFile {
     pub sha256: String,
 }
 
-/// A member, or one that was.
+/// A present or former member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ManifestMember {
@@ -32,7 +32,7 @@ pub struct ManifestMember {
     pub id: u64,
     /// host:port.
     pub address: String,
-    /// Identity of its disk, hexadecimal; empty: never met.
+    /// Identity of the member's disk, hexadecimal; empty: never seen.
     pub store: String,
     /// It was removed.
     pub removed: bool,
@@ -76,13 +76,13 @@ impl Manifest {
         self.files.iter().any(|file| file.name == name)
     }
 
-    /// Where it stands.
+    /// The snapshot's log position.
     #[must_use]
     pub fn place(&self) -> Place {
         Place { index: self.index, term: self.term }
     }
 
-    /// The place and the members, as Raft speaks of them.
+    /// The position and the members, in Raft's form.
     #[must_use]
     pub fn metadata(&self) -> SnapshotMetadata {
         let members = ConfState {
@@ -97,7 +97,7 @@ impl Manifest {
         metadata
     }
 
-    /// As Raft sends it: without the files, the directory of members for its data.
+    /// The snapshot as Raft sends it: without the files, and with the member directory as its data.
     ///
     /// # Errors
     /// A directory that can't be read.

@@ -25,10 +25,10 @@ mod sums;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-/// I/O failed, or the data on disk can't be true. The process stops; nothing is skipped or mended by guessing.
+/// I/O failed, or the data on disk is invalid. The process stops; nothing is skipped or repaired by guessing.
 #[derive(Debug, thiserror::Error)]
 pub enum StorageFault {
-    /// The operating system said no.
+    /// An operating system call failed.
     #[error("{what} {path}: {source}")]
     Io {
         /// The operation that was tried.
@@ -50,7 +50,7 @@ pub enum StorageFault {
     /// The disk belongs to another replica.
     #[error("{0}")]
     WrongIdentity(String),
-    /// The state on this disk was not what the log makes of it elsewhere.
+    /// The state on this disk diverged from the state that other replicas derived from the log.
     #[error("{0}")]
     Diverged(String),
 }
@@ -63,7 +63,7 @@ impl StorageFault {
     }
 }
 
-/// Makes the names in a folder durable: a file that was made or renamed is only there after this.
+/// Syncs a folder. A file's creation or renaming is durable only after this.
 ///
 /// # Errors
 /// I/O.

@@ -1,7 +1,7 @@
 //! A snapshot being written to disk, either taken locally or received from another replica.
 //!
-//! The `pieces` stream of a received snapshot carries the pieces that this replica lacked, each as its length (u32, big-endian) and its bytes.
-//! These pieces go into the store. Everything else is kept as files.
+//! A received snapshot has a `pieces` stream with the pieces that this replica lacked. Each is sent as its length (u32, big-endian) and its bytes.
+//! These pieces go into the piece store. Everything else is kept as files.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -18,9 +18,9 @@ use super::{StorageFault, steps};
 
 /// Name of the stream of pieces, and of the folder that keeps them.
 pub const PIECES: &str = "pieces";
-/// A longer piece is damage: some hundred records, of which an order has at most some 400 KB.
+/// Largest piece; a longer piece means corruption. A piece holds a few hundred records, and an order's record is at most about 400 KB.
 const MAX_PIECE_BYTES: usize = 128 << 20;
-/// Bytes that are received between two syncs, about.
+/// Approximate bytes received between two syncs.
 const SYNCED_AT_ONCE: u64 = 4 << 20;
 
 /// A snapshot that is being written or received.
@@ -30,14 +30,14 @@ pub struct Partial {
     files: Vec<ManifestFile>,
     /// The file that is being received, with its name and length so far. Files come one after the other.
     open: Option<(String, File, u64)>,
-    /// Given up half-way, it stays: a later attempt goes on with it.
+    /// Keep the folder if abandoned half-way, so that a later attempt can resume.
     keep: bool,
-    /// Of the stream of pieces: what is not a whole one yet, and how much came.
+    /// For the `pieces` stream: the incomplete piece, and the bytes received so far.
     piece: Vec<u8>,
     taken: u64,
 }
 
-/// Pieces that came and that no snapshot here names yet.
+/// Received pieces that no local snapshot refers to yet.
 #[derive(Debug)]
 pub(super) struct Arrived {
     pieces: Arc<Pieces>,
@@ -54,7 +54,7 @@ impl Arrived {
     }
 }
 
-/// Encodes a piece as it stands in the stream of pieces.
+/// Frames a piece for the `pieces` stream.
 #[must_use]
 pub fn framed(piece: &[u8]) -> Vec<u8> {
     // A longer piece can't be stored.
@@ -67,7 +67,7 @@ impl Partial {
         Self { snapshots: snapshots.clone(), folder, files: Vec::new(), open: None, keep, piece: Vec::new(), taken: 0 }
     }
 
-    /// Writes a file, from what `fill` gives.
+    /// Writes a file with the content that `fill` produces.
     ///
     /// # Errors
     /// I/O.
@@ -90,7 +90,7 @@ impl Partial {
         Ok(())
     }
 
-    /// Writes the manifest and makes the snapshot whole. `manifest.files` is filled in here.
+    /// Writes the manifest and completes the snapshot. `manifest.files` is filled in here.
     ///
     /// # Errors
     /// I/O.
@@ -144,7 +144,7 @@ impl Partial {
         Ok(())
     }
 
-    /// Pieces go where all are kept, and stay for a later attempt.
+    /// Puts received pieces into the piece store, where they stay for a later attempt.
     fn take_pieces(&mut self, offset: u64, data: &[u8]) -> Result<(), StorageFault> {
         if self.taken != offset {
             return Err(StorageFault::Corrupt(format!("pieces at {offset} came where {} is next", self.taken)));
@@ -179,10 +179,10 @@ impl Partial {
         Ok(())
     }
 
-    /// Everything was received: checks it, and makes it whole.
+    /// Checks and completes a fully received snapshot.
     ///
     /// # Errors
-    /// I/O, damage, and a snapshot of another place or group than announced.
+    /// I/O, damage, or a snapshot whose position or group differs from the announcement.
     pub fn finish_received(mut self, place: Place, group: u32) -> Result<Manifest, StorageFault> {
         self.close()?;
         // Files that fail now are of no use to a later attempt.

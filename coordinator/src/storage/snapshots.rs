@@ -9,11 +9,11 @@
 //!   snapshots/<anything>.partial/                               being written, received or removed; removed at start
 //! ```
 //!
-//! A folder without `.partial` is complete and synced. It was written under another name, then synced and renamed after its pieces were synced.
-//! It is renamed again before removal, and its pieces stay until its name is durably gone.
+//! A folder without `.partial` is complete and synced. It is written under a temporary name, then synced and renamed once its pieces are synced. It
+//! is renamed again before removal. Its pieces stay until that rename is durable.
 //!
-//! A snapshot without a root holds the whole state in one file. Groups below feature level 4 write this format, because a replica may be rolled
-//! back to a release that reads no other.
+//! A snapshot without a `root` file holds the whole state in one file. Groups below feature level 4 write this format, because a replica may be
+//! rolled back to a release that reads no other.
 //! Must not know: the content of the other files.
 
 #[cfg(test)]
@@ -44,7 +44,7 @@ const RECEIVED: &str = "received-";
 /// Largest manifest that is read.
 const MAX_MANIFEST_BYTES: u64 = 64 << 20;
 
-/// Where a snapshot stands in the log.
+/// A snapshot's position in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
     /// Index of the last entry that it contains.
@@ -69,7 +69,7 @@ fn received(place: Place) -> String {
     format!("{RECEIVED}{}.partial", place.folder())
 }
 
-/// The snapshot whose received parts are in a folder; `None`: there are none.
+/// The snapshot that a folder of received parts belongs to; `None` for any other folder.
 fn received_of(name: &str) -> Option<Place> {
     Place::parse(name.strip_prefix(RECEIVED)?.strip_suffix(".partial")?)
 }
@@ -78,16 +78,16 @@ fn received_of(name: &str) -> Option<Place> {
 #[derive(Clone, Debug)]
 pub struct Snapshots {
     folder: PathBuf,
-    /// Snapshots that are being sent, and how often: they are not removed meanwhile.
+    /// Snapshots being sent, with their number of holds. They are not removed meanwhile.
     held: Arc<Mutex<BTreeMap<Place, usize>>>,
     pieces: Arc<Pieces>,
     /// Pieces of snapshots that are here.
     needed: Arc<Mutex<BTreeMap<Place, Needed>>>,
-    /// Pieces of one that is being received.
+    /// Pieces of the snapshot being received.
     pub(super) arrived: Arc<Mutex<Arrived>>,
 }
 
-/// While it lives, the snapshot is not removed.
+/// Protects a snapshot from removal until dropped.
 #[derive(Debug)]
 pub struct Hold {
     snapshots: Snapshots,
@@ -114,7 +114,7 @@ impl Drop for Hold {
     }
 }
 
-/// Snapshots that are removed with this.
+/// Temporary snapshots, removed when this is dropped.
 #[derive(Debug)]
 pub struct Beside {
     snapshots: Snapshots,
@@ -176,7 +176,7 @@ impl Snapshots {
         &self.pieces
     }
 
-    /// The same, as the state takes it.
+    /// The piece store, as the trait object that the state takes.
     #[must_use]
     pub fn store(&self) -> Arc<dyn ColdStore> {
         self.pieces.clone()
@@ -187,7 +187,7 @@ impl Snapshots {
         lock(&self.needed).insert(place, needed);
     }
 
-    /// The pieces of a snapshot; `None` for one that has the whole state in a file.
+    /// The pieces of a snapshot; `None` if the snapshot holds the whole state in one file.
     ///
     /// # Errors
     /// I/O, damage, and pieces that are not there.
@@ -208,7 +208,7 @@ impl Snapshots {
         found.ok_or_else(|| StorageFault::Corrupt("pieces that the snapshot consists of are missing".to_owned()))
     }
 
-    /// Removes pieces that no snapshot here and nobody in memory needs. At the start, once the state is loaded.
+    /// Removes pieces that neither a local snapshot nor the in-memory state needs. Call it at startup, once the state is loaded.
     ///
     /// # Errors
     /// I/O.
@@ -269,7 +269,7 @@ impl Snapshots {
         File::open(&path).map_err(StorageFault::io("could not open", &path))
     }
 
-    /// The same for a file that the manifest does not name; `None`: there is none.
+    /// Opens a file that the manifest does not list; `None` if it does not exist.
     ///
     /// # Errors
     /// I/O, or a name that could leave the folder.
@@ -289,7 +289,7 @@ impl Snapshots {
         Ok(bytes)
     }
 
-    /// Begins to write one. `tag` keeps a snapshot that is taken apart from one that is received at the same time.
+    /// Begins to write a snapshot. `tag` separates a local snapshot from a snapshot being received at the same time.
     ///
     /// # Errors
     /// I/O.
@@ -303,7 +303,7 @@ impl Snapshots {
         Ok(Partial::new(self, folder, false))
     }
 
-    /// Room for a snapshot that is written anew for a while, in a folder of its own; a start removes its remains.
+    /// Creates a temporary folder for rewriting a snapshot. Leftovers are removed at startup.
     ///
     /// # Errors
     /// I/O.
@@ -319,8 +319,8 @@ impl Snapshots {
         Err(StorageFault::Corrupt("too many snapshots are written beside others".to_owned()))
     }
 
-    /// Begins to receive one, or goes on with its received parts when `resume`. Parts of others are removed: one is
-    /// received at a time.
+    /// Begins to receive a snapshot, or continues with its received parts if `resume` is set. Only one snapshot is received at a time, so parts of
+    /// others are removed.
     ///
     /// # Errors
     /// I/O.
@@ -342,7 +342,7 @@ impl Snapshots {
         Ok(Partial::new(self, folder, true))
     }
 
-    /// How much there is of a snapshot that is being received.
+    /// How much of a snapshot has been received.
     ///
     /// # Errors
     /// I/O.
@@ -390,7 +390,8 @@ impl Snapshots {
         Ok(())
     }
 
-    /// A crash on the way leaves a folder that the next start removes. Pieces go last: the name is gone for good by then.
+    /// Removes a snapshot. A crash midway leaves a folder that the next start removes. Pieces are removed last, once the folder's name is durably
+    /// gone.
     fn remove(&self, place: Place) -> Result<(), StorageFault> {
         let (path, removed) = (self.path(place), self.folder.join(format!("removed-{}.partial", place.folder())));
         fs::rename(&path, &removed).map_err(StorageFault::io("could not remove", &path))?;
@@ -456,7 +457,7 @@ pub(super) fn verify(folder: &Path, place: Option<Place>) -> Result<Manifest, St
     Ok(manifest)
 }
 
-/// Names come over the network: none may leave its folder.
+/// Rejects a name that could escape its folder. Names come from the network.
 pub(super) fn check_name(name: &str) -> Result<(), StorageFault> {
     let good = !name.is_empty()
         && name.len() <= 128

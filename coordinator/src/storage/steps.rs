@@ -1,4 +1,5 @@
-//! Durable steps of storage. Tests copy the folder after each step, as a crash would leave it. Outside tests a step costs nothing.
+//! Marks the durable steps of storage, for crash tests. Tests copy the folder after each step, as a crash would leave it. Outside tests a step costs
+//! nothing.
 
 #[cfg(test)]
 pub(crate) use watched::{Crash, copy, crashes, done};
@@ -14,7 +15,7 @@ mod watched {
 
     use tempfile::TempDir;
 
-    /// A folder as a crash after a step leaves it.
+    /// A copy of a folder, as a crash after a step would leave it.
     pub(crate) struct Crash {
         pub(crate) step: String,
         pub(crate) folder: TempDir,

@@ -14,7 +14,7 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
     })
 }
 
-/// Passes bytes on, and sums them up.
+/// Passes bytes on, and computes their checksums.
 pub(super) struct Summed<W> {
     inner: W,
     bytes: u64,
@@ -27,7 +27,7 @@ impl<W> Summed<W> {
         Self { inner, bytes: 0, crc32: crc32fast::Hasher::new(), sha256: Sha256::new() }
     }
 
-    /// SHA-256 of what was written so far.
+    /// SHA-256 of the bytes written so far.
     pub(super) fn sha256(&self) -> [u8; 32] {
         self.sha256.clone().finalize().into()
     }

@@ -1,5 +1,5 @@
-//! Snapshots of pieces in real folders: their cost is that of the changes, a crash at any step loses nothing, and another replica gets the
-//! pieces that it lacks.
+//! Snapshots of pieces in real folders. Their cost follows the changes, a crash at any step loses nothing, and another replica gets the pieces that
+//! it lacks.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -32,7 +32,7 @@ fn now_ms() -> i64 {
     i64::try_from(since.as_millis()).unwrap()
 }
 
-/// A replica without Raft: what it is given is committed.
+/// A replica without Raft: every entry counts as committed.
 struct Replica {
     opened: Opened,
     index: u64,
@@ -139,7 +139,7 @@ fn order(n: u32) -> wire::Order {
     }
 }
 
-/// Folders of snapshots, and what is left of others.
+/// Snapshot folders, including leftovers.
 fn snapshots(folder: &Path) -> BTreeSet<PathBuf> {
     let all = std::fs::read_dir(folder.join("snapshots")).unwrap().map(|entry| entry.unwrap().file_name().into());
     all.filter(|name: &PathBuf| name != Path::new(PIECES)).collect()
@@ -172,8 +172,8 @@ fn a_snapshot_costs_what_changed_and_a_start_leaves_orders_where_they_are() {
     assert_eq!(replica.written(), 0);
 }
 
-/// Opens what a crash left: the state is the one of `digest`, whole snapshots are there and no parts of any, and just the pieces that
-/// they and the state consist of. Gives the snapshots.
+/// Opens a folder after a crash, and returns its snapshots. Checks that the state matches `digest`, that no snapshot is partial, and that only the
+/// pieces of the snapshots and the state remain.
 fn look(crashed: &Path, digest: [u8; 32], step: &str) -> BTreeSet<PathBuf> {
     let again = Replica::open(crashed, PIECES_LEVEL);
     assert_eq!(again.digest(), digest, "{step}");
@@ -254,7 +254,7 @@ fn send(
     partial.finish_received(place, 1).map(|_| sent)
 }
 
-/// Begins anew from a snapshot that came, as the driver does.
+/// Installs a received snapshot, as the driver does.
 fn take_over(replica: &Replica, place: Place) {
     let manifest = replica.opened.machine.install(&replica.opened.snapshots, place).unwrap();
     let hard_state = Some(HardState { term: 1, vote: 1, commit: place.index, ..HardState::default() });

@@ -1,4 +1,4 @@
-//! Snapshots to a replica that is too far behind for the log: only the parts that it lacks.
+//! Sends a snapshot to a replica that is too far behind to catch up from the log. Only the parts that the replica lacks are sent.
 //!
 //! A snapshot of pieces is sent as its manifest, its root, the missing pieces and the feeds. The feeds come straight from the outbox. A
 //! whole snapshot is sent as all of its files, resuming where an earlier attempt broke off.
@@ -26,11 +26,11 @@ use crate::storage::snapshots::{MANIFEST, Manifest, Place, ROOT};
 
 /// Largest piece of a snapshot's file.
 const PIECE_BYTES: usize = 256 << 10;
-/// Longest that one piece of a snapshot may wait to be taken.
+/// Timeout for the peer to take one piece of a snapshot.
 const PIECE_PATIENCE: Duration = Duration::from_secs(10);
-/// Longest that storing a snapshot may take at the other side, after its last piece.
+/// Timeout for the peer to store a snapshot after its last piece.
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(120);
-/// Pieces whose names go into one question.
+/// Most piece names per query.
 const ASKED_AT_ONCE: usize = 32 << 10;
 
 pub(super) async fn send_snapshots(
@@ -91,8 +91,7 @@ async fn send_snapshot(address: &str, dialer: &Dialer, handle: &Handle, message:
     answer.map_err(|why| read.err().map_or(why.clone(), |broke| format!("{broke}: {why}"))).map(|_| ())
 }
 
-/// Asks how much of the snapshot the other side has, and which of these pieces it lacks; `None` when it can't say, as replicas of the
-/// first release can't.
+/// Asks how much of the snapshot the peer has, and which of these pieces it lacks. `None`: the peer can't answer, like replicas of the first release.
 async fn progress(
     handle: &Handle,
     channel: Channel,
@@ -180,7 +179,7 @@ impl Sending {
         })
     }
 
-    /// The manifest first, then all that it names.
+    /// Sends the manifest, then all files that it lists.
     fn send_files(&self, manifest: &Manifest, there: &GetSnapshotProgressResponse) -> Result<(), String> {
         for name in std::iter::once(MANIFEST).chain(manifest.files.iter().map(|file| file.name.as_str())) {
             let file = self.handle.snapshots().file(self.place, name);
@@ -218,7 +217,7 @@ impl Sending {
         parts.flush().map_err(|error| error.to_string())
     }
 
-    /// Entries that consumers did not have when the snapshot was taken, as far as they are still here.
+    /// Sends the entries that were unacknowledged when the snapshot was taken, if they are still here.
     fn send_feeds(&self, needed: &Needed) -> Result<(), String> {
         let root = self.handle.snapshots().read(self.place, ROOT).map_err(|fault| fault.to_string())?;
         let standings = needed.feeds(&root).map_err(|error| error.to_string())?;
@@ -233,7 +232,7 @@ impl Sending {
     }
 }
 
-/// Sends what is written, in parts of [`PIECE_BYTES`].
+/// Sends written bytes in parts of [`PIECE_BYTES`].
 struct Parts<'a> {
     sending: &'a Sending,
     name: &'a str,

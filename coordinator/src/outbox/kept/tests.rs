@@ -16,7 +16,7 @@ use crate::storage::StorageFault;
 const BOOKS: &str = "finance/main";
 const MONTH: Retention = Retention { keep_ms: 30 * DAY, max_bytes: 1 << 30 };
 const DAY: i64 = 86_400_000;
-/// Entries of each test: some twenty fill a segment.
+/// Entries per test. About twenty fill a segment.
 const COUNT: u64 = 200;
 
 fn feed() -> FeedId {
@@ -60,7 +60,7 @@ fn kept_files(folder: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// The first entry that can be read, all after it included.
+/// The oldest entry from which the feed can be read without gaps.
 fn oldest(outbox: &Outbox) -> u64 {
     (0..COUNT).find(|after| read_after(outbox, *after).is_ok()).unwrap() + 1
 }
@@ -102,7 +102,7 @@ fn confirmed_entries_go_by_age_or_for_room_whichever_comes_first() {
     assert_eq!(kept_files(folder.path()), Vec::<PathBuf>::new());
 }
 
-/// Fetches everything that `to` lacks from `from`; gives how many pieces that took.
+/// Fetches everything that `to` lacks from `from`. Returns the number of pieces fetched.
 fn refill(to: &Outbox, from: &Outbox) -> usize {
     let mut pieces = 0;
     while let Some(missing @ Missing { after, upto }) = to.missing(BOOKS).unwrap() {
@@ -115,7 +115,7 @@ fn refill(to: &Outbox, from: &Outbox) -> usize {
     pieces
 }
 
-/// The replica's state comes from a snapshot at the end, which has nothing that was confirmed.
+/// Installs a snapshot at the feed's end. The snapshot holds no acknowledged entries.
 fn install(outbox: &Outbox, heads: &[Head]) {
     let standing = FeedStanding { feed: feed(), head: heads[heads.len() - 1], acknowledged: heads[heads.len() - 1] };
     let nothing = |_: &str| Ok::<Option<File>, StorageFault>(None);

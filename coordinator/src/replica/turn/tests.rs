@@ -1,4 +1,4 @@
-//! A follower that writes behind: entries are acknowledged once they are durable, and heartbeats at once.
+//! A follower that writes in the background acknowledges entries once they are durable, and heartbeats at once.
 
 use raft::storage::MemStorage;
 
@@ -11,7 +11,7 @@ fn from_leader(kind: MessageType) -> Message {
     message
 }
 
-/// Works all turns off. Gives the kinds of the messages, and the number of the last write that was left to the log's thread.
+/// Runs all pending turns. Returns the kinds of the messages, and the number of the last write left to the log's thread.
 fn work(replica: &mut Replica<MemStorage>, log: &MemStorage) -> (Vec<MessageType>, Option<u64>) {
     let (mut sent, mut behind) = (Vec::new(), None);
     while let Some(mut turn) = replica.turn() {
@@ -61,7 +61,7 @@ fn a_follower_answers_heartbeats_while_its_log_is_written_and_acknowledges_entri
     assert_eq!(sent, [MessageType::MsgRequestVote; 2]);
 }
 
-/// The others have all of its entries and answer its heartbeats. It can apply none of them.
+/// The followers have all the leader's entries and answer its heartbeats. The leader can apply none of the entries.
 #[test]
 fn a_leader_whose_disk_hangs_hands_over() {
     let log = MemStorage::new_with_conf_state((vec![1, 2, 3], vec![]));

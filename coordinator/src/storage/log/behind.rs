@@ -14,21 +14,21 @@ use tokio::sync::watch;
 use super::{Entries, HARD_STATE, Kept, STATE_REGION};
 use crate::storage::StorageFault;
 
-/// Writes that are made as one at most.
+/// Most writes combined into one.
 const AT_ONCE: usize = 64;
-/// Bytes of entries from which on a caller waits. A leader sends on while a follower's disk hangs, one message for each heartbeat.
+/// Queued entry bytes at which a caller blocks. A leader keeps sending while a follower's disk hangs, one message per heartbeat.
 const MAX_BYTES: usize = 64 << 20;
 
-/// One write that waits.
+/// A queued write.
 pub(super) enum Later {
-    /// Entries of a region, synced, with the hard state beside them. At least one.
+    /// One or more entries of a region, synced together with the hard state.
     Entries { number: u64, region: u64, entries: Vec<Entry>, hard_state: HardState },
     /// Anything else: unsynced.
     Other(LogBatch),
 }
 
 impl Later {
-    /// Adds it to what is written together; an error leaves that as it was.
+    /// Adds this write to the combined batch. An error leaves the batch unchanged.
     fn add_to(&mut self, batch: &mut LogBatch) -> raft_engine::Result<()> {
         match self {
             Self::Entries { number: _, region, entries, hard_state } => {
@@ -39,7 +39,7 @@ impl Later {
         }
     }
 
-    /// Number and last index of entries.
+    /// The write's number and last index, if it holds entries.
     fn end(&self) -> Option<(u64, u64)> {
         match self {
             Self::Entries { number, entries, .. } => entries.last().map(|last| (*number, last.index)),
@@ -117,13 +117,13 @@ impl Behind {
         Ok(())
     }
 
-    /// Something waits, or is being written.
+    /// Whether any write is queued or in progress.
     pub fn is_busy(&self) -> bool {
         let queue = lock(&self.shared.queue);
         queue.writing || !queue.waiting.is_empty()
     }
 
-    /// Waits until all of it is written.
+    /// Waits until all queued writes are done.
     pub fn finish(&self) -> Result<(), StorageFault> {
         let mut queue = lock(&self.shared.queue);
         while queue.failed.is_none() && (queue.writing || !queue.waiting.is_empty()) {
@@ -136,7 +136,7 @@ impl Behind {
         self.shared.written.subscribe()
     }
 
-    /// Reports a failure. [`Behind::written`] wakes its receivers then, with the number that it had.
+    /// Reports a failed write. On a failure, [`Behind::written`] wakes its receivers with an unchanged number.
     pub fn check(&self) -> Result<(), StorageFault> {
         lock(&self.shared.queue).check()
     }
@@ -211,7 +211,7 @@ impl Shared {
     }
 }
 
-/// Tells that the thread is gone, however it ended.
+/// Signals that the thread has ended, for whatever reason.
 struct Ended<'a>(&'a Shared);
 
 impl Drop for Ended<'_> {

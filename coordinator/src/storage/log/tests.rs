@@ -97,7 +97,7 @@ fn a_torn_tail_is_cut() {
     assert_eq!(log.last_index().unwrap(), 3, "the write that was cut is gone as a whole");
 }
 
-/// Entries of one region stay while another fills files: each purge moves them out of the oldest, and removes it.
+/// One region's entries stay while another region fills files. Each purge moves the entries out of the oldest file, and removes that file.
 #[test]
 fn a_read_survives_a_purge_that_moves_its_entry() {
     const KEPT: u64 = 90;

@@ -1,4 +1,4 @@
-//! Content-addressed store of the state's pieces, each on disk once. Snapshots and evicted records consist of pieces.
+//! Content-addressed store for pieces of the state. Each piece is on disk once. Snapshots and evicted records consist of pieces.
 //!
 //! ```text
 //!   <data_dir>/snapshots/pieces/<number>.pack             [`pack`]
@@ -7,8 +7,9 @@
 //!                                                         └──most are not needed──> the rest is put into the open pack
 //! ```
 //!
-//! A snapshot seals its pieces before its manifest names them. A piece is kept while the in-memory state or a snapshot folder needs it. The
-//! pieces that folders name are looked up at startup ([`Pieces::sweep`]). A crash leaves at worst unneeded packs, which that sweep removes.
+//! A snapshot seals its pieces before its manifest refers to them. A piece is kept while the in-memory state or a snapshot folder needs it. At
+//! startup, the folders' pieces are looked up and the rest is swept away ([`Pieces::sweep`]). A crash leaves at worst unneeded packs, which that
+//! sweep removes.
 //!
 //! A damaged piece ends the process, because no correct answer is possible without it. All snapshots of the replica share the piece, so the
 //! replica must be replaced.
@@ -29,11 +30,11 @@ use stockmesh_coordinator_core::{ColdStore, PieceName, Stored};
 use super::{StorageFault, make_folder, steps, sync_folder};
 use pack::{Index, Pack, Span};
 
-/// A pack is followed by the next when it reaches this many bytes.
+/// Size at which a new pack is started.
 const PACK_BYTES: u64 = 256 << 20;
-/// Bytes of pieces that one snapshot moves at most, about.
+/// Approximate limit on the bytes of pieces that one snapshot moves.
 const MOVED_AT_ONCE: u64 = 32 << 20;
-/// Exit status when a piece can't be read: that of any other fault.
+/// Exit status when a piece can't be read; the same as for any other fault.
 const EXIT_FAULT: i32 = 1;
 
 /// The folder.
@@ -44,13 +45,13 @@ pub struct Pieces {
     /// The writer's side. Locked before the table.
     writing: Mutex<Writing>,
     table: Mutex<Table>,
-    /// The last write failed: said once, until one succeeds.
+    /// The last write failed. The failure is reported only once until a write succeeds.
     failing: AtomicBool,
-    /// Bytes since the start.
+    /// Bytes written since the start.
     written: AtomicU64,
 }
 
-/// Packs that are appended to, or full and not sealed; the latest last, each with its pieces since the last seal.
+/// Open packs, and full packs not yet sealed, oldest first. Each comes with its pieces since the last seal.
 #[derive(Debug, Default)]
 struct Writing {
     open: Vec<(u32, Pack, Index)>,
@@ -59,7 +60,7 @@ struct Writing {
     unsynced: u64,
 }
 
-/// Where pieces are, and who needs them.
+/// The location and users of each piece.
 #[derive(Debug, Default)]
 struct Table {
     slots: Vec<Slot>,
@@ -81,7 +82,7 @@ struct Slot {
 #[derive(Debug)]
 struct Kept {
     pack: Pack,
-    /// It is written to, and stays.
+    /// The pack is being written, and must not be removed.
     open: bool,
     /// Bytes and number of pieces that are needed.
     live: u64,
@@ -142,7 +143,7 @@ impl Pieces {
         })
     }
 
-    /// Removes what nobody needs. At the start, when the pieces of each snapshot on disk were found.
+    /// Removes unneeded pieces. Call it at startup, after looking up the pieces of every snapshot on disk.
     ///
     /// # Errors
     /// I/O.
@@ -163,7 +164,7 @@ impl Pieces {
         remove_all(std::mem::take(emptied))
     }
 
-    /// Makes everything durable that was put, then removes packs that nobody needed before.
+    /// Makes all stored pieces durable, then removes packs that were already unneeded.
     ///
     /// # Errors
     /// I/O.
@@ -189,7 +190,7 @@ impl Pieces {
         remove_all(emptied)
     }
 
-    /// Syncs what was put lately if it is more than `bytes`. True: it was.
+    /// Syncs if more than `bytes` are unsynced. Returns whether it synced.
     ///
     /// # Errors
     /// I/O.
@@ -208,7 +209,8 @@ impl Pieces {
         Ok(true)
     }
 
-    /// Moves what is needed out of full packs that are mostly not, a bounded part at a time. Gives the bytes that were moved. `pause` is called after each piece.
+    /// Moves live pieces out of full packs that are mostly garbage, a bounded amount per call. Returns the bytes moved. `pause` is called after each
+    /// piece.
     ///
     /// # Errors
     /// I/O, and a piece that is damaged.
@@ -307,7 +309,7 @@ impl Pieces {
         }
     }
 
-    /// The bytes of a piece that somebody holds.
+    /// Reads a piece that is in use.
     ///
     /// # Errors
     /// I/O and damage.
@@ -358,7 +360,7 @@ impl Pieces {
 }
 
 impl Table {
-    /// Adds a piece that nobody needs yet; gives the place that it has, or had already.
+    /// Adds a piece that has no users yet. Returns its new or existing slot.
     fn add(&mut self, name: PieceName, pack: u32, span: Span) -> usize {
         if let Some(place) = self.by_name.get(&name) {
             return *place as usize;
@@ -395,7 +397,7 @@ impl Table {
         }
     }
 
-    /// Nobody finds this piece from now on; its place is free.
+    /// Removes a piece from the table, and frees its slot.
     fn forget(&mut self, place: usize) {
         let Slot { name, .. } = self.slots[place];
         // Places that are vacant already have a name that leads elsewhere, or nowhere.
@@ -416,7 +418,7 @@ impl Table {
         }
     }
 
-    /// A full pack of which nothing is needed is to be removed.
+    /// Marks a full pack for removal if it has no live pieces.
     fn drop_emptied(&mut self, number: u32) {
         if self.packs.get(&number).is_some_and(|kept| !kept.open && kept.pieces == 0)
             && let Some(kept) = self.packs.remove(&number)
@@ -425,7 +427,7 @@ impl Table {
         }
     }
 
-    /// Full packs of which most is not needed, the cheapest to empty first.
+    /// Full packs that are mostly garbage, the cheapest to empty first.
     fn wasteful(&self) -> Vec<u32> {
         let wasteful = self.packs.iter().filter(|(_, kept)| !kept.open && kept.live * 2 < kept.pack.end);
         let mut packs: Vec<(u64, u32)> = wasteful.map(|(number, kept)| (kept.live, *number)).collect();

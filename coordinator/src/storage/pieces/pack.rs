@@ -7,7 +7,7 @@
 //!   seal      end of the seal before, or 0 (u64), pieces (u32), CRC-32 of index and these (u32), "SMSEALED"  24 bytes, big-endian /
 //! ```
 //!
-//! A seal is written once its pieces are durable. Bytes after the last seal were being written when the process ended. No snapshot names a piece
+//! A seal is written once its pieces are durable. Bytes after the last seal were being written when the process ended. No snapshot refers to a piece
 //! in them, so they are truncated.
 
 use std::fs::File;
@@ -39,7 +39,7 @@ pub(super) struct Span {
 pub(super) struct Pack {
     pub file: Arc<File>,
     pub path: PathBuf,
-    /// The next piece begins here, or the index.
+    /// Offset of the next piece or index.
     pub end: u64,
     /// End of the last seal; 0: there is none.
     sealed: u64,
@@ -52,7 +52,7 @@ pub(super) fn file_name(number: u32) -> String {
     format!("{number:010}.pack")
 }
 
-/// The number of a pack's file; `None`: it is none.
+/// The pack number in a file name; `None` if the file is not a pack.
 pub(super) fn number_of(name: &str) -> Option<u32> {
     let number = name.strip_suffix(".pack")?.parse().ok()?;
     (file_name(number) == name).then_some(number)
@@ -67,7 +67,7 @@ impl Pack {
         Ok(Self { file: Arc::new(file), path, end: MAGIC.len() as u64, sealed: 0 })
     }
 
-    /// Opens a pack, cuts what is not sealed, and reads its index; `None`: nothing of it is sealed.
+    /// Opens a pack, truncates its unsealed tail, and reads its index. `None`: the pack has no seal.
     pub fn open(folder: &Path, number: u32) -> Result<Option<(Self, Index)>, StorageFault> {
         let path = folder.join(file_name(number));
         let io = || StorageFault::io("could not read", &path);
@@ -101,7 +101,7 @@ impl Pack {
         Ok(bytes)
     }
 
-    /// Writes a piece behind the others.
+    /// Appends a piece.
     pub fn append(&mut self, bytes: &[u8]) -> Result<Span, StorageFault> {
         let length =
             u32::try_from(bytes.len()).map_err(|_| StorageFault::Corrupt("a piece beyond 4 GiB".to_owned()))?;
@@ -139,7 +139,7 @@ impl Pack {
     }
 }
 
-/// The index that ends with the seal at `end`, and the end of the seal before; `None`: there is no seal.
+/// The index that ends with the seal at `end`, and the end of the previous seal. `None`: there is no seal at `end`.
 fn seal_at(file: &File, end: u64) -> std::io::Result<Option<(Index, u64)>> {
     let Some(at) = end.checked_sub(SEAL as u64).filter(|at| *at >= MAGIC.len() as u64) else { return Ok(None) };
     let mut seal = [0; SEAL];
@@ -159,7 +159,7 @@ fn seal_at(file: &File, end: u64) -> std::io::Result<Option<(Index, u64)>> {
     Ok(Some((index.as_chunks::<INDEXED>().0.iter().take(number(8) as usize).map(indexed).collect(), before)))
 }
 
-/// Where the last seal ends: at the end of the file, but for one that was being written.
+/// The end of the last seal. This is the end of the file, unless a write was interrupted.
 fn last_seal(file: &File, length: u64) -> std::io::Result<Option<u64>> {
     let mut end = length;
     while end >= (MAGIC.len() + SEAL) as u64 {
