@@ -1,4 +1,4 @@
-//! Reposts rows of the archive. The same order gives the same books.
+//! Reposts the archive's rows into fresh books. Posting them in the same order gives the same books.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -14,23 +14,23 @@ use crate::store::{ArchivedChunk, ArchivedFeed, Batch, Reader, Store, StoreError
 /// Why the books can't be recomputed.
 #[derive(Debug, thiserror::Error)]
 pub enum FoldError {
-    /// The books, or those made anew, can't be read or written.
+    /// The stored or the recomputed books can't be read or written.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// Posting failed as it never did before.
+    /// Posting failed, though it succeeded originally.
     #[error(transparent)]
     Books(#[from] Fault<StoreError>),
-    /// The folder for the books made anew.
+    /// I/O on the folder for the recomputed books.
     #[error("no folder can be made for the recomputation: {0}")]
     Scratch(#[from] std::io::Error),
 }
 
-/// Facts that are posted before they are written.
+/// Facts posted between two writes.
 const BATCH: usize = 4_000;
 /// Feeds that are read at a time.
 const PAGE: usize = 1_000;
 
-/// Books that were made anew.
+/// Recomputed books.
 pub(crate) struct Anew {
     pub(crate) books: Books<Store>,
     heads: BTreeMap<FeedId, Head>,
@@ -39,7 +39,7 @@ pub(crate) struct Anew {
 }
 
 impl Anew {
-    /// Posts a row of the archive. The inner error says what is wrong with it.
+    /// Posts a row of the archive. The inner error describes a fault in the row.
     fn post(&mut self, chunk: &ArchivedChunk) -> Result<Result<(), String>, FoldError> {
         if self.waiting == 0 {
             self.books.records().begin_reads()?;
@@ -63,7 +63,7 @@ impl Anew {
     }
 }
 
-/// How many facts the archive has. The inner error says which it lacks, so that nothing can be made of it.
+/// Counts the archive's facts. The inner error names missing facts, without which the books can't be recomputed.
 pub(crate) fn archived_facts(reader: &Reader) -> Result<Result<u64, String>, StoreError> {
     let mut facts = 0;
     let mut last: Option<FeedId> = None;
@@ -85,8 +85,8 @@ pub(crate) fn archived_facts(reader: &Reader) -> Result<Result<u64, String>, Sto
     }
 }
 
-/// Posts every archived fact into books of their own in `folder`, by the settings of each time as `by` changes them. `told` hears how many are done.
-/// The inner error says what is wrong with the archive.
+/// Posts every archived fact into separate books in `folder`. Each fact uses the settings of its time, as modified by `by`. `told` receives the
+/// number of facts done. The inner error describes a fault in the archive.
 pub(crate) fn post_all(
     reader: &Reader,
     folder: &Path,
@@ -116,7 +116,7 @@ pub(crate) fn post_all(
     Ok(Ok(made))
 }
 
-/// Posts a row behind `heads`, which move with it. The inner error says what is wrong with the row.
+/// Posts a row that follows `heads`, and advances them. The inner error describes a fault in the row.
 pub(crate) fn post_row(
     books: &mut Books<Store>,
     heads: &mut BTreeMap<FeedId, Head>,

@@ -1,8 +1,7 @@
-//! The checklist of a close, computed item by item from one snapshot of the books: passed or failed, the difference, and participants that
-//! are late. No date is typed by a person.
+//! The checklist of a period close, computed from one snapshot of the books. Each item shows pass or fail, the difference, and any late participants.
+//! No date is entered by hand.
 //!
-//! Sub-ledgers have no history: they are compared with their accounts as both stand now, while the trial balance is that of the period's
-//! end.
+//! Sub-ledgers have no history, so they are compared with their accounts as of now. The trial balance is as of the period's end.
 
 use stockmesh_finance_core::accounts::{Role, chart_line, is_control};
 use stockmesh_finance_core::open_items::OPEN_ITEM_ACCOUNTS;
@@ -18,17 +17,17 @@ use crate::tax_report::{RowKey, Treatment, tax_report};
 /// State of a period, as a close would freeze it now.
 #[derive(Clone, Debug)]
 pub struct Checklist {
-    /// How closed the period is.
+    /// The period's close state.
     pub state: CloseState,
-    /// The period's close; none: nothing was done about it.
+    /// The period's close; `None` if it has not been started.
     pub close: Option<Close>,
-    /// Items, trial balance and place in the ledger.
+    /// Items, trial balance and ledger position.
     pub draft: PeriodHardClosed,
-    /// Faults of each item of the draft, in the same order: how many there are, and the sum of their amounts without signs.
+    /// For each item of the draft, in order: the number of faults, and the sum of their absolute amounts.
     pub faults: Vec<(usize, Amounts)>,
 }
 
-/// Something that is wrong, as people read it, with its amount where it has one.
+/// A fault described for people, with its amount if it has one.
 struct Fault {
     text: String,
     amount: Option<(String, i64)>,
@@ -76,7 +75,7 @@ fn shown(open: Vec<OpenItem>) -> Vec<Fault> {
         .collect()
 }
 
-/// Compares a sub-ledger with its account, which has credits on it.
+/// Compares a sub-ledger with its account, which has a credit balance.
 fn tied(records: &Amounts, account: &Amounts, what: &str) -> (Vec<Fault>, Vec<String>) {
     let (mut faults, mut notes) = (Vec::new(), Vec::new());
     let currencies: std::collections::BTreeSet<_> = records.keys().chain(account.keys()).collect();
@@ -96,7 +95,7 @@ fn tied(records: &Amounts, account: &Amounts, what: &str) -> (Vec<Fault>, Vec<St
     (faults, notes)
 }
 
-/// Whether a feed has passed the end of a period: its writer said that nothing of it follows, or a later day's fact has come.
+/// Whether a feed has passed the end of a period. Either its writer marked the period complete, or a fact of a later day has arrived.
 fn cut_off(last: &LastDay, period: Period) -> Result<String, String> {
     let LastDay { participant, day, marked, clock_ahead } = last;
     let clock = if *clock_ahead { "; its clock is ahead" } else { "" };
@@ -110,7 +109,7 @@ fn cut_off(last: &LastDay, period: Period) -> Result<String, String> {
     }
 }
 
-/// Late participants are faults, unless an accrual stands for them.
+/// Late participants are faults, unless an accrual covers them.
 fn cut_off_item(
     reader: &Reader,
     participants: &[String],
@@ -134,7 +133,7 @@ fn cut_off_item(
     Ok(item("CUT_OFF", late, came))
 }
 
-/// The tax ledger must equal the accounts, and every output tax its rate on the base.
+/// The tax ledger must equal the accounts, and every output tax must equal its rate times its base.
 fn tax_item(reader: &Reader, entity: &str, period: Period) -> Result<Checked, StoreError> {
     let (mut faults, mut notes) = (Vec::new(), Vec::new());
     for TaxAccount { account, currency, balance_minor, ledger_minor } in reader.tax_accounts(entity, period)? {

@@ -19,7 +19,7 @@ use crate::signing;
 
 /// Sales channel of every counter sale.
 const COUNTER_CHANNEL: &str = "store";
-/// Longest beginning of the numbers of an entity's invoices.
+/// Longest prefix of an entity's invoice numbers.
 const MAX_PREFIX: usize = 16;
 
 /// The file.
@@ -36,8 +36,7 @@ pub struct Config {
     pub metrics_listen: Option<SocketAddr>,
     /// Folder of the books.
     pub data_dir: PathBuf,
-    /// Folder on another disk, where everything that arrives is kept too: written and synced before anybody is answered. None:
-    /// nowhere.
+    /// Folder on another disk that keeps a copy of everything that arrives. The copy is written and synced before any answer. None: no copy.
     #[serde(default)]
     pub arrivals_dir: Option<PathBuf>,
     /// Coordinator group.
@@ -46,13 +45,13 @@ pub struct Config {
     /// Addresses of the coordinator's replicas. None: no link; only nodes' facts arrive.
     #[serde(default)]
     pub coordinator: Vec<String>,
-    /// Addresses of the desk that keeps payments of orders, and of its copy. None: payments follow from the terms of orders.
+    /// Addresses of the desk that keeps orders' payments, and of its copy. None: payments are derived from the orders' terms.
     #[serde(default)]
     pub desk: Vec<String>,
     /// How the books are kept.
     #[serde(default)]
     pub accounting: Accounting,
-    /// The company's identity provider: people who come by way of a desk need its signed token. None: the desk's word is enough.
+    /// The company's identity provider. People who call through a desk need a token signed by the provider. None: the desk is trusted.
     #[serde(default)]
     pub identity_provider: Option<stockmesh_service::access::provider::ProviderSettings>,
     /// Certificates.
@@ -64,21 +63,21 @@ pub struct Config {
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Accounting {
-    /// Legal entity that holds customers' deposits on prepaid orders. None: that of the first node that is registered.
+    /// Legal entity that holds customers' deposits on prepaid orders. None: the entity of the first registered node.
     pub deposit_entity: Option<LegalEntity>,
-    /// The same for single sales channels.
+    /// Overrides `deposit_entity` for single sales channels.
     pub deposit_entities: BTreeMap<String, LegalEntity>,
     /// Net realisable value of returned goods that are to be sold off, parts per million of their cost. The rest is
     /// written down when an inspection sets them aside. None: they keep their cost.
     pub liquidation_value_ppm: Option<u32>,
-    /// Net realisable value of refurbished goods, parts per million of their cost when they came back; may be more than
-    /// 1,000,000. Refurbishing costs are capitalised up to it. None: all of them are.
+    /// Net realisable value of refurbished goods, in parts per million of their cost when returned; may exceed 1,000,000. Refurbishing costs are
+    /// capitalised up to this value. None: all such costs are capitalised.
     pub refurbished_value_ppm: Option<u32>,
     /// Matching of suppliers' invoices, and limits for payments.
     pub payables: Payables,
     /// Agreed fees of payment providers, and deadlines of payouts and bank lines.
     pub settlement: Settlement,
-    /// Expected returns of sales by channel (`store` is that of counters): that part is no revenue until it is certain.
+    /// Expected returns by sales channel (`store` for counters). That share of sales is not revenue until it is certain.
     pub expected_returns: BTreeMap<String, ReturnTerms>,
     /// Channels on which goods are sold for others, for a commission.
     pub agencies: BTreeMap<String, AgencyTerms>,
@@ -90,9 +89,9 @@ pub struct Accounting {
     pub presentation_currency: Option<Currency>,
     /// Markup of each legal entity on goods that it sends to others of its group, parts per million of their cost.
     pub transfer_markups: BTreeMap<LegalEntity, u32>,
-    /// Tax on sales between legal entities of the group, by pair; none: they owe none, as one taxable person.
+    /// Tax on sales between the group's legal entities, by pair. Entities without an entry owe none, as one taxable person.
     pub group_taxes: Vec<GroupTax>,
-    /// Legal entity that sells on a channel, whichever ships.
+    /// Legal entity that sells on a channel, whichever entity ships.
     pub sellers: BTreeMap<String, LegalEntity>,
     /// Expected landed costs, by name.
     pub landed_costs: BTreeMap<String, LandedTerms>,
@@ -106,12 +105,11 @@ pub struct Accounting {
     pub invoicing: BTreeMap<LegalEntity, Issuer>,
     /// Sales channels of marketplaces that collect and remit the tax themselves.
     pub facilitated_channels: BTreeSet<String>,
-    /// Facts in suspense up to this, minor units, may be settled by one person; others take two.
+    /// One person may settle facts in suspense up to this amount, in minor units. Larger amounts take two people.
     pub suspense_alone_minor: i64,
-    /// Legal entities that have no node, or none yet. Others are known by their nodes: a document that names none of both is refused.
+    /// Legal entities without a node. Other entities are known from their nodes. A document that names an unknown entity is refused.
     pub entities: BTreeSet<LegalEntity>,
-    /// Ed25519 key (PKCS#8) that heads of the journal's chain are signed by; made when it is not there. None:
-    /// `head-signing.key` in the data folder.
+    /// Ed25519 key (PKCS#8) that signs heads of the journal's chain; created if missing. None: `head-signing.key` in the data folder.
     pub signing_key: Option<PathBuf>,
 }
 
@@ -147,7 +145,7 @@ impl Accounting {
     }
 }
 
-/// The tax of an authority that the file may call by any of its names.
+/// Normalises the tax's authority, which the file may call by any of its names.
 fn by_code(tax: &GroupTax) -> GroupTax {
     GroupTax { jurisdiction: jurisdiction(&tax.jurisdiction), ..tax.clone() }
 }
@@ -161,16 +159,16 @@ fn first_group() -> Group {
 }
 
 impl Config {
-    /// The file of the key that heads are signed by.
+    /// Path of the key that signs heads.
     #[must_use]
     pub fn signing_key(&self) -> PathBuf {
         self.accounting.signing_key.clone().unwrap_or_else(|| self.data_dir.join(signing::FILE_NAME))
     }
 
-    /// Checks what the types don't.
+    /// Checks constraints that the types don't enforce.
     ///
     /// # Errors
-    /// A name that can't be, or a group 0.
+    /// An invalid name, or group 0.
     pub fn check(&self) -> Result<(), Reject> {
         OrderId::new(&self.id).map_err(|reject| Reject { field: "id".to_owned(), ..reject })?;
         if let Some(ppm) = self.accounting.liquidation_value_ppm.filter(|ppm| *ppm > WHOLE_PPM) {

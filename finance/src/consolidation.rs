@@ -9,15 +9,15 @@ use stockmesh_types::{BusinessDate, Currency, Reason, Reject};
 
 use crate::store::{BooksOf, Reader, StoreError};
 
-/// Code of the currency, and movements of accounts; none: nothing was posted.
+/// Currency code and account movements; `None` if nothing was posted.
 pub type GroupBooks = Option<(String, Vec<Moved>)>;
 
-/// Movements of accounts before a month, and from it to another one: of one entity, or of each when `wanted` is empty.
-/// Books in several currencies are translated into the entity's own, when the settings have it: its goods may have been
-/// bought in another than they are sold in.
+/// Account movements before the month `from`, and from `from` to `to`. Covers one entity, or each entity if `wanted` is empty. Books in several
+/// currencies are translated into the entity's functional currency, if the settings name one. An entity may buy goods in one currency and sell them
+/// in another.
 ///
 /// # Errors
-/// The outer one: see [`StoreError`]. The inner one: rejects of [`translated_alone`], as for a missing rate.
+/// Outer error: see [`StoreError`]. Inner error: rejects of [`translated_alone`], such as a missing rate.
 pub fn own_books(
     reader: &Reader,
     wanted: &str,
@@ -48,11 +48,11 @@ pub fn own_books(
     Ok(Ok(books))
 }
 
-/// Movements of the group's accounts before a month, and from it to another one, as known on a day.
+/// The group's account movements before a range of months and within it, as known on a given day.
 ///
 /// # Errors
-/// The outer one: see [`StoreError`]. The inner one: [`Reason::SeveralCurrencies`] when the settings have no currency
-/// for the group, and rejects of [`translated`].
+/// Outer error: see [`StoreError`]. Inner error: [`Reason::SeveralCurrencies`] if the settings have no currency for the group, or rejects of
+/// [`translated`].
 pub fn group_books(
     reader: &Reader,
     (from, to): (Period, Period),

@@ -1,6 +1,6 @@
-//! Corrects values that earlier releases computed by other rules, once: when the present rules begin on stored books. The books are
-//! recomputed from the raw feeds, and the differences are submitted as documents of finance itself. So they have entries that state the
-//! reason, and are part of the archive from which books are recomputed.
+//! Corrects values that earlier releases computed by other rules. This runs once, when the present rules first apply to stored books. The books are
+//! recomputed from the raw feeds, and finance submits the differences as its own documents. The corrections thus get entries that state the reason,
+//! and become part of the archive from which books are recomputed.
 //!
 //! Each document is posted before the next one is made. If a start is interrupted, the next start posts the rest.
 //!
@@ -25,7 +25,7 @@ use crate::anew::{Anew, archived_facts, post_all};
 use crate::fold::FoldError;
 use crate::store::{FILE_NAME, Kind, Reader, StockRow, Store, StoreError, open_reader};
 
-/// First practice with the present rules for values.
+/// First version of the posting rules ("practice") with the present rules for values.
 const PRACTICE: u32 = COSTS_FOLLOW_GOODS;
 /// Largest number of values in one document.
 const MOST: usize = 5_000;
@@ -36,11 +36,11 @@ const TOLD: u64 = 100_000;
 /// Folder of the recomputed books, beside the stored ones.
 const FOLDER: &str = "stockmesh-correct";
 
-/// Folder of the recomputed books. It goes with this value, or at the next start after a kill.
+/// Folder of the recomputed books. It is removed on drop, or at the next start after a kill.
 struct Folder(PathBuf);
 
 impl Folder {
-    /// Removes what a killed start left.
+    /// Removes the leftovers of a killed start.
     fn clear(dir: &Path) -> std::io::Result<PathBuf> {
         let path = dir.join(FOLDER);
         match std::fs::remove_dir_all(&path) {
@@ -63,7 +63,7 @@ impl Drop for Folder {
 struct Documents {
     /// First row of the archive under the present rules.
     begins: u64,
-    /// Documents that the books have, or that were given out.
+    /// Documents already in the books or handed out.
     taken: u32,
     full: VecDeque<StoredValuesCorrected>,
     open: StoredValuesCorrected,
@@ -81,7 +81,7 @@ impl Documents {
         }
     }
 
-    /// Gives out a full document; once everything `is_compared`, also the last one. That one is there even without differences: it records
+    /// Returns a full document, or the last document once everything `is_compared`. The last document exists even without differences. It records
     /// that the books were compared, and starts the retry of facts in suspense.
     fn next(&mut self, is_compared: bool) -> Option<StoredValuesCorrected> {
         let last = self.full.is_empty();
@@ -112,7 +112,7 @@ struct Comparison {
     stage: Stage,
     reader: Reader,
     right: Anew,
-    /// Cells whose layers are not the same ones on both sides, and cells that got goods of them.
+    /// Cells whose layers differ between the two books, and cells that received goods from them.
     unlike: BTreeSet<CellKey>,
     /// Senders and sellers of layers whose units came from another legal entity.
     sent: BTreeMap<(CellKey, u64), LegalEntity>,
@@ -131,7 +131,7 @@ fn damaged(reject: Reject) -> StoreError {
     StoreError::Damaged(reject.to_string())
 }
 
-/// Begins to correct the books, before anything else is posted. None: they were always kept by the present rules, or are corrected already.
+/// Begins to correct the books, before anything else is posted. `None`: the books always followed the present rules, or are already corrected.
 pub(crate) fn find(books: &mut Books<Store>, dir: &Path) -> Result<Option<Corrections>, FoldError> {
     let path = Folder::clear(dir)?;
     let reader = open_reader(dir)?;
@@ -184,7 +184,7 @@ fn begins(reader: &Reader) -> Result<Option<u64>, StoreError> {
     Ok(earlier.and_then(|at| settings.get(at + 1)).map(|(from, _)| *from))
 }
 
-/// Checks the free disk space. The recomputed books take as much as the stored ones at most.
+/// Checks the free disk space. The recomputed books are at most as large as the stored books.
 fn check_room(dir: &Path) -> Result<(), FoldError> {
     let needed = std::fs::metadata(dir.join(FILE_NAME))?.len();
     let disk = statvfs(dir).map_err(std::io::Error::from)?;
@@ -217,8 +217,8 @@ fn cell_key(row: &StockRow) -> Result<CellKey, StoreError> {
     Ok(CellKey { node: NodeId::new(&node).map_err(damaged)?, stock_key })
 }
 
-/// Finds cells that can't be compared: a receipt that waits in suspense on one side only moves the layers behind it. Goods take their cost
-/// along, so that the cells which they went to can't be compared either.
+/// Finds cells that can't be compared. A receipt that is in suspense in only one of the books shifts all later layers. Goods carry their cost with
+/// them, so the cells that received those goods can't be compared either.
 fn unlike_cells(reader: &Reader, books: &mut Books<Store>, right: &mut Anew) -> Result<BTreeSet<CellKey>, FoldError> {
     let mut unlike = BTreeSet::new();
     let mut after = Some(StockRow::default());
@@ -269,7 +269,7 @@ fn is_from(cells: &BTreeSet<CellKey>, books: &mut Books<Store>, segments: &[Segm
     Ok(false)
 }
 
-/// Layers whose units came from another legal entity: one that sent them, or sold them before they came back.
+/// Layers whose units came from another legal entity, which either sent them or sold them before they were returned.
 fn layers_from_others(
     reader: &Reader,
     books: &mut Books<Store>,
@@ -300,7 +300,7 @@ fn layers_from_others(
 }
 
 impl Corrections {
-    /// The next document, once the one before is posted and written; `None`: the books are corrected.
+    /// The next document. Call it once the previous document is posted and written. `None`: the books are corrected.
     pub(crate) fn next(&mut self, books: &mut Books<Store>) -> Result<Option<StoredValuesCorrected>, FoldError> {
         loop {
             if let Some(document) = self.documents.next(self.comparison.is_none()) {
@@ -315,7 +315,7 @@ impl Corrections {
 }
 
 impl Comparison {
-    /// Compares the next records. Says whether there are more.
+    /// Compares the next records. Returns whether more remain.
     fn step(&mut self, books: &mut Books<Store>, documents: &mut Documents) -> Result<bool, FoldError> {
         self.stage = match self.stage.clone() {
             Stage::Issues(after) => {

@@ -16,14 +16,14 @@ use tokio::sync::watch;
 use crate::config::Config;
 use crate::store::{StoreError, open_reader};
 
-/// Between two looks.
+/// Polling interval.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// How long a question may take.
+/// Timeout of a request.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Refunds of one look.
+/// Most refunds per poll.
 const MOST: usize = 100;
 
-/// The refund as the coordinator is asked for it.
+/// The coordinator request for a refund.
 fn request(refund: &VoucherRefund) -> RequestRefundRequest {
     RequestRefundRequest {
         request_id: new_request_id(),
@@ -40,7 +40,7 @@ fn request(refund: &VoucherRefund) -> RequestRefundRequest {
     }
 }
 
-/// Tells of vouchers until the service goes down.
+/// Reports vouchers until the service goes down.
 pub(crate) async fn tell_vouchers(config: Config, security: Security, mut stopping: watch::Receiver<bool>) {
     if config.coordinator.is_empty() {
         return;
@@ -63,7 +63,7 @@ pub(crate) async fn tell_vouchers(config: Config, security: Security, mut stoppi
     }
 }
 
-/// Tells of some refunds behind a place in their list; gives the next place.
+/// Reports a page of refunds after the list position `after`. Returns the next position.
 async fn look(coordinator: &Cluster, data_dir: PathBuf, after: (u64, String)) -> Result<(u64, String), String> {
     let read = tokio::task::spawn_blocking(move || {
         Ok::<_, StoreError>(open_reader(&data_dir)?.office_list("voucher-refund", &after, MOST, true)?.rows)

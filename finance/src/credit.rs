@@ -1,7 +1,7 @@
-//! Orders that wait for a decision on their customer's credit. The coordinator withholds their work from nodes. Finance knows the
-//! customer's debt, and lifts the hold or writes the reason on it. Later payments, cancellations and approvals count at the next check.
+//! Credit checks of orders on hold. The coordinator withholds such an order's work from nodes. Finance knows the customer's debt, and either lifts
+//! the hold or notes the reason for refusal on it. Later payments, cancellations and approvals count at the next check.
 //!
-//! [`judge`] decides from the books alone; [`judge_held_orders`] asks and answers the coordinator.
+//! [`judge`] decides from the books alone. [`judge_held_orders`] fetches held orders from the coordinator, and sends it the decisions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::Discriminant;
@@ -27,18 +27,19 @@ use crate::store::{OnOrder, Reader, StoreError, open_reader};
 
 /// Polling interval for held orders.
 const LOOK_AGAIN: Duration = Duration::from_secs(2);
-/// Polling interval while the group does not know holds yet, or does not answer.
+/// Polling interval while the group does not support holds yet, or does not answer.
 const LOOK_LATER: Duration = Duration::from_secs(30);
-/// How long a question may take.
+/// Timeout of a request.
 const ASK: Duration = Duration::from_secs(10);
-/// An order that was refused is judged again after this long: something may have been paid.
+/// A refused order is checked again after this long, because the customer may have paid.
 const JUDGE_AGAIN: Duration = Duration::from_secs(10);
-/// A look that lets nothing go takes a tenth of the time, however many orders wait, and others wait no longer than this for the next one.
+/// After a pass that releases nothing, rest this many times as long as the pass took, up to `LONGEST_REST`. Such passes thus take about a tenth of
+/// the time.
 const REST: u32 = 10;
 const LONGEST_REST: Duration = Duration::from_secs(10);
-/// Answers that are under way at once: the coordinator logs them together.
+/// Most answers in flight. The coordinator logs them together.
 const AT_ONCE: usize = 64;
-/// Orders that are asked for at once: one may have 2,000 lines.
+/// Orders per page. A single order may have 2,000 lines.
 const PAGE: i32 = 50;
 
 /// An order that waits.
@@ -46,16 +47,16 @@ const PAGE: i32 = 50;
 struct OrderOnHold {
     order_id: String,
     customer: String,
-    /// A node that it is to ship from; empty: none has its units yet.
+    /// A node that the order will ship from; empty if no node has its units yet.
     node: String,
-    /// Lines that it has.
+    /// Number of lines.
     lines: usize,
     /// Note on the hold.
     note: String,
 }
 
 impl OrderOnHold {
-    /// `None`: somebody put it on hold for credit by hand, and lets it go again.
+    /// `None` if a person placed the credit hold by hand. A person then lifts it too.
     fn of(status: OrderStatus) -> Option<Self> {
         let order = status.order.unwrap_or_default();
         let credit = status.holds.into_iter().find(|hold| hold.reason() == HoldReason::Credit);
@@ -72,8 +73,8 @@ impl OrderOnHold {
     }
 }
 
-/// Decides on each order of these customers: a refusal, or none. Orders that the books do not know yet are left out.
-/// Approved orders count against the limit for the orders behind them.
+/// Decides each order of these customers, giving a refusal or none. Orders that the books do not know yet are skipped. Approved orders count against
+/// the limit for later orders.
 fn judge(
     reader: &Reader,
     held: &[OrderOnHold],
@@ -116,7 +117,7 @@ fn judge(
     Ok(verdicts)
 }
 
-/// How long to rest after a look: after one that let orders go, more may have come meanwhile.
+/// How long to rest after a pass. The rest is short if the pass released orders, because more may have arrived meanwhile.
 fn rest_after(let_go: bool, took: Duration) -> Duration {
     if let_go { LOOK_AGAIN } else { LOOK_AGAIN.max((took * REST).min(LONGEST_REST)) }
 }
@@ -155,13 +156,12 @@ pub(crate) async fn judge_held_orders(config: Config, security: Security, mut st
 struct Judging {
     coordinator: Cluster,
     data_dir: PathBuf,
-    /// Last refusal of each order, and its time. Amounts are not part of it: they change with each payment, and are not
-    /// told again.
+    /// Kind and time of each order's last refusal. Amounts are left out: they change with each payment, and are not reported again.
     refused: BTreeMap<String, (Discriminant<Refusal>, Instant)>,
 }
 
 impl Judging {
-    /// Says whether orders were let go: more may have come meanwhile.
+    /// Runs one pass. Returns whether it released orders, in which case more may have arrived meanwhile.
     async fn look(&mut self) -> Result<bool, String> {
         let held = match self.held().await {
             Ok(held) => held,
@@ -224,7 +224,7 @@ impl Judging {
         }
     }
 
-    /// Message to the coordinator about a verdict; `None`: it knows.
+    /// The message to the coordinator about a verdict; `None` if the coordinator already knows the verdict.
     fn answer(&mut self, held: &OrderOnHold, refusal: Option<Refusal>) -> Option<Answer> {
         let (request_id, order_id) = (new_request_id(), held.order_id.clone());
         let Some(refusal) = refusal else {
@@ -283,7 +283,7 @@ impl Answer {
 mod tests {
     use super::*;
 
-    /// A look at 10,000 orders took 39 seconds once, and the next customer waited ten times as long.
+    /// A pass over 10,000 orders once took 39 seconds, and the next customer waited ten times as long.
     #[test]
     fn nobody_waits_long_behind_a_large_batch() {
         let seconds = Duration::from_secs;

@@ -1,4 +1,4 @@
-//! Everything in the books about customers who buy on account, read together.
+//! Reads all data in the books about customers who buy on account.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -12,13 +12,13 @@ use crate::store::{OnOrder, Reader, StoreError};
 /// Open orders read at a time.
 const CHUNK: usize = 10_000;
 
-/// Terms of customers who have none of their own.
+/// Default terms, for customers without their own.
 pub(crate) fn settings(reader: &Reader) -> Result<Terms, StoreError> {
     Ok(reader.posting_settings()?.into_iter().last().map(|(_, settings)| settings.receivables).unwrap_or_default())
 }
 
-/// Unshipped orders on account by currency and customer, each as the first order with the sum of all; of one customer,
-/// or of all when it is empty.
+/// Unshipped orders on account, by currency and customer. Each value is the first order, carrying the sum of all. An empty `customer` means all
+/// customers.
 pub(crate) fn on_order(reader: &Reader, customer: &str) -> Result<BTreeMap<(String, String), OnOrder>, StoreError> {
     let mut sums: BTreeMap<(String, String), OnOrder> = BTreeMap::new();
     for one in reader.on_order(customer)? {
@@ -30,7 +30,7 @@ pub(crate) fn on_order(reader: &Reader, customer: &str) -> Result<BTreeMap<(Stri
     Ok(sums)
 }
 
-/// Balances of the customers of an entity, or of all when it is empty; of one customer, or all.
+/// Customers' balances, filtered by entity and by customer. An empty filter means all.
 pub(crate) fn read(
     reader: &Reader,
     entity: &str,

@@ -1,5 +1,5 @@
-//! Differences that wait for a person: facts that can't be booked, invoices that differ from their goods, lines of payouts and of bank statements
-//! that match nothing.
+//! Differences that wait for a person: facts that can't be booked, invoices that differ from their receipts, and unmatched lines of payouts and bank
+//! statements.
 //!
 //! Bank texts are left out, because they name people and differences are sent by mail. Must not know: gRPC, the recipients.
 
@@ -9,9 +9,9 @@ use stockmesh_types::{BusinessDate, Currency, ExceptionCode, LegalEntity, LogTim
 
 use crate::store::{Reader, StoreError, SuspenseRow};
 
-/// Documents of each kind, and facts, that are looked at.
+/// Most facts, and most documents of each kind, that are examined.
 const MOST: usize = 1_000;
-/// Facts of two feeds that belong together come some time apart, milliseconds.
+/// Allowed delay between related facts from two feeds, in milliseconds.
 const APART_MS: i64 = 15 * 60_000;
 
 fn difference(id: String, code: ExceptionCode, description: String, since_time_ms: i64) -> BookDifference {
@@ -28,7 +28,7 @@ fn of_fact(row: SuspenseRow) -> BookDifference {
     BookDifference { node, ..difference(id, ExceptionCode::NotBooked, text, arrived_time_ms) }
 }
 
-/// `None`: it waits for its goods alone, and is not due yet.
+/// `None` if the invoice only waits for its goods, and is not due yet.
 fn of_invoice(invoice: &Invoice, today: BusinessDate) -> Option<BookDifference> {
     let Invoice { invoice_id, invoice_number, supplier, entity, blocks, due_date, .. } = invoice;
     if *due_date > today && blocks.iter().all(|block| block.reason == BlockReason::NotReceived) {
@@ -53,7 +53,7 @@ fn words(reason: Mismatch) -> &'static str {
     }
 }
 
-/// Open lines of a document; `what` names it, and `order_of` gives the order of a line.
+/// Open lines of a document. `what` names the document, and `order_of` returns a line's order.
 fn of_lines(
     exceptions: &[Exception],
     (id, what): (&str, &str),
@@ -89,7 +89,7 @@ fn of_statement(statement: &Statement) -> Vec<BookDifference> {
     of_lines(&statement.exceptions, (&id, &what), (entity, currency), received_ms, |_| String::new())
 }
 
-/// Everything that waits now.
+/// All differences that wait now.
 ///
 /// # Errors
 /// See [`StoreError`].

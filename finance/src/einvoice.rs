@@ -18,16 +18,16 @@ use stockmesh_types::{BusinessDate, country_code};
 /// Reason why a document can't be an electronic invoice.
 #[derive(Debug, thiserror::Error)]
 pub enum NotElectronic {
-    /// A sales tax, or several taxes on a line: the standard knows one VAT for each.
+    /// A line has a sales tax or several taxes. The standard allows one VAT per line.
     #[error("line {0} has another tax than one VAT, and EN 16931 knows no other")]
     OtherTax(usize),
-    /// Nobody said why there is no VAT.
+    /// A line has no VAT, and no reason is given.
     #[error("line {0} has no VAT: say why in the customer's details (`billing customer set --untaxed`)")]
     UntaxedWithoutReason(usize),
-    /// The issuer charges VAT without a number.
+    /// The issuer charges VAT but has no VAT number.
     #[error("the issuer has no VAT number: it stands in the settings (`accounting.invoicing.{0}.party.vat_id`)")]
     IssuerWithoutVatId(String),
-    /// The customer owes the VAT, or gets goods in another member state, without a number.
+    /// The customer has no VAT number, but owes the VAT or receives goods in another member state.
     #[error("the customer has no VAT number, which their reason to be charged none asks for")]
     BuyerWithoutVatId,
     /// The XML could not be written.
@@ -93,7 +93,7 @@ struct Sums {
     tax_minor: i64,
 }
 
-/// Writes elements; their order is that of the schema.
+/// Writes elements, which must come in the schema's order.
 struct Xml(Writer<Vec<u8>>);
 
 impl Xml {
@@ -103,7 +103,7 @@ impl Xml {
         self.0.write_event(Event::End(BytesEnd::new(name)))
     }
 
-    /// An element with text; empty text: none.
+    /// Writes an element with text, or nothing if the text is empty.
     fn text(&mut self, name: &str, text: &str) -> io::Result<()> {
         self.text_of(name, None, text)
     }
@@ -156,7 +156,7 @@ fn percent(rate_ppm: u32) -> String {
     Decimal::new(i64::from(rate_ppm), 4).normalize().to_string()
 }
 
-/// Writes a document to a customer. `buyer` has the details on the document, completed with later ones.
+/// Writes a customer's invoice or credit note. `buyer` holds the details on the document, completed with later details.
 ///
 /// # Errors
 /// See [`NotElectronic`].

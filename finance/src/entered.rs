@@ -95,7 +95,7 @@ fn declared(settings: &Settings) -> BTreeSet<String> {
     keys.chain(settings.transfer_markups.keys()).chain(sellers).map(ToString::to_string).collect()
 }
 
-/// Refuses names that nothing is known by. A currency that the books have is taken whatever its code: wrong amounts are put right in it.
+/// Refuses unknown names. A currency already in the books is accepted whatever its code, so that wrong amounts in it can be corrected.
 pub(crate) fn check_names(books: &mut Books<Store>, document: &Document) -> Result<Result<(), Reject>, StoreError> {
     let Named { entity, currencies } = Named::of(document);
     for (code, field) in currencies.into_iter().filter(|(code, _)| !code.is_empty()) {

@@ -1,8 +1,8 @@
-//! Recomputes the books from the archived raw feeds alone, into a file of their own, and compares the two: head of the chain,
-//! cursors, every account, every stock record, every fact in suspense.
+//! Recomputes the books from the archived raw feeds alone, into a separate file, and compares them with the stored books. The comparison covers the
+//! chain's head, cursors, accounts, stock records and facts in suspense.
 //!
-//! The archive has the order of arrival, and the settings by which facts were posted: the same order gives the same bytes, so
-//! that even the chain's hash must agree. Only reads the books; may run beside the service.
+//! The archive records the order of arrival and the posting settings. The same order gives the same bytes, so even the chain's hash must agree. The
+//! check only reads the books, and may run beside the service.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -16,19 +16,19 @@ use crate::store::{Account, Finding, OfficeRow, Page, Reader, StockRow, StoreErr
 
 /// Name of the check in findings.
 const CHECK: &str = "raw feeds";
-/// Beginning of the names of folders in which books are made anew.
+/// Name prefix of the folders for recomputed books.
 const PREFIX: &str = "stockmesh-verify-";
 /// Rows that are compared at a time.
 const PAGE: usize = 1_000;
-/// Findings after which comparing one list ends.
+/// The comparison of a list stops after this many findings.
 const MAX_FINDINGS: usize = 100;
 
 /// Result of the comparison.
 #[derive(Clone, Debug, Default)]
 pub struct Fold {
-    /// Facts posted anew.
+    /// Facts reposted.
     pub facts: u64,
-    /// Reason why it was not done: the archive does not hold every fact. Empty: it was.
+    /// Why the books were not recomputed: the archive lacks facts. Empty if they were recomputed.
     pub impossible: String,
     /// Differences; empty: none.
     pub findings: Vec<Finding>,
@@ -40,8 +40,7 @@ impl Fold {
     }
 }
 
-/// Posts every archived fact anew, in a folder of its own below `scratch`, and compares. `progress` hears how many facts are
-/// done, and how many there are.
+/// Reposts every archived fact in a new folder below `scratch`, and compares the books. `progress` receives the number of facts done and the total.
 ///
 /// # Errors
 /// See [`FoldError`]; differences are in the result.
@@ -78,7 +77,7 @@ pub fn fold(reader: &Reader, scratch: &Path, mut progress: impl FnMut(u64, u64))
     })
 }
 
-/// Removes whole copies of books that killed recomputations left. A recomputation under way has its copy locked.
+/// Removes copies of the books left by killed recomputations. A running recomputation keeps its copy locked.
 fn remove_left_behind(scratch: &Path) -> std::io::Result<()> {
     for entry in std::fs::read_dir(scratch)? {
         let entry = entry?;
@@ -136,7 +135,7 @@ fn compare(kept: &Reader, again: &Reader, result: &mut Fold) -> Result<(), Store
     )
 }
 
-/// The first entry whose chain hash differs; all before it are the same, as hashes follow from those before.
+/// The first entry whose chain hash differs. All earlier entries are equal, because each hash depends on the previous hashes.
 fn first_difference(kept: &Reader, again: &Reader, common: u64) -> Result<u64, StoreError> {
     let (mut same, mut differs) = (0, common + 1);
     while same + 1 < differs {

@@ -1,5 +1,5 @@
-//! Finance's part in a restore of its coordinator group: it durably switches to the new incarnation, hands back the end of the old feed
-//! from its archive, and follows the new feed.
+//! Finance's part in a restore of its coordinator group. Finance durably switches to the new incarnation, hands the tail of the old feed back from
+//! its archive, and follows the new feed.
 //!
 //! Must not know: how the group uses the entries, posting rules.
 
@@ -26,11 +26,11 @@ use crate::store::open_reader;
 const FIRST_INCARNATION: u64 = 1;
 /// Entries handed back at once.
 const MAX_ENTRIES: usize = 256;
-/// Bytes of them, unless the first has more.
+/// Most bytes handed back at once, unless the first entry alone is larger.
 const MAX_BYTES: usize = 1 << 20;
-/// How long a question may take.
+/// Timeout of a request.
 const ASK: Duration = Duration::from_secs(30);
-/// Between two questions to a group that does not answer.
+/// Retry delay when the group does not answer.
 const ASK_AGAIN: Duration = Duration::from_millis(500);
 
 /// Pulls the coordinator's facts for this service, through every incarnation of its group.
@@ -94,7 +94,7 @@ pub(crate) async fn follow_coordinator(
 }
 
 struct Following {
-    /// The feed that is followed, of the first incarnation.
+    /// The followed feed, named with the first incarnation.
     feed: FeedId,
     coordinator: Cluster,
     sink: Arc<Sink>,
@@ -120,14 +120,14 @@ impl Following {
         }
     }
 
-    /// The life that was followed last.
+    /// The incarnation that was followed last.
     fn met(&self) -> u64 {
         let cursors = self.sink.0.cursors();
         let lives = cursors.keys().filter(|feed| feed.participant == self.feed.participant).map(|feed| feed.epoch);
         lives.max().unwrap_or(FIRST_INCARNATION)
     }
 
-    /// Learns which incarnation the group is in, goes over to it, and hands back what the group lacks. Gives the feed to follow.
+    /// Learns the group's incarnation, switches to it, and hands back the entries that the group lacks. Returns the feed to follow.
     async fn settle(&self) -> Result<FeedId, String> {
         let met = self.met();
         let of = |epoch| FeedId { epoch, ..self.feed.clone() };
@@ -200,7 +200,7 @@ impl Following {
         sent.await.map(|_| ())
     }
 
-    /// Some entries of the archive after one, where the archive ends, and whether these are the last.
+    /// Returns a page of archived entries after `after`, the archive's end, and whether the page is the last.
     async fn read(&self, feed: &FeedId, after: u64) -> Result<(Vec<FeedEntry>, Head, bool), String> {
         let (data_dir, feed) = (self.data_dir.clone(), feed.clone());
         let read = tokio::task::spawn_blocking(move || {

@@ -9,7 +9,7 @@
 //!                                                          └──────┴── grpc::Ledger, export, CLI ──▶ people, tools
 //! ```
 //!
-//! Arrivals are kept in a second place as well ([`arrivals`]); [`backup`] restores the books.
+//! Everything that arrives is also copied to another disk, called the second place ([`arrivals`]). [`backup`] restores the books.
 //!
 //! Reading order: [`config`], [`store`] (with `schema.sql`, made for accountants), [`signing`], [`writer`], [`arrivals`], [`fold`],
 //! [`backup`], [`grpc`], [`export`], [`serve`], [`cli`].

@@ -7,7 +7,7 @@ pub fn decimal(minor: i64, currency: Currency) -> String {
     Money { currency, minor }.major().to_string()
 }
 
-/// The same, for an amount whose currency comes as a code; the minor units as they are when it is none.
+/// Like [`decimal`], with the currency given as a code. An invalid code gives the plain minor units.
 pub fn decimal_of(minor: i64, currency_code: &str) -> String {
     Currency::new(currency_code).map_or_else(|_| minor.to_string(), |currency| decimal(minor, currency))
 }

@@ -1,4 +1,4 @@
-//! Finance's own feed. Each document from a person or system becomes an entry once the core accepts it.
+//! Finance's own feed, of the "office": the people and systems that submit documents. Each document becomes an entry once the core accepts it.
 //!
 //! Must not know: gRPC, the content of documents.
 
@@ -18,7 +18,7 @@ use crate::store::{Batch, Store, StoreError};
 pub struct Handed {
     /// UUIDv7.
     pub request_id: String,
-    /// Caller who hands it in.
+    /// Caller who submits the document.
     pub principal: Principal,
     /// Document.
     pub document: Document,
@@ -60,7 +60,7 @@ impl OfficeFeed {
         self.time_ms
     }
 
-    /// Lets the core take a document, and gives it the entry behind `head`.
+    /// Passes a document to the core, and makes it the entry after `head`.
     pub(crate) fn take(
         &mut self,
         books: &mut Books<Store>,

@@ -25,7 +25,7 @@ const CHUNK: usize = 500;
 /// Bytes of them.
 const CHUNK_BYTES: usize = 4 * 1024 * 1024;
 
-/// How far a list has come: `<entry of the own feed> <time of an approval> <its id> <time of a refund> <its id>`.
+/// Position in the list: `<entry of the own feed> <time of an approval> <its id> <time of a refund> <its id>`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Place {
     seq: u64,
@@ -58,7 +58,7 @@ impl FromStr for Place {
 /// Query for overrides.
 #[derive(Clone, Debug)]
 pub struct Wanted {
-    /// Behind this place.
+    /// List overrides after this position.
     pub after: Place,
     /// At most this many.
     pub size: usize,
@@ -66,11 +66,11 @@ pub struct Wanted {
     pub entity: String,
     /// Decided from this time on, milliseconds since 1970-01-01T00:00:00Z.
     pub from_ms: i64,
-    /// And before this one.
+    /// Decided before this time.
     pub before_ms: i64,
 }
 
-/// Content of an override. Person and time stand in its entry.
+/// Content of an override. The person and time are in its entry.
 #[derive(Default)]
 struct Said {
     kind: OverrideKind,
@@ -82,7 +82,7 @@ struct Said {
     currency_code: String,
 }
 
-/// Overrides in the order in which they were decided, and the place behind them when more follow.
+/// Overrides in order of decision, and the position to continue from if more follow.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -109,14 +109,14 @@ pub fn overrides(reader: &Reader, wanted: &Wanted) -> Result<(Vec<Override>, Opt
     Ok((found, more.then_some(place)))
 }
 
-/// The place of an override in the list that it comes from.
+/// The position of an override in its source list.
 enum Step {
     Own(u64),
     Approval((u64, String)),
     Refund((u64, String)),
 }
 
-/// Overrides that another feed told of, each with its place.
+/// Overrides reported by another feed, each with its position.
 type Judged = Vec<((u64, String), Override)>;
 
 /// Overrides of one kind of record, and whether more follow.
@@ -241,7 +241,7 @@ fn documents(reader: &Reader, wanted: &Wanted) -> Result<(Vec<Override>, bool), 
     }
 }
 
-/// Content of an override, from its document; none: the document is no override.
+/// Content of an override, from its document; `None` if the document is not an override.
 fn said(reader: &Reader, document: Document) -> Result<Option<Said>, StoreError> {
     Ok(Some(match document {
         Document::CloseItemWaived(fact) => Said {

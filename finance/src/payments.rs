@@ -1,4 +1,4 @@
-//! Follows the desk that keeps payments of orders: captures, refunds, fees and disputes come in a feed of its own.
+//! Follows the desk that keeps orders' payments. Captures, refunds, fees and disputes arrive in the desk's own feed.
 //!
 //! Must not know: posting rules.
 
@@ -16,12 +16,12 @@ use tokio::sync::watch;
 use crate::config::Config;
 use crate::grpc::Sink;
 
-/// Time for an answer of the desk.
+/// Timeout for the desk's answer.
 const ASK: Duration = Duration::from_secs(30);
 /// Pause before a desk that does not answer is asked again.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
-/// Pulls movements of payments, through every life of the desk, until the service goes down.
+/// Pulls payment movements, across all epochs of the desk, until the service goes down.
 pub(crate) async fn follow_payments(
     config: Config,
     security: Security,
@@ -56,7 +56,7 @@ pub(crate) async fn follow_payments(
     }
 }
 
-/// The feed that the desk has for this service. It is asked until it answers.
+/// Asks the desk for its feed to this service, retrying until the desk answers.
 async fn feed_of(desk: &Cluster, id: &str) -> FeedId {
     let destination = format!("finance/{id}");
     let mut told = String::new();

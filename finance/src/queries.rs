@@ -30,7 +30,7 @@ pub static QUERIES: LazyLock<Vec<Query>> = LazyLock::new(|| {
 /// Names of columns, and rows.
 pub type Answer = (Vec<String>, Vec<Vec<Cell>>);
 
-/// Runs a statement that reads, on a snapshot of the books.
+/// Runs a read-only statement on a snapshot of the books.
 ///
 /// # Errors
 /// Errors of SQLite, also for a statement that would write.

@@ -1,9 +1,9 @@
 //! Receivables of customers who buy on account: debts, their age, and the remaining credit. Computed from the open orders in the books and
 //! the customers' terms.
 //!
-//! An order is due some days after the posting of its sale, as the customer's terms say; its invoices have due dates of their own. Payments
-//! and credits count for the oldest invoice first. The dunning level of a customer is that of the order that is overdue longest; a notice
-//! counts while anything is overdue.
+//! An order is due a number of days after its sale is posted, according to the customer's terms. Its invoices have their own due dates. Payments and
+//! credits apply to the oldest invoice first. The longest overdue order sets the customer's dunning level. A notice stays in effect while anything is
+//! overdue.
 //!
 //! Must not know: gRPC, where the books are stored.
 
@@ -15,7 +15,7 @@ use stockmesh_types::BusinessDate;
 
 use crate::store::OpenOrder;
 
-/// The most days overdue of each age but the last, which has no bound.
+/// Upper bounds of the age buckets, in days overdue. The last bucket has no bound.
 pub const AGES_DAYS: [i64; 3] = [30, 60, 90];
 
 /// Legal entity, currency code, customer.
@@ -36,10 +36,10 @@ pub struct Balance {
     pub customer: Option<Customer>,
 }
 
-/// How the settings and a customer's terms judge a balance.
+/// A balance, assessed by the settings and the customer's terms.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Standing {
-    /// Terms that count.
+    /// The terms in effect.
     pub terms: Terms,
     /// Dunning level that was reached; 0: none.
     pub level: u32,
@@ -47,18 +47,18 @@ pub struct Standing {
     pub noticed_level: u32,
 }
 
-/// Reason why a customer may not buy for so much on account.
+/// Why a customer may not buy this amount on account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// They pay too late.
+    /// The customer pays too late.
     #[error("an order is overdue for {days} days: dunning level {level} stops deliveries on account")]
     Overdue {
-        /// Of the oldest one.
+        /// Days overdue of the oldest order.
         days: i64,
-        /// Level that they reached.
+        /// Dunning level reached.
         level: u32,
     },
-    /// It is more than their limit. Minor units.
+    /// The amount exceeds the credit limit. Amounts are in minor units.
     #[error(
         "{open_minor} minor units are open, {on_order_minor} on order, {amount_minor} would be added, and the limit is {limit_minor}"
     )]
@@ -74,7 +74,7 @@ pub enum Refusal {
     },
 }
 
-/// The terms that count for a customer.
+/// The terms in effect for a customer.
 #[must_use]
 pub fn terms_of(customer: Option<&Customer>, settings: &Receivables) -> Terms {
     customer
@@ -133,8 +133,7 @@ impl Balance {
         }
     }
 
-    /// Reason why a customer may not buy for `amount_minor` more, with unshipped orders of `on_order_minor`; none: they
-    /// may.
+    /// Why a customer with `on_order_minor` in unshipped orders may not buy `amount_minor` more; `None` if the purchase is allowed.
     #[must_use]
     pub fn refusal(&self, on_order_minor: i64, amount_minor: i64, settings: &Receivables) -> Option<Refusal> {
         let Standing { terms, level, .. } = self.standing(settings);

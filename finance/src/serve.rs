@@ -58,10 +58,10 @@ pub enum ServeError {
     /// The writer stopped.
     #[error(transparent)]
     Writer(#[from] WriterFault),
-    /// The key that heads are signed by.
+    /// The key that signs heads can't be used.
     #[error(transparent)]
     Signing(#[from] SigningError),
-    /// The identity provider.
+    /// The identity provider can't be used.
     #[error(transparent)]
     Tokens(#[from] TokenCheckError),
     /// The server.
@@ -181,7 +181,7 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
     Ok(ended?)
 }
 
-/// Signs the journal's head at every end of a day (UTC), and at a start that is the first of its day.
+/// Signs the journal's head at the end of every day (UTC), and at the first start of a day.
 async fn sign_daily(writer: WriterHandle, data_dir: std::path::PathBuf, mut stopping: watch::Receiver<bool>) {
     let last = tokio::task::spawn_blocking(move || open_reader(&data_dir)?.last_signed_head()).await;
     let mut signed_day = match last {

@@ -1,7 +1,7 @@
 //! The key of this service, which signs heads of the journal's chain.
 //!
-//! The owner of the file of books could rewrite it with a self-consistent chain. A signed head kept by an auditor or a mail archive reveals
-//! such a rewrite: `verify --heads FILE` compares the heads.
+//! Whoever owns the books' file could rewrite it with a self-consistent chain. A signed head kept by an auditor or in a mail archive reveals such a
+//! rewrite. `verify --heads FILE` makes the comparison.
 //!
 //! Must not know: SQLite, gRPC.
 
@@ -45,7 +45,7 @@ pub struct Signer {
 }
 
 impl Signer {
-    /// Reads the key, or makes one that only this user may read.
+    /// Reads the key, or creates a key that only this user may read.
     ///
     /// # Errors
     /// See [`SigningError`].
@@ -79,7 +79,7 @@ impl Signer {
     }
 }
 
-/// Complete under its name, or not there.
+/// Writes the key file atomically.
 fn write_new(path: &Path, key: &[u8]) -> std::io::Result<()> {
     let mut partial = path.as_os_str().to_owned();
     partial.push(".partial");
@@ -91,7 +91,7 @@ fn write_new(path: &Path, key: &[u8]) -> std::io::Result<()> {
     std::fs::File::open(folder)?.sync_all()
 }
 
-/// Whether the signature is that of its own public key, for this finance service.
+/// Whether the signature is valid for the head's own public key and this finance service.
 #[must_use]
 pub fn is_signed(finance_id: &str, signed_head: &SignedHead) -> bool {
     let SignedHead { head, signed_time_ms, public_key, signature } = signed_head;

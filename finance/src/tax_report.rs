@@ -10,7 +10,7 @@ use stockmesh_finance_core::taxes::{TaxKey, TaxKind, TaxSums, tax_account};
 
 use crate::store::{Reader, StoreError};
 
-/// Reason why goods were taxed as they were.
+/// Tax treatment of goods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Treatment {
     /// At the rate of the row.
@@ -81,7 +81,7 @@ impl Total {
 /// Entity, currency code, jurisdiction as accounts name it.
 pub type TotalKey = (String, String, String);
 
-/// The report of a time.
+/// The report for a range of months.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TaxReport {
     /// By jurisdiction, rate and treatment.
@@ -103,7 +103,7 @@ fn treatment(key: &TaxKey, facilitated: &BTreeSet<String>) -> Treatment {
 }
 
 impl TaxReport {
-    /// Of the tax ledger; accounts are added by [`Self::add_account`].
+    /// Builds the report from the tax ledger. Accounts are added by [`Self::add_account`].
     #[must_use]
     pub fn of(taxes: &BTreeMap<TaxKey, TaxSums>, facilitated: &BTreeSet<String>) -> Self {
         let mut report = Self::default();

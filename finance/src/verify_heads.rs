@@ -8,7 +8,7 @@ const CHECK: &str = "signed heads";
 /// Heads read at a time.
 const PAGE: usize = 1_000;
 
-/// A head from another place than the books.
+/// A head kept outside the books.
 #[derive(Clone, Debug)]
 pub struct KeptHead {
     /// Finance id that comes with it.
@@ -42,7 +42,7 @@ fn check(
     Ok(())
 }
 
-/// Checks every signed head of the file, and says how many there are.
+/// Checks every signed head in the file, and returns their number.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -62,7 +62,7 @@ pub fn check_signed(reader: &Reader, findings: &mut Vec<Finding>) -> Result<u64,
     }
 }
 
-/// Checks heads that were kept elsewhere: each must be of these books, signed, and in their chain.
+/// Checks heads kept elsewhere. Each must belong to these books, be validly signed, and be in the books' chain.
 ///
 /// # Errors
 /// See [`StoreError`].

@@ -1,13 +1,12 @@
-//! The one writer of the books: a thread that takes feed entries from a bounded queue, and posts all waiting entries as one batch. It
-//! writes the batch with the raw entries and cursors in one transaction, and answers after the commit. People's documents come through the
-//! same queue. Each document that the core accepts becomes the next entry of finance's own feed. Between two batches the writer signs the
-//! head of the journal's chain on request.
+//! The only writer of the books. Its thread takes feed entries from a bounded queue, and posts all waiting entries as one batch. It writes the batch,
+//! the raw entries and the cursors in one transaction, and answers after the commit. People's documents come through the same queue. Each document
+//! that the core accepts becomes the next entry of finance's own feed. Between batches, the writer signs the head of the journal's chain on request.
 //!
-//! With a second place for arrivals, the books and the second place are written at the same time, and answers wait for both. While the
-//! second place can't be written, finance accepts no input.
+//! If a second place (a copy of arrivals on another disk) is configured, it is written in parallel with the books, and answers wait for both. While
+//! the second place can't be written, finance accepts no input.
 //!
-//! A refusal (a gap, a fork, a fact of a newer release) goes to the link that brought the entry; the entries before it take effect. A fault
-//! ends the thread and the process: books in memory are never used after a fault.
+//! A refusal (a gap, a fork, a fact from a newer release) goes to the link that brought the entry. Earlier entries still take effect. A fault ends
+//! the thread and the process, so in-memory books are never used after a fault.
 //!
 //! Must not know: gRPC, posting rules.
 
@@ -35,15 +34,15 @@ use crate::office::OfficeFeed;
 use crate::signing::Signer;
 use crate::store::{Batch, SignedHead, Store, StoreError};
 
-/// Requests that may wait for the writer, each of at most about 1 MiB: beyond it, links wait before they hand over more.
+/// Capacity of the writer's queue; each request has at most about 1 MiB. Links wait when the queue is full.
 const QUEUE: usize = 64;
-/// Entries after which a batch is written, though more wait.
+/// A batch is written after this many entries, even if more wait.
 const MAX_BATCH: usize = 4_000;
 
-/// Entries that are brought back between two lines of the log.
+/// Replayed entries between two progress lines in the log.
 const TOLD: u64 = 100_000;
 
-/// Stack of the writer's thread: a cost that becomes known late is passed on from layer to layer, as deep as goods were moved.
+/// Stack size of the writer's thread. A late cost is passed on from layer to layer, as deep as the goods were moved.
 const STACK_BYTES: usize = 64 * 1024 * 1024;
 
 /// Reason why the writer stopped: the process must end.
@@ -64,7 +63,7 @@ pub enum WriterFault {
 }
 
 enum Request {
-    /// Compute the checklist of a period, and close it when it holds.
+    /// Compute a period's checklist, and close the period if it passes.
     HardClose {
         request_id: String,
         principal: Principal,
@@ -76,7 +75,7 @@ enum Request {
     Document { handed: Box<Handed>, reply: oneshot::Sender<Result<(), Reject>> },
     /// Entries of a feed.
     Entries { feed: FeedId, entries: Vec<FeedEntry>, reply: oneshot::Sender<Result<Head, Reject>> },
-    /// Begins a feed, and ends those of the same writer's earlier lives.
+    /// Begins a feed, and ends the feeds of the same writer's earlier epochs.
     Meet { feed: FeedId, reply: oneshot::Sender<Result<Head, Reject>> },
     /// Sign the present head.
     Sign { reply: oneshot::Sender<SignedHead> },
@@ -101,20 +100,20 @@ impl WriterHandle {
         cursors.get(feed).copied().unwrap_or(Head::START)
     }
 
-    /// How the second place of arrivals is; none: there is none.
+    /// Status of the second place of arrivals; `None` if there is none.
     #[must_use]
     pub fn second_place(&self) -> Option<Standing> {
         self.second.as_ref().map(Keeper::standing)
     }
 
-    /// A backup holds everything up to a row of the archive: it need not be kept in the second place.
+    /// Tells the second place that it may drop the archive's rows up to `row`, which a backup covers.
     pub fn cover(&self, row: u64) {
         if let Some(second) = &self.second {
             second.cover(row);
         }
     }
 
-    /// Every feed that there is, and how far it is posted.
+    /// Every feed, and how far it is posted.
     #[must_use]
     pub fn cursors(&self) -> BTreeMap<FeedId, Head> {
         self.cursors.read().unwrap_or_else(PoisonError::into_inner).clone()
@@ -123,7 +122,7 @@ impl WriterHandle {
     /// Posts entries of a feed, and answers with its cursor once they are durable. Waits while the queue is full.
     ///
     /// # Errors
-    /// `FEED_GAP`, `FEED_FORKED`, `UNKNOWN_FACT`: the entries before took effect. `SHUTTING_DOWN`.
+    /// `FEED_GAP`, `FEED_FORKED`, `UNKNOWN_FACT`: earlier entries still took effect. `SHUTTING_DOWN`.
     pub async fn apply(&self, feed: FeedId, entries: Vec<FeedEntry>) -> Result<Head, Reject> {
         let (reply, answer) = oneshot::channel();
         let gone = || Reject::new(Reason::ShuttingDown, "finance is going down: send again");
@@ -134,7 +133,7 @@ impl WriterHandle {
     /// Takes a document of the office into the books: it is durable when this returns. A repeat changes nothing.
     ///
     /// # Errors
-    /// The reject of the document: then nothing has changed. `SHUTTING_DOWN`: repeat with the same request id.
+    /// The document's reject, in which case nothing has changed. `SHUTTING_DOWN`: repeat with the same request id.
     pub async fn hand_in(&self, handed: Handed) -> Result<(), Reject> {
         let (reply, answer) = oneshot::channel();
         let gone = || Reject::new(Reason::ShuttingDown, "finance is going down: repeat with the same request id");
@@ -143,8 +142,8 @@ impl WriterHandle {
         answer.await.map_err(|_| gone())?
     }
 
-    /// Closes a period, when its checklist holds at this moment: between two batches, so that nothing is posted while it is
-    /// computed. The head of the chain is signed with it.
+    /// Closes a period if its checklist passes, and signs the chain's head. This runs between two batches, so that nothing is posted while the
+    /// checklist is computed.
     ///
     /// # Errors
     /// Items that fail, and other faults; `SHUTTING_DOWN`: repeat with the same request id.
@@ -162,7 +161,7 @@ impl WriterHandle {
         answer.await.map_err(|_| gone())?
     }
 
-    /// Notes a feed that begins, durably, and answers with its cursor.
+    /// Durably records a new feed, and returns its cursor.
     ///
     /// # Errors
     /// `SHUTTING_DOWN`.
@@ -173,7 +172,7 @@ impl WriterHandle {
         answer.await.map_err(|_| gone())?
     }
 
-    /// Signs the present head of the journal's chain. One that was signed before is answered as it was.
+    /// Signs the current head of the journal's chain. A head that is already signed is returned unchanged.
     ///
     /// # Errors
     /// `SHUTTING_DOWN`.
@@ -202,8 +201,8 @@ impl Writer {
     }
 }
 
-/// Starts the writer of a store, which posts by `settings`. `arrivals`: folder of the second place. Entries that the
-/// books lack are posted from it first.
+/// Starts the writer of a store, which posts by `settings`. `arrivals` is the folder of the second place. Entries that the books lack are first
+/// replayed from there.
 ///
 /// # Errors
 /// See [`WriterFault`].
@@ -292,13 +291,13 @@ struct State {
     dir: PathBuf,
     finance_id: String,
     cursors: Cursors,
-    /// Cursors of batches that the second place did not have when they were posted: nobody was told of them.
+    /// Cursors of posted batches that did not reach the second place, and so were not acknowledged.
     unanswered: BTreeMap<FeedId, Head>,
     second: Option<Keeper>,
     signer: Signer,
     /// The last head that was signed.
     signed_head: Option<SignedHead>,
-    /// The feed of documents that are handed in.
+    /// The feed of submitted documents.
     office: OfficeFeed,
 }
 
@@ -408,7 +407,7 @@ impl State {
         Ok(())
     }
 
-    /// Closes a period by a checklist over the durable books. It is called between two batches.
+    /// Closes a period, using a checklist computed from the durable books. Called between two batches.
     fn close(&mut self, closing: Closing) -> Result<Result<(), Reject>, WriterFault> {
         let Closing { request_id, principal, entity, period } = closing;
         let draft = {
@@ -429,8 +428,8 @@ impl State {
         Ok(Ok(()))
     }
 
-    /// Writes a batch to the books, and its arrivals to the second place. The inner error: the batch is in the books,
-    /// and nobody may be told of it yet.
+    /// Writes a batch to the books, and its arrivals to the second place. The inner error means that the batch is in the books but must not be
+    /// acknowledged yet.
     fn commit(&mut self, batch: Batch) -> Result<Result<(), Reject>, WriterFault> {
         let writing = self.second.as_ref().map(|second| {
             let head = self.books.head();
@@ -446,14 +445,14 @@ impl State {
         Ok(Err(self.second_place_fails().unwrap_or_else(|| refusal_of_second("its thread has ended"))))
     }
 
-    /// Lets everybody see how far feeds are posted, in both places.
+    /// Publishes the feeds' cursors, once both the books and the second place have the entries.
     fn publish(&mut self, cursors: BTreeMap<FeedId, Head>) {
         let mut published = self.cursors.write().unwrap_or_else(PoisonError::into_inner);
         published.extend(std::mem::take(&mut self.unanswered));
         published.extend(cursors);
     }
 
-    /// Reason why nothing can be taken in; none: it can.
+    /// The reason to refuse all input; `None` if input is accepted.
     fn second_place_fails(&self) -> Option<Reject> {
         let why = self.second.as_ref()?.standing().failing;
         (!why.is_empty()).then(|| refusal_of_second(&why))
@@ -489,7 +488,7 @@ impl State {
         Ok(self.office.take(&mut self.books, head, handed, batch)?)
     }
 
-    /// Posts entries up to the first that can't be taken.
+    /// Posts entries, stopping at the first refused entry.
     fn post(
         &mut self,
         feed: FeedId,
@@ -526,7 +525,7 @@ fn refusal_of_second(why: &str) -> Reject {
     Reject::new(Reason::ArrivalsNotWritten, message)
 }
 
-/// Refuses a request that the second place would have to hold, and gives back any other.
+/// Refuses a request that would need the second place, and returns any other request.
 fn turn_away(request: Request, reject: &Reject) -> Option<Request> {
     // An error means that the caller is gone: it comes again.
     match request {

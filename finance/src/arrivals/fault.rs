@@ -9,7 +9,7 @@ use crate::store::StoreError;
 /// Reason why the second place can't be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ArrivalsError {
-    /// The folder, or a file in it.
+    /// I/O on the folder, or on a file in it.
     #[error("the second place of arrivals fails: {path}: {error}")]
     Io {
         /// The file.
@@ -17,13 +17,13 @@ pub enum ArrivalsError {
         /// Error of the system.
         error: std::io::Error,
     },
-    /// The folder is not there: its disk may not be mounted.
+    /// The folder is missing; its disk may not be mounted.
     #[error(
         "the second place of arrivals is not there: {0}. Is its disk mounted? Finance makes no such folder by itself: make it once, \
          below the place where the disk is mounted"
     )]
     Missing(PathBuf),
-    /// It is of other books.
+    /// The second place belongs to other books.
     #[error("{path} keeps arrivals of {found}, and these are the books of {wanted}")]
     Foreign {
         /// File.
@@ -33,7 +33,7 @@ pub enum ArrivalsError {
         /// Finance id of these books.
         wanted: String,
     },
-    /// A file is not as it was written.
+    /// A file is corrupt.
     #[error("{path} is damaged after byte {at}: {what}")]
     Damaged {
         /// File.
@@ -43,18 +43,18 @@ pub enum ArrivalsError {
         /// Fault found.
         what: String,
     },
-    /// It begins behind the end of the books.
+    /// The second place begins after the end of the books.
     #[error(
         "the second place of arrivals begins behind row {begins} of the archive, and the books end at row {ends}: a later backup is \
          needed"
     )]
     Gap {
-        /// It has arrivals behind this row.
+        /// The second place has arrivals after this row.
         begins: u64,
         /// Last row of the books.
         ends: u64,
     },
-    /// Books and arrivals went different ways.
+    /// The books and the arrivals have diverged.
     #[error(
         "row {row} of the archive is another one in the second place of arrivals: it belongs to another history of these books. Keep its \
          folder, and name an empty one"
@@ -63,7 +63,7 @@ pub enum ArrivalsError {
         /// Row.
         row: u64,
     },
-    /// Arrivals do not give the same books again.
+    /// Replaying the arrivals does not reproduce the books.
     #[error("what arrived does not give the same books again: {0}. Restore with the release that wrote them")]
     Differs(String),
     /// The books.

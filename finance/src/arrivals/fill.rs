@@ -1,4 +1,5 @@
-//! Backfills the second place with arrivals that only the books have: after a disk error, or when the second place is new.
+//! Backfills the second place (the copy of arrivals on another disk) from the books. This is needed after a disk error, or when the second place is
+//! new.
 
 use stockmesh_finance_core::LedgerHead;
 use stockmesh_proto::feed::v1::FeedRef;
@@ -11,7 +12,7 @@ use crate::store::Reader;
 /// Signed heads read at a time.
 const PAGE: usize = 1_000;
 
-/// Adds what is missing, durably.
+/// Durably appends the missing arrivals.
 pub(super) fn fill(log: &mut Log, reader: &Reader) -> Result<(), ArrivalsError> {
     reader.snapshot(|reader| {
         let (known, end) = (log.end(), reader.archive_end()?);
@@ -56,7 +57,7 @@ pub(super) fn fill(log: &mut Log, reader: &Reader) -> Result<(), ArrivalsError> 
     })
 }
 
-/// Settings that the log does not have yet; empty: it has them.
+/// The latest settings if the log lacks them; otherwise empty.
 fn changed(log: &Log, latest: &str) -> String {
     if log.present().settings == latest { String::new() } else { latest.to_owned() }
 }

@@ -1,7 +1,8 @@
-//! The thread that writes the second place, in parallel with the writer of the books, so that both disks sync at the same time.
+//! The thread that writes the second place (the copy of arrivals on another disk). It runs in parallel with the writer of the books, so both disks
+//! sync at the same time.
 //!
-//! While this thread can't write, finance accepts no input. The books may then be one unacknowledged batch ahead. The thread copies that
-//! batch from their archive.
+//! While this thread can't write, finance accepts no input. The books may then be one unacknowledged batch ahead. The thread later copies that batch
+//! from the books' archive.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -19,15 +20,15 @@ use super::segment::Begin;
 use crate::backup::Marks;
 use crate::store::{Reader, open_reader};
 
-/// Between two attempts to write again.
+/// Delay between attempts to resume writing.
 const ATTEMPT: Duration = Duration::from_secs(1);
 
-/// How the second place is.
+/// Status of the second place.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Standing {
-    /// Why it can't be written; empty: it can.
+    /// Why the second place can't be written; empty if it can.
     pub failing: String,
-    /// Bytes of its segments, as of the last segment that began or went.
+    /// Bytes of all segments, updated whenever a segment is started or removed.
     pub bytes: u64,
 }
 
@@ -45,11 +46,11 @@ pub struct Keeper {
     standing: Shared,
 }
 
-/// A record on its way.
+/// A record being written.
 pub struct Writing(Receiver<bool>);
 
 impl Writing {
-    /// Waits until it is durable; `false`: it is not.
+    /// Waits for the write, and returns whether the record is durable.
     #[must_use]
     pub fn is_durable(self) -> bool {
         // An error means that the thread is gone, and the process with it.
@@ -58,7 +59,7 @@ impl Writing {
 }
 
 impl Keeper {
-    /// Begins a segment behind what the folder has, gives it what only the books have, and starts the thread.
+    /// Starts a segment after the folder's last record, backfills it from the books, and starts the thread.
     ///
     /// # Errors
     /// See [`ArrivalsError`].
@@ -94,13 +95,13 @@ impl Keeper {
         Writing(answer)
     }
 
-    /// A backup holds everything up to a row: segments before it may go.
+    /// Allows removal of the segments up to `row`, which a backup now covers.
     pub fn cover(&self, row: u64) {
         // An error means that the thread is gone, and the process with it.
         let _ = self.jobs.send(Job::Cover(row));
     }
 
-    /// How the second place is.
+    /// Status of the second place.
     #[must_use]
     pub fn standing(&self) -> Standing {
         self.standing.lock().unwrap_or_else(PoisonError::into_inner).clone()
@@ -112,7 +113,7 @@ fn on_one_disk(dir: &Path, books: &Path) -> bool {
     disk(dir) == disk(books)
 }
 
-/// Where an empty folder begins: behind the last backup, so that both together have everything.
+/// The start for an empty folder: right after the last backup, so that backup and folder together are complete.
 fn first(reader: &Reader, books: &Path, finance_id: &str) -> Result<Begin, ArrivalsError> {
     let marks = books.parent().map(Marks::read).unwrap_or_default();
     let row = marks.last.map_or(0, |mark| mark.row);
@@ -129,7 +130,7 @@ struct Work {
     books: PathBuf,
     /// None: the disk failed.
     log: Option<Log>,
-    /// Up to here everything is durable.
+    /// Everything up to this position is durable.
     safe: Begin,
     standing: Shared,
 }
@@ -175,7 +176,7 @@ impl Work {
         Ok(())
     }
 
-    /// Unsynced bytes may be read back until they are gone: the end of that segment does not count any more.
+    /// Abandons the segment after a disk error. Its tail is no longer trusted, because unsynced bytes may be readable now and vanish later.
     fn fail(&mut self, error: &ArrivalsError) {
         if self.log.take().is_some() {
             tracing::error!(%error, "finance takes nothing in until the second place of arrivals can be written again");

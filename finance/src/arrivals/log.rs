@@ -1,5 +1,5 @@
-//! The folder of the second place. Each segment is named after the archive row that precedes it. Only the newest segment grows. Every start
-//! and every disk error begins a new segment, so that nothing is written after a torn record.
+//! The folder of the second place (the copy of arrivals on another disk). Each segment is named after the archive row that precedes it. Only the
+//! newest segment grows. Every start and every disk error begins a new segment, so that nothing is written after a torn record.
 
 use std::fs::File;
 use std::io::{ErrorKind, Write};
@@ -12,10 +12,10 @@ use crate::store::ArchiveEnd;
 
 /// Size at which the next segment begins.
 const SEGMENT_BYTES: u64 = 64 << 20;
-/// Ending of segments' names.
+/// File extension of segments.
 const ENDING: &str = "arrivals";
 
-/// The segments of a folder, by where they begin.
+/// The segments of a folder, ordered by their start.
 pub(super) fn segments(dir: &Path) -> Result<Vec<(u64, PathBuf)>, ArrivalsError> {
     let files = std::fs::read_dir(dir).map_err(|error| match error.kind() {
         ErrorKind::NotFound => ArrivalsError::Missing(dir.to_owned()),
@@ -38,11 +38,11 @@ pub(super) fn segments(dir: &Path) -> Result<Vec<(u64, PathBuf)>, ArrivalsError>
 pub struct End {
     /// Where the next segment begins.
     pub next: Begin,
-    /// How the last one ends.
+    /// How the last segment ends.
     pub tail: Tail,
 }
 
-/// Opens a segment of these books.
+/// Opens a segment, and checks that it belongs to these books.
 pub(super) fn open_own(path: &Path, finance_id: &str) -> Result<Segment, ArrivalsError> {
     let segment = Segment::open(path)?;
     if segment.begin.finance_id == finance_id {
@@ -56,14 +56,14 @@ pub(super) fn open_own(path: &Path, finance_id: &str) -> Result<Segment, Arrival
 #[derive(Debug)]
 pub struct Log {
     dir: PathBuf,
-    /// Where it stands.
+    /// The log's current position.
     present: Begin,
     file: File,
     bytes: u64,
 }
 
 impl Log {
-    /// Reads where a folder's log ends; none: it has none.
+    /// Reads the end of a folder's log; `None` if the folder has no log.
     ///
     /// # Errors
     /// See [`ArrivalsError`].
@@ -88,7 +88,7 @@ impl Log {
         Ok(Self { dir: dir.to_owned(), present, file, bytes })
     }
 
-    /// Where it stands.
+    /// The log's current position.
     #[must_use]
     pub fn present(&self) -> &Begin {
         &self.present
@@ -116,7 +116,7 @@ impl Log {
         Ok(())
     }
 
-    /// Makes what was added durable.
+    /// Makes the appended records durable.
     ///
     /// # Errors
     /// [`ArrivalsError::Io`].
@@ -124,7 +124,7 @@ impl Log {
         self.file.sync_data().map_err(io(&self.dir))
     }
 
-    /// Removes segments that hold nothing behind a row, and begins a new one, so that this one can go in its turn.
+    /// Removes segments that hold nothing after `row`. Also starts a new segment, so that the current segment can be removed later.
     ///
     /// # Errors
     /// [`ArrivalsError::Io`].

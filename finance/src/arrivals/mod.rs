@@ -6,8 +6,8 @@
 //!         └──▶ keeper (thread) ──▶ log ──▶ sync ─┴─▶ answers
 //! ```
 //!
-//! The folder holds segments (`segment`), the last of which grows. [`replay`] posts them again, as [`crate::fold`] does with the archive in
-//! the books. After an error of its disk, or when it is new, the folder gets missing arrivals from that archive.
+//! The folder holds segments (`segment`), of which the last grows. [`replay`] reposts them, as [`crate::fold`] reposts the archive in the books. A
+//! new folder, or a folder after a disk error, is backfilled from that archive.
 //!
 //! Must not know: posting rules, gRPC.
 

@@ -15,16 +15,16 @@ pub struct Record {
     /// Rows of the archive, in order.
     #[prost(message, repeated, tag = "2")]
     pub rows: Vec<Row>,
-    /// Settings by which these rows and later ones are posted, JSON; empty: those of before.
+    /// Posting settings for these rows and later rows, as JSON; empty: unchanged.
     #[prost(string, tag = "3")]
     pub settings: String,
-    /// Feeds that begin, and have no entry yet.
+    /// New feeds that have no entry yet.
     #[prost(message, repeated, tag = "4")]
     pub met: Vec<FeedRef>,
     /// Heads of the journal's chain that were signed.
     #[prost(message, repeated, tag = "5")]
     pub signed: Vec<Signed>,
-    /// Last entry of the journal with these rows; 0 and no hash: not noted.
+    /// The journal's last entry after these rows; 0 and no hash: not recorded.
     #[prost(uint64, tag = "6")]
     pub head_number: u64,
     /// Its chain hash.
@@ -47,10 +47,10 @@ pub struct Row {
     /// Last entry.
     #[prost(uint64, tag = "4")]
     pub last_seq: u64,
-    /// Chain hash up to it.
+    /// Chain hash up to this row.
     #[prost(bytes = "vec", tag = "5")]
     pub hash: Vec<u8>,
-    /// Each body behind its length.
+    /// Bodies, each prefixed with its length.
     #[prost(bytes = "vec", tag = "6")]
     pub bodies: Vec<u8>,
 }
@@ -58,13 +58,13 @@ pub struct Row {
 /// A signed head.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Signed {
-    /// Last entry that is covered.
+    /// Last entry that the signature covers.
     #[prost(uint64, tag = "1")]
     pub number: u64,
     /// Its chain hash.
     #[prost(bytes = "vec", tag = "2")]
     pub hash: Vec<u8>,
-    /// When, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time of signing, milliseconds since 1970-01-01T00:00:00Z.
     #[prost(int64, tag = "3")]
     pub signed_time_ms: i64,
     /// Ed25519 public key.
@@ -76,7 +76,7 @@ pub struct Signed {
 }
 
 impl Record {
-    /// Record of a batch, behind the present end of the archive. `head`: the journal's with it.
+    /// The record for a batch that follows the archive's current `end`. `head` is the journal's head after the batch.
     #[must_use]
     pub fn of_batch(batch: &Batch, end: ArchiveEnd, head: LedgerHead) -> Self {
         let rows = (end.row + 1..).zip(batch.arrivals.chunks()).map(|(id, chunk)| Row::of(id, chunk)).collect();
@@ -91,14 +91,14 @@ impl Record {
         }
     }
 
-    /// Last row with its hash; none: it has no rows.
+    /// The last row with its hash; `None` if the record has no rows.
     #[must_use]
     pub fn end(&self) -> Option<ArchiveEnd> {
         let row = self.rows.last()?;
         Some(ArchiveEnd { row: row.id, hash: ChainHash::from_bytes(&row.hash)? })
     }
 
-    /// The journal's head with these rows, when it was noted.
+    /// The journal's head after these rows, if recorded.
     #[must_use]
     pub fn head(&self) -> Option<LedgerHead> {
         Some(LedgerHead { number: self.head_number, hash: ChainHash::from_bytes(&self.head_hash)? })
@@ -106,7 +106,7 @@ impl Record {
 }
 
 impl Row {
-    /// As the archive has it.
+    /// Converts a row of the archive.
     #[must_use]
     pub fn of(id: u64, chunk: &Chunk) -> Self {
         let Chunk { feed, first_seq, last_seq, hash, bodies } = chunk;
@@ -120,7 +120,7 @@ impl Row {
         }
     }
 
-    /// For the archive; none: a part is missing.
+    /// Converts back for the archive; `None` if a part is missing.
     #[must_use]
     pub fn into_chunk(self) -> Option<Chunk> {
         let Self { id: _, feed, first_seq, last_seq, hash, bodies } = self;
@@ -143,7 +143,7 @@ impl From<&SignedHead> for Signed {
 }
 
 impl Signed {
-    /// For the books; none: its hash is none.
+    /// Converts back for the books; `None` if the hash is invalid.
     #[must_use]
     pub fn into_head(self) -> Option<SignedHead> {
         let Self { number, hash, signed_time_ms, public_key, signature } = self;

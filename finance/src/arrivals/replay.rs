@@ -17,19 +17,19 @@ use crate::store::{Batch, Store, StoreError};
 /// Result of a replay.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Replayed {
-    /// Entries that were posted anew.
+    /// Entries reposted.
     pub entries: u64,
-    /// Batches that they came in.
+    /// Batches reposted.
     pub batches: u64,
-    /// The second place ends where the books end now.
+    /// The second place and the books now end at the same row.
     pub is_proven: bool,
 }
 
-/// Posts everything that the second place has and the books lack, each record in a transaction of its own, and checks that the journal
-/// comes out as it was. `told` hears how many entries are done.
+/// Posts everything in the second place that the books lack, one transaction per record. Checks that the journal comes out as before. `told` receives
+/// the number of entries done.
 ///
 /// # Errors
-/// See [`ArrivalsError`]; what was posted until then is written.
+/// See [`ArrivalsError`]. Records posted before the error stay written.
 pub fn catch_up(
     books: &mut Books<Store>,
     dir: &Path,
@@ -86,13 +86,13 @@ struct Replay<'a> {
 }
 
 impl Replay<'_> {
-    /// Both must have the same row.
+    /// Checks that the books and the second place agree on a row.
     fn check_row(&mut self, row: u64, hash: &[u8]) -> Result<(), ArrivalsError> {
         let known = self.books.records().archive_hash(row)?;
         if known.is_some_and(|known| known.0.as_slice() == hash) { Ok(()) } else { Err(ArrivalsError::Forked { row }) }
     }
 
-    /// Takes a record that was written behind a row.
+    /// Replays a record that follows the row `behind`.
     fn take(&mut self, segment: &Segment, record: Record, behind: u64) -> Result<(), ArrivalsError> {
         let known = self.books.records().archive_end().row;
         if let Some(last) = record.rows.last().filter(|last| last.id <= known) {

@@ -1,4 +1,4 @@
-//! One file of the second place, byte by byte. Numbers are big-endian.
+//! The byte format of one segment file of the second place. Numbers are big-endian.
 //!
 //! | | |
 //! |---|---|
@@ -6,8 +6,8 @@
 //! | u32 | version of this layout: 1 |
 //! | frames | length of the payload u32, its CRC-32 u32, payload |
 //!
-//! The first payload is a [`Begin`], all others are a [`Record`] each. Every frame is synced before the next one is
-//! written: only the last one can be torn, and it was not acknowledged.
+//! The first payload is a [`Begin`]; every other payload is a [`Record`]. Each frame is synced before the next is written. So only the last frame can
+//! be torn, and that frame was never acknowledged.
 
 use std::fs::File;
 use std::io::{BufReader, Read, Write};
@@ -22,16 +22,16 @@ use crate::store::ArchiveEnd;
 
 const MAGIC: &[u8; 8] = b"SMARRIVE";
 const VERSION: u32 = 1;
-/// Longest payload that is read: a batch of the writer has some MiB.
+/// Largest payload accepted. A batch of the writer has a few MiB.
 const MAX_PAYLOAD: usize = 1 << 30;
 
 /// Beginning of a segment.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Begin {
-    /// Id of the finance service whose books they are.
+    /// Id of the finance service that owns the books.
     #[prost(string, tag = "1")]
     pub finance_id: String,
-    /// The segment holds arrivals behind this row of the archive.
+    /// The segment holds the arrivals after this archive row.
     #[prost(uint64, tag = "2")]
     pub row: u64,
     /// Chain hash that the row ends with.
@@ -46,7 +46,7 @@ pub struct Begin {
 }
 
 impl Begin {
-    /// The row behind which it begins.
+    /// The row after which the segment begins.
     #[must_use]
     pub fn end(&self) -> ArchiveEnd {
         ArchiveEnd { row: self.row, hash: ChainHash::from_bytes(&self.hash).unwrap_or(ChainHash::START) }
@@ -70,7 +70,7 @@ pub(super) fn frame(payload: &impl Message) -> Vec<u8> {
     bytes
 }
 
-/// Makes a segment: complete under its name, or not there.
+/// Creates a segment atomically.
 pub(super) fn create(path: &Path, begin: &Begin) -> Result<(File, u64), ArrivalsError> {
     let partial = path.with_extension("partial");
     let bytes = [MAGIC.as_slice(), &VERSION.to_be_bytes(), &frame(begin)].concat();
@@ -90,9 +90,9 @@ pub(super) fn create(path: &Path, begin: &Begin) -> Result<(File, u64), Arrivals
 pub enum Tail {
     /// With a record.
     Whole,
-    /// With a part of one, which nothing was answered for.
+    /// With a partial frame, which was never acknowledged.
     Torn,
-    /// Something behind this place is not as it was written.
+    /// With corrupt data after this position.
     Damaged(String),
 }
 

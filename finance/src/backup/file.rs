@@ -1,4 +1,4 @@
-//! The backup file: the books as one SQLite file, which every SQL tool reads, followed by 56 bytes that reveal truncation or changes.
+//! The backup file format: the books as one SQLite file, readable by any SQL tool, plus a 56-byte trailer that reveals truncation or changes.
 //!
 //! | | |
 //! |---|---|
@@ -14,11 +14,11 @@ use std::path::{Path, PathBuf};
 use ring::digest::{Context, SHA256};
 
 const MAGIC: &[u8; 16] = b"SMFINANCEBACKUP1";
-/// Bytes behind the books.
+/// Length of the trailer.
 pub const END_BYTES: u64 = 56;
 const PIECE: usize = 1 << 20;
 
-/// Reason why a file is no backup.
+/// Why a file is not a valid backup.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupFileError {
     /// It can't be read or written.
@@ -29,10 +29,10 @@ pub enum BackupFileError {
         /// Error of the system.
         error: std::io::Error,
     },
-    /// It does not end as backups do.
+    /// The trailer is missing.
     #[error("{0} does not end as a backup of finance does: it was cut off, or is none")]
     NoEnd(PathBuf),
-    /// Bytes are missing, or too many.
+    /// The file is too short or too long.
     #[error("{path} holds {found} bytes of books, and {expected} were written: use another backup")]
     Length {
         /// File.
@@ -52,7 +52,7 @@ pub(super) fn io(path: &Path) -> impl FnOnce(std::io::Error) -> BackupFileError 
     move |error| BackupFileError::Io { path, error }
 }
 
-/// Sums the books up as they pass.
+/// Computes the length and hash of the books as they pass.
 pub struct Summing {
     digest: Context,
     bytes: u64,
@@ -65,23 +65,23 @@ impl Default for Summing {
 }
 
 impl Summing {
-    /// The next bytes of the books.
+    /// Adds the next bytes of the books.
     pub fn add(&mut self, bytes: &[u8]) {
         self.digest.update(bytes);
         self.bytes += bytes.len() as u64;
     }
 
-    /// End mark of the file: length and hash.
+    /// The file's trailer: length and hash.
     #[must_use]
     pub fn end(self) -> Vec<u8> {
         [MAGIC.as_slice(), &self.bytes.to_be_bytes(), self.digest.finish().as_ref()].concat()
     }
 }
 
-/// Reads a backup from one end to the other, gives each piece of its books to `piece`, and says how many bytes they have.
+/// Reads a whole backup, and passes each piece of its books to `piece`. Returns the books' size in bytes.
 ///
 /// # Errors
-/// See [`BackupFileError`]; also when `piece` can't take one.
+/// See [`BackupFileError`]; also errors from `piece`.
 pub fn read(path: &Path, mut piece: impl FnMut(&[u8]) -> Result<(), BackupFileError>) -> Result<u64, BackupFileError> {
     let io = || io(path);
     let mut file = File::open(path).map_err(io())?;

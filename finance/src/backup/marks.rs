@@ -1,4 +1,4 @@
-//! Records the latest durable, verified backups. The second place may drop arrivals that are older than these backups.
+//! Records the latest durable, verified backups. The second place (the copy of arrivals on another disk) may drop older arrivals.
 
 use std::fs::File;
 use std::io::{ErrorKind, Write};
@@ -9,16 +9,16 @@ use serde::{Deserialize, Serialize};
 /// Name of the file in the data folder.
 const FILE_NAME: &str = "backups.json";
 
-/// A backup that somebody has.
+/// A confirmed backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mark {
-    /// Last row of the archive that it holds.
+    /// Last archive row in the backup.
     pub row: u64,
     /// When it was confirmed, milliseconds since 1970-01-01T00:00:00Z.
     pub time_ms: i64,
 }
 
-/// The last two of them: should the newest one not be readable, the one before it is still of use.
+/// The last two backups. If the newest is unreadable, the previous backup is still usable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Marks {
     /// The newest.
@@ -28,7 +28,7 @@ pub struct Marks {
 }
 
 impl Marks {
-    /// Marks of a folder; none when nothing is noted, or it can't be read: then more is kept.
+    /// Reads a folder's marks. A missing or unreadable file gives no marks, so more arrivals are kept.
     #[must_use]
     pub fn read(dir: &Path) -> Self {
         let path = dir.join(FILE_NAME);
@@ -63,7 +63,7 @@ impl Marks {
         Ok(marks)
     }
 
-    /// Arrivals up to this row may go.
+    /// Arrivals up to this row may be removed.
     #[must_use]
     pub fn covered(&self) -> u64 {
         self.before.map_or(0, |mark| mark.row)

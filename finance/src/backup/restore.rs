@@ -1,8 +1,8 @@
-//! Puts the books of a backup in place, while finance is stopped, and adds later arrivals from the second place.
+//! Restores the books from a backup while finance is stopped. Later arrivals are added from the second place (their copy on another disk).
 //!
-//! The books are built beside their final location, checked, and moved there last. So an interrupted restore leaves nothing that finance
-//! would open. Where arrivals are lost, the feeds of nodes and coordinator give most of them again, in another order. A number already
-//! issued to a customer must not be reused, so a person enters the last issued numbers.
+//! The books are built beside their final location, checked, and moved there last. So an interrupted restore leaves nothing that finance would open.
+//! If arrivals are lost, the feeds of nodes and coordinator deliver most of them again, in another order. A number already issued to a customer must
+//! not be reused, so a person enters the last issued numbers.
 //!
 //! Must not know: gRPC.
 
@@ -28,7 +28,7 @@ use crate::store::{
     Batch, FILE_NAME, FileState, Finding, PLACE_NAME, Reader, Store, StoreError, lock, open_reader, verify,
 };
 
-/// Folder in which the books are made.
+/// Folder in which the books are built.
 const PARTIAL: &str = "restore.partial";
 /// Records of numbers that are read at a time.
 const PAGE: usize = 1_000;
@@ -42,25 +42,25 @@ pub enum RestoreError {
     /// The backup.
     #[error(transparent)]
     File(#[from] BackupFileError),
-    /// The books, or the disk.
+    /// An error of the books or the disk.
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The backup's books contradict themselves.
     #[error("the backup holds damaged books ({0}): use another one")]
     Damaged(String),
-    /// The second place.
+    /// An error of the second place.
     #[error(
         "{0}. To do without it, give --without-arrivals: then feeds give again what nodes and coordinator still keep, and people hand in \
          their documents again"
     )]
     Arrivals(#[from] ArrivalsError),
-    /// Nobody said which numbers customers have.
+    /// The last numbers issued to customers were not given.
     #[error(
         "what arrived after the backup is not all there, and {} may have written invoices since: say the last number that customers have, \
          with {}", .0.join(", "), .0.iter().map(|entity| format!("--last-invoice {entity}=NUMBER")).collect::<Vec<_>>().join(" ")
     )]
     NumbersNeeded(Vec<String>),
-    /// A number that can't be.
+    /// An invalid number.
     #[error(transparent)]
     Refused(#[from] Reject),
     /// The books can't be posted to.
@@ -71,7 +71,7 @@ pub enum RestoreError {
 /// Request for a restore.
 #[derive(Clone, Debug)]
 pub struct Restore<'a> {
-    /// The backup; none: everything is in the second place, from the first entry on.
+    /// The backup. `None`: the second place holds everything from the first entry on.
     pub file: Option<&'a Path>,
     /// Id of the finance service.
     pub finance_id: &'a str,
@@ -79,34 +79,33 @@ pub struct Restore<'a> {
     pub data_dir: &'a Path,
     /// Settings of the restored books.
     pub settings: Settings,
-    /// The second place; none: there is none, or it is lost.
+    /// The second place; `None` if there is none or it is lost.
     pub arrivals: Option<&'a Path>,
-    /// Last numbers that people have.
+    /// The last numbers issued to people.
     pub numbers: Vec<NumbersContinued>,
     /// Person who states the numbers.
     pub principal: Principal,
 }
 
-/// Books that are in place.
+/// Restored books.
 #[derive(Clone, Debug)]
 pub struct Restored {
     /// Last entry of the journal.
     pub head: LedgerHead,
     /// Entries of feeds that came from the second place.
     pub brought_back: u64,
-    /// They end where the second place ends: nothing that finance had answered for is missing.
+    /// The books end where the second place ends, so nothing that finance acknowledged is missing.
     pub is_complete: bool,
-    /// Time of the last document in the books that people handed in, milliseconds since 1970-01-01T00:00:00Z; 0: there
-    /// is none.
+    /// Time of the last submitted document in the books, milliseconds since 1970-01-01T00:00:00Z; 0: there is none.
     pub last_document_ms: i64,
     /// Last numbers of invoices, by legal entity.
     pub invoices: BTreeMap<String, u64>,
 }
 
-/// Restores the books; `told` hears what is being done.
+/// Restores the books. `told` receives progress messages.
 ///
 /// # Errors
-/// See [`RestoreError`]: nothing is in place then.
+/// See [`RestoreError`]. A failed restore installs nothing.
 pub fn restore(asked: Restore<'_>, mut told: impl FnMut(&str)) -> Result<Restored, RestoreError> {
     let data_dir = asked.data_dir;
     let _lock = lock(data_dir)?;
@@ -151,13 +150,13 @@ pub fn restore(asked: Restore<'_>, mut told: impl FnMut(&str)) -> Result<Restore
     Ok(restored)
 }
 
-/// A start without books began new ones, which nothing was posted to.
+/// Whether these are empty books, as created by a start without books.
 fn is_empty(books: &Path) -> bool {
     open_reader(books)
         .is_ok_and(|reader| reader.place().is_ok_and(|place| place.cursors.values().all(|head| head.seq == 0)))
 }
 
-/// Makes the books, and says which backup they come from.
+/// Builds the books, and reports which backup they come from.
 fn make(
     asked: &Restore<'_>,
     partial: &Path,
@@ -204,7 +203,7 @@ fn make(
     Ok((Restored { head, brought_back, is_complete, last_document_ms, invoices }, backup))
 }
 
-/// Copies the books of a backup; or of a plain copy of the file, which has no checksum, with what stands beside it.
+/// Copies the books from a backup. Also accepts a plain copy of the file, which has no checksum, together with its `-wal` file.
 fn copy(backup: &Path, to: &Path) -> Result<(), RestoreError> {
     let io = |error| BackupFileError::Io { path: to.to_owned(), error };
     let mut books = File::create(to).map_err(io)?;
@@ -242,7 +241,7 @@ fn invoices(reader: &Reader) -> Result<BTreeMap<String, u64>, StoreError> {
     }
 }
 
-/// Every present or former issuer of invoices needs a statement where its numbers go on.
+/// Requires the last invoice number of every present or former issuer of invoices.
 fn need_numbers(reader: &Reader, asked: &Restore<'_>) -> Result<(), RestoreError> {
     let mut writers: Vec<String> = invoices(reader)?.into_keys().collect();
     writers.extend(asked.settings.invoicing.keys().map(LegalEntity::to_string));

@@ -14,7 +14,7 @@ use stockmesh_service::text::csv_field;
 use stockmesh_tables::{Columns, Faults, Table};
 use stockmesh_types::{BusinessDate, Currency, Money};
 
-/// Package that the file is for
+/// Accounting package that the file is for
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(super) enum Layout {
     /// QuickBooks Online: Import data, Journal entries
@@ -37,15 +37,15 @@ struct Target {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct AccountMap(BTreeMap<String, Target>);
 
-/// Xero's name of a line without tax: taxes have accounts of their own in our entries.
+/// Xero's tax rate name for a line without tax. Our entries post taxes to separate accounts.
 const NO_TAX: &str = "No VAT";
 
-/// Columns of the file that says which of our accounts goes to which.
+/// Columns of the file that maps our accounts to the accountant's.
 pub(super) const COLUMNS: Columns =
     Columns { needed: &["account", "code"], optional: &["tax_rate"], numbers: &[], dates: &[] };
 
 impl AccountMap {
-    /// Reads a table of accounts. An account stands for all that are kept below it, unless these have rows of their own.
+    /// Reads the account mapping. An account's row also covers its sub-accounts, unless they have their own rows.
     pub(super) fn read(table: &Table) -> Result<Self, Faults> {
         let mut accounts = BTreeMap::new();
         table.rows(|row| {
@@ -80,7 +80,7 @@ struct Booking<'a> {
     lines: Vec<(&'a Target, i64)>,
 }
 
-/// Entries of one month and currency, taken one by one: few lines come of their many postings, and only these are kept.
+/// Collects the entries of one month and currency, one by one. Their many postings merge into few lines, and only the lines are kept.
 pub(super) struct Bookings<'a> {
     accounts: &'a AccountMap,
     all: Vec<Booking<'a>>,
@@ -88,7 +88,7 @@ pub(super) struct Bookings<'a> {
     missing: BTreeSet<String>,
 }
 
-/// Numbers that DATEV knows the accountant and the client by.
+/// DATEV's numbers for the accountant and the client.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Parties {
     /// Beraternummer.
@@ -105,7 +105,7 @@ pub(super) struct Exported {
 }
 
 impl<'a> Bookings<'a> {
-    /// None yet, in these accounts.
+    /// An empty collection that maps to these accounts.
     pub(super) fn new(accounts: &'a AccountMap) -> Self {
         Self { accounts, all: Vec::new(), missing: BTreeSet::new() }
     }
@@ -128,7 +128,7 @@ impl<'a> Bookings<'a> {
         Ok(())
     }
 
-    /// The file. Accounts that the map lacks are named, all at once.
+    /// Builds the file. Accounts missing from the map are all reported at once.
     pub(super) fn export(self, layout: Layout, currency: Currency, parties: Parties) -> Result<Exported, String> {
         let Self { accounts: _, all, missing } = self;
         if !missing.is_empty() {
@@ -185,10 +185,10 @@ fn xero(bookings: &[Booking<'_>], currency: Currency) -> String {
     text
 }
 
-/// Columns that are filled; those behind them may be left out.
+/// The columns that are filled. Later columns may be left out.
 const DATEV_COLUMNS: &str = "Umsatz (ohne Soll/Haben-Kz);Soll/Haben-Kennzeichen;WKZ Umsatz;Kurs;Basis-Umsatz;WKZ Basis-Umsatz;Konto;\
 Gegenkonto (ohne BU-Schlüssel);BU-Schlüssel;Belegdatum;Belegfeld 1;Belegfeld 2;Skonto;Buchungstext\r\n";
-/// Characters of a text.
+/// Most characters in a text.
 const DATEV_TEXT: usize = 60;
 
 fn datev(bookings: &[Booking<'_>], currency: Currency, parties: Parties) -> Result<String, String> {
@@ -227,7 +227,7 @@ fn datev(bookings: &[Booking<'_>], currency: Currency, parties: Parties) -> Resu
     Ok(text)
 }
 
-/// An entry of several lines as bookings of one account against another.
+/// Splits a multi-line entry into bookings of one account against another.
 fn pairs<'a>(lines: &[(&'a Target, i64)]) -> Vec<(&'a str, &'a str, i64)> {
     let side = |sign: i64| -> Vec<(&'a str, i64)> {
         let of = lines.iter().filter(|(_, minor)| minor.signum() == sign);
@@ -250,7 +250,7 @@ fn pairs<'a>(lines: &[(&'a Target, i64)]) -> Vec<(&'a str, &'a str, i64)> {
     pairs
 }
 
-/// The characters that DATEV reads (Windows-1252, as far as it is Latin-1); others become a question mark.
+/// Encodes text for DATEV (the Latin-1 part of Windows-1252). Other characters become a question mark.
 fn latin(text: &str) -> Vec<u8> {
     text.chars().map(|character| u8::try_from(u32::from(character)).unwrap_or(b'?')).collect()
 }

@@ -23,10 +23,10 @@ use crate::backup::restore::{Restore, Restored, restore};
 use crate::config::Config;
 use crate::store::{ArchiveEnd, open_reader};
 
-/// Bytes between two lines of progress.
+/// Bytes between two progress lines.
 const TOLD: u64 = 256 << 20;
 
-/// Backup to restore, and the last numbers that people know
+/// Backup to restore, and the last numbers issued to people
 #[derive(clap::Args, Debug)]
 #[command(after_long_help = "WHEN THE BOOKS ARE LOST:
   1. Stop finance, and move away what is left of its data folder.
@@ -38,22 +38,22 @@ const TOLD: u64 = 256 << 20;
      send again what they still keep. What people had handed in since the backup they hand in again: journals, suppliers' invoices,
      payments, payouts, bank statements, vouchers, exchange rates, closes.")]
 pub(super) struct RestoreArgs {
-    /// The backup; left out: everything is in the second place, from the first entry on
+    /// The backup; omit it if the second place holds everything from the first entry on
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Config file of the service whose books they are
+    /// Config file of the service that owns the books
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
     /// Put the books here instead of the config's folder
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
-    /// The second place of arrivals is lost: do without it
+    /// Restore without the second place of arrivals, because it is lost
     #[arg(long)]
     without_arrivals: bool,
-    /// Last number of an invoice or credit note that customers have, without its prefix; may be given for several entities
+    /// Last invoice or credit note number issued to customers, without its prefix; may be given for several entities
     #[arg(long, value_name = "ENTITY=NUMBER", value_parser = number)]
     last_invoice: Vec<(String, u64)>,
-    /// Last number of a manual journal that people have; may be given for several entities
+    /// Last manual journal number issued; may be given for several entities
     #[arg(long, value_name = "ENTITY=NUMBER", value_parser = number)]
     last_journal: Vec<(String, u64)>,
     /// Person who states these numbers; recorded in the books
@@ -75,7 +75,7 @@ struct Found {
     bytes: u64,
 }
 
-/// Reads a backup back as it lies on the disk.
+/// Reads a backup back from disk.
 fn check(path: &Path) -> Result<Found, String> {
     let bytes = file::check(path).map_err(|error| error.to_string())? + file::END_BYTES;
     let read = open_reader(path).and_then(|reader| {
@@ -85,7 +85,7 @@ fn check(path: &Path) -> Result<Found, String> {
     read.map_err(|error| format!("{}: {error}", path.display()))
 }
 
-/// Writes a backup, reads it back, and tells finance that there is one.
+/// Writes a backup, reads it back, and confirms it to finance.
 pub(super) async fn take(cluster: &Cluster, path: &Path, output: OutputFormat) -> Result<(), Failure> {
     if path.exists() {
         return Err(Failure::Usage(format!("{} exists: give the backup a name of its own", path.display())));
@@ -119,7 +119,7 @@ pub(super) async fn take(cluster: &Cluster, path: &Path, output: OutputFormat) -
     Ok(())
 }
 
-/// It gets its name only when it was read back.
+/// The file gets its final name only after it has been read back.
 async fn take_as(cluster: &Cluster, partial: &Path, path: &Path) -> Result<Found, Failure> {
     let io = |error: std::io::Error| Failure::other(format!("{}: {error}", partial.display()));
     let mut pieces = ask!(cluster, BackupServiceClient, backup_books, BackupBooksRequest {})?;

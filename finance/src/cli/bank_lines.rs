@@ -17,13 +17,13 @@ use crate::money::decimal_of;
 // Lines to be matched, as the command line names them.
 #[derive(clap::Args, Debug)]
 pub(super) struct MatchArgs {
-    /// Statement; without one, all that have open lines
+    /// Statement; if omitted, all statements with open lines
     #[arg(default_value = "", hide_default_value = true)]
     id: String,
     /// Only of this legal entity
     #[arg(long, default_value = "")]
     entity: String,
-    /// Resolve each line that has one clear candidate with it, as another person than the statement's author
+    /// Resolve each line that has one clear candidate; you must not be the statement's author
     #[arg(long)]
     take: bool,
     /// Person; only under --insecure-dev, where no certificate names one
@@ -34,7 +34,7 @@ pub(super) struct MatchArgs {
 /// Fate of a line.
 struct Row {
     line: wire::OpenBankLine,
-    /// Document that it was resolved with; empty: none.
+    /// Document that resolved the line; empty: none.
     taken: String,
 }
 
@@ -75,7 +75,7 @@ fn show(output: OutputFormat, rows: &[Row]) {
     print(output, &table, &rows.iter().map(value).collect());
 }
 
-/// Resolves a line with its clear candidate: the document's id, or empty when another line has it by now.
+/// Resolves a line with its clear candidate. Returns the document's id, or an empty string if another line has taken the document meanwhile.
 async fn take(cluster: &Cluster, line: &wire::OpenBankLine, person: &str) -> Result<String, Failure> {
     let Some(best) = line.candidates.first().filter(|one| one.is_clear) else { return Ok(String::new()) };
     let resolution = BankLineResolved {

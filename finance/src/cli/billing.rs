@@ -1,4 +1,4 @@
-//! Verbs of invoices and credit notes to customers.
+//! Commands for invoices and credit notes to customers.
 
 use std::path::PathBuf;
 
@@ -18,7 +18,7 @@ use crate::money::decimal_of;
 /// Invoices to customers
 #[derive(Subcommand, Debug)]
 pub(super) enum BillingCommand {
-    /// Invoices and credit notes, in the order in which they were written
+    /// List invoices and credit notes, oldest first
     List {
         /// Only this legal entity's
         #[arg(long, default_value = "")]
@@ -37,7 +37,7 @@ pub(super) enum BillingCommand {
     },
     /// One document with its lines, or as an electronic invoice
     Get {
-        /// Legal entity that wrote it
+        /// Legal entity that issued it
         entity: String,
         /// Its number, without the entity's prefix
         number: u64,
@@ -45,7 +45,7 @@ pub(super) enum BillingCommand {
         #[arg(long, value_name = "FILE")]
         xml: Option<PathBuf>,
     },
-    /// Account of an order in the books: charged, cancelled, given back, paid and open
+    /// Account of an order in the books: charged, cancelled, refunded, paid and open
     Order {
         /// Order
         order: String,
@@ -58,19 +58,19 @@ pub(super) enum BillingCommand {
 /// Details of a customer
 #[derive(Subcommand, Debug)]
 pub(super) enum CustomerCommand {
-    /// As they count now
+    /// Show the current details
     Get {
         /// Customer, as orders name them
         customer: String,
     },
-    /// Give all of them: fields that are left out are emptied. They count for later invoices
+    /// Replace all details: omitted fields are cleared. The details apply to later invoices
     Set(Box<Details>),
 }
 
-/// Reason without VAT
+/// Reason for charging no VAT
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Untaxed {
-    /// The customer owes it
+    /// The customer owes the VAT
     ReverseCharge,
     /// Goods go to a business in another member state of the EU
     IntraCommunity,
@@ -100,16 +100,16 @@ pub(super) struct Details {
     /// Country
     #[arg(long, value_name = "ISO 3166-1", value_parser = stockmesh_tables::typed::country)]
     country: String,
-    /// Number for VAT, with its country's letters: GB123456789
+    /// VAT number, with its country prefix: GB123456789
     #[arg(long, default_value = "", value_name = "ID")]
     vat_id: String,
-    /// Number in the register of companies
+    /// Company registration number
     #[arg(long, default_value = "", value_name = "ID")]
     company_id: String,
     /// Where electronic invoices go
     #[arg(long, default_value = "")]
     email: String,
-    /// Reference that the customer asks for: a purchase department, the routing id of an authority
+    /// Reference that the customer asks for, such as a purchasing department or an authority's routing id
     #[arg(long, default_value = "")]
     reference: String,
     /// Reason for lines without VAT

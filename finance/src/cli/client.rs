@@ -1,4 +1,4 @@
-//! Client commands: one call, or one list read page by page, shown as asked.
+//! Client commands. Each makes one call or reads one list page by page, and prints the result in the requested format.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -199,8 +199,8 @@ async fn call_heads(cluster: &Cluster, command: HeadCommand, output: OutputForma
     Ok(())
 }
 
-/// Gathers pages until there are as many rows as asked for, or no more: the rows, and the token of what follows. `ask` gets the
-/// size of a page and its token, and gives its rows and the token of the next one.
+/// Fetches pages until there are enough rows or the list ends. Returns the rows and the next page's token. `ask` takes a page's size and token, and
+/// returns its rows and the next token.
 pub(super) async fn gather<T>(
     limit: usize,
     mut token: String,

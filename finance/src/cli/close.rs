@@ -1,4 +1,4 @@
-//! Verbs of the close.
+//! Commands for closing a period.
 
 use clap::Subcommand;
 use serde_json::{Value, json};
@@ -27,26 +27,26 @@ pub(super) struct Which {
 /// The close of a month
 #[derive(Subcommand, Debug)]
 pub(super) enum CloseCommand {
-    /// The checklist, computed now: each item passes, fails with amounts and late participants, or is waived
+    /// Compute the checklist now: each item passes, fails with amounts and late participants, or is waived
     Status {
         /// Legal entity
         #[arg(long)]
         entity: String,
-        /// Calendar month (2026-11); unset: the one to close next
+        /// Calendar month (2026-11); unset: the next month to close
         #[arg(long, value_name = "MONTH", default_value = "", hide_default_value = true)]
         period: String,
     },
-    /// Close softly: journals, invoices and payments into the month are taken from named people only
+    /// Soft close: only named people may still post journals, invoices and payments into the month
     Soft {
         #[command(flatten)]
         which: Which,
-        /// People who may still post into it, besides the one who closes it
+        /// People who may still post into the month, besides the person who closes it
         #[arg(long = "still", value_name = "NAME")]
         still_posting: Vec<String>,
         #[command(flatten)]
         once: Once,
     },
-    /// Accept an item of the checklist that fails, as it is
+    /// Waive a failing item of the checklist
     Waive {
         #[command(flatten)]
         which: Which,
@@ -59,14 +59,14 @@ pub(super) enum CloseCommand {
         #[command(flatten)]
         once: Once,
     },
-    /// Leave a feed behind that can't be reached: a posted journal of the month accrues its missing facts
+    /// Close without an unreachable feed: a posted journal of the month accrues its missing facts
     Accrue {
         #[command(flatten)]
         which: Which,
         /// Participant of the feed: node/st-1
         #[arg(long, value_name = "PARTICIPANT")]
         feed: String,
-        /// The journal; somebody else than its preparer signs here
+        /// The accruing journal; its preparer may not sign here
         #[arg(long, value_name = "ID")]
         journal: String,
         /// Reason
@@ -75,24 +75,24 @@ pub(super) enum CloseCommand {
         #[command(flatten)]
         once: Once,
     },
-    /// Close: no item may fail, and another person closed it softly; the trial balance stands, the chain's head is signed
+    /// Hard close: freeze the trial balance and sign the chain's head. No item may fail, and another person must have done the soft close
     Hard {
         #[command(flatten)]
         which: Which,
         #[command(flatten)]
         once: Once,
     },
-    /// Open the last closed month again: the first person gives the reason, a second one agrees
+    /// Reopen the last closed month: one person gives the reason, and a second person agrees
     Reopen {
         #[command(flatten)]
         which: Which,
-        /// Reason, to ask for it. Left out: agree, as the second person
+        /// Reason, to request the reopening. Omit it to agree as the second person
         #[arg(long)]
         reason: Option<String>,
         #[command(flatten)]
         once: Once,
     },
-    /// A trial balance of a close, with its checklist and the differences to the version before
+    /// Show a close's trial balance, with its checklist and the differences from the previous version
     Show {
         #[command(flatten)]
         which: Which,
@@ -182,7 +182,7 @@ fn balances_json(balances: &[ClosingBalance]) -> Vec<Value> {
         .collect()
 }
 
-/// One row for each thing that an item says; its name and outcome stand on the first.
+/// Adds one row per detail of an item. The first row has the item's name and outcome.
 fn push_items(table: &mut Table, items: &[CloseItem]) {
     for item in items {
         let mut details = item.details.clone();

@@ -1,4 +1,4 @@
-//! Verbs of foreign currencies.
+//! Commands for foreign currencies.
 
 use std::path::PathBuf;
 
@@ -30,7 +30,7 @@ const COLUMNS: Columns = Columns { needed: &["currency", "rate"], optional: &[],
 // Money of one currency that became money of another, as the command line gives it.
 #[derive(clap::Args, Debug)]
 pub(super) struct ExchangeArgs {
-    /// The office's id of it, unique: a repeat with the same content changes nothing
+    /// The office's unique id for it: a repeat with the same content changes nothing
     #[arg(long, value_name = "ID")]
     id: String,
     /// Legal entity
@@ -42,13 +42,13 @@ pub(super) struct ExchangeArgs {
     /// Amount sold, with its currency: 400.00EUR
     #[arg(long, value_name = "AMOUNT")]
     sold: String,
-    /// Last part of the bank's account that it left
+    /// Bank account that the money left, by the last part of its name
     #[arg(long, value_name = "BANK")]
     from_bank: String,
     /// Amount bought, with its currency: 348.00GBP
     #[arg(long, value_name = "AMOUNT")]
     bought: String,
-    /// Last part of the bank's account that it reached
+    /// Bank account that the money reached, by the last part of its name
     #[arg(long, value_name = "BANK")]
     to_bank: String,
     #[command(flatten)]
@@ -58,7 +58,7 @@ pub(super) struct ExchangeArgs {
 /// Foreign currencies
 #[derive(Subcommand, Debug)]
 pub(super) enum CurrenciesCommand {
-    /// Take exchange rates of a day in; they stand once they are known
+    /// Record a day's exchange rates; recorded rates can't be changed
     #[command(after_help = RATES_HELP)]
     Rates {
         /// Publisher of the rates
@@ -67,7 +67,7 @@ pub(super) enum CurrenciesCommand {
         /// Day (2026-01-31)
         #[arg(long)]
         date: String,
-        /// Currency that the rates are for one unit of
+        /// Base currency: the rates are for one unit of it
         #[arg(long, value_name = "ISO 4217")]
         base: String,
         /// A rate; may be given many times
@@ -79,9 +79,9 @@ pub(super) enum CurrenciesCommand {
         #[command(flatten)]
         once: Once,
     },
-    /// Post money of one bank account that became money of another, in another currency
+    /// Post a currency exchange between two bank accounts
     Exchange(Box<ExchangeArgs>),
-    /// Value debts and claims in foreign currencies at the closing rate of a month, and post the difference
+    /// Revalue debts and claims in foreign currencies at a month's closing rate, and post the difference
     Revalue {
         /// Legal entity
         #[arg(long)]
@@ -92,7 +92,7 @@ pub(super) enum CurrenciesCommand {
         #[command(flatten)]
         once: Once,
     },
-    /// The rates that are known, in the order in which they came in
+    /// List the known rates, in order of arrival
     List {
         /// Only this currency
         #[arg(long, default_value = "", value_name = "ISO 4217")]
@@ -102,7 +102,7 @@ pub(super) enum CurrenciesCommand {
     },
 }
 
-/// `400.00EUR`: the code and minor units.
+/// Parses `400.00EUR` into the currency code and minor units.
 fn money_of(text: &str, flag: &str) -> Result<(String, i64), Failure> {
     let wrong = |error: &str| Failure::Usage(format!("{flag} {text:?}: {error}"));
     let at = text.len().checked_sub(3).filter(|at| text.is_char_boundary(*at));

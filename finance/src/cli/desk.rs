@@ -1,4 +1,4 @@
-//! Shared arguments of verbs that submit, list or decide about documents: request id, person, decision.
+//! Shared arguments of commands that submit, list or decide on documents: request id, person, decision.
 
 use stockmesh_service::request;
 
@@ -19,7 +19,7 @@ impl Once {
     }
 }
 
-/// How much of a list.
+/// Paging of a list.
 #[derive(clap::Args, Clone, Debug)]
 pub(super) struct Listing {
     /// At most this many
@@ -30,19 +30,19 @@ pub(super) struct Listing {
     pub page_token: String,
 }
 
-/// Agreement of a second person with a document.
+/// A second person's approval of a document.
 #[derive(clap::Args, Clone, Debug)]
 pub(super) struct Approval {
     /// Id of the document
     pub id: String,
-    /// To be remembered
+    /// Note, kept with the document
     #[arg(long, default_value = "")]
     pub note: String,
     #[command(flatten)]
     pub once: Once,
 }
 
-/// Decision about a document that takes a reason.
+/// A decision on a document that requires a reason.
 #[derive(clap::Args, Clone, Debug)]
 pub(super) struct Reasoned {
     /// Id of the document

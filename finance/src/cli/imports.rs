@@ -1,5 +1,5 @@
-//! `import`: files of banks, payment providers and suppliers, recognised by their content. The command compares them with the books, and
-//! enters new documents only with `--book`. A second run changes nothing.
+//! `import`: reads files from banks, payment providers and suppliers, recognising each format by its content. The command compares a file with the
+//! books, and enters new documents only with `--book`. A second run changes nothing.
 //!
 //! Must not know: the rules of formats (`stockmesh-formats`), posting rules.
 
@@ -38,7 +38,7 @@ EXAMPLES:
 pub(super) struct ImportArgs {
     /// File of a bank, a payment provider or a supplier
     file: PathBuf,
-    /// Take in what is new
+    /// Enter the new documents in the books
     #[arg(long)]
     book: bool,
     /// Legal entity [default: that of the account, provider or supplier in --kept]
@@ -47,25 +47,25 @@ pub(super) struct ImportArgs {
     /// Last part of the bank's account: Main stands for Assets:Bank:Main [default: that of --kept, else Main]
     #[arg(long, default_value = "", hide_default_value = true)]
     bank: String,
-    /// Choices that are kept: accounts, providers, suppliers, items, tables (TOML)
+    /// Saved choices: accounts, providers, suppliers, items, tables (TOML)
     #[arg(long, env = "STOCKMESH_IMPORTS", value_name = "FILE")]
     kept: Option<PathBuf>,
     /// Currency of a table that names none
     #[arg(long, value_name = "ISO 4217")]
     currency: Option<String>,
-    /// Balance before the first statement of an account, where the file does not say it
+    /// Balance before an account's first statement, if the file does not give it
     #[arg(long, allow_hyphen_values = true, value_name = "AMOUNT")]
     opening: Option<String>,
     /// Column of a bank's table: date, amount (or debit and credit), text, reference, balance, currency, account, state
     #[arg(long = "column", value_name = "FIELD=COLUMN")]
     columns: Vec<String>,
-    /// Keep these columns in the file of --kept, under this name
+    /// Save these columns under this name in the --kept file
     #[arg(long, value_name = "NAME", requires = "columns", requires = "kept")]
     keep: Option<String>,
     /// Supplier of an invoice [default: that of its tax number or name in --kept]
     #[arg(long, default_value = "", hide_default_value = true)]
     supplier: String,
-    /// Account of an invoice's lines that are on no purchase order
+    /// Account for invoice lines that are on no purchase order
     #[arg(long, default_value = "", hide_default_value = true)]
     account: String,
     /// A credit note is for goods that were sent back
@@ -118,7 +118,7 @@ fn kept_of(args: &ImportArgs) -> Result<Kept, Failure> {
     Ok(kept)
 }
 
-/// Adds the described table to the file of choices, which stays as people wrote it.
+/// Adds the described table to the file of saved choices, leaving the rest of the file as written.
 fn keep(args: &ImportArgs, kept: &Kept) -> Result<(), Failure> {
     let (Some(name), Some(path)) = (&args.keep, &args.kept) else { return Ok(()) };
     let Some(table) = kept.tables.get(name) else { return Ok(()) };

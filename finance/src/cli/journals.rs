@@ -1,4 +1,4 @@
-//! Verbs of manual journals.
+//! Commands for manual journals.
 
 use std::path::PathBuf;
 
@@ -19,7 +19,7 @@ use super::parts;
 use super::show::{more, note, time};
 use crate::money::decimal_of;
 
-/// For the help of the verb.
+/// Shown in the command's help.
 const FILE_HELP: &str = "COLUMNS of --file, one row for each line:
   account          as `journals chart` names it
   debit, credit    major units (1200.50), one of the two
@@ -53,7 +53,7 @@ pub(super) enum JournalsCommand {
         /// Currency of every amount; may be left out with --reverses
         #[arg(long, default_value = "", required_unless_present = "reverses", value_name = "ISO 4217")]
         currency: String,
-        /// Day that it is posted on (2026-11-30), in a period that is open
+        /// Posting date (2026-11-30), in an open period
         #[arg(long)]
         date: String,
         /// Reason
@@ -65,22 +65,22 @@ pub(super) enum JournalsCommand {
         /// Lines from a table (CSV or .xlsx)
         #[arg(long, value_name = "FILE", conflicts_with = "lines")]
         file: Option<PathBuf>,
-        /// Take this posted journal back in full, with its own lines
+        /// Reverse this posted journal in full, using its lines
         #[arg(long, default_value = "", value_name = "ID", conflicts_with_all = ["lines", "file"])]
         reverses: String,
         #[command(flatten)]
         once: Once,
     },
-    /// Approve a journal that somebody else prepared: it is posted
+    /// Approve and post a journal that somebody else prepared
     Approve(Approval),
-    /// Reject a journal, or withdraw one's own; it keeps its number
+    /// Reject a journal, or withdraw your own; it keeps its number
     Reject(Reasoned),
     /// One journal, with its lines
     Show {
         /// Journal
         id: String,
     },
-    /// Journals in the order in which they were prepared
+    /// List journals, oldest first
     List {
         /// Only of this state
         #[arg(long, value_enum)]
@@ -91,7 +91,7 @@ pub(super) enum JournalsCommand {
         #[command(flatten)]
         listing: Listing,
     },
-    /// Every account that there may be, and which of them manual journals may post to
+    /// Show the chart of accounts, and which accounts manual journals may post to
     Chart,
 }
 

@@ -19,10 +19,10 @@ use crate::signing::from_hex;
 use crate::store::{FileState, Finding, SignedHead, Verification, doubt_of, open_reader, verify as verify_books};
 use crate::verify_heads::{KeptHead, check_kept, check_signed};
 
-/// Entries, or facts, between two lines of progress.
+/// Entries or facts between two progress lines.
 const PROGRESS: u64 = 500_000;
 
-/// Says how far it is, now and then.
+/// Reports progress at intervals.
 struct Progress {
     next: u64,
 }
@@ -40,10 +40,10 @@ impl Progress {
     }
 }
 
-/// Time that a service may need to write arrivals of the second place to the books.
+/// How long a running service may take to write the second place's arrivals to the books.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Whether a file of books is all that there was: as written, when it is a backup; and up to the end of the second place.
+/// Checks that a file of books is complete. A backup must be unchanged, and the books must reach the end of the second place.
 fn check_standing(path: &Path, arrivals: Option<&Path>, findings: &mut Vec<Finding>) -> Result<String, String> {
     let mut wrong = |check, detail| findings.push(Finding { check, detail });
     let said = |error: &dyn std::fmt::Display| error.to_string();
@@ -84,7 +84,7 @@ fn check_standing(path: &Path, arrivals: Option<&Path>, findings: &mut Vec<Findi
     Ok(format!("up to row {}", wanted.row))
 }
 
-/// Checks the books; `scratch`: recomputes them there from the raw feeds too.
+/// Checks the books. With `scratch`, also recomputes them from the raw feeds in that folder.
 pub(super) fn verify(
     path: &Path,
     heads: Option<&Path>,

@@ -1,4 +1,4 @@
-//! Verbs of metrics: each figure is shown with its definition.
+//! Commands for metrics. Each figure is shown with its definition.
 
 use clap::Subcommand;
 use serde_json::{Value, json};
@@ -32,7 +32,7 @@ pub(super) enum MetricsCommand {
         /// Only this node, and the totals beside it
         #[arg(long, default_value = "")]
         node: String,
-        /// A figure for each so many days [default: one for the whole time]
+        /// One figure per this many days [default: one for the whole range]
         #[arg(long, default_value = "0", hide_default_value = true, value_name = "DAYS")]
         every: u32,
     },
@@ -55,7 +55,7 @@ pub(super) async fn call(cluster: &Cluster, command: MetricsCommand, output: Out
     Ok(())
 }
 
-/// First and last day of months or days, as they were given. Other text goes on as it is, and is refused by name.
+/// The first and last day of a range given as months or days. Other text is passed on unchanged, and refused by name.
 fn days_of(from: &str, to: &str) -> (String, String) {
     let bound = |text: &str, last: bool| match Period::parse(text) {
         Ok(month) => if last { month.last_day() } else { month.first_day() }.to_string(),

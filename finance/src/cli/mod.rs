@@ -135,7 +135,7 @@ enum Command {
         #[arg(long, default_value = "", value_name = "TOKEN")]
         page_token: String,
     },
-    /// Facts that wait for a partner or for a person, with the reason; and decisions about them
+    /// Facts that wait for a matching fact or for a person, with the reason; and decisions about them
     #[command(args_conflicts_with_subcommands = true)]
     Suspense {
         #[command(subcommand)]
@@ -161,7 +161,7 @@ enum Command {
     },
     /// How far each feed is posted
     Status,
-    /// The books as a file for another tool
+    /// Export the books as a file for another tool
     Export {
         /// Format
         #[arg(long, value_enum, default_value_t = Format::Beancount)]
@@ -173,7 +173,7 @@ enum Command {
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
     },
-    /// Journals of a month for the accountant's package, in the layout that it imports, each entry once
+    /// Export a month's journals in the layout that the accountant's package imports, each entry once
     Accountant(AccountantArgs),
     /// Raw feeds as received, for restored nodes and for `verify`
     #[command(subcommand)]
@@ -193,7 +193,7 @@ enum Command {
     /// Bank statements, matched with payments and payouts
     #[command(subcommand)]
     Bank(settlements::BankCommand),
-    /// Show what a file of a bank, a payment provider or a supplier says, and take in what is new
+    /// Show the content of a file from a bank, a payment provider or a supplier, and enter the new documents
     Import(Box<imports::ImportArgs>),
     /// Vouchers for tills, customers' payments, tax, gift cards, points, estimates
     #[command(subcommand)]
@@ -201,7 +201,7 @@ enum Command {
     /// Foreign currencies: exchange rates, exchanges between banks, valuation at closing rates
     #[command(subcommand)]
     Currencies(currencies::CurrenciesCommand),
-    /// The close of a month: a checklist that is computed, a trial balance that stands
+    /// The close of a month: a computed checklist and a frozen trial balance
     #[command(subcommand)]
     Close(close::CloseCommand),
     /// Reports: income statement, balance sheet, gross margin, age of inventory, taxes, overrides
@@ -219,7 +219,7 @@ enum Command {
     /// Signed heads of the journal's hash chain: keep copies apart from the books, and check them with `verify --heads`
     #[command(subcommand)]
     Head(HeadCommand),
-    /// Check a file of books: chain, balances, layers, signed heads; then post the archived raw feeds anew, and compare
+    /// Check a file of books: chain, balances, layers, signed heads; then repost the archived raw feeds, and compare
     ///
     /// Works while the service runs, and without it. Nothing is changed. The recomputation needs as much room below --scratch
     /// as the books have, and some time; --quick leaves it out.
@@ -230,10 +230,10 @@ enum Command {
         /// Config file that names the folder
         #[arg(long, value_name = "FILE")]
         config: Option<PathBuf>,
-        /// Signed heads that were kept elsewhere: the JSON of `head list --output json`. Each must be in this chain
+        /// Signed heads kept elsewhere: the JSON of `head list --output json`. Each must be in this chain
         #[arg(long, value_name = "FILE")]
         heads: Option<PathBuf>,
-        /// Second place of arrivals: all of it must be in the books. Unset: that of --config
+        /// Second place of arrivals, all of which must be in the books. Unset: the folder named in --config
         #[arg(long, value_name = "DIR")]
         arrivals: Option<PathBuf>,
         /// Check the file against itself only; don't recompute it from the raw feeds
@@ -243,23 +243,23 @@ enum Command {
         #[arg(long, value_name = "DIR")]
         scratch: Option<PathBuf>,
     },
-    /// Write a backup of the books, as they are at one moment, while finance goes on; it is read back before it gets its name
+    /// Write a point-in-time backup of the books while finance runs; the file is read back before it gets its name
     ///
     /// The file is the books as SQLite keeps them, which `verify` and `query` read with --data-dir FILE.
     Backup {
-        /// File to write; it must not be there yet
+        /// File to write; it must not exist yet
         file: PathBuf,
     },
-    /// Put the books of a backup in place while finance is stopped, and add later arrivals; overwrites no books
+    /// Restore the books from a backup while finance is stopped, and add later arrivals; overwrites no books
     Restore(backup::RestoreArgs),
-    /// Ask the file of books itself: sample queries over its documented views, or SQL of your own
+    /// Query the file of books directly: sample queries over its documented views, or your own SQL
     ///
     /// Works while the service runs, and without it. Nothing is changed. Without a name, the samples are listed; with
     /// --output json with their SQL, to start from.
     Query {
         /// Sample query
         name: Option<String>,
-        /// A statement instead
+        /// SQL statement to run instead of a sample
         #[arg(long, conflicts_with = "name", value_name = "SELECT")]
         sql: Option<String>,
         /// Folder of the books, or the file itself
@@ -287,14 +287,14 @@ struct AccountantArgs {
     /// Calendar month of the posting dates (2026-11)
     #[arg(long, value_name = "MONTH")]
     period: String,
-    /// Our accounts and the accountant's (CSV): columns account and code (Income:Sales,8400), for Xero also tax_rate. An account stands for all
-    /// below it
+    /// Mapping of our accounts to the accountant's (CSV): columns account and code (Income:Sales,8400), for Xero also tax_rate. An account covers its
+    /// sub-accounts
     #[arg(long, value_name = "FILE")]
     accounts: PathBuf,
     /// Only entries in this currency, when the month has several
     #[arg(long, default_value = "")]
     currency: String,
-    /// Only entries behind this one, when the month was exported before it was closed
+    /// Only entries after this number, if the month was exported before it was closed
     #[arg(long, default_value_t = 0, value_name = "ENTRY")]
     after: u64,
     /// DATEV: number of the accountant (Beraternummer)
@@ -331,7 +331,7 @@ enum ArchiveCommand {
         /// Destination; a node's feed has none
         #[arg(long, default_value = "")]
         destination: String,
-        /// Life of the writer's history
+        /// Epoch of the writer's feed
         #[arg(long, default_value_t = 1)]
         epoch: u64,
         /// Entries after this one
@@ -346,7 +346,7 @@ enum ArchiveCommand {
 /// Signed heads
 #[derive(Subcommand, Debug)]
 enum HeadCommand {
-    /// Sign the present head now; one is signed at every end of a day (UTC) anyway
+    /// Sign the current head now; a head is also signed at the end of every day (UTC)
     Sign,
     /// Every head that was signed
     List {

@@ -1,6 +1,6 @@
 //! Maps lines of a document back to rows of the imported file. A refusal names the document line, but people need the file row.
 //!
-//! Must not know: what the rows are about.
+//! Must not know: the meaning of the rows.
 
 use std::path::{Path, PathBuf};
 
@@ -35,13 +35,13 @@ impl Origin {
         (rows, Self { file: file.to_owned(), lines })
     }
 
-    /// The same behind so many lines that are of no file.
+    /// Shifts the mapping past `typed` leading lines that come from no file.
     pub(super) fn behind(mut self, typed: usize) -> Self {
         self.lines.splice(0..0, std::iter::repeat_n(0, typed));
         self
     }
 
-    /// Names the file's line in a refusal of a document that has its rows one by one.
+    /// Adds the file's line number to a refusal, if the document's lines match the file's rows one to one.
     pub(super) fn named(&self, document_lines: usize, failure: Failure) -> Failure {
         let Failure::Status(status) = &failure else { return failure };
         let field = field_of(status).unwrap_or_default();
@@ -56,7 +56,7 @@ impl Origin {
     }
 }
 
-/// The column behind a line's field: `, amount` for `.amount_minor`.
+/// The column for a line's field: `, amount` for `.amount_minor`.
 fn column_of(field: &str) -> String {
     let field = field.trim_start_matches('.').trim_start_matches("stock_key.");
     let column = match field.trim_end_matches("_minor").trim_end_matches("_id") {

@@ -1,5 +1,4 @@
-//! Handles files with more rows than a document may have lines. Rows that differ only in their amounts are summed, or
-//! the document is submitted in parts.
+//! Handles files with more rows than fit in one document. Rows that differ only in their amounts are summed, or the document is submitted in parts.
 //!
 //! Parts are named after the document, and the last part has the document's own name. A part already in the books counts as a repeat, so
 //! rerunning the command resumes where it stopped.
@@ -19,7 +18,7 @@ use super::desk::Once;
 
 pub(super) use stockmesh_imports::parts::{payouts, statements};
 
-/// Hands parts in, one after the other.
+/// Submits parts one after the other.
 pub(super) async fn in_turn<T, R>(
     parts: Vec<T>,
     once: &Once,
@@ -38,7 +37,7 @@ pub(super) async fn in_turn<T, R>(
     Ok(answers)
 }
 
-/// Lines of a journal. Where there are too many, debits of one account, node and channel are one line, and so are credits.
+/// The lines of a journal. If there are too many, debits with the same account, node and channel are merged, and so are credits.
 pub(super) fn journal(lines: Vec<JournalLine>) -> Vec<JournalLine> {
     if lines.len() <= JOURNAL_LINES {
         return lines;
@@ -54,7 +53,7 @@ pub(super) fn journal(lines: Vec<JournalLine>) -> Vec<JournalLine> {
     sums.into_iter().map(line).collect()
 }
 
-/// Lines of an invoice, and a note where some were added up.
+/// The lines of an invoice, with a note if any were merged.
 pub(super) fn invoice(lines: Vec<SupplierInvoiceLine>) -> Vec<SupplierInvoiceLine> {
     let rows = lines.len();
     let merged = parts::invoice(lines);
@@ -64,8 +63,8 @@ pub(super) fn invoice(lines: Vec<SupplierInvoiceLine>) -> Vec<SupplierInvoiceLin
     merged
 }
 
-/// A voucher as parts. One that goes through a bank stays whole: the bank shows one amount. The refunds and orders of an exchange stay together,
-/// because a voucher is refused unless they come to the same amount.
+/// Splits a voucher into parts. A voucher that goes through a bank stays whole, because the bank shows one amount. The refunds and orders of an
+/// exchange stay together, because a voucher is refused unless their amounts match.
 ///
 /// # Errors
 /// An exchange has too many lines.
@@ -95,7 +94,7 @@ pub(super) fn vouchers(mut voucher: VoucherRecorded) -> Result<Vec<VoucherRecord
     Ok(parts.iter().enumerate().map(part).collect())
 }
 
-/// The last place within a voucher's size at which no exchange is open.
+/// The last split point within a voucher's size limit that does not divide an exchange.
 fn last_cut(lines: &[VoucherLine]) -> Option<usize> {
     let mut open_minor = 0_i64;
     let mut last = None;

@@ -1,4 +1,4 @@
-//! Verbs of payables: invoices, goods received and not invoiced, payments.
+//! Commands for payables: invoices, goods received and not invoiced, payments.
 
 use std::path::PathBuf;
 
@@ -62,13 +62,13 @@ const COLUMNS: Columns = Columns {
 // A supplier's invoice, as the command line gives it.
 #[derive(clap::Args, Debug)]
 pub(super) struct InvoiceArgs {
-    /// The office's id of it, unique: a repeat with the same content changes nothing
+    /// The office's unique id for it: a repeat with the same content changes nothing
     #[arg(long, value_name = "ID")]
     id: String,
     /// Supplier
     #[arg(long)]
     supplier: String,
-    /// The supplier's number of it
+    /// The supplier's invoice number
     #[arg(long)]
     number: String,
     /// Legal entity that owes
@@ -89,17 +89,17 @@ pub(super) struct InvoiceArgs {
     /// Lines, as a table (CSV or .xlsx)
     #[arg(long, value_name = "FILE")]
     file: PathBuf,
-    /// A tax: jurisdiction, rate in percent and the amount that it is on: --tax GB=20@1000.00; with =AMOUNT behind it where
-    /// the supplier rounded another way, with ! where it can't be recovered
+    /// A tax: jurisdiction, rate in percent and taxable amount: --tax GB=20@1000.00; append =AMOUNT if the supplier rounded differently, or ! if the
+    /// tax can't be recovered
     #[arg(long = "tax", value_name = "JURISDICTION=PERCENT@NET[=TAX][!]")]
     taxes: Vec<String>,
     /// Weight of an item's unit, to spread landed costs by weight: --weight MUG-1=350
     #[arg(long = "weight", value_name = "ITEM=GRAMS")]
     weights: Vec<String>,
-    /// A credit note: all amounts are in your favour. `payments prepare` takes it off invoices
+    /// A credit note: all amounts are in your favour. `payments prepare` deducts it from invoices
     #[arg(long)]
     credit_note: bool,
-    /// Total of the invoice, tax included: must be the sum
+    /// Total of the invoice, tax included; must equal the sum of lines and taxes
     #[arg(long)]
     total: String,
     #[command(flatten)]
@@ -109,10 +109,10 @@ pub(super) struct InvoiceArgs {
 /// Suppliers' invoices
 #[derive(Subcommand, Debug)]
 pub(super) enum InvoicesCommand {
-    /// Take an invoice in: it is matched against receipts, and posted; or blocked, with reason and amount
+    /// Enter an invoice: it is matched against receipts and posted, or blocked with a reason and an amount
     #[command(after_help = FILE_HELP)]
     Receive(Box<InvoiceArgs>),
-    /// Accept a blocked invoice of another person: price, suspected duplicate, expense
+    /// Accept a blocked invoice that another person entered: price, suspected duplicate, expense
     Release(Reasoned),
     /// Reject a blocked invoice: it is never posted
     Reject(Reasoned),
@@ -121,7 +121,7 @@ pub(super) enum InvoicesCommand {
         /// Invoice
         id: String,
     },
-    /// Invoices in the order in which they came in
+    /// List invoices, in order of arrival
     List {
         /// Only of this state
         #[arg(long, value_enum)]
@@ -173,7 +173,7 @@ pub(super) enum PaymentsCommand {
         #[arg(long, default_value = "")]
         entity: String,
     },
-    /// Write a payment of invoices of one supplier; another person approves it, unless it is small by the settings
+    /// Prepare a payment of one supplier's invoices; another person approves it, unless it is within the configured limit
     Prepare {
         /// Id of the payment, unique: a repeat with the same content changes nothing
         #[arg(long, value_name = "ID")]
@@ -184,17 +184,17 @@ pub(super) enum PaymentsCommand {
         /// Last part of the bank's account: Main stands for Assets:Bank:Main
         #[arg(long, default_value = "Main")]
         bank: String,
-        /// An invoice that is paid, in full or by an amount of its currency: --invoice I-1, --invoice I-2=50.00
+        /// Invoice to pay, in full or by an amount in its currency: --invoice I-1, --invoice I-2=50.00
         #[arg(long = "invoice", value_name = "ID[=AMOUNT]", required = true)]
         invoices: Vec<String>,
         #[command(flatten)]
         once: Once,
     },
-    /// Approve a payment that somebody else prepared: it is posted
+    /// Approve and post a payment that somebody else prepared
     Approve(Approval),
-    /// Reject a payment: its invoices are to be paid as before
+    /// Reject a payment; its invoices stay payable
     Reject(Reasoned),
-    /// Payments in the order in which they were prepared
+    /// List payments, oldest first
     List {
         #[command(flatten)]
         listing: Listing,

@@ -1,4 +1,4 @@
-//! Verbs of customers who buy on account.
+//! Commands for customers who buy on account.
 
 use clap::Subcommand;
 use serde_json::{Value, json};
@@ -32,13 +32,13 @@ pub(super) struct Who {
 pub(super) enum ReceivablesCommand {
     /// Debts of customers by age, with credit limits and dunning levels
     Ageing {
-        /// Day that ages are counted to (2026-03-31); open amounts are those of now [default: today, UTC]
+        /// Day that ages are counted to (2026-03-31); open amounts are always current [default: today, UTC]
         #[arg(long, default_value = "", value_name = "DATE")]
         as_of: String,
         /// Only this legal entity
         #[arg(long, default_value = "")]
         entity: String,
-        /// Only customers to remind: their dunning level is higher than that of the last notice
+        /// Only customers to remind: their dunning level is higher than in the last notice
         #[arg(long)]
         to_remind: bool,
     },
@@ -56,7 +56,7 @@ pub(super) enum ReceivablesCommand {
         #[command(flatten)]
         listing: Listing,
     },
-    /// Whether a customer may buy for an amount on account; exits with 1 when not
+    /// Check whether a customer may buy for this amount on account; exits with 1 if not
     Check {
         #[command(flatten)]
         who: Who,
@@ -64,14 +64,14 @@ pub(super) enum ReceivablesCommand {
         #[arg(long)]
         amount: String,
     },
-    /// Propose payment terms and a credit limit; they count when another person approves them
+    /// Propose payment terms and a credit limit; they apply once another person approves them
     Terms {
         #[command(flatten)]
         who: Who,
-        /// Days after the posting of a sale on which it is due
+        /// Days from the posting of a sale to its due date
         #[arg(long, value_name = "DAYS")]
         payment_days: u32,
-        /// The most that may be open, in major units; 0: nothing on account
+        /// Most that the customer may owe, in major units; 0: nothing on account
         #[arg(long, value_name = "AMOUNT")]
         credit_limit: String,
         /// Reason

@@ -1,4 +1,4 @@
-//! Verbs of reports: statements, gross margin, age of inventory.
+//! Commands for reports: statements, gross margin, age of inventory.
 
 use clap::Subcommand;
 use stockmesh_proto::finance::v1 as wire;
@@ -16,7 +16,7 @@ pub(super) struct Whose {
     /// Only this legal entity [default: each, one after the other]
     #[arg(long, default_value = "")]
     entity: String,
-    /// All entities together, in the currency of the group; what they owe each other and earn by each other goes
+    /// All entities together, in the group's currency; intercompany debts and earnings are eliminated
     #[arg(long, conflicts_with = "entity")]
     consolidated: bool,
 }
@@ -35,7 +35,7 @@ pub(super) enum ReportCommand {
         #[command(flatten)]
         whose: Whose,
     },
-    /// Balance sheet at the end of a calendar month; the results of years are told apart
+    /// Balance sheet at the end of a calendar month; the years' results are shown separately
     BalanceSheet {
         /// Month (2026-03), or its last day
         #[arg(long, value_name = "MONTH")]
@@ -43,7 +43,7 @@ pub(super) enum ReportCommand {
         #[command(flatten)]
         whose: Whose,
     },
-    /// Trial balance at the end of a calendar month: each account at the beginning of the year, and since
+    /// Trial balance at the end of a calendar month: each account's balance at the start of the year, and its movements since
     TrialBalance {
         /// Month (2026-03), or its last day
         #[arg(long, value_name = "MONTH")]
@@ -65,12 +65,11 @@ pub(super) enum ReportCommand {
         /// Only this legal entity
         #[arg(long, default_value = "")]
         entity: String,
-        /// Keys by name, those with most sales; the others are one row
+        /// Number of keys to list, by highest sales; the rest are summed in one row
         #[arg(long, default_value_t = 100)]
         limit: i32,
     },
-    /// Age of inventory by node or item, counted from the day on which units came to the node; its total is what the accounts of
-    /// inventory hold. The stock is that of now
+    /// Age of the current inventory by node or item, counted from the units' arrival at the node; its total equals the inventory accounts
     InventoryAgeing {
         /// Grouping
         #[arg(long, value_enum, default_value_t = AgeBy::Node)]
@@ -81,12 +80,12 @@ pub(super) enum ReportCommand {
         /// Only this legal entity
         #[arg(long, default_value = "")]
         entity: String,
-        /// Keys by name, those of most value; the others are one row
+        /// Number of keys to list, by highest value; the rest are summed in one row
         #[arg(long, default_value_t = 100)]
         limit: i32,
     },
-    /// Taxes of calendar months by jurisdiction and rate: sales, returns, exempt and marketplace sales, input tax; and what is
-    /// owed, beside the tax accounts
+    /// Taxes of calendar months by jurisdiction and rate: sales, returns, exempt and marketplace sales, input tax; and the amount owed, beside the
+    /// tax accounts
     Tax {
         /// First month (2026-01), or its first day
         #[arg(long, value_name = "MONTH")]
@@ -98,7 +97,7 @@ pub(super) enum ReportCommand {
         #[arg(long, default_value = "")]
         entity: String,
     },
-    /// Decisions of people against the rules of the books: waivers, reopenings, everything that took a second person
+    /// People's decisions against the rules of the books: waivers, reopenings, everything that took a second person
     Overrides {
         /// First day (UTC) [default: from the beginning]
         #[arg(long, default_value = "", value_name = "DATE")]
@@ -134,7 +133,7 @@ pub(super) enum AgeBy {
     Item,
 }
 
-/// A month as it is, or as its first or last day.
+/// Parses a month, given as such or by its first or last day.
 pub(super) fn month_of(text: &str, first: bool, flag: &str) -> Result<String, Failure> {
     let Some((month, _)) = text.rsplit_once('-').filter(|_| text.len() == "2026-01-31".len()) else {
         return Ok(text.to_owned());

@@ -1,4 +1,4 @@
-//! Verbs of settlements: payouts of providers, bank statements.
+//! Commands for settlements: providers' payouts and bank statements.
 
 use std::path::PathBuf;
 
@@ -59,7 +59,7 @@ const BANK_COLUMNS: Columns =
 // A payout, as the command line gives it.
 #[derive(clap::Args, Debug)]
 pub(super) struct PayoutArgs {
-    /// The provider's id of it, unique: a repeat with the same content changes nothing
+    /// The provider's unique id for it: a repeat with the same content changes nothing
     #[arg(long, value_name = "ID")]
     id: String,
     /// Provider, as the last part of its accounts: Stripe
@@ -93,17 +93,17 @@ pub(super) struct PayoutArgs {
 /// Payouts of payment providers and marketplaces
 #[derive(Subcommand, Debug)]
 pub(super) enum PayoutsCommand {
-    /// Take a payout in: its lines clear the orders that they name; differences raise exceptions with their amount
+    /// Enter a payout: its lines clear the orders that they name; differences raise exceptions with their amount
     #[command(after_help = PAYOUT_HELP)]
     Receive(Box<PayoutArgs>),
-    /// Resolve a line that did not match, as another person than the payout's author
+    /// Resolve an unmatched line; you must not be the payout's author
     Resolve {
         /// Payout
         id: String,
         /// Line, from 1
         #[arg(long)]
         line: u32,
-        /// Account that the part goes to which did not match
+        /// Account for the unmatched amount
         #[arg(long)]
         account: String,
         /// Reason
@@ -117,20 +117,20 @@ pub(super) enum PayoutsCommand {
         /// Payout
         id: String,
     },
-    /// Card payments of orders, as a desk tells of them: captured, paid back, paid out, and on their way from the provider
+    /// Card payments of orders, as a desk reports them: captured, paid back, paid out, and in transit from the provider
     Transit {
         /// Only this order
         #[arg(default_value = "")]
         order: String,
-        /// Settlements without money on its way, too
+        /// Include settlements with no money in transit
         #[arg(long)]
         all: bool,
         #[command(flatten)]
         listing: Listing,
     },
-    /// Payouts in the order in which they came in
+    /// List payouts, in order of arrival
     List {
-        /// Only those with exceptions that nobody resolved
+        /// Only payouts with unresolved exceptions
         #[arg(long)]
         open: bool,
         #[command(flatten)]
@@ -141,28 +141,28 @@ pub(super) enum PayoutsCommand {
 // A bank statement, as the command line gives it.
 #[derive(clap::Args, Debug)]
 pub(super) struct StatementArgs {
-    /// The office's id of it, unique: a repeat with the same content changes nothing
+    /// The office's unique id for it: a repeat with the same content changes nothing
     #[arg(long, value_name = "ID")]
     id: String,
     /// Last part of the bank's account: Main stands for Assets:Bank:Main
     #[arg(long, default_value = "Main")]
     bank: String,
-    /// Legal entity whose account it is
+    /// Legal entity that owns the account
     #[arg(long)]
     entity: String,
     /// Currency of every amount
     #[arg(long, value_name = "ISO 4217")]
     currency: String,
-    /// First day, behind the last one of the statement before
+    /// First day, after the previous statement's last day
     #[arg(long, value_name = "DATE")]
     from: String,
     /// Last day
     #[arg(long, value_name = "DATE")]
     to: String,
-    /// Balance before it: the closing balance of the statement before
+    /// Opening balance: the previous statement's closing balance
     #[arg(long, allow_hyphen_values = true)]
     opening: String,
-    /// Balance behind it
+    /// Closing balance
     #[arg(long, allow_hyphen_values = true)]
     closing: String,
     /// Lines, as a table (CSV or .xlsx)
@@ -175,20 +175,20 @@ pub(super) struct StatementArgs {
 /// Bank statements
 #[derive(Subcommand, Debug)]
 pub(super) enum BankCommand {
-    /// Take a statement in: lines that name a payment or payout are matched; others are exceptions with their amount
+    /// Enter a statement: lines that name a payment or payout are matched; other lines raise exceptions with their amount
     #[command(after_help = BANK_HELP)]
     Receive(Box<StatementArgs>),
-    /// Resolve a line that did not match, as another person than the statement's author
+    /// Resolve an unmatched line; you must not be the statement's author
     Resolve {
         /// Statement
         id: String,
         /// Line, from 1
         #[arg(long)]
         line: u32,
-        /// The payment or payout that it is
+        /// The payment or payout that the line belongs to
         #[arg(long, default_value = "", value_name = "ID")]
         document: String,
-        /// Account that the part is booked to which did not match; with --document, the difference
+        /// Account for the unmatched amount; with --document, for the difference
         #[arg(long, default_value = "", required_unless_present = "document")]
         account: String,
         /// Reason
@@ -197,16 +197,16 @@ pub(super) enum BankCommand {
         #[command(flatten)]
         once: Once,
     },
-    /// Show the payments and payouts that open lines may be, ranked, with the reason; or resolve those that are clear
+    /// Rank the candidate payments and payouts for open lines, with reasons; or resolve the lines with a clear match
     Match(super::bank_lines::MatchArgs),
     /// One statement, with its differences
     Show {
         /// Statement
         id: String,
     },
-    /// Statements in the order in which they came in
+    /// List statements, in order of arrival
     List {
-        /// Only those with exceptions that nobody resolved
+        /// Only statements with unresolved exceptions
         #[arg(long)]
         open: bool,
         #[command(flatten)]

@@ -53,7 +53,7 @@ pub(super) fn entries(output: OutputFormat, entries: &[FeedEntry], head: Option<
     }
 }
 
-/// As much of a fact as a line of a table has room for.
+/// Shortens a fact to fit a table row.
 fn shortened(fact: &str) -> String {
     const WIDTH: usize = 160;
     if fact.chars().count() <= WIDTH {

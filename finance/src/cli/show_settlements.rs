@@ -90,7 +90,7 @@ pub(super) fn payout(output: OutputFormat, payout: Option<wire::Payout>, dry_run
     }
 }
 
-/// A payout that had to be taken in as several.
+/// Shows a payout that had to be entered in parts.
 pub(super) fn payout_parts(output: OutputFormat, parts: &[wire::Payout], dry_run: bool) {
     payouts(output, parts, "");
     for part in parts.iter().filter(|part| !part.exceptions.is_empty()) {
@@ -124,7 +124,7 @@ fn payments_json(of: &wire::OrderPayments) -> Value {
     })
 }
 
-/// Payments of orders, and payouts that have their money.
+/// Shows orders' payments, and the payouts that contain their money.
 pub(super) fn transit(output: OutputFormat, orders: &[wire::OrderPayments], next: &str) {
     let columns = [
         "order",

@@ -1,4 +1,4 @@
-//! Verbs of suspense: decisions about facts that wait.
+//! Commands for deciding on facts in suspense.
 
 use clap::Subcommand;
 use serde_json::{Value, json};
@@ -25,7 +25,7 @@ pub(super) struct Which {
     /// Destination of the feed: finance/main for a coordinator's
     #[arg(long, default_value = "")]
     destination: String,
-    /// Life of the writer's history
+    /// Epoch of the writer's feed
     #[arg(long, default_value_t = 1)]
     epoch: u64,
     /// Id of the decision [default: made of feed and entry]
@@ -63,7 +63,7 @@ pub(super) enum SuspenseCommand {
         #[arg(long, default_value = "")]
         node: String,
     },
-    /// Settle a fact whose partner never comes: returned goods are taken in as found, a refund that was paid is an allowance
+    /// Settle a fact whose matching fact will never come: returned goods are booked as found, and a paid refund as an allowance
     Clear {
         #[command(flatten)]
         which: Which,
@@ -74,7 +74,7 @@ pub(super) enum SuspenseCommand {
     Reject(Reasoned),
     /// List the decisions
     Decisions {
-        /// Only those that wait for a second person
+        /// Only decisions that wait for a second person
         #[arg(long)]
         pending: bool,
         #[command(flatten)]

@@ -1,5 +1,4 @@
-//! Verbs of vouchers: business with tills, customers, authorities, gift cards and estimates that no node or coordinator
-//! reports.
+//! Commands for vouchers. Vouchers record business that no node or coordinator reports: tills, customers, authorities, gift cards and estimates.
 
 use std::path::PathBuf;
 
@@ -61,7 +60,7 @@ const COLUMNS: Columns = Columns {
 // A voucher, as the command line gives it.
 #[derive(clap::Args, Debug)]
 pub(super) struct VoucherArgs {
-    /// The office's id of it, unique: a repeat with the same content changes nothing
+    /// The office's unique id for it: a repeat with the same content changes nothing
     #[arg(long, value_name = "ID")]
     id: String,
     /// Legal entity
@@ -73,7 +72,7 @@ pub(super) struct VoucherArgs {
     /// Day on which it is posted (2026-01-31)
     #[arg(long)]
     date: String,
-    /// Last part of the bank's account, where lines go through one: Main stands for Assets:Bank:Main
+    /// Last part of the bank's account, if lines go through a bank: Main stands for Assets:Bank:Main
     #[arg(long, default_value = "")]
     bank: String,
     /// Reason
@@ -92,27 +91,27 @@ pub(super) struct VoucherArgs {
 /// Vouchers
 #[derive(Subcommand, Debug)]
 pub(super) enum VouchersCommand {
-    /// Hand one in: records of events are posted at once, judgements wait for a second person
+    /// Submit a voucher: records of events are posted at once, and judgements wait for a second person
     #[command(after_help = HELP)]
     Record(Box<VoucherArgs>),
-    /// Approve one that waits, as another person than its author
+    /// Approve a waiting voucher; you must not be its author
     Approve(Approval),
-    /// Reject one that waits, or withdraw it
+    /// Reject or withdraw a waiting voucher
     Reject(Reasoned),
     /// One voucher
     Show {
         /// Voucher
         id: String,
     },
-    /// Vouchers in the order in which they came in
+    /// List vouchers, in order of arrival
     List {
-        /// Only those that wait for a second person
+        /// Only vouchers that wait for a second person
         #[arg(long)]
         open: bool,
         #[command(flatten)]
         listing: Listing,
     },
-    /// Every kind of line: its fields, the number of people that it takes, its accounts
+    /// List the kinds of line, each with its fields, the number of people needed, and its accounts
     Kinds,
 }
 

@@ -1,16 +1,16 @@
 //! beancount 3: a file that `bean-check` accepts. A missing or changed entry fails the check.
 //!
-//! Traps, and what is done about them:
+//! Pitfalls of the format, and how the export avoids them:
 //! - Amounts are checked with a tolerance of half a last digit by default, so the export sets `tolerance_multiplier` to 0.
-//! - A balance assertion holds at the *start* of its day: every account is asserted on the day after the last posting date,
-//!   so that a missing entry does not go unseen.
+//! - A balance assertion applies at the *start* of its day. So every account is asserted on the day after the last posting date, and a missing entry
+//!   is detected.
 //! - Account parts match `[A-Z0-9][A-Za-z0-9-]*`: names are converted to match, with the legal entity as the second part. Two entities
 //!   whose names would become the same part get a numeric suffix.
-//! - beancount has one list of transactions: entries of several entities stand side by side, each balanced by itself.
-//! - Transactions carry their posting date in the writer's books. Earlier business (an order placed long before it was recorded) has its
-//!   `effective-date` as metadata: reports by date don't show business of another year.
-//! - Transactions are sorted by date when read; entry number, rule and order travel as metadata, the source as a link.
-//!   The narration is for people; there is no payee.
+//! - beancount has a single list of transactions. Entries of several entities share that list, and each entry balances by itself.
+//! - Transactions carry their posting date in the writer's books. Earlier business (an order placed long before it was recorded) gets its
+//!   `effective-date` as metadata. So reports by date don't show another year's business.
+//! - beancount sorts transactions by date. Entry number, rule and order are exported as metadata, and the source as a link. The narration is for
+//!   people; there is no payee.
 //! - Postings of one entry to one account are summed, so that large books stay readable. Postings with different tax rates stay separate,
 //!   with the rate as metadata. Other dimensions are in the CSV export.
 
@@ -102,7 +102,7 @@ fn transaction(entry: &Entry, entity_part: &str) -> String {
     text
 }
 
-/// The source as a link: beancount's links have letters, digits and `-_/.`.
+/// The source as a link. beancount's links allow letters, digits and `-_/.`.
 fn link(feed: &FeedId, seq: u64) -> String {
     format!("{}/{}/{seq}", feed.participant, feed.epoch)
 }

@@ -1,11 +1,10 @@
 //! hledger: a journal that `hledger check --strict` accepts. A missing or changed entry fails the check.
 //!
-//! Traps, and what is done about them:
-//! - hledger balances a transaction at the precision at which its commodity is *displayed*: every currency is declared with all
-//!   of its digits.
-//! - Accounts and commodities that are not declared fail a strict check: all are declared.
-//! - A balance assertion holds after the postings of its own and all earlier transactions: every account is asserted by one last
-//!   transaction of zero amounts on the last posting date, in this same file.
+//! Pitfalls of the format, and how the export avoids them:
+//! - hledger balances a transaction at its commodity's *display* precision. So every currency is declared with all of its digits.
+//! - Undeclared accounts and commodities fail a strict check, so all are declared.
+//! - A balance assertion applies after the postings of its own and all earlier transactions. So one final transaction of zero amounts asserts every
+//!   account, on the last posting date and in the same file.
 //! - `;` begins a comment, `|` separates payee and note, and a leading `*`, `!` or `(` has a special meaning. Descriptions contain none of
 //!   these. Tags end at a comma.
 
@@ -65,7 +64,7 @@ fn minor_units(currency: Currency) -> i64 {
     10_i64.pow(currency.exponent())
 }
 
-/// `12.34 GBP`; a currency without minor units keeps its decimal mark (`1234. JPY`), which says that it has none.
+/// Formats `12.34 GBP`. A currency without minor units keeps its decimal mark (`1234. JPY`), to show that it has no decimals.
 fn amount(minor: i64, currency: Currency) -> String {
     let point = if currency.exponent() == 0 { "." } else { "" };
     format!("{}{point} {currency}", decimal(minor, currency))
@@ -104,7 +103,7 @@ fn transaction(entry: &Entry, entity_part: &str) -> String {
     text
 }
 
-/// Text without what hledger reads something into.
+/// Removes characters that have a special meaning in hledger.
 fn plain(text: &str) -> String {
     let text = blanked(text).replace([';', '|', ','], " ");
     text.trim_start_matches(['*', '!', '(', ' ']).to_owned()

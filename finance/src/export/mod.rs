@@ -27,13 +27,13 @@ pub enum ExportError {
     /// The books can't be read.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// It is not possible.
+    /// The export was refused.
     #[error("{0}")]
     Rejected(#[from] Reject),
     /// The file can't be written.
     #[error("the export can't be written: {0}")]
     Io(#[from] std::io::Error),
-    /// The reader of the export takes no piece.
+    /// The client did not take a piece in time.
     #[error("the reader of the export took no piece for {0:?}: the books are not held for it any longer")]
     ReaderTooSlow(std::time::Duration),
     /// The reader of the export is gone.
@@ -63,7 +63,7 @@ impl<F: FnMut(Vec<u8>) -> Result<(), ExportError>> Pieces<F> {
     }
 }
 
-/// Every entry of the books, oldest first, a chunk of them in memory at a time.
+/// Visits every entry of the books, oldest first. Only one chunk of entries is in memory at a time.
 fn each_entry(reader: &Reader, mut write: impl FnMut(&Entry) -> Result<(), ExportError>) -> Result<(), ExportError> {
     let mut after = 0;
     loop {
@@ -78,7 +78,7 @@ fn each_entry(reader: &Reader, mut write: impl FnMut(&Entry) -> Result<(), Expor
     }
 }
 
-/// Formats that are written back and forth go to a temporary file first, which is then handed over.
+/// Writes a format that needs seeking to a temporary file, then streams that file.
 fn in_file<F: FnMut(Vec<u8>) -> Result<(), ExportError>>(
     pieces: &mut Pieces<F>,
     write: impl FnOnce(File) -> Result<(), ExportError>,

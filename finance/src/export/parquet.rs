@@ -41,7 +41,7 @@ message posting {
   REQUIRED BYTE_ARRAY late_for (UTF8);
 }";
 
-/// Postings of a row group: some 20 MB in memory.
+/// Postings per row group: about 20 MB in memory.
 const GROUP: usize = 50_000;
 
 impl From<ParquetError> for ExportError {
@@ -104,7 +104,7 @@ impl Columns {
         self.longs[0].len()
     }
 
-    /// Writes a row group of what was collected, and begins anew.
+    /// Writes the collected values as a row group, and clears them.
     fn write(&mut self, writer: &mut SerializedFileWriter<File>) -> Result<(), ParquetError> {
         let mut group = writer.next_row_group()?;
         let Self { longs, integers, texts } = std::mem::take(self);

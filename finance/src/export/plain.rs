@@ -1,4 +1,4 @@
-//! Parts that plain-text formats share: names of accounts with their entity, and the lines of an entry.
+//! Shared by the plain-text formats: account names that include the entity, and the lines of an entry.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use stockmesh_finance_core::accounts::part;
 
 use crate::store::Account;
 
-/// The second part of account names, by entity, each another one.
+/// A distinct second part of account names for each entity.
 pub(super) fn entity_parts(accounts: &[Account]) -> BTreeMap<String, String> {
     let mut parts: BTreeMap<String, String> = BTreeMap::new();
     for Account { entity, .. } in accounts {
@@ -23,16 +23,16 @@ pub(super) fn entity_parts(accounts: &[Account]) -> BTreeMap<String, String> {
     parts
 }
 
-/// A line of a transaction: postings of an entry to one account, and of one tax rate where they have one, summed.
+/// A line of a transaction: the sum of an entry's postings with the same account and tax rate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Line<'a> {
     pub account: &'a str,
-    /// Parts per million, of postings that have a jurisdiction.
+    /// Parts per million; set for postings that have a jurisdiction.
     pub tax_rate_ppm: Option<u32>,
     pub amount_minor: i64,
 }
 
-/// The lines of an entry, in the order in which their first postings stand.
+/// The lines of an entry, ordered by their first postings.
 pub(super) fn lines(entry: &Entry) -> Vec<Line<'_>> {
     let mut lines: Vec<Line<'_>> = Vec::new();
     for posting in &entry.postings {
@@ -46,7 +46,7 @@ pub(super) fn lines(entry: &Entry) -> Vec<Line<'_>> {
     lines
 }
 
-/// The order or till document of an entry, when all of its postings are about one.
+/// The order or till document of an entry, if all its postings share one.
 pub(super) fn order_of(entry: &Entry) -> Option<&str> {
     let first = entry.postings.first()?.order_id.as_str();
     (!first.is_empty() && entry.postings.iter().all(|posting| posting.order_id == first)).then_some(first)

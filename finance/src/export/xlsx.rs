@@ -9,7 +9,7 @@ use stockmesh_types::Currency;
 use super::{ExportError, each_entry};
 use crate::store::{Cell, Reader};
 
-/// Rows of a sheet beside its headings: what the format holds.
+/// The format's limit on rows per sheet, excluding the heading.
 const MOST_ROWS: u32 = 1_048_575;
 
 impl From<XlsxError> for ExportError {
@@ -18,7 +18,7 @@ impl From<XlsxError> for ExportError {
     }
 }
 
-/// Major units. Spreadsheets count in binary fractions: exact to 15 digits, which the other formats are without bound.
+/// Converts to major units. Spreadsheets use binary floating point, exact to 15 digits. The other formats have no such limit.
 #[allow(clippy::cast_precision_loss)]
 fn major(minor: i64, currency_code: &str) -> f64 {
     let digits = Currency::new(currency_code).map_or(0, |currency| currency.exponent());
@@ -42,7 +42,7 @@ impl<'a> Sheet<'a> {
         Ok(Self { sheet, row: 0 })
     }
 
-    /// Adds a row: texts first, then amounts. False: the sheet is full.
+    /// Adds a row: texts first, then amounts. Returns false if the sheet is full.
     fn push(&mut self, texts: &[&str], amounts: &[f64]) -> Result<bool, XlsxError> {
         if self.row == MOST_ROWS {
             return Ok(false);
@@ -59,7 +59,7 @@ impl<'a> Sheet<'a> {
     }
 }
 
-/// A sheet of a query whose last columns, as many as `amounts`, are minor units; the first ones are entity, currency and texts.
+/// Fills a sheet from a query. The first columns are entity, currency and texts. The last `amounts` columns are minor units.
 fn query(
     workbook: &mut Workbook,
     reader: &Reader,

@@ -16,7 +16,7 @@ use super::wire::next_token;
 use crate::store::ArchivedFeed;
 use crate::writer::WriterHandle;
 
-/// Bytes of bodies on a page, unless its first entry has more.
+/// Most bytes of bodies per page, unless the first entry alone is larger.
 const MAX_PAGE_BYTES: usize = 1024 * 1024;
 
 /// The archive service.
@@ -27,14 +27,14 @@ pub struct Archive {
 }
 
 impl Archive {
-    /// Over the books, and entries on their way into them.
+    /// Reads the archive from the books. The writer is used to wait for entries that are still queued.
     #[must_use]
     pub fn new(readers: Readers, writer: WriterHandle) -> Self {
         Self { readers, writer }
     }
 }
 
-/// Readers of the books read every feed, and so does a desk; a node reads its own, of any epoch.
+/// Readers of the books and desks may read every feed. A node may read its own feed, of any epoch.
 fn authorize(caller: &Caller, participant: &str) -> Result<(), Reject> {
     let own = participant.strip_prefix("node/").is_some_and(|node| caller.is(PrincipalKind::Node, node));
     if own || caller.require(&MAY_READ).is_ok() || caller.has_kind(&[PrincipalKind::Desk]) {
@@ -45,7 +45,7 @@ fn authorize(caller: &Caller, participant: &str) -> Result<(), Reject> {
     Err(Reject::new(Reason::NotAllowed, message))
 }
 
-/// A feed's key as text; no name holds a tab.
+/// A feed's key as text. No name contains a tab.
 fn token(feed: &FeedId) -> String {
     format!("{}\t{}\t{}", feed.participant, feed.destination, feed.epoch)
 }

@@ -30,9 +30,9 @@ const PARTIAL: &str = "backup.partial";
 const PIECE: usize = 512 << 10;
 /// Pieces that wait for the client.
 const PIECES: usize = 4;
-/// How long a client may leave a piece lying.
+/// Timeout for the client to take a piece.
 const PIECE_LIMIT: Duration = Duration::from_secs(60);
-/// Room that stays free on the disk of the books beside a copy of them.
+/// Space that must stay free on the books' disk after the copy is made.
 const FREE_BYTES: u64 = 256 << 20;
 
 /// The service of backups.
@@ -45,7 +45,7 @@ pub struct Backups {
 }
 
 impl Backups {
-    /// Of the books in a folder.
+    /// Serves backups of the books in a folder.
     #[must_use]
     pub fn new(readers: Readers, writer: WriterHandle, data_dir: PathBuf) -> Self {
         // One that a crash left is of no use, and may be as large as the books.
@@ -104,7 +104,7 @@ impl BackupService for Backups {
     }
 }
 
-/// Copies the books as they are now. A full disk would stop finance: so much is never taken.
+/// Copies the current books. Refuses if the copy would fill the disk, which would stop finance.
 fn copy_to(books: &Path, copy: &Path) -> Result<(), Status> {
     let failed = |error: std::io::Error| internal(&format!("{}: {error}", copy.display()));
     if copy.exists() {

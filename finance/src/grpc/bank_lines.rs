@@ -10,10 +10,10 @@ use crate::store::{Reader, StoreError};
 
 /// Kind of the list's tokens.
 const LIST: &str = "open-bank-lines";
-/// Statements that one answer looks through: each is compared with the documents of its account.
+/// Most statements scanned per answer. Each is compared with the documents of its account.
 const LOOKED_THROUGH: usize = 20;
 
-/// A line that was shown: its statement's place in lists and id, and its number.
+/// Position of a listed line: its statement's list position and id, and its line number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Place {
     seq: u64,
@@ -26,7 +26,7 @@ struct Place {
 pub(super) struct Wanted {
     size: usize,
     entity: String,
-    /// Record of the only statement; empty: all.
+    /// Record of a single statement to list; empty: all statements.
     statement: String,
     after: Option<Place>,
 }
@@ -50,7 +50,7 @@ impl Wanted {
         Ok(Self { size: page_size(size)?, entity, statement, after })
     }
 
-    /// Lines behind the place of the request, and the token of the next page.
+    /// The lines after the request's position, and the next page's token.
     pub(super) fn read(self, reader: &Reader) -> Result<(Vec<OpenBankLine>, String), StoreError> {
         let Self { size, entity, statement: only, after } = self;
         let mut found = Vec::new();
@@ -99,7 +99,7 @@ impl Place {
     }
 }
 
-/// Numbers of a statement's lines that matched nothing, and that nobody resolved.
+/// Numbers of a statement's unmatched, unresolved lines.
 fn open_lines(statement: &Statement) -> impl Iterator<Item = u32> {
     let is_open = |one: &&Exception| one.reason == Mismatch::NotMatched && one.resolution.is_none();
     statement.exceptions.iter().filter(is_open).map(|one| one.line)

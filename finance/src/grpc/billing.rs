@@ -104,13 +104,13 @@ fn details(buyer: Buyer) -> CustomerDetails {
 }
 
 impl Billing {
-    /// Behind a desk; `issuers` write invoices now.
+    /// `issuers` are the entities that currently issue invoices.
     #[must_use]
     pub fn new(desk: Desk, issuers: BTreeMap<LegalEntity, Issuer>) -> Self {
         Self { desk, issuers: Arc::new(issuers) }
     }
 
-    /// First details of a customer, for documents written before them, and present details.
+    /// A customer's first and current details. The first details serve for documents issued before any were recorded.
     async fn buyer(&self, customer: &str) -> Result<Option<(Buyer, Buyer)>, Status> {
         Ok(match self.desk.record(buyer_key(customer)).await? {
             Some(OfficeRecord::Buyer(known)) => Some((known.first, known.present)),

@@ -47,7 +47,7 @@ impl Closes {
         Ok(self.faults(entity, period).await?.close)
     }
 
-    /// Where a close stands, with the faults of its checklist in figures. Without a period it is that of the month to close next.
+    /// The state of a close, with counts and amounts of its checklist's faults. An empty period means the next month to close.
     async fn faults(&self, entity: &str, period: &str) -> Result<GetCloseStatusResponse, Status> {
         let entity = LegalEntity::new(entity).map_err(|reject| refused(reject.field("entity")))?;
         let wanted = if period.is_empty() { None } else { Some(month(period, "period")?) };
@@ -136,7 +136,7 @@ fn wire_item(item: ClosedItem) -> CloseItem {
     CloseItem { item, outcome: outcome.into(), details, waived_by, waiver_reason }
 }
 
-/// Accounts whose balance is another one than in the version before.
+/// Accounts whose balance differs from the previous version.
 fn differences(balances: &[FrozenBalance], before: &[FrozenBalance]) -> Vec<ClosingBalance> {
     let mut sums: BTreeMap<(&str, &str), i64> = BTreeMap::new();
     for (list, sign) in [(balances, 1), (before, -1)] {

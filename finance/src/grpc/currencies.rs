@@ -19,7 +19,7 @@ use super::desk::Desk;
 use super::readers::refused;
 use crate::store::{Reader, StoreError};
 
-/// Positions that one answer has: more than there are currencies.
+/// Most positions per answer; more than there are currencies.
 const MAX_POSITIONS: usize = 1_000;
 
 /// The service of foreign currencies.

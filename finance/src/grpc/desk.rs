@@ -1,5 +1,5 @@
-//! Documents that people submit. The certificate names the person. The request names the person only without authentication
-//! (--insecure-dev). The core decides what a person may do with a document.
+//! Takes the documents that people submit. The certificate identifies the person. Only without authentication (--insecure-dev) does the request name
+//! the person. The core decides what a person may do with a document.
 
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::OfficeRecord;
@@ -12,7 +12,7 @@ use super::readers::{Readers, refused};
 use crate::store::{OfficeRow, Reader, StoreError};
 use crate::writer::{Handed, WriterHandle};
 
-/// Callers that may hand documents in.
+/// Callers that may submit documents.
 const MAY_WRITE: [PrincipalKind; 2] = [PrincipalKind::User, PrincipalKind::System];
 
 /// Takes documents for the writer. Cheap to clone.
@@ -23,13 +23,13 @@ pub struct Desk {
 }
 
 impl Desk {
-    /// Over the books and their writer.
+    /// Uses the books' readers and writer.
     #[must_use]
     pub fn new(readers: Readers, writer: WriterHandle) -> Self {
         Self { readers, writer }
     }
 
-    /// Principal that hands something in; `person` counts where nobody is authenticated.
+    /// The submitting principal. `person` is used if authentication is off.
     pub(super) fn author<T>(&self, request: &Request<T>, person: &str) -> Result<Principal, Status> {
         let caller = self.readers.caller(request)?;
         caller.require(&MAY_WRITE).map_err(refused)?;
@@ -57,7 +57,7 @@ impl Desk {
         self.writer.hand_in(Handed { request_id, principal, document }).await.map_err(refused)
     }
 
-    /// Closes a period, when its checklist holds.
+    /// Closes a period if its checklist passes.
     pub(super) async fn hard_close(
         &self,
         request_id: String,
@@ -68,13 +68,12 @@ impl Desk {
         self.writer.hard_close(request_id, principal, entity, period).await.map_err(refused)
     }
 
-    /// A record that is there because it was just handed in, or that a reader asks for.
+    /// Reads a record, either just submitted or requested by a reader.
     pub(super) async fn record(&self, key: String) -> Result<Option<OfficeRecord>, Status> {
         self.readers.read(move |reader| reader.office(&key)).await
     }
 
-    /// A page of records of a kind, those that `of` gives something for, and the token of the next page. At most ten pages of
-    /// rows are passed over for one answer.
+    /// A page of the records of one kind that `of` accepts, and the next page's token. One answer skips at most ten pages of rows.
     pub(super) async fn list<T, F>(
         &self,
         kind: &'static str,

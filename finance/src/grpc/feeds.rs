@@ -44,7 +44,7 @@ impl Feeds {
     }
 }
 
-/// A node's own feed may be pushed by that node alone. The coordinator's is pulled, never pushed.
+/// Only a node itself may push its feed. The coordinator's feed is pulled, never pushed.
 fn authorize(caller: &Caller, feed: &FeedId) -> Result<(), Reject> {
     let refuse = |reason, message: String| Err(Reject::new(reason, message).field("hello.feed"));
     let node = feed.participant.strip_prefix("node/").filter(|id| NodeId::new(id).is_ok());

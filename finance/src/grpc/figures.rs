@@ -17,7 +17,7 @@ pub struct Figures {
 }
 
 impl Figures {
-    /// Of the books, and of how safe they are.
+    /// Reports on the books and their durability.
     #[must_use]
     pub fn new(readers: Readers, safety: Safety) -> Self {
         Self { readers, safety }
@@ -44,7 +44,7 @@ impl Figures {
     }
 }
 
-/// How far each writer is in the books, once. A node that recovered goes on in a feed of another epoch: the latest is the one that grows.
+/// The posted position of each writer, one per writer. A recovered node continues in a feed of a new epoch, and only the latest feed grows.
 fn heads(cursors: impl IntoIterator<Item = (FeedId, Head)>) -> BTreeMap<String, u64> {
     let mut latest: BTreeMap<String, (u64, u64)> = BTreeMap::new();
     for (feed, head) in cursors {

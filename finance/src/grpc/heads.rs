@@ -19,7 +19,7 @@ pub struct Heads {
 }
 
 impl Heads {
-    /// Over the books and their writer.
+    /// Uses the books' readers and writer.
     #[must_use]
     pub fn new(readers: Readers, writer: WriterHandle) -> Self {
         Self { readers, writer }

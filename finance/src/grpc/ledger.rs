@@ -29,11 +29,11 @@ use crate::differences::differences;
 use crate::export::{ExportError, export};
 use crate::store::{EntryFilter, Reader, StockRow, open_reader};
 
-/// Exports at a time; more are refused: one lasts as long as its reader takes it.
+/// Most concurrent exports. More are refused, because an export lasts as long as its client takes to read it.
 const EXPORTS: usize = 2;
-/// Pieces of an export that may wait for the client; one more place is kept for its last message.
+/// Most pieces of an export queued for the client. One more slot is reserved for the last message.
 const PIECES: usize = 4;
-/// How long a client may leave a piece lying. An export holds a snapshot of the books, behind which the file grows.
+/// Timeout for the client to take a piece. An export holds a snapshot of the books, and the file grows meanwhile.
 const PIECE_LIMIT: Duration = Duration::from_secs(30);
 
 /// The ledger service.
@@ -53,7 +53,7 @@ impl Ledger {
     }
 }
 
-/// A stock row's key as text; none of its parts holds a tab.
+/// A stock row's key as text. No part contains a tab.
 fn stock_token(row: &StockRow) -> String {
     [row.node.as_str(), &row.item, &row.grade.to_string(), &row.owner, &row.shelf_life_class].join("\t")
 }
@@ -231,8 +231,8 @@ impl LedgerService for Ledger {
     }
 }
 
-/// Gives the client a piece, as soon as it has taken others, and leaves one place free for a last word: a stream that ends
-/// without one is complete.
+/// Queues a piece for the client once there is room. Leaves one slot free for an error, because a stream that ends without an error counts as
+/// complete.
 async fn hand_over(
     pieces: &mpsc::Sender<Result<ExportLedgerResponse, Status>>,
     piece: ExportLedgerResponse,
@@ -248,7 +248,7 @@ async fn hand_over(
     Ok(())
 }
 
-/// Status for the client of an export; none: the client is gone.
+/// The status for an export's client; `None` if the client is gone.
 fn status_of(error: ExportError) -> Option<Status> {
     match error {
         ExportError::ReaderGone => None,

@@ -13,11 +13,11 @@ use super::readers::{Readers, day, month, refused};
 use crate::metrics::{BY_NODE, DEFINITIONS, Definition, Figure, Question, definition, figures};
 use crate::store::Steps;
 
-/// Months that one question may cover.
+/// Most months per request.
 const MOST_MONTHS: i64 = 60;
-/// Steps of one question.
+/// Most steps per request.
 const MOST_STEPS: usize = 60;
-/// A method of those who read the books.
+/// A method that only readers of the books may call; used to test for that right.
 const REPORTS: &str = "stockmesh.finance.v1.ReportService/GetMargin";
 
 /// The service of metrics.
@@ -57,7 +57,7 @@ fn wire_value(definition: &Definition, figure: Figure, steps: Option<&Steps>) ->
     }
 }
 
-/// First and last day of the time that is asked for.
+/// First and last day of the requested range.
 fn time_of(request: &GetMetricsRequest) -> Result<(BusinessDate, BusinessDate), Status> {
     let GetMetricsRequest { from_period, to_period, from_date, to_date, .. } = request;
     let (from, to) = if from_date.is_empty() {
@@ -79,7 +79,7 @@ fn time_of(request: &GetMetricsRequest) -> Result<(BusinessDate, BusinessDate), 
     Ok((from, to))
 }
 
-/// Role of a site: figures of that site. People who read no books see those of one site at a time, too.
+/// A site role sees only its site's figures. People who may not read the books also see only one site at a time.
 fn check_reach(request: &Request<GetMetricsRequest>, credentials: &Credentials) -> Result<(), Reject> {
     let (site, node) = (Site::of(request), &request.get_ref().node);
     if !node.is_empty() {

@@ -1,4 +1,4 @@
-//! gRPC: feeds and documents come in, books are read.
+//! The gRPC layer: receives feeds and documents, and serves reads of the books.
 
 mod archive;
 mod backup;

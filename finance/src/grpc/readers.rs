@@ -15,7 +15,7 @@ use tonic::{Request, Status};
 
 use crate::store::{Reader, StoreError, open_reader};
 
-/// Reads at a time; more wait. Each has a connection, with some 2 MiB of cache.
+/// Most concurrent reads; further reads wait. Each has a connection with about 2 MiB of cache.
 const READERS: usize = 4;
 /// Callers that may read the books.
 pub(super) const MAY_READ: [PrincipalKind; 3] = [PrincipalKind::User, PrincipalKind::System, PrincipalKind::Finance];
@@ -39,14 +39,14 @@ struct Inner {
 }
 
 impl Readers {
-    /// Over a file of books, beside the link to the coordinator.
+    /// Readers of a file of books, with access to the coordinator link's status.
     #[must_use]
     pub fn new(path: PathBuf, security: Security, coordinator: Option<Arc<LinkState>>) -> Self {
         let reads = Arc::new(Semaphore::new(READERS));
         Self { inner: Arc::new(Inner { path, coordinator, security, idle: Mutex::default(), reads }) }
     }
 
-    /// The link over which the coordinator is followed, where one is configured.
+    /// Status of the link to the coordinator, if one is configured.
     pub(super) fn coordinator(&self) -> Option<LinkSnapshot> {
         self.inner.coordinator.as_ref().map(|link| link.snapshot())
     }
@@ -71,14 +71,13 @@ impl Readers {
         self.caller(request)?.require(&MAY_READ).map_err(|reject| to_status(&reject))
     }
 
-    /// Refuses callers that may not ask whether a customer may buy on account. Readers of the books may, and
-    /// coordinators.
+    /// Refuses callers that may not check a customer's credit. Readers of the books and coordinators may.
     pub(super) fn allow_asking<T>(&self, request: &Request<T>) -> Result<(), Status> {
         let may_ask: Vec<_> = MAY_READ.into_iter().chain([PrincipalKind::Coordinator]).collect();
         self.caller(request)?.require(&may_ask).map_err(|reject| to_status(&reject))
     }
 
-    /// Refuses a filter by a legal entity of which the books know nothing; empty: any.
+    /// Refuses a filter by a legal entity that the books don't know; empty: any.
     pub(super) async fn check_entity(&self, entity: &str) -> Result<(), Status> {
         if entity.is_empty() {
             return Ok(());
@@ -113,7 +112,7 @@ impl Readers {
         })
     }
 
-    /// Refuses a filter by an order of which finance has not heard; empty: any.
+    /// Refuses a filter by an order that finance doesn't know; empty: any.
     pub(super) async fn check_order(&self, order_id: &str) -> Result<(), Status> {
         if order_id.is_empty() { Ok(()) } else { self.order_account(order_id).await.map(drop) }
     }

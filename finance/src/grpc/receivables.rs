@@ -93,7 +93,7 @@ impl Receivables {
         Self { desk }
     }
 
-    /// One customer, today, and why an amount more would not be allowed.
+    /// One customer's position today, and why a further amount would be refused.
     async fn customer(
         &self,
         entity: &str,

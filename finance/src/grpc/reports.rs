@@ -22,12 +22,12 @@ use super::tax_report;
 use crate::consolidation::{group_books, own_books};
 use crate::store::{AGES_DAYS, Ages, BooksOf, Dimension, Margin, Reader, StoreError};
 
-/// Keys of a report by name, when the request does not say.
+/// Default number of keys that a report lists by name.
 const FEW: usize = 100;
-/// At most: some 2 MiB as a message.
+/// Most keys listed: about 2 MiB as a message.
 const MANY: usize = 10_000;
 
-/// Lines of a statement, and by how much it does not balance.
+/// Lines of a statement, and its imbalance.
 type Made = Result<(Vec<StatementLine>, i64), StoreError>;
 
 /// The service of reports.
@@ -43,7 +43,7 @@ impl Reports {
         Self { readers }
     }
 
-    /// Makes something of the books of an entity, of each, or of all together.
+    /// Computes a result from the books of one entity, of each entity, or of the consolidated group.
     async fn books<T: Send + 'static>(
         &self,
         entity: String,
@@ -79,7 +79,7 @@ impl Reports {
         Ok(made)
     }
 
-    /// Statements of the books of an entity, of each, or of all together.
+    /// Statements for one entity, for each entity, or for the consolidated group.
     async fn statements(
         &self,
         entity: String,
@@ -118,7 +118,7 @@ fn wire_line(line: StatementLine) -> wire::StatementLine {
     wire::StatementLine { kind: kind.into(), code: code.to_owned(), title, amount_minor }
 }
 
-/// A month, with the first one of its year.
+/// A month, with the first month of its year.
 fn year_to(as_of_period: &str) -> Result<(Period, Period), Status> {
     let to = month(as_of_period, "as_of_period")?;
     let year = to.first_day().civil().0;
@@ -131,7 +131,7 @@ fn today() -> BusinessDate {
     LogTime(i64::try_from(since.as_millis()).unwrap_or(i64::MAX)).date()
 }
 
-/// Accounts of several entities that have one name are one line.
+/// Merges accounts with the same name across entities into one line.
 fn period_balances(((entity, currency_code), rows): (BooksOf, Vec<Moved>)) -> Vec<wire::PeriodBalance> {
     let mut accounts = BTreeMap::<String, (i64, i64)>::new();
     for Moved { account, before_minor, within_minor } in rows {
@@ -147,7 +147,7 @@ fn period_balances(((entity, currency_code), rows): (BooksOf, Vec<Moved>)) -> Ve
     moved.map(balance).collect()
 }
 
-/// The chart does not know an account of the file, or amounts are beyond 64 bits.
+/// The file has an account that is not in the chart, or amounts exceed 64 bits.
 fn damaged(error: &stockmesh_finance_core::statements::StatementError) -> StoreError {
     StoreError::Damaged(error.to_string())
 }
@@ -161,7 +161,7 @@ fn balance(rows: &[Moved]) -> Made {
     Ok((sheet.lines, sheet.difference_minor))
 }
 
-/// Keys with the largest `weight`, the rest as one, and the total.
+/// The keys with the largest `weight`, the sum of the rest, and the total.
 fn ranked<V: Default>(
     keys: BTreeMap<String, V>,
     limit: usize,

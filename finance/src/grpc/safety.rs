@@ -6,7 +6,7 @@ use crate::arrivals::Standing;
 use crate::backup::Marks;
 use crate::writer::WriterHandle;
 
-/// Tells it. Cheap to clone.
+/// Reports the books' durability status. Cheap to clone.
 #[derive(Clone)]
 pub struct Safety {
     writer: WriterHandle,
@@ -14,13 +14,13 @@ pub struct Safety {
 }
 
 impl Safety {
-    /// Of the books in a folder.
+    /// Reports on the books in a folder.
     #[must_use]
     pub fn new(writer: WriterHandle, data_dir: PathBuf) -> Self {
         Self { writer, data_dir }
     }
 
-    /// How the second place is; none: there is none.
+    /// Status of the second place; `None` if there is none.
     pub(super) fn second_place(&self) -> Option<Standing> {
         self.writer.second_place()
     }

@@ -62,7 +62,7 @@ impl Settlements {
         }
     }
 
-    /// Matches a payout with the durable books, and writes nothing.
+    /// Dry run: matches a payout against the durable books, and writes nothing.
     async fn would(&self, fact: PayoutReceived) -> Result<Payout, Status> {
         let mut payout = read_payout(&fact).map_err(refused)?;
         let read = move |reader: &Reader| -> Result<KeptPayout, StoreError> {

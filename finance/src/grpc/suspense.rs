@@ -31,7 +31,7 @@ impl Suspense {
         Self { desk }
     }
 
-    /// A resolution that was just handed in.
+    /// Reads a resolution that was just submitted.
     async fn resolution(&self, id: &str) -> Result<Option<SuspenseResolution>, Status> {
         Ok(self.desk.record(suspense_case_key(id)).await?.and_then(wire))
     }

@@ -10,7 +10,7 @@ use stockmesh_types::FeedId;
 use crate::signing::to_hex;
 use crate::store::{Account, Page, SignedHead, StockRow, SuspenseRow};
 
-/// Token of the page after this one; empty when it is the last.
+/// Token of the next page; empty on the last page.
 pub(super) fn next_token<T>(kind: &str, page: &Page<T>, key: impl FnOnce(&T) -> String) -> String {
     page.rows.last().filter(|_| page.more).map(|row| encode_token(kind, key(row))).unwrap_or_default()
 }

@@ -13,7 +13,7 @@ use crate::store::{Reader, StoreError};
 
 /// Milliseconds of a day.
 const DAY_MS: i64 = 86_400_000;
-/// Accounts of fulfilment, each with all its parts.
+/// Fulfilment accounts, each including its sub-accounts.
 const FULFILMENT: [&str; 3] = ["Expenses:Freight", "Expenses:Packaging", "Expenses:Fulfilment"];
 
 /// The key of an entity's books, which are kept by currency.
@@ -122,7 +122,7 @@ pub(super) fn fulfilment_cost(reader: &Reader, question: &Question) -> Result<Ve
     Ok(total.chain(by_node).collect())
 }
 
-/// Every record of a kind, a page of them in memory at a time.
+/// Visits every record of a kind. Only one page is in memory at a time.
 fn each_record(reader: &Reader, kind: &str, mut take: impl FnMut(OfficeRecord)) -> Result<(), StoreError> {
     const PAGE: usize = 1_000;
     let mut after = (0, String::new());

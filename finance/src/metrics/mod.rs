@@ -1,7 +1,7 @@
-//! Metrics with one definition each. `definitions.toml` has name, owner, formula, posting logic and refresh; this module computes each
-//! figure by the definition with its id.
+//! Metrics, each with a single definition. `definitions.toml` gives each metric's name, owner, formula, posting logic and refresh. This module
+//! computes the figures for each definition's id.
 //!
-//! A figure is a fraction, kept as such until it is shown. A figure whose facts are not in the books has no value, and says so.
+//! A figure stays a fraction until it is shown. A figure whose facts are not in the books has no value, and gives the reason.
 //!
 //! Must not know: gRPC, how figures are printed.
 
@@ -18,7 +18,7 @@ use stockmesh_types::{BusinessDate, Currency, Reason, Reject};
 
 use crate::store::{Reader, Steps, StoreError};
 
-/// Metrics that are told by node, and whether the total stands beside the figure of a node: a site's managers see no money of others.
+/// Metrics reported by node, and whether the total is shown beside a node's figure. A site's managers must not see other sites' money.
 pub const BY_NODE: [(&str, bool); 6] = [
     ("net-sales", false),
     ("gross-margin", false),
@@ -52,7 +52,7 @@ pub enum Unit {
 }
 
 impl Unit {
-    /// As definitions write it.
+    /// The unit's name in definitions.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -74,13 +74,13 @@ pub struct Definition {
     pub id: String,
     /// For people.
     pub name: String,
-    /// Role that answers for it.
+    /// Role responsible for the metric.
     pub owner: String,
     /// How it is computed.
     pub formula: String,
-    /// Accounts or facts that it rests on.
+    /// Accounts or facts that the metric is based on.
     pub posting_logic: String,
-    /// Time at which the figure is made, and the time that it covers.
+    /// When the figure is computed, and the range that it covers.
     pub refresh: String,
     /// Unit.
     pub unit: Unit,
@@ -105,19 +105,19 @@ pub static DEFINITIONS: LazyLock<Vec<Definition>> = LazyLock::new(|| {
 /// A figure.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Figure {
-    /// Kind of the key: `entity`, `node`, `channel`, `supplier`, `disposition`; `total` and `no node`: there is none.
+    /// Kind of the key: `entity`, `node`, `channel`, `supplier` or `disposition`. `total` and `no node` have no key.
     pub by: &'static str,
     /// Key.
     pub key: String,
-    /// Currency code, of money.
+    /// Currency code, for money figures.
     pub currency: String,
     /// Numerator.
     pub numerator: i64,
     /// Denominator; 0: the figure can't be computed.
     pub denominator: i64,
-    /// Reason why it can't.
+    /// Why the figure can't be computed.
     pub missing: String,
-    /// Step of the reported time, from 0.
+    /// Step within the reported range, from 0.
     pub step: usize,
 }
 
@@ -130,7 +130,7 @@ impl Figure {
         Self { by: "total", missing: why.into(), ..Self::default() }
     }
 
-    /// The figure in its unit; none: it can't be told.
+    /// The figure in its unit; `None` if it can't be computed.
     #[must_use]
     pub fn value(&self, unit: Unit) -> Option<Decimal> {
         if self.denominator == 0 || !self.missing.is_empty() {
@@ -162,28 +162,28 @@ pub struct Question {
     pub to: BusinessDate,
     /// Legal entity; empty: all.
     pub entity: String,
-    /// Node, whose figures are wanted; empty: all.
+    /// Node to report on; empty: all.
     pub node: String,
-    /// Days of a step; 0: the whole time is one step.
+    /// Days per step; 0: the whole range is one step.
     pub step_days: i64,
 }
 
 impl Question {
-    /// Of whole months.
+    /// A query for whole months.
     #[must_use]
     pub fn of_months(from: Period, to: Period, entity: &str) -> Self {
         let (from, to) = (from.first_day(), to.last_day());
         Self { from, to, entity: entity.to_owned(), node: String::new(), step_days: 0 }
     }
 
-    /// The time in steps.
+    /// The range, divided into steps.
     #[must_use]
     pub fn steps(&self) -> Steps {
         let whole = self.to.days() - self.from.days() + 1;
         Steps { from: self.from, to: self.to, days: if self.step_days > 0 { self.step_days } else { whole.max(1) } }
     }
 
-    /// First and last month, where the time is whole months without steps.
+    /// First and last month, if the range is whole months without steps.
     fn whole_months(&self) -> Option<(Period, Period)> {
         let (from, to) = (Period::of(self.from), Period::of(self.to));
         let is_whole = from.first_day() == self.from && to.last_day() == self.to && self.step_days == 0;
@@ -191,7 +191,7 @@ impl Question {
     }
 }
 
-/// A metric that accounts keep by month was asked for other days.
+/// The result when a monthly metric is requested for a range that is not whole months.
 fn by_month_only() -> Vec<Figure> {
     vec![Figure::missing("it is kept for whole months")]
 }

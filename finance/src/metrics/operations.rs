@@ -1,7 +1,7 @@
 //! Figures of orders, shipments and returns, from the archived facts.
 //!
-//! The coordinator's feeds are read first, so that each order is known before its shipments. Every order (some 100
-//! bytes) and return of the period is kept in memory.
+//! The coordinator's feeds are read first, so that each order is known before its shipments. All orders and returns of the period are kept in memory,
+//! about 100 bytes per order.
 
 use std::collections::BTreeMap;
 
@@ -13,19 +13,19 @@ use stockmesh_proto::feed::v1::{DeclineReason, Disposition, EntryBody};
 use super::{Figure, Question};
 use crate::store::{Reader, Steps, StoreError};
 
-/// Metrics that are made here.
+/// Metrics computed here.
 pub(super) const IDS: [&str; 5] =
     ["fill-rate", "order-cycle-time", "return-processing-time", "return-dispositions", "items-not-found"];
 /// Milliseconds of a day.
 const DAY_MS: i64 = 86_400_000;
-/// Orders and returns that are kept at once: some 300 MB.
+/// Most orders and returns kept in memory: about 300 MB.
 const MOST: usize = 3_000_000;
 
 struct Order {
     placed_ms: i64,
     ordered: i64,
     shipped: i64,
-    /// By the customer: nobody could have shipped them.
+    /// Units that the customer cancelled, which nobody could have shipped.
     cancelled: i64,
     /// For any reason.
     ended: i64,
@@ -45,11 +45,11 @@ struct Picks {
     not_found: i64,
 }
 
-/// Figures from the facts of a time.
+/// Figures from the facts of a date range.
 pub(super) struct Operations {
     steps: Steps,
     orders: BTreeMap<String, Order>,
-    /// Cumulative units cancelled, by order and line: a fact says how many there are now.
+    /// Cumulative units cancelled, by order and line. Each fact gives the current total.
     cancelled: BTreeMap<(String, u32), i64>,
     returns: BTreeMap<(String, String), Return>,
     /// Units by step and disposition.
@@ -69,7 +69,7 @@ fn disposition(disposition: Disposition) -> &'static str {
     }
 }
 
-/// Reads the facts that figures of a time rest on.
+/// Reads the facts needed for the figures of a date range.
 pub(super) fn read(reader: &Reader, question: &Question) -> Result<Operations, StoreError> {
     let mut operations = Operations {
         steps: question.steps(),
@@ -154,7 +154,7 @@ impl Operations {
         }
     }
 
-    /// The step of a moment within the time.
+    /// The step that contains a moment of the range.
     fn step(&self, time_ms: i64) -> usize {
         self.steps.of(time_ms.div_euclid(DAY_MS))
     }

@@ -1,4 +1,4 @@
-//! Sales and margin of each node for any days, from postings.
+//! Sales and margin of each node for any date range, from postings.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The raw feeds as received: written with their effect, read by restored nodes, and by auditors who recompute the
+//! The archive of raw feeds as received. Entries are written together with their effect. Restored nodes read them, as do auditors who recompute the
 //! books.
 
 use bytes::Bytes;
@@ -12,7 +12,7 @@ use super::file::Store;
 use super::read::{Page, Reader, limit};
 use super::values::{ArchiveEnd, StoreError, hash, signed, unsigned};
 
-/// Bytes of one row, unless a single entry has more.
+/// Most bytes per row, unless a single entry is larger.
 const MAX_CHUNK_BYTES: usize = 1024 * 1024;
 
 /// Consecutive entries of one feed.
@@ -24,31 +24,31 @@ pub struct Chunk {
     pub first_seq: u64,
     /// Last of them.
     pub last_seq: u64,
-    /// Chain hash up to the last.
+    /// Chain hash up to the last entry.
     pub hash: ChainHash,
-    /// Each body behind its length.
+    /// Bodies, each prefixed with its length.
     pub bodies: Vec<u8>,
 }
 
-/// Entries that arrived since the last write, in the order of their posting. As large as one batch of the writer.
+/// Entries that arrived since the last write, in posting order. Holds at most one batch of the writer.
 #[derive(Clone, Debug, Default)]
 pub struct Arrivals {
     chunks: Vec<Chunk>,
 }
 
 impl Arrivals {
-    /// Consecutive entries of one feed each, as rows of the archive have them.
+    /// The archive rows, each with consecutive entries of one feed.
     #[must_use]
     pub fn chunks(&self) -> &[Chunk] {
         &self.chunks
     }
 
-    /// Adds a row as it was written before.
+    /// Adds a previously written row unchanged.
     pub fn push_chunk(&mut self, chunk: Chunk) {
         self.chunks.push(chunk);
     }
 
-    /// Adds an entry that was posted; `head` is where its feed stands with it.
+    /// Adds a posted entry. `head` is the feed's position after the entry.
     pub fn push(&mut self, feed: &FeedId, head: Head, body: &[u8]) {
         // An entry travels in a message of some MiB at most.
         let length = u32::try_from(body.len()).unwrap_or(u32::MAX).to_be_bytes();
@@ -70,7 +70,7 @@ impl Arrivals {
 }
 
 impl Chunk {
-    /// As read from the archive, as row `id`; none: its bodies are cut off.
+    /// Converts to archive row `id`; `None` if its bodies are truncated.
     #[must_use]
     pub fn into_archived(self, id: u64, arrived_time_ms: i64) -> Option<ArchivedChunk> {
         let Self { feed, first_seq, last_seq: _, hash, bodies } = self;
@@ -121,7 +121,7 @@ impl Store {
         hash_of(&self.connection, row)
     }
 
-    /// Notes the settings by which facts are posted from here on. Durable when it returns.
+    /// Records the posting settings in effect from now on. Durable when this returns.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -163,14 +163,14 @@ fn hash_of(connection: &Connection, row: u64) -> Result<Option<ChainHash>, Store
     rows.next()?.map(|row| hash(&row.get::<_, Vec<u8>>(0)?)).transpose()
 }
 
-/// A feed, and how much of it there is.
+/// A feed, and how much of it is archived.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ArchivedFeed {
     /// Feed.
     pub feed: FeedId,
     /// Last entry.
     pub head: Head,
-    /// The archive begins behind this entry.
+    /// The archive begins after this entry.
     pub base: Head,
     /// Bytes of the archived bodies.
     pub body_bytes: u64,
@@ -184,7 +184,7 @@ impl ArchivedFeed {
     }
 }
 
-/// Entries of the archive, as the order of arrival has them.
+/// Entries of the archive, in order of arrival.
 #[derive(Clone, Debug)]
 pub struct ArchivedChunk {
     /// Row.
@@ -241,8 +241,8 @@ impl Reader {
         rows.next()?.map(archived_feed).transpose()
     }
 
-    /// Entries of a feed after `after_seq`, which is not before its base: at most `size`, and of at most `max_bytes` together
-    /// unless the first has more.
+    /// Entries of a feed after `after_seq`, which must not precede the feed's base. Returns at most `size` entries and `max_bytes`, unless the first
+    /// entry alone is larger.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -278,7 +278,7 @@ impl Reader {
         Ok(entries)
     }
 
-    /// The row with an entry, and the chain hash before it.
+    /// The row that holds an entry, and the chain hash before it.
     fn chunk_with(&self, archived: &ArchivedFeed, seq: u64) -> Result<(ArchivedChunk, ChainHash), StoreError> {
         let feed = &archived.feed;
         let missing = || StoreError::Damaged(format!("entry {seq} of {feed} is not in the archive"));
@@ -321,7 +321,7 @@ impl Reader {
         end_of(self.connection())
     }
 
-    /// Chain hash that a row of the archive ends with, the start's for 0; none when there is no such row.
+    /// The chain hash at the end of an archive row, or the initial hash for row 0. `None` if there is no such row.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -346,7 +346,7 @@ impl Reader {
         Ok(Some((row.get(0)?, Chunk { feed, first_seq, last_seq, hash, bodies: row.get(7)? })))
     }
 
-    /// Settings by which facts were posted: each from a row of the archive on.
+    /// The history of posting settings, each with the archive row from which it applies.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -355,7 +355,7 @@ impl Reader {
         texts.map(|(from, text)| Ok((from, serde_json::from_str(&text)?))).collect()
     }
 
-    /// The same as they are stored: JSON.
+    /// The history of posting settings as stored: JSON.
     ///
     /// # Errors
     /// See [`StoreError`].

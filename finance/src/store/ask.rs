@@ -19,10 +19,10 @@ pub enum Cell {
 }
 
 impl Reader {
-    /// Answers a statement: names of columns, and rows. The connection can't write.
+    /// Runs a statement, and returns column names and rows. The connection is read-only.
     ///
     /// # Errors
-    /// See [`StoreError`]: what SQLite says of the statement.
+    /// See [`StoreError`]: SQLite's error for the statement.
     pub fn ask(&self, sql: &str) -> Result<(Vec<String>, Vec<Vec<Cell>>), StoreError> {
         let mut statement = self.connection().prepare(sql)?;
         let columns: Vec<String> = statement.column_names().map(str::to_owned).collect();

@@ -8,14 +8,14 @@ use stockmesh_types::BusinessDate;
 use super::Reader;
 use super::values::StoreError;
 
-/// Documents of one account that are compared with its lines, the latest first.
+/// Most documents of one account that are compared with its lines, latest first.
 const COMPARED: i64 = 20_000;
 
-/// Place of a statement in their list: its number, and its id.
+/// Position of a statement in the list: its number and its id.
 type Place = (u64, String);
 
 impl Reader {
-    /// Payments, payouts, vouchers and exchanges that no statement of an account has, near the days of one of its statements.
+    /// Payments, payouts, vouchers and exchanges that are on no statement of the account, and are dated near this statement.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -48,7 +48,7 @@ impl Reader {
         Ok(found)
     }
 
-    /// The first statement behind a place whose lines are not all resolved, with its place.
+    /// The first statement after a position that has unresolved lines, with its position.
     ///
     /// # Errors
     /// See [`StoreError`].

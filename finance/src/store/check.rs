@@ -8,7 +8,7 @@ use stockmesh_types::ChainHash;
 use super::read;
 use super::values::{StoreError, unsigned};
 
-/// The books are those of the service that opens them.
+/// Checks that the books belong to the service that opens them.
 pub(super) fn check_id(connection: &Connection, finance_id: &str) -> Result<(), StoreError> {
     let found: String = connection.query_row("SELECT finance_id FROM meta", [], |row| row.get(0))?;
     if found == finance_id {

@@ -1,4 +1,4 @@
-//! The basis of a close's checklist: sub-ledgers beside their accounts, and open items. Reads only.
+//! Read-only queries for the checklist of a close: sub-ledgers beside their accounts, and open items.
 
 use std::collections::BTreeMap;
 
@@ -15,10 +15,10 @@ use super::read::{Reader, date};
 use super::values::{StoreError, optional, signed, unsigned};
 use super::verify::stock_differences;
 
-/// Rows of one kind that a checklist names, at most.
+/// Most rows of one kind that a checklist lists.
 pub const MAX_NAMED: usize = 100;
 
-/// A feed, and the business date of the last fact that came in it; none: nothing came.
+/// A feed, and the business date of its last fact, if any.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LastDay {
     /// `node/dc-1`.
@@ -27,14 +27,14 @@ pub struct LastDay {
     pub day: Option<BusinessDate>,
     /// The last business date that it marked as complete; coordinators mark none.
     pub marked: Option<BusinessDate>,
-    /// Its clock is ahead: its facts are of the day on which they arrive.
+    /// The writer's clock is ahead, so its facts are dated by their day of arrival.
     pub clock_ahead: bool,
 }
 
 /// An amount in a currency, minor units.
 pub type Amounts = BTreeMap<String, i64>;
 
-/// An open item, for people, and its amount.
+/// An open item, described for people, with its amount.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenItem {
     /// Description.
@@ -75,7 +75,7 @@ impl Reader {
         Ok(self.connection().query_row(known, [node], |row| row.get(0))?)
     }
 
-    /// How far in business days the feeds of a participant have come.
+    /// The business day that a participant's feeds have reached.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -117,7 +117,7 @@ impl Reader {
         Ok(optional(statement.query_row(key, |row| row.get(0)))?.unwrap_or(i64::MAX))
     }
 
-    /// Participants of a kind whose feeds came: `coordinator`, `desk`.
+    /// Participants of a kind (`coordinator`, `desk`) whose feeds have arrived.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -129,7 +129,7 @@ impl Reader {
         Ok(rows.collect::<Result<_, _>>()?)
     }
 
-    /// Facts in suspense that happened up to a day: of these participants, as people read them.
+    /// These participants' facts in suspense that happened up to a day, described for people.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -164,7 +164,7 @@ impl Reader {
         Ok(found)
     }
 
-    /// Balances of accounts of an entity whose name is this, or begins with it and a colon; debits less credits.
+    /// Balance of an entity's account and its sub-accounts: debits less credits.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -298,7 +298,7 @@ impl Reader {
         )
     }
 
-    /// Receipts of an entity up to a day that are not invoiced in full, and of whose order line no invoice waits.
+    /// An entity's receipts up to a day that are not fully invoiced, unless an invoice for their order line is waiting.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -353,7 +353,7 @@ impl Reader {
         )
     }
 
-    /// The same of receipts up to a day, one by one.
+    /// Unbilled landed costs of receipts up to a day, one by one.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -400,7 +400,8 @@ impl Reader {
         )
     }
 
-    /// Orders whose money has not been paid out since a day or longer. Where a desk keeps the payments, that is what it told to be captured.
+    /// Orders whose money has been awaiting payout since a given day or earlier. If a desk keeps the payments, this is the money that the desk
+    /// reported as captured.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -418,7 +419,7 @@ impl Reader {
         Ok(rows.collect::<Result<_, _>>()?)
     }
 
-    /// Lines of an entity's bank statements up to a day that did not match, and nobody resolved.
+    /// Unmatched, unresolved lines of an entity's bank statements up to a day.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -434,7 +435,8 @@ impl Reader {
         )
     }
 
-    /// Payments, payouts, vouchers and exchanges of an entity up to a day that no statement of their bank has, where there are such statements.
+    /// An entity's payments, payouts, vouchers and exchanges up to a day that are on no statement of their bank. Banks without statements are
+    /// skipped.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -496,7 +498,7 @@ impl Reader {
         Ok(unsigned(self.connection().query_row(sql, [entity], |row| row.get(0))?))
     }
 
-    /// Stock of an entity's nodes that left before its receipt: as people read it.
+    /// Stock of an entity's nodes that left before its receipt, described for people.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -538,7 +540,7 @@ impl Reader {
             .collect())
     }
 
-    /// The month that an entity closes next: the first with entries behind those that are closed for good. Where none is, the last whole month
+    /// The month that an entity closes next: the first month with entries after the last hard close. Without a hard close, the last complete month
     /// with entries.
     ///
     /// # Errors

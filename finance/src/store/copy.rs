@@ -9,8 +9,8 @@ use super::standing::{FileState, set_state};
 use super::values::StoreError;
 
 impl Reader {
-    /// Writes a copy of the books to a file that is not there yet. It holds one moment, is complete by itself, and says that it is a
-    /// backup. It is durable only when its writer syncs it.
+    /// Writes a self-contained, point-in-time copy of the books to a new file, marked as a backup. The copy is durable only after the caller syncs
+    /// it.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -22,7 +22,7 @@ impl Reader {
         set_state(&copy, FileState::Backup)
     }
 
-    /// State that the file records; none: an earlier build wrote it.
+    /// The state that the file records; `None` if an earlier build wrote the file.
     ///
     /// # Errors
     /// See [`StoreError`].

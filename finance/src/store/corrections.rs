@@ -38,8 +38,8 @@ impl Reader {
         Ok(self.connection().query_row(known, [key], |row| row.get(0))?)
     }
 
-    /// Whether a supplier's bill or credit changed the cost of goods, or a refund booked a fee: earlier releases valued nothing else
-    /// otherwise.
+    /// Whether a supplier's bill or credit changed the cost of goods, or a refund booked a fee. These are the only cases that earlier releases valued
+    /// differently.
     pub(crate) fn has_late_amounts(&self) -> Result<bool, StoreError> {
         let late = "SELECT EXISTS (SELECT 1 FROM entry JOIN posting ON posting.entry = entry.number \
                     JOIN account ON account.id = posting.account \
@@ -49,7 +49,7 @@ impl Reader {
         Ok(self.connection().query_row(late, [], |row| row.get(0))?)
     }
 
-    /// Restocking fees, minor units. `corrected`: with their corrections since.
+    /// Restocking fees in minor units. With `corrected`, later corrections are included.
     pub(crate) fn restocking_fees(&self, corrected: bool) -> Result<BTreeMap<FeeKey, i64>, StoreError> {
         let mut statement = self.connection().prepare(
             "SELECT entry.entity, entry.currency, channel, item, -sum(amount_minor) FROM entry \

@@ -7,7 +7,7 @@ use super::Reader;
 use super::values::{StoreError, signed};
 
 impl Reader {
-    /// Documents of a kind with something open, the earliest first. Invoices that are posted and not paid yet are none.
+    /// Documents of a kind with an open difference, earliest first. Posted invoices that are merely unpaid don't count.
     ///
     /// # Errors
     /// See [`StoreError`].

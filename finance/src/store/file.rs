@@ -30,11 +30,11 @@ pub struct Store {
     pub(super) feeds: BTreeMap<FeedId, i64>,
     /// Where the archive ends.
     pub(super) archive_end: ArchiveEnd,
-    /// Batches stood in the file beside the books when they were opened.
+    /// The `-wal` file held batches when the books were opened.
     pub(super) has_wal: bool,
     /// Evidence of missing entries.
     pub(super) doubt: Option<String>,
-    /// Says how far the books have come, once they are in use.
+    /// The `books.place` file, which records the books' position once they are in use.
     pub(super) place: Option<File>,
     /// Held while the process lives.
     pub(super) _lock: DataFolder,
@@ -57,7 +57,7 @@ pub fn open_reader(path: &Path) -> Result<Reader, StoreError> {
     Ok(Reader::new(connection))
 }
 
-/// Keeps the plans of prepared statements: SQLite would make them anew for the values of each execution.
+/// Makes SQLite keep the plans of prepared statements. By default it would plan again for each execution's values.
 pub(super) fn prepared(connection: Connection) -> Result<Connection, StoreError> {
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     Ok(connection)

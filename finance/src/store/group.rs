@@ -14,8 +14,8 @@ use super::read::Reader;
 use super::values::StoreError;
 
 impl Reader {
-    /// Movements of every account up to the end of a month: equity by posting date, all others by month, on its first
-    /// day.
+    /// Movements of every account up to the end of a month. Equity is grouped by posting date. Other accounts are grouped by month, dated on its
+    /// first day.
     ///
     /// # Errors
     /// See [`StoreError`].

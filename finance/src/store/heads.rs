@@ -24,7 +24,7 @@ pub struct SignedHead {
 const COLUMNS: &str = "number, hash, signed_time_ms, public_key, signature";
 
 impl Store {
-    /// Keeps a signed head, unless it is kept already. Durable when it returns.
+    /// Stores a signed head, unless it is already stored. Durable when this returns.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -55,7 +55,7 @@ impl Reader {
         last(self.connection())
     }
 
-    /// Signed heads after the one of entry `after`, by number; from the first, when it is none.
+    /// Signed heads after entry `after`, by number; from the first if `after` is `None`.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -71,7 +71,7 @@ impl Reader {
         Ok(Page::of(heads, size))
     }
 
-    /// Chain hash of an entry, the start's for 0; none when there is no such entry.
+    /// The chain hash of an entry, or the initial hash for 0. `None` if there is no such entry.
     ///
     /// # Errors
     /// See [`StoreError`].

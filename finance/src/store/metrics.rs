@@ -12,7 +12,7 @@ use super::archive::bodies_of;
 use super::read::Reader;
 use super::values::StoreError;
 
-/// Days in steps of the same length; the last one may be shorter.
+/// A range of days divided into equal steps. The last step may be shorter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Steps {
     /// First day.
@@ -24,7 +24,7 @@ pub struct Steps {
 }
 
 impl Steps {
-    /// The step of a day within the time, from 0.
+    /// The step that contains a day of the range, from 0.
     #[must_use]
     pub fn of(&self, day: i64) -> usize {
         usize::try_from((day - self.from.days()) / self.days).unwrap_or(0)
@@ -36,14 +36,14 @@ impl Steps {
         BusinessDate::from_days(self.from.days() + i64::try_from(step).unwrap_or(0) * self.days)
     }
 
-    /// How many there are.
+    /// Number of steps.
     #[must_use]
     pub fn count(&self) -> usize {
         self.of(self.to.days()) + 1
     }
 }
 
-/// The step of an entry's posting date, from the first day and the days of a step.
+/// SQL for the step of an entry's posting date, given the first day and the days per step.
 const STEP: &str = "CAST(julianday(posting_date) - julianday(?1) AS INTEGER) / ?2";
 
 /// Step, node and currency code.
@@ -52,7 +52,7 @@ pub type SiteKey = (usize, String, String);
 /// Movement of an account by a channel.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contribution {
-    /// Sales channel: the posting's, or that of its order; empty: neither is known.
+    /// Sales channel of the posting, or else of its order; empty: neither is known.
     pub channel: String,
     /// Currency code.
     pub currency: String,
@@ -68,7 +68,7 @@ fn step(row: &rusqlite::Row<'_>) -> rusqlite::Result<usize> {
 }
 
 impl Reader {
-    /// Row ids of accounts that something is wanted of, as JSON.
+    /// Row ids of the wanted accounts, as JSON.
     fn accounts_where(&self, entity: &str, wanted: impl Fn(&str) -> bool) -> Result<String, StoreError> {
         let mut statement =
             self.connection().prepare_cached("SELECT id, name FROM account WHERE ?1 = '' OR entity = ?1")?;
@@ -114,7 +114,7 @@ impl Reader {
         Ok(rows.collect::<Result<_, _>>()?)
     }
 
-    /// Net revenue and gross profit of each node, by step; an empty node has the postings that name none.
+    /// Net revenue and gross profit of each node, by step. Postings without a node are listed under an empty node.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -139,7 +139,7 @@ impl Reader {
         Ok(sales)
     }
 
-    /// Sums posted on accounts and their parts, by step, node and currency; without those that come to 0.
+    /// Sums posted to accounts and their sub-accounts, by step, node and currency. Zero sums are left out.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -178,7 +178,7 @@ impl Reader {
         Ok(rows.collect::<Result<_, _>>()?)
     }
 
-    /// By node: stock keys without a unit on hand, and all that it ever had.
+    /// For each node: the number of stock keys with nothing on hand, and the number that it ever had.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -191,8 +191,8 @@ impl Reader {
         Ok(rows.collect::<Result<_, _>>()?)
     }
 
-    /// Every archived fact that arrived since a time (milliseconds since 1970-01-01T00:00:00Z), of writers whose name begins
-    /// like this, in the order of arrival: the writer, and the body.
+    /// Visits the writer and body of archived facts, in order of arrival. Covers facts that arrived since a time (milliseconds since
+    /// 1970-01-01T00:00:00Z), from writers whose name has the given prefix.
     ///
     /// # Errors
     /// Errors of `take`, or of the store.

@@ -5,11 +5,11 @@ use rusqlite::Connection;
 use super::check::check_whole;
 use super::values::{FORMAT, StoreError};
 
-/// The first format that is read.
+/// The oldest format that can be read.
 pub(super) const OLDEST: i64 = 2;
 
-/// Format 3: raw feeds are archived, and goods that are held, set aside, or on their way are recorded. Earlier facts
-/// have no copy here: the archive begins where each feed stands.
+/// Format 3 archives the raw feeds, and records goods that are held, set aside or in transit. Earlier facts have no copy, so the archive begins at
+/// each feed's current position.
 const TO_3: &str = "\
 ALTER TABLE feed ADD COLUMN archive_base_seq INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE feed ADD COLUMN archive_base_hash BLOB NOT NULL \
@@ -28,7 +28,7 @@ SELECT node, item, grade, owner, shelf_life_class, currency, quantity, value_min
 FROM stock;
 ";
 
-/// Format 4: documents of the office; balances by period, which entries give.
+/// Format 4 adds office documents, and balances by period derived from the entries.
 const TO_4: &str = "\
 ALTER TABLE meta ADD COLUMN closed TEXT NOT NULL DEFAULT '{}';
 ALTER TABLE entry ADD COLUMN late_for TEXT NOT NULL DEFAULT '';
@@ -43,8 +43,8 @@ SELECT posting.account, substr(entry.posting_date, 1, 7), sum(max(posting.amount
 FROM posting JOIN entry ON entry.number = posting.entry GROUP BY 1, 2;
 ";
 
-/// Format 5: fills the tax ledger from the entries. No entry has the taxable amounts of a line with several taxes:
-/// earlier postings lack them.
+/// Format 5: fills the tax ledger from the entries. Taxable amounts of lines with several taxes are missing, because earlier postings did not record
+/// them.
 const TAXES: &str = "\
 INSERT INTO tax_period
 SELECT entity, currency, period, kind, jurisdiction, rate_ppm, channel, sum(base_minor), sum(tax_minor), sum(lines)
@@ -78,7 +78,7 @@ FROM (
 ) GROUP BY 1, 2, 3, 4, 5, 6, 7;
 ";
 
-/// Fills the open items from the entries: open since the first of them.
+/// Fills the open items from the entries. An item is open since its first entry.
 const OPEN_ITEMS: &str = "\
 INSERT INTO open_item (account, order_id, since, amount_minor)
 SELECT posting.account, posting.order_id, min(entry.posting_date), sum(amount_minor)

@@ -1,8 +1,8 @@
 //! The books' file: SQLite, one writer, any number of readers.
 //!
-//! `schema.sql` documents the tables, and views for accountants. The writer's connection runs in WAL mode with
-//! `synchronous=FULL`: a batch of facts is one transaction (entries, balances, layers, suspense, cursors, chain head), durable
-//! when it commits. Readers have connections of their own and see whole batches only.
+//! `schema.sql` documents the tables, and the views for accountants. The writer's connection runs in WAL mode with `synchronous=FULL`. A batch of
+//! facts is one transaction (entries, balances, layers, suspense, cursors, chain head), durable when it commits. Readers have their own connections
+//! and see only whole batches.
 //!
 //! Must not know: posting rules, gRPC.
 
@@ -59,7 +59,7 @@ use values::{FORMAT, unsigned};
 pub use verify::{Finding, Verification, verify};
 pub use write::Batch;
 
-/// Makes a folder, and keeps other processes from the books in it while the value lives.
+/// Creates a folder, and locks its books against other processes until the value is dropped.
 ///
 /// # Errors
 /// [`StoreError::InUse`], [`StoreError::Io`].
@@ -71,7 +71,7 @@ pub fn lock(dir: &Path) -> Result<DataFolder, StoreError> {
 }
 
 impl Store {
-    /// Opens the books in `dir`, or begins them, and checks that they are whole.
+    /// Opens or creates the books in `dir`, and checks their integrity.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -119,7 +119,7 @@ impl Store {
         Ok(store)
     }
 
-    /// Gives up durability: for books that are made to be compared, and thrown away.
+    /// Turns off durability, for books that are built only to be compared and thrown away.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -178,12 +178,11 @@ fn tables(connection: &Connection) -> Result<i64, StoreError> {
     Ok(connection.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0))?)
 }
 
-/// Indexes for frequent queries, in files of earlier builds as well. Customers who buy on account are looked up before
-/// their goods leave.
+/// Indexes for frequent queries, also added to files of earlier builds. Customers who buy on account are looked up before their goods leave.
 const INDEXES: &str = "CREATE INDEX IF NOT EXISTS sale_on_account ON sale (state ->> 'customer') \
                        WHERE state ->> 'settlement' = 'receivable';";
 
-/// Makes the tables and the meta row, all or nothing.
+/// Creates the tables and the meta row atomically.
 fn begin(connection: &Connection, finance_id: &str) -> Result<(), StoreError> {
     let transaction = connection.unchecked_transaction()?;
     transaction.execute_batch(include_str!("schema.sql"))?;

@@ -1,4 +1,4 @@
-//! Documents of the office, listed and read; and the office's own feed.
+//! Lists and reads submitted (office) documents, and the office's own feed.
 
 use std::path::{Path, PathBuf};
 
@@ -11,10 +11,10 @@ use super::file::{FILE_NAME, Store, open_reader};
 use super::read::{Page, Reader, limit};
 use super::values::{StoreError, optional, signed, unsigned};
 
-/// A record with the place by which lists go on.
+/// A record with its list position, for paging.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OfficeRow {
-    /// Place in lists of its kind.
+    /// Position in lists of its kind.
     pub seq: u64,
     /// Id.
     pub id: String,
@@ -35,7 +35,7 @@ impl Store {
         self.dir.join(FILE_NAME)
     }
 
-    /// A reader of the same file: it sees what is written.
+    /// A reader of the same file. It sees everything already written.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -43,7 +43,7 @@ impl Store {
         open_reader(&self.path())
     }
 
-    /// Body of the last entry of a feed that is archived.
+    /// Body of a feed's last archived entry.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -68,7 +68,7 @@ impl Reader {
         Ok(state.map(|state| serde_json::from_str(&state)).transpose()?)
     }
 
-    /// Records of a kind behind a place (seq and id), in the order of lists; all, or only open ones.
+    /// Records of a kind after a position (seq and id), in list order; all, or only the open records.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -91,7 +91,7 @@ impl Reader {
         Ok(Page::of(found, size))
     }
 
-    /// Every record, by id, behind `after`: to compare books.
+    /// Every record after `after`, by id; for comparing books.
     ///
     /// # Errors
     /// See [`StoreError`].

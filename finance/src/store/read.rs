@@ -12,7 +12,7 @@ use stockmesh_types::{BusinessDate, Currency, FeedId, LegalEntity};
 
 use super::values::{StoreError, hash, signed, unsigned};
 
-/// Postings on one page of entries, one entry at least: some 2 MiB as a message.
+/// Most postings per page of entries: about 2 MiB as a message. A page has at least one entry.
 const MAX_PAGE_POSTINGS: usize = 20_000;
 
 /// A line of the trial balance.
@@ -66,19 +66,19 @@ pub struct StockRow {
     pub value_minor: i64,
     /// Units returned, not inspected.
     pub pending_quantity: i64,
-    /// Value of those, minor units.
+    /// Value of the uninspected returns, minor units.
     pub pending_value_minor: i64,
     /// Units that left before their receipt.
     pub unreceived_quantity: i64,
-    /// Provisional value of those, minor units.
+    /// Provisional value of the unreceived units, minor units.
     pub unreceived_value_minor: i64,
     /// Units held in receiving.
     pub held_quantity: i64,
-    /// Value of those, minor units.
+    /// Value of the held units, minor units.
     pub held_value_minor: i64,
     /// Units that wait to be refurbished, sold off or sent back.
     pub set_aside_quantity: i64,
-    /// Carrying amount of those, minor units.
+    /// Carrying amount of the units set aside, minor units.
     pub set_aside_value_minor: i64,
 }
 
@@ -101,7 +101,7 @@ pub struct Page<T> {
 }
 
 impl<T> Page<T> {
-    /// Of one row more than asked for.
+    /// Builds a page from a query that asked for one extra row.
     pub(super) fn of(mut rows: Vec<T>, size: usize) -> Self {
         let more = rows.len() > size;
         rows.truncate(size);
@@ -109,16 +109,16 @@ impl<T> Page<T> {
     }
 }
 
-/// Entries that a list wants; by default all.
+/// Filter for a list of entries; the default matches all.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct EntryFilter<'a> {
-    /// Order that they are about; empty: any.
+    /// Order that the entries concern; empty: any.
     pub order_id: &'a str,
     /// Legal entity; empty: any.
     pub entity: &'a str,
     /// Month of the posting date; none: any.
     pub period: Option<Period>,
-    /// Account with a posting, parts of it included; empty: any.
+    /// Account with a posting, including its sub-accounts; empty: any.
     pub account: &'a str,
     /// Number of the entry; 0: any.
     pub number: u64,
@@ -160,7 +160,7 @@ impl Reader {
         Ok(Place { meta: meta(&self.connection)?, cursors: cursors(&self.connection)? })
     }
 
-    /// Id of the finance service whose books they are.
+    /// Id of the finance service that owns the books.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -279,7 +279,7 @@ impl Reader {
         Ok(Page::of(rows.collect::<Result<_, _>>()?, size))
     }
 
-    /// Stock at cost behind the row `after`, by node and stock key; of one node, or all when it is empty.
+    /// Stock at cost after the row `after`, by node and stock key. An empty `node` means all nodes.
     ///
     /// # Errors
     /// See [`StoreError`].

@@ -8,7 +8,7 @@ use stockmesh_types::{BusinessDate, Currency, LegalEntity, OrderAccount};
 use super::read::{Page, Reader, date, limit};
 use super::values::StoreError;
 
-/// An order that an account has an amount for.
+/// An order with an open amount on an account.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenOrder {
     /// Legal entity.
@@ -23,16 +23,16 @@ pub struct OpenOrder {
     pub since: BusinessDate,
     /// Debits less credits, minor units.
     pub amount_minor: i64,
-    /// Invoices that were written for it, the first one first.
+    /// The order's invoices, oldest first.
     pub invoices: Vec<Invoiced>,
 }
 
-/// An order on account of which something has not shipped, and will.
+/// An order on account with units still to ship.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OnOrder {
     /// Order.
     pub order_id: String,
-    /// Legal entity: that which sells the channel's orders, or holds its deposits.
+    /// Legal entity that sells the channel's orders, or holds the channel's deposits.
     pub entity: LegalEntity,
     /// Sales channel.
     pub channel: String,
@@ -42,12 +42,12 @@ pub struct OnOrder {
     pub currency: String,
     /// Amount that the customer will owe for it, tax included, minor units.
     pub amount_minor: i64,
-    /// Lines that the books know of it, shipped ones too.
+    /// Number of the order's lines that the books know, including shipped lines.
     pub lines: usize,
 }
 
 impl Reader {
-    /// Orders on account with units that have not shipped: of one customer, or of all when it is empty. By order.
+    /// Orders on account with unshipped units, sorted by order. An empty `customer` means all customers.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -120,7 +120,7 @@ impl Reader {
         Ok(statement.query_row([node], |row| row.get(0)).optional()?)
     }
 
-    /// Orders that customers owe for, behind `after` (entity, currency, order); of one entity and customer, or all when empty.
+    /// Unpaid orders after `after` (entity, currency, order), filtered by entity and customer. An empty filter means all.
     ///
     /// # Errors
     /// See [`StoreError`].

@@ -61,7 +61,7 @@ impl Margin {
         self.net_minor() + self.cost_minor
     }
 
-    /// Adds another one up.
+    /// Adds another margin to this margin.
     pub fn add(&mut self, other: &Self) {
         self.sales_minor += other.sales_minor;
         self.deductions_minor += other.deductions_minor;
@@ -85,7 +85,7 @@ impl ValuedUnits {
     }
 }
 
-/// The most days of each age but the last, which has no bound.
+/// Upper bounds of the age buckets, in days. The last bucket has no bound.
 pub const AGES_DAYS: [i64; 5] = [30, 60, 90, 180, 365];
 
 /// Stock by age.
@@ -93,7 +93,7 @@ pub const AGES_DAYS: [i64; 5] = [30, 60, 90, 180, 365];
 pub struct Ages {
     /// By [`AGES_DAYS`], and older.
     pub buckets: [ValuedUnits; AGES_DAYS.len() + 1],
-    /// Of which the day is not known.
+    /// Units of unknown age.
     pub unknown: ValuedUnits,
 }
 
@@ -125,7 +125,7 @@ impl Ages {
 }
 
 impl Reader {
-    /// Movements of every account before a month, and from it to another one.
+    /// Movements of every account before the month `from`, and from `from` to `to`.
     ///
     /// # Errors
     /// See [`StoreError`].

@@ -1,5 +1,5 @@
-//! Checks that a file of books is complete. A copy of `books.sqlite` without its `-wal` file is consistent, but lacks the last batches. Two
-//! marks reveal this: the file records that it is in use, and `books.place` beside it records the position that it had reached.
+//! Checks that a file of books is complete. A copy of `books.sqlite` without its `-wal` file is consistent, but lacks the last batches. Two marks
+//! reveal this. The file records that it is in use, and `books.place` beside it records the position that the books had reached.
 //!
 //! Must not know: the contents of the books.
 
@@ -16,10 +16,10 @@ use super::file::{FILE_NAME, Store, open_reader};
 use super::values::ArchiveEnd;
 use super::values::{StoreError, io};
 
-/// Name of the file that says how far the books had come.
+/// Name of the file that records the position that the books had reached.
 pub const PLACE_NAME: &str = "books.place";
 
-/// The table is made in files of earlier builds as well: they say nothing, and are taken as whole.
+/// The table is also created in files of earlier builds. Those files record no state, and are assumed complete.
 pub(super) const TABLE: &str = "CREATE TABLE IF NOT EXISTS file_state ( \
     id INTEGER PRIMARY KEY CHECK (id = 1), \
     state TEXT NOT NULL) STRICT;"; // in-use, closed, backup
@@ -27,11 +27,11 @@ pub(super) const TABLE: &str = "CREATE TABLE IF NOT EXISTS file_state ( \
 /// State that a file of books records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FileState {
-    /// A service keeps it, or was killed: the last batches stand in the file `-wal`.
+    /// A service is using the file, or was killed. The last batches are in the `-wal` file.
     InUse,
-    /// It was closed in order, and is complete by itself.
+    /// The file was closed cleanly, and is self-contained.
     Closed,
-    /// It is a backup, complete by itself.
+    /// The file is a self-contained backup.
     Backup,
 }
 
@@ -45,7 +45,7 @@ impl FileState {
     }
 }
 
-/// The state of a file; none: an earlier build wrote it.
+/// The state of a file; `None` if an earlier build wrote it.
 pub(super) fn state_of(connection: &Connection) -> Result<Option<FileState>, StoreError> {
     let tables = "SELECT count(*) FROM sqlite_schema WHERE name = 'file_state'";
     if connection.query_row(tables, [], |row| row.get::<_, i64>(0))? == 0 {
@@ -61,14 +61,14 @@ pub(super) fn set_state(connection: &Connection, state: FileState) -> Result<(),
     Ok(())
 }
 
-/// Whether batches stand in the file beside the books. SQLite leaves an empty one where somebody only read.
+/// Whether the `-wal` file holds batches. SQLite leaves an empty `-wal` file after read-only access.
 pub(super) fn has_wal(books: &Path) -> bool {
     let mut wal = books.as_os_str().to_owned();
     wal.push("-wal");
     std::fs::metadata(wal).is_ok_and(|found| found.len() > 0)
 }
 
-/// Evidence of missing entries, from a file of books and the place beside it; none: it looks whole.
+/// Evidence of missing entries, from a file of books and its `books.place`. `None`: the books look complete.
 pub(super) fn doubt(
     place: Option<ArchiveEnd>,
     end: ArchiveEnd,
@@ -96,7 +96,7 @@ fn place_text(end: ArchiveEnd) -> String {
     format!("{:020} {}\n", end.row, end.hash)
 }
 
-/// How far the books of a folder had come; none: nothing says it.
+/// The position that a folder's books had reached; `None` if it is not recorded.
 pub(super) fn read_place(dir: &Path) -> Result<Option<ArchiveEnd>, StoreError> {
     let path = dir.join(PLACE_NAME);
     let text = match std::fs::read_to_string(&path) {
@@ -113,10 +113,10 @@ pub(super) fn read_place(dir: &Path) -> Result<Option<ArchiveEnd>, StoreError> {
 }
 
 impl Store {
-    /// Begins to keep the books: from here on the file says that it is in use, until the store is dropped.
+    /// Marks the file as in use until the store is dropped.
     ///
     /// # Errors
-    /// [`StoreError::Behind`] when something says that entries are missing: nothing was changed.
+    /// [`StoreError::Behind`] if there is evidence of missing entries. Nothing is changed then.
     pub fn take_into_use(&mut self) -> Result<(), StoreError> {
         if let Some(doubt) = self.doubt.take() {
             return Err(StoreError::Behind(doubt));
@@ -130,13 +130,13 @@ impl Store {
         self.note_place()
     }
 
-    /// Evidence of missing entries; none: the books look whole. A second place that has them all puts it right.
+    /// Evidence of missing entries; `None` if the books look complete. A second place that has all entries repairs the books.
     #[must_use]
     pub fn doubt(&self) -> Option<&str> {
         self.doubt.as_deref()
     }
 
-    /// Judges again how complete the books are, after entries were brought back.
+    /// Reassesses whether the books are complete, after entries were replayed.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -148,7 +148,7 @@ impl Store {
         Ok(())
     }
 
-    /// Notes how far the books have come, after that is durable.
+    /// Records the books' position, once that position is durable.
     pub(super) fn note_place(&self) -> Result<(), StoreError> {
         let Some(place) = &self.place else { return Ok(()) };
         place.write_all_at(place_text(self.archive_end).as_bytes(), 0).map_err(io(&self.dir.join(PLACE_NAME)))
@@ -168,7 +168,7 @@ impl Drop for Store {
     }
 }
 
-/// Evidence of missing entries in the books of a folder, or in a file of books; none: they look whole.
+/// Evidence of missing entries in a folder or file of books; `None` if the books look complete.
 ///
 /// # Errors
 /// See [`StoreError`].

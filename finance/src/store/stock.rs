@@ -17,7 +17,7 @@ pub(super) fn grade_number(grade: Grade) -> i64 {
     }
 }
 
-/// Brings the stock of a new file, or of one that an earlier build wrote, into the present tables. The records stay as they are until they change.
+/// Moves the stock of a new file, or of an earlier build's file, into the present tables. Each record keeps its form until it changes.
 pub(super) fn set_apart(connection: &Connection) -> Result<(), StoreError> {
     let table = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'stock' AND type = 'table')";
     if connection.query_row(table, [], |row| row.get(0))? {

@@ -1,4 +1,4 @@
-//! The tax ledger and the open items of accounts: kept with every entry, read by reports and closes.
+//! The tax ledger and the accounts' open items. Every entry updates them; reports and closes read them.
 
 use std::collections::BTreeMap;
 

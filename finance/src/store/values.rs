@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use rusqlite::OptionalExtension;
 use stockmesh_types::ChainHash;
 
-/// `PRAGMA user_version`: format of the file. 2: tax rates of postings, parts of entries, channels of issues. 3: the raw feeds,
-/// signed heads, goods held, set aside and on their way. 4: documents of the office, balances by period. 5: the tax ledger,
-/// open items. Format 1 was in no release: there is nothing to migrate, and such a file is refused.
+/// `PRAGMA user_version`: the file's format. 2 added tax rates of postings, parts of entries, and channels of issues. 3 added the raw feeds, signed
+/// heads, and goods held, set aside and in transit. 4 added office documents and balances by period. 5 added the tax ledger and open items. Format 1
+/// was never released, so such a file is refused rather than migrated.
 pub(super) const FORMAT: i64 = 5;
 
-/// Why the books can't be kept: a fault.
+/// A fault that prevents keeping the books.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// SQLite, or the disk under it.
@@ -24,7 +24,7 @@ pub enum StoreError {
         /// The system's error.
         error: std::io::Error,
     },
-    /// Another process keeps these books.
+    /// Another process is using these books.
     #[error("{0} is in use by another process: one finance service keeps one set of books")]
     InUse(PathBuf),
     /// Another program's file, or another version's.
@@ -43,7 +43,7 @@ pub enum StoreError {
     /// The file contradicts itself.
     #[error("the books are damaged: {0}. Keep the file as it is, and restore a backup; the feeds fill in the rest")]
     Damaged(String),
-    /// The file is sound, and older than the books were.
+    /// The file is valid, but older than the books had been.
     #[error(
         "the books are not all that there was: {0}. Nothing is posted to them, so that no number is given twice: bring them back \
          with `stockmesh-finance restore`"
@@ -63,7 +63,7 @@ pub(super) fn io(path: &Path) -> impl FnOnce(std::io::Error) -> StoreError + use
     move |error| StoreError::Io { path, error }
 }
 
-/// SQLite's integers are signed. Numbers here are counts, which never reach the top bit.
+/// Converts to SQLite's signed integer. The numbers here are counts, which never reach the top bit.
 pub(super) fn signed(number: u64) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
 }
@@ -91,6 +91,6 @@ pub struct ArchiveEnd {
 }
 
 impl ArchiveEnd {
-    /// Of an empty archive.
+    /// The end of an empty archive.
     pub const START: Self = Self { row: 0, hash: ChainHash::START };
 }

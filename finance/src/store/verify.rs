@@ -180,8 +180,8 @@ fn check_open_items(reader: &Reader, result: &mut Verification) -> Result<(), St
     Ok(())
 }
 
-/// Accounts of a node's stock, and the columns of its stock records with the same value. Goods that are set aside have
-/// one column, and an account for each disposition.
+/// Accounts of a node's stock, each with the stock record column that holds the same value. Goods set aside have one column, but an account for each
+/// disposition.
 const STOCK_ACCOUNTS: [(&str, &[Role], &str); 5] = [
     ("inventory", &[Role::Inventory], "value_minor"),
     ("returns pending", &[Role::ReturnsPending], "pending_value_minor"),
@@ -203,7 +203,7 @@ fn check_stock(connection: &Connection, sums: &Sums, result: &mut Verification) 
 /// Name of the value, the node's part of the account's name, currency, and stock records less account.
 type StockDifference = (&'static str, String, String, i128);
 
-/// How many stock records there are, and where their sums differ from the accounts.
+/// The number of stock records, and the differences between their sums and the accounts.
 pub(super) fn stock_differences(
     connection: &Connection,
     sums: &Sums,

@@ -6,7 +6,7 @@ use stockmesh_types::BusinessDate;
 use super::values::StoreError;
 use super::{Amounts, OpenItem, Reader};
 
-/// Vouchers that a checklist names, at most.
+/// Most vouchers that a checklist lists.
 const MAX_NAMED: i64 = 100;
 
 impl Reader {
@@ -27,7 +27,7 @@ impl Reader {
         Ok(rows.collect::<Result<_, _>>()?)
     }
 
-    /// Debts of an entity for gift cards, for loyalty points, or for expected returns, by the records of that kind.
+    /// An entity's liability for gift cards, loyalty points or expected returns, according to the records of that kind.
     ///
     /// # Errors
     /// See [`StoreError`].

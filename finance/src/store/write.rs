@@ -19,18 +19,18 @@ use super::values::{StoreError, signed};
 /// Data that is written with a batch of changes.
 #[derive(Clone, Debug, Default)]
 pub struct Batch {
-    /// How far the feeds that moved are posted with it.
+    /// The new positions of the feeds that this batch advances.
     pub cursors: BTreeMap<FeedId, Head>,
-    /// The raw entries that it comes from.
+    /// The raw entries that caused the changes.
     pub arrivals: Arrivals,
     /// Time of their arrival, milliseconds since 1970-01-01T00:00:00Z.
     pub arrived_time_ms: i64,
 }
 
 impl Store {
-    /// Begins to read for a batch: one snapshot for all of it, instead of locks for each record. [`Self::write`] ends it, or
-    /// [`Self::end_reads`] when there is nothing to write. It may write from the start: a transaction that only turns to writing
-    /// fails at once where another one waits.
+    /// Begins a batch's reads on one snapshot, instead of locking for each record. [`Self::write`] ends the snapshot, or [`Self::end_reads`] if there
+    /// is nothing to write. The transaction takes the write lock from the start, because a later upgrade would fail at once if the lock were
+    /// contended.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -54,8 +54,8 @@ impl Store {
         Ok(self.connection.execute_batch("ROLLBACK")?)
     }
 
-    /// Writes changes, the raw entries behind them, and the cursors of the feeds. Durable when it returns; when it
-    /// fails, nothing is written, and the books in memory are to be dropped.
+    /// Writes the changes, their raw entries, and the feeds' cursors. Durable when this returns. On failure nothing is written, and the in-memory
+    /// books must be dropped.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -143,7 +143,7 @@ impl Store {
         self.note_place()
     }
 
-    /// Row id of a feed; a feed that is new gets a row at its start, which its cursor then moves.
+    /// Row id of a feed. A new feed gets a row at its start position, which its cursor then advances.
     pub(super) fn feed_id(&mut self, feed: &FeedId) -> Result<i64, StoreError> {
         if let Some(id) = self.feeds.get(feed) {
             return Ok(*id);
