@@ -3,7 +3,7 @@
 //! Many facts name their order. Others name a document that belongs to one (an allocation, a return, a pickup, an exception). The fact that
 //! created the document comes earlier in the same feed, and is remembered under the document's name.
 //!
-//! Must not know: what the story says.
+//! Must not know: the story's text.
 
 use stockmesh_proto::common::v1::AllocationId as WireId;
 use stockmesh_proto::convert;
@@ -17,7 +17,7 @@ const TRANSFER: &str = "transfer/";
 pub enum Of {
     /// By its id.
     Order(String),
-    /// By a document that an earlier fact named.
+    /// Found through a document that an earlier fact named.
     Document(String),
 }
 
@@ -28,7 +28,7 @@ pub struct About {
     pub of: Of,
     /// The story needs the fact itself.
     pub tells: bool,
-    /// A document that the fact began: later facts name it.
+    /// A document that the fact created, which later facts refer to.
     pub begins: Option<String>,
 }
 

@@ -4,19 +4,19 @@
 
 use stockmesh_types::{Reason, Reject, RoleGrant};
 
-/// Characters of a password at least: length is what guessing costs.
+/// Minimum password length, in characters: length makes guessing expensive.
 const MIN_PASSWORD: usize = 12;
-/// More would only be work for the server.
+/// Maximum password length: longer passwords would only cost the server work.
 const MAX_PASSWORD: usize = 200;
-/// Wrong passwords before somebody waits.
+/// Wrong passwords allowed before a delay applies.
 const FREE_ATTEMPTS: u32 = 5;
 /// First wait; each further wrong password doubles it.
 const FIRST_WAIT_MS: i64 = 10_000;
 const LONGEST_WAIT_MS: i64 = 900_000;
-/// Attempts are forgotten when none was made for so long.
+/// Failed attempts are forgotten after this long without an attempt.
 const FORGOTTEN_MS: i64 = 3_600_000;
 
-/// Refuses a name that records of other services could not have.
+/// Refuses a name that would be invalid in the records of other services.
 ///
 /// # Errors
 /// [`Reason::InvalidId`].
@@ -30,7 +30,7 @@ pub fn check_name(name: &str) -> Result<(), Reject> {
     Err(Reject::new(Reason::InvalidId, message).field("name"))
 }
 
-/// Refuses a password that is guessed soon.
+/// Refuses a password that is easy to guess.
 ///
 /// # Errors
 /// [`Reason::WeakPassword`].
@@ -47,7 +47,7 @@ pub fn check_password(name: &str, password: &str) -> Result<(), Reject> {
     Ok(())
 }
 
-/// Refuses a PIN that is guessed soon.
+/// Refuses a PIN that is easy to guess.
 ///
 /// # Errors
 /// [`Reason::WeakPin`].
@@ -63,7 +63,7 @@ pub fn check_pin(pin: &str) -> Result<(), Reject> {
     Ok(())
 }
 
-/// Refuses a badge code that is guessed soon. `code`: without blanks and hyphens.
+/// Refuses a badge code that is easy to guess. `code`: without blanks and hyphens.
 ///
 /// # Errors
 /// [`Reason::InvalidValue`].
@@ -78,7 +78,7 @@ pub fn check_badge_code(code: &str) -> Result<(), Reject> {
 /// Reads roles as people write them.
 ///
 /// # Errors
-/// [`Reason::InvalidValue`], with the one that is none.
+/// [`Reason::InvalidValue`], naming the invalid role.
 pub fn roles(words: &[String]) -> Result<Vec<RoleGrant>, Reject> {
     let read = |word: &String| {
         let message = format!("{word:?} is no role: write customer-service, or store-manager@store-1");
@@ -95,7 +95,7 @@ pub struct Attempts {
 }
 
 impl Attempts {
-    /// How long to wait before the next one, milliseconds; 0: not at all.
+    /// Delay before the next attempt, milliseconds; 0: none.
     #[must_use]
     pub fn wait_ms(&self, now_ms: i64) -> i64 {
         if self.wrong < FREE_ATTEMPTS || self.is_forgotten(now_ms) {
@@ -106,14 +106,14 @@ impl Attempts {
         (self.last_ms + wait_ms - now_ms).clamp(0, LONGEST_WAIT_MS)
     }
 
-    /// Another wrong one.
+    /// Counts another wrong password.
     #[must_use]
     pub fn wrong(self, now_ms: i64) -> Self {
         let before = if self.is_forgotten(now_ms) { 0 } else { self.wrong };
         Self { wrong: before.saturating_add(1), last_ms: now_ms }
     }
 
-    /// Nobody need remember them any more.
+    /// Whether the attempts are old enough to forget.
     #[must_use]
     pub fn is_forgotten(&self, now_ms: i64) -> bool {
         now_ms - self.last_ms > FORGOTTEN_MS

@@ -1,4 +1,4 @@
-//! Exception alerts for the people who resolve them: the recipients, and the text of a list.
+//! Exception alerts for the people who resolve them: who receives an alert, and the text of its mail.
 //!
 //! Must not know: mail, where exceptions are kept.
 
@@ -7,21 +7,21 @@ use stockmesh_types::{ExceptionCode, NodeId, OrderId, Reason, Reject};
 
 use crate::messages::{Block, Letter, Span};
 
-/// Exceptions that one list names; more are counted.
+/// Maximum exceptions listed in one mail; the rest are only counted.
 const NAMED: usize = 100;
 
 /// An open exception.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Raised {
-    /// In the order in which the desk heard of them.
+    /// Sequence number, in the order in which the desk learned of the exceptions.
     pub number: u64,
-    /// Number of the fault.
+    /// Exception code.
     pub code: u32,
     /// Site; empty: the whole network.
     pub node: String,
-    /// Order that it is about; empty: none.
+    /// The affected order; empty: none.
     pub order_id: String,
-    /// Known facts about it, for people.
+    /// Human-readable details.
     pub text: String,
 }
 
@@ -51,10 +51,10 @@ fn check_code(code: &str) -> Result<(), Reject> {
     Err(Reject::new(Reason::InvalidValue, format!("{code:?} is no code of an exception")))
 }
 
-/// Numbers of the codes that a list wants, by role and by code; empty: any. `None`: all, also those that this build does not know.
+/// The exception codes that match a role and a code; an empty filter matches any. `None`: all codes, even those unknown to this build.
 ///
 /// # Errors
-/// [`Reason::InvalidValue`] for a role or a code that there is not.
+/// [`Reason::InvalidValue`] for an unknown role or code.
 pub fn codes_of(owner: &str, code: &str) -> Result<Option<Vec<u32>>, Reject> {
     if owner.is_empty() && code.is_empty() {
         return Ok(None);
@@ -70,7 +70,7 @@ pub fn codes_of(owner: &str, code: &str) -> Result<Option<Vec<u32>>, Reject> {
     Ok(Some(wanted.map(|one| one.number()).collect()))
 }
 
-/// Refuses an alert that could never come, or that names something wrong.
+/// Refuses an alert that could never fire, or that has an invalid field.
 ///
 /// # Errors
 /// The field at fault.
@@ -116,7 +116,7 @@ fn line(raised: &Raised) -> String {
     whole.split(|letter: char| letter.is_control()).collect::<Vec<_>>().join(" ")
 }
 
-/// A list of exceptions; `address`: of the page where they are worked off, or empty.
+/// Composes a mail that lists exceptions. `address`: URL of the page for resolving them, or empty.
 #[must_use]
 pub fn letter(raised: &[Raised], address: &str) -> Letter {
     let subject = match raised {

@@ -1,4 +1,4 @@
-//! Cases: matters that wait for a person, grouped by common cause and sorted by the cut-off at risk.
+//! Cases: held orders and open exceptions that need a person, grouped by cause and sorted by the cut-off at risk.
 //!
 //! Must not know: the viewer, how a case is worded.
 
@@ -18,42 +18,42 @@ pub enum Cause {
     Raised(u32),
 }
 
-/// One thing of a case.
+/// One held order or exception in a case.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Subject {
-    /// Order; empty: it is about none.
+    /// The affected order; empty: none.
     pub order_id: String,
-    /// Line of the order; 0: all of it.
+    /// Order line; 0: the whole order.
     pub line: u32,
     /// Exception at the coordinator; 0: an order on hold.
     pub exception: u64,
-    /// It is closed at its node alone.
+    /// Only its node can close the exception.
     pub at_node: bool,
     /// Base units; 0: none in particular.
     pub units: i64,
-    /// Known facts about it, for people.
+    /// Human-readable details.
     pub text: String,
     /// Since when, milliseconds since 1970-01-01T00:00:00Z.
     pub since_ms: i64,
 }
 
-/// Something that waits for a person.
+/// Held orders or exceptions that share a cause and wait for a person.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Case {
     /// Cause.
     pub cause: Cause,
     /// Site; empty: none, or the whole network.
     pub node: String,
-    /// Role that works it off, as exceptions name it; empty: whoever may end the hold.
+    /// Owner role, as exceptions name it; empty: anyone who may end the hold.
     pub owner: String,
-    /// The first cut-off that is in danger, milliseconds since 1970-01-01T00:00:00Z.
+    /// The earliest cut-off at risk, milliseconds since 1970-01-01T00:00:00Z.
     pub until_ms: Option<i64>,
-    /// Things of this cause, the oldest first.
+    /// Subjects with this cause, oldest first.
     pub subjects: Vec<Subject>,
 }
 
 impl Case {
-    /// Name in addresses: `held-5.dc-1`.
+    /// Key used in URLs: `held-5.dc-1`.
     #[must_use]
     pub fn key(&self) -> String {
         match self.cause {
@@ -62,13 +62,13 @@ impl Case {
         }
     }
 
-    /// Since when its oldest thing waits, milliseconds since 1970-01-01T00:00:00Z.
+    /// When the oldest subject began to wait, milliseconds since 1970-01-01T00:00:00Z.
     #[must_use]
     pub fn since_ms(&self) -> i64 {
         self.subjects.iter().map(|subject| subject.since_ms).min().unwrap_or(0)
     }
 
-    /// Orders that it is about.
+    /// The affected orders.
     #[must_use]
     pub fn orders(&self) -> BTreeSet<&str> {
         self.subjects.iter().map(|subject| subject.order_id.as_str()).filter(|id| !id.is_empty()).collect()
@@ -91,13 +91,13 @@ fn leaves(order: &OrderStatus) -> (String, Option<i64>) {
     (most.map(|(node, _)| node.to_owned()).unwrap_or_default(), cut_off(order))
 }
 
-/// The first cut-off of what an order still has to ship, milliseconds since 1970-01-01T00:00:00Z.
+/// The earliest cut-off of an order's remaining shipments, milliseconds since 1970-01-01T00:00:00Z.
 #[must_use]
 pub fn cut_off(order: &OrderStatus) -> Option<i64> {
     order.shipments.iter().map(|shipment| shipment.cut_off_time_ms).filter(|time_ms| *time_ms > 0).min()
 }
 
-/// Puts orders on hold and open exceptions together by cause and site.
+/// Groups held orders and open exceptions by cause and site.
 #[must_use]
 pub fn cases(held: &[OrderStatus], exceptions: &[NetworkException]) -> Vec<Case> {
     let mut cases: BTreeMap<(Cause, String), Case> = BTreeMap::new();
@@ -149,7 +149,7 @@ pub fn cases(held: &[OrderStatus], exceptions: &[NetworkException]) -> Vec<Case>
     cases
 }
 
-/// Place of a case among others: the earliest cut-off first, then what matters most, then the oldest.
+/// Sort key of a case: earliest cut-off first, then highest severity, then oldest.
 #[must_use]
 pub fn urgency(case: &Case) -> (i64, Reverse<Option<Severity>>, i64, String) {
     let severity = match case.cause {
@@ -159,20 +159,20 @@ pub fn urgency(case: &Case) -> (i64, Reverse<Option<Severity>>, i64, String) {
     (case.until_ms.unwrap_or(i64::MAX), Reverse(severity), case.since_ms(), case.key())
 }
 
-/// Another way to ship an order, without a site.
+/// An alternative way to ship an order that avoids a given site.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OtherWay {
     /// Sites.
     pub sites: Vec<String>,
     /// Additional cost, minor units of the network's cost currency.
     pub more_minor: i64,
-    /// Day on which the last of it is delivered, ISO 8601; empty: not known.
+    /// Day of the last delivery, ISO 8601; empty: unknown.
     pub delivery_date: String,
-    /// It comes later than it would by the best way.
+    /// Delivery is later than by the best way.
     pub is_later: bool,
 }
 
-/// The cheapest way that does without a site and leaves nothing out; `None`: there is none.
+/// The cheapest way to ship the whole order without the given site; `None`: there is none.
 #[must_use]
 pub fn without(explained: &ExplainOrderResponse, node: &str) -> Option<OtherWay> {
     let ways = || explained.finalists.iter().filter_map(|finalist| finalist.sourcing.as_ref());
@@ -186,7 +186,7 @@ pub fn without(explained: &ExplainOrderResponse, node: &str) -> Option<OtherWay>
     })
 }
 
-/// The id of the `n`-th of several requests that one form makes: sent twice, each is the same again.
+/// The id of the `n`-th request that one form makes. Submitting the form again yields the same ids.
 #[must_use]
 pub fn nth_request(request: &str, n: usize) -> String {
     const BITS: u64 = (1 << 48) - 1;

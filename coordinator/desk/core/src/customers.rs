@@ -1,4 +1,4 @@
-//! Customers' data: checks on entry, and the words by which customers are found.
+//! Customer data: input validation and search words.
 //!
 //! Words are compared as keyed hashes, so each word is normalised to one spelling: `+44 1632 960145` and `01632 960145` are one phone
 //! number.
@@ -16,12 +16,12 @@ const MAX_TEXT: usize = 200;
 /// Longest line of an address, in characters.
 const MAX_LINE: usize = 100;
 const MAX_LINES: usize = 4;
-/// Digits at the end of a phone number that are compared: countries and prefixes are written in many ways before them.
+/// Trailing digits of a phone number that are compared. The country codes and prefixes before them are written in many ways.
 const PHONE_DIGITS: usize = 8;
-/// Fewer digits are no phone number.
+/// Minimum digits of a phone number.
 const MIN_PHONE_DIGITS: usize = 6;
 
-/// A word by which a customer is found.
+/// A search word of a customer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Word {
     /// Whole e-mail address.
@@ -33,7 +33,7 @@ pub enum Word {
 }
 
 impl Word {
-    /// As text that no other word has.
+    /// The word as text, distinct from the text of any other word.
     #[must_use]
     pub fn text(&self) -> String {
         match self {
@@ -55,7 +55,7 @@ fn is_of_phone(letter: char) -> bool {
     letter.is_ascii_digit() || matches!(letter, ' ' | '+' | '-' | '/' | '(' | ')' | '.')
 }
 
-/// The phone number at the beginning of a text: customers add words to theirs, or write `none`. Empty: there is none.
+/// The phone number at the start of a text; empty: there is none. Customers add words to their number, or write `none`.
 #[must_use]
 pub fn phone_in(text: &str) -> &str {
     let (number, _) = text.split_at(text.find(|letter: char| !is_of_phone(letter)).unwrap_or(text.len()));
@@ -82,20 +82,20 @@ fn names(text: &str) -> impl Iterator<Item = Word> {
     words.into_iter()
 }
 
-/// Words by which a customer is found.
+/// A customer's search words.
 #[must_use]
 pub fn words(details: &CustomerDetails) -> BTreeSet<Word> {
     let CustomerDetails { name, email: address, phone: number, address: _ } = details;
     names(name).chain(email(address)).chain(phone(number)).collect()
 }
 
-/// The e-mail address, by which a customer who comes back is known.
+/// The e-mail address, which identifies a returning customer.
 #[must_use]
 pub fn email_of(details: &CustomerDetails) -> Option<Word> {
     email(&details.email)
 }
 
-/// Customers that a typed text may mean: those with all words of one of the lists.
+/// Turns a typed query into lists of words. A customer matches by having all words of any one list.
 #[must_use]
 pub fn meant(query: &str) -> Vec<Vec<Word>> {
     if let Some(address) = email(query) {
@@ -106,7 +106,7 @@ pub fn meant(query: &str) -> Vec<Vec<Word>> {
     phone(query).map(|number| vec![number]).into_iter().chain(names).collect()
 }
 
-/// Refuses what no form of ours could show.
+/// Refuses details that our forms could not display.
 ///
 /// # Errors
 /// The field at fault.
@@ -140,7 +140,7 @@ pub fn check(details: &CustomerDetails) -> Result<(), Reject> {
     Ok(())
 }
 
-/// The same details with the country by the code that all records use: `GB` for `UK`.
+/// Normalises the country to the code that all records use: `GB` for `UK`.
 #[must_use]
 pub fn with_one_code(mut details: CustomerDetails) -> CustomerDetails {
     if let Some(home) = &mut details.address {
@@ -149,7 +149,7 @@ pub fn with_one_code(mut details: CustomerDetails) -> CustomerDetails {
     details
 }
 
-/// The customer after `new`: fields that are empty there stay.
+/// Applies `new` to a customer. Empty fields in `new` keep their old values.
 #[must_use]
 pub fn updated(known: CustomerDetails, new: &CustomerDetails) -> CustomerDetails {
     let choose = |known: String, new: &String| if new.is_empty() { known } else { new.clone() };
@@ -161,15 +161,15 @@ pub fn updated(known: CustomerDetails, new: &CustomerDetails) -> CustomerDetails
     }
 }
 
-/// Mark in place of a customer's words.
+/// Replaces a customer's details in redacted text.
 const LEFT_OUT: &str = "…";
 
-/// Letters and digits of a text in one spelling: `LS1 1AA` and `ls11aa` are the same.
+/// Normalises a text to its letters and digits, so that `LS1 1AA` equals `ls11aa`.
 fn squashed(text: &str) -> String {
     text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
-/// A text of another company about a customer, without the words of their details. It may be kept and logged: no erasure reaches it there.
+/// Redacts a customer's details from a third party's text. The result may be stored and logged, where erasure does not reach.
 #[must_use]
 pub fn impersonal(text: &str, of: &CustomerDetails) -> String {
     let CustomerDetails { name, email, phone: number, address } = of;

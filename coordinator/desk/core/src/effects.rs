@@ -1,7 +1,7 @@
-//! Effects of an action on an order, worked out before it is done: units by site, and money to the minor unit.
+//! Previews the effects of an action on an order: units by site, and money to the minor unit.
 //!
-//! Prices are split over units by the rule that the coordinator commits refunds by. Units may ship meanwhile, so the sites decide the
-//! actual effect.
+//! Prices are split over units by the same rule that the coordinator uses for refunds. Units may ship meanwhile, so the sites decide the actual
+//! effect.
 //!
 //! Must not know: permissions, texts.
 
@@ -20,20 +20,20 @@ pub struct Standing {
     pub refunds: GetRefundsResponse,
 }
 
-/// A cancellation: units by what becomes of them, and their price.
+/// A cancellation: its units by outcome, and their price.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Cancelling {
-    /// Units that wait for stock: they end at once.
+    /// Units that wait for stock; they are cancelled at once.
     pub waiting: i64,
-    /// Units by site that has not heard of them: they are free there at once.
+    /// Units not yet released to their site, by site; they are freed at once.
     pub freed: BTreeMap<String, i64>,
-    /// Units by site that is asked for them: they may have left.
+    /// Units that a site is asked to cancel, by site; they may have shipped already.
     pub asked: BTreeMap<String, i64>,
-    /// All of them by line.
+    /// All cancelled units, by line.
     pub lines: BTreeMap<u32, i64>,
-    /// Price of all of them, tax included, minor units.
+    /// Price of all cancelled units, tax included, minor units.
     pub minor: i64,
-    /// Nothing of the order is left: its charges end as well, and are part of the price.
+    /// The whole order is cancelled, so its charges are cancelled too and are included in the price.
     pub is_whole: bool,
 }
 
@@ -45,7 +45,7 @@ impl Cancelling {
     }
 }
 
-/// Units of an allocation that neither left nor were cancelled, and that its node was not asked for yet.
+/// Units of an allocation that are not shipped, not cancelled, and not yet subject to a cancel request.
 fn live(allocation: &Allocation) -> i64 {
     let Allocation { quantity, shipped, cancelled, cancel_requested, .. } = allocation;
     let asked = (cancel_requested - cancelled).max(0);
@@ -53,7 +53,7 @@ fn live(allocation: &Allocation) -> i64 {
 }
 
 impl Standing {
-    /// When it is paid.
+    /// The order's payment terms.
     #[must_use]
     pub fn terms(&self) -> Terms {
         self.status.order.as_ref().map_or(Terms::Prepaid, |order| prices::terms(order.payment_terms()))
@@ -72,7 +72,7 @@ impl Standing {
         self.refunds.lines.iter().find(|line| line.line == number).copied().unwrap_or_default()
     }
 
-    /// A site that has heard of the order, and does its work as it was told. `with_gone`: work that has left counts as well.
+    /// A site that has received the order and works on it as released. `with_gone`: shipped work counts too.
     #[must_use]
     pub fn site_at_work(&self, with_gone: bool) -> Option<&str> {
         let mut allocations = self.status.lines.iter().flat_map(|line| &line.allocations);
@@ -89,7 +89,7 @@ impl Standing {
         line.backordered.max(0) + line.allocations.iter().map(live).sum::<i64>()
     }
 
-    /// Cancels units of lines; none: everything that is left.
+    /// Cancels units of lines. An empty list cancels everything that is left.
     #[must_use]
     pub fn cancel(&self, wanted: &[(u32, i64)]) -> Cancelling {
         let (mut effect, mut is_whole) = (Cancelling::default(), true);
@@ -128,8 +128,8 @@ impl Standing {
         effect
     }
 
-    /// Units of a line that came back and are not refunded, and what is due for them, minor units: their price, as far as that much was not
-    /// given back before.
+    /// A line's returned but unrefunded units, and the amount due for them, minor units. The amount is their price, capped by what earlier refunds
+    /// have left.
     #[must_use]
     pub fn due_for_returns(&self, line: u32) -> (i64, i64) {
         let LineRefunds { shipped, returned, refunded_with_return: refunded, .. } = self.refunds_of(line);
@@ -137,7 +137,7 @@ impl Standing {
         (units, self.worth_of_returns(line, units))
     }
 
-    /// Amount due for so many of them, minor units.
+    /// Amount due for the given number of returned units, minor units.
     #[must_use]
     pub fn worth_of_returns(&self, line: u32, units: i64) -> i64 {
         let LineRefunds { refunded_with_return: refunded, refundable_minor, .. } = self.refunds_of(line);
@@ -151,7 +151,7 @@ impl Standing {
         (shipped - returned.max(refunded_with_return)).max(0)
     }
 
-    /// The most that may be given back for units of a line that the customer keeps, minor units: what is due for returned ones comes first.
+    /// The largest allowance for units of a line that the customer keeps, minor units. Refunds due for returned units take priority.
     #[must_use]
     pub fn allowable_minor(&self, line: u32, units: i64) -> i64 {
         let left = self.refunds_of(line).refundable_minor - self.due_for_returns(line).1;
@@ -176,7 +176,7 @@ mod tests {
         Allocation { node: node.into(), quantity, awaits_release, ..Allocation::default() }
     }
 
-    /// Three mugs for 27.00 and delivery for 3.60. One mug waits, one is planned at the center, one is in the store's hands.
+    /// Three mugs for 27.00 and delivery for 3.60. One mug waits for stock, one is planned at the center, one is released to the store.
     fn three_mugs() -> Standing {
         let line = OrderLine { line: 1, quantity: 3, price: price(2_250), ..OrderLine::default() };
         let delivery = OrderCharge { charge: 1, kind: ChargeKind::Delivery.into(), price: price(300) };
@@ -229,7 +229,7 @@ mod tests {
         assert!(!standing.cancel(&[]).is_whole);
     }
 
-    /// Three mugs for 9.00 each left, one came back; 4.00 were given back for a scratch before.
+    /// Three mugs shipped at 9.00 each and one came back. Earlier, 4.00 was refunded for a scratch.
     #[test]
     fn a_refund_comes_to_what_is_left_of_the_price() {
         let mut standing = three_mugs();

@@ -1,4 +1,4 @@
-//! Exchanges: the order for the replacement goods, and its payment from the old goods.
+//! Exchanges: builds the order for the replacement goods, and works out how the old goods pay for it.
 //!
 //! The refund of the old goods pays for the new order. Goods that are replaced at once are refunded ahead of their return. Goods that never come back
 //! are refunded as goods that the customer keeps.
@@ -18,13 +18,13 @@ use crate::story::Told;
 /// Where the old goods are, and when they pay for the new ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Basis {
-    /// They came back, and are not refunded yet: they pay at once.
+    /// Returned and not yet refunded: the credit applies at once.
     Back,
-    /// The customer sends them back later: they pay at once.
+    /// To be returned later: the credit applies at once.
     Trusted,
-    /// The customer sends them back: they pay once a site has looked at them.
+    /// To be returned: the credit applies once a site has inspected the goods.
     Awaited,
-    /// They never come back: they pay at once.
+    /// Never to be returned: the credit applies at once.
     Gone,
 }
 
@@ -32,7 +32,7 @@ impl Basis {
     /// Every value.
     pub const ALL: [Self; 4] = [Self::Back, Self::Trusted, Self::Awaited, Self::Gone];
 
-    /// The word that tables have.
+    /// The name stored in tables.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -43,7 +43,7 @@ impl Basis {
         }
     }
 
-    /// The value of a word.
+    /// Parses a stored name.
     #[must_use]
     pub fn from_word(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|basis| basis.word() == word)
@@ -55,14 +55,14 @@ impl Basis {
         matches!(self, Self::Trusted | Self::Awaited)
     }
 
-    /// The refund is one of goods that came back, or will.
+    /// Whether the refund is for goods that were or will be returned.
     #[must_use]
     pub fn with_return(self) -> bool {
         self != Self::Gone
     }
 }
 
-/// An exchange that somebody wants.
+/// A requested exchange.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wish {
     /// Line whose goods are replaced.
@@ -71,11 +71,11 @@ pub struct Wish {
     pub units: i64,
     /// New item; empty: the same goods.
     pub item: String,
-    /// Base units of it; 0: as many.
+    /// Base units of the new item; 0: as many as are replaced.
     pub new_units: i64,
     /// Price of the new goods as the customer sees it, minor units; `None`: the worth of the old ones.
     pub price_minor: Option<i64>,
-    /// The new goods leave once a site has looked at the old ones.
+    /// The new goods ship only after a site has inspected the old goods.
     pub after_inspection: bool,
     /// The old goods don't come back.
     pub keeps: bool,
@@ -88,11 +88,11 @@ pub struct Exchange {
     pub basis: Basis,
     /// Worth of the old goods, minor units.
     pub credit_minor: i64,
-    /// The new order. It has the id that was given.
+    /// The new order, with the id that the caller gave.
     pub order: Order,
 }
 
-/// How a price is paid: what the customer pays, and what of the credit goes back, minor units.
+/// Splits a price against a credit: the amount that the customer pays, and the credit that is refunded, minor units.
 #[must_use]
 pub fn difference(credit_minor: i64, price_minor: i64) -> (i64, i64) {
     ((price_minor - credit_minor).max(0), (credit_minor - price_minor).max(0))
@@ -191,7 +191,7 @@ fn basis(standing: &Standing, wish: &Wish) -> Result<(Basis, i64), Reject> {
     Err(Reject::new(Reason::NothingToExchange, message).field("quantity"))
 }
 
-/// Units of a line that came back, and that a site has looked at.
+/// Units of a line that were returned and inspected.
 #[must_use]
 pub fn inspected(facts: &[Told], line: u32) -> i64 {
     let returns: Vec<(&str, &str)> = facts
@@ -219,7 +219,7 @@ mod tests {
 
     use super::*;
 
-    /// Three mugs for 36.00 with 20 % of VAT left. `returned` of them came back, and nothing is refunded.
+    /// Three mugs shipped, for 36.00 with 20 % VAT. `returned` of them came back, and nothing is refunded.
     fn mugs(returned: i64) -> Standing {
         let mut price = LinePrice { sales_minor: 3_600, taxes_inside: true, ..LinePrice::default() };
         let regime = TaxRegime::Vat.into();

@@ -5,10 +5,10 @@
 //!   people ── customers, accounts ──▶ checked data, and search words
 //! ```
 //!
-//! Reading order: [`about`], [`story`], [`customers`], [`accounts`]; [`memory`] is for simulations. [`payments`] plans captures and
-//! refunds. [`messages`] go to customers, [`own_order`] is their page, and [`alerts`] go to people of the company. [`shipping`] chooses
-//! carriers' services, and reads their scans. Other systems: [`api`], [`webhooks`], [`partners`], [`shops`]. Pages of the office:
-//! [`effects`], [`cases`]. [`moving`] imports the data of an old system.
+//! Reading order: [`about`], [`story`], [`customers`], [`accounts`]; [`memory`] is for simulations. [`payments`] plans captures and refunds.
+//! [`messages`] go to customers, [`own_order`] is the customer's order page, and [`alerts`] go to staff. [`shipping`] chooses carrier services and
+//! reads carrier scans. Other systems: [`api`], [`webhooks`], [`partners`], [`shops`]. Office pages: [`effects`], [`cases`]. [`moving`] imports the
+//! data of an old system.
 
 pub mod about;
 pub mod accounts;

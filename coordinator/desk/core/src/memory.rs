@@ -1,5 +1,4 @@
-//! Facts of orders in memory, by the same rules as in the tables of the service. Simulations use it, and tests compare
-//! the tables with it.
+//! An in-memory store of order facts that follows the same rules as the service's tables. Simulations use it, and tests compare the tables with it.
 
 use std::collections::BTreeMap;
 
@@ -13,29 +12,29 @@ use crate::about::{Of, about};
 use crate::payments::{Claims, Credit, claims, credits, refund_cause};
 use crate::story::{Told, Words, story};
 
-/// Facts by order, and how far each feed took effect.
+/// Facts by order, and the cursor of each feed.
 #[derive(Clone, Debug, Default)]
 pub struct MemoryDesk {
-    /// Last entry of each feed that took effect.
+    /// Last applied entry of each feed.
     pub cursors: BTreeMap<FeedId, Head>,
     facts: BTreeMap<String, Vec<Told>>,
-    /// Orders of documents that later facts name.
+    /// The order of each document that later facts may refer to.
     documents: BTreeMap<String, String>,
     /// Refunds that pay for another order, by that order.
     credits: BTreeMap<String, Vec<Credit>>,
 }
 
 impl MemoryDesk {
-    /// How far a feed took effect.
+    /// The last applied entry of a feed.
     #[must_use]
     pub fn cursor(&self, feed: &FeedId) -> Head {
         self.cursors.get(feed).copied().unwrap_or(Head::START)
     }
 
-    /// Takes entries of a feed in order, and passes over those that took effect.
+    /// Applies a feed's entries in order, skipping entries already applied.
     ///
     /// # Errors
-    /// See [`ChainError`]; the entries before took effect.
+    /// See [`ChainError`]; the preceding entries stay applied.
     pub fn take(&mut self, feed: &FeedId, entries: &[FeedEntry]) -> Result<(), ChainError> {
         let mut head = self.cursor(feed);
         for entry in entries {
@@ -48,7 +47,7 @@ impl MemoryDesk {
         Ok(())
     }
 
-    /// A group that goes on from a backup sends again what its consumers may lack, under the numbers of the life before.
+    /// Detects a duplicate. A group restored from a backup resends entries that its consumers may lack, under the numbers of the previous epoch.
     fn is_known_already(&self, feed: &FeedId, body: &EntryBody) -> bool {
         let before = FeedId { epoch: feed.epoch.saturating_sub(1), ..feed.clone() };
         body.carried_seq > 0 && self.cursor(&before).seq >= body.carried_seq
@@ -89,7 +88,7 @@ impl MemoryDesk {
         credits(price_minor, self.credits.get(paid_order).cloned().unwrap_or_default())
     }
 
-    /// The same, with the parts of its price and of its refunds that are paid without money.
+    /// Like `claims`, but includes the parts of the price and of the refunds that are settled without money.
     #[must_use]
     pub fn claims_with_credits(&self, order_id: &str) -> Option<Claims> {
         let mut claims = self.claims(order_id)?;
@@ -105,7 +104,7 @@ impl MemoryDesk {
         Some(claims)
     }
 
-    /// Number of facts that say something of an order's money: more of them are news.
+    /// Number of facts that affect an order's money. A higher number means that something changed.
     #[must_use]
     pub fn told(&self, order_id: &str) -> usize {
         self.facts.get(order_id).map_or(0, Vec::len) + self.credits.get(order_id).map_or(0, Vec::len)

@@ -8,8 +8,8 @@ use stockmesh_proto::desk::v1::OrderStory;
 
 const DAY_MS: i64 = 24 * 3_600_000;
 
-/// Units by order line that a customer may send back: of parcels that left within the last `days`, less what came back, and less `announced`, what
-/// they said they would send.
+/// Units that a customer may return, by order line: units shipped within the last `days`, minus returned units, minus `announced` (returns that the
+/// customer has already announced).
 #[must_use]
 pub fn returnable(story: &OrderStory, announced: &BTreeMap<u32, i64>, days: u32, now_ms: i64) -> BTreeMap<u32, i64> {
     let since_ms = now_ms - i64::from(days) * DAY_MS;

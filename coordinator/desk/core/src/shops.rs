@@ -1,7 +1,7 @@
 //! Orders of connected shops: updates to send to the shop, and changes in the shop to apply to the network.
 //!
-//! The story of an order is compared with the order as the shop has it. Each comparison yields at most one step. The shop stores the names
-//! of the parcels and refunds reported to it, so nothing is reported twice, even after a crash or restore.
+//! An order's story is compared with the shop's copy of the order. Each comparison yields at most one step. The shop stores the names of the parcels
+//! and refunds reported to it, so nothing is reported twice, even after a crash or restore.
 //!
 //! Must not know: how shops are reached.
 
@@ -11,25 +11,25 @@ use stockmesh_proto::desk::v1::{OrderStory, StoryLine, StoryParcel};
 
 use crate::payments::Grant;
 
-/// How long a parcel without a tracking number waits for one, milliseconds. A carrier that does not answer gives its label later.
+/// How long a parcel waits for its tracking number, milliseconds. An unresponsive carrier delivers its label later.
 const LABEL_MS: i64 = 30 * 60_000;
 
 /// An order as it stands in a shop.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct InShop {
-    /// The shop cancelled it, and paid back what the customer had paid.
+    /// The shop cancelled the order and refunded the customer's payment.
     pub cancelled: bool,
     /// Units of each line that are not cancelled, by the shop's id of the line.
     pub lines: BTreeMap<String, i64>,
-    /// Parcels that it was told, by their names. False: it lacks the tracking number.
+    /// Parcels reported to the shop, by name. False: the shop lacks the tracking number.
     pub parcels: BTreeMap<String, bool>,
-    /// Amounts that it paid back for refunds, by their names, minor units.
+    /// Amounts that the shop refunded, by refund name, minor units.
     pub refunds: BTreeMap<String, i64>,
     /// Part of the payments that is above the price, minor units.
     pub overpaid_minor: i64,
 }
 
-/// A parcel that left.
+/// A shipped parcel.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShopParcel {
     /// Its name: node and shipment.
@@ -42,14 +42,14 @@ pub struct ShopParcel {
     pub units: BTreeMap<String, i64>,
 }
 
-/// News for a shop.
+/// An update for a shop.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum News {
     /// A parcel left.
     Shipped(ShopParcel),
     /// Nothing of the order will be supplied.
     Cancelled,
-    /// Units that are left of lines, by the shop's ids.
+    /// Remaining units of lines, by the shop's line ids.
     Reduced(BTreeMap<String, i64>),
     /// The customer gets money back.
     Refunded {
@@ -80,7 +80,7 @@ pub enum Next {
     Tell(News),
     /// Cancel units of lines in the network, because the shop did.
     Cancel(BTreeMap<u32, ShopCancelled>),
-    /// Both sides did different things, and a person decides.
+    /// The shop and the network made conflicting changes, so a person decides.
     Differs(String),
 }
 
@@ -93,7 +93,7 @@ pub struct Sold<'a> {
     pub grants: &'a [Grant],
     /// The shop's ids of its lines; that of line 1 comes first.
     pub lines: &'a [String],
-    /// Units that the shop had cancelled when the network was asked last, by line.
+    /// Units that the shop had cancelled at the last cancel request to the network, by line.
     pub asked: &'a BTreeMap<u32, i64>,
 }
 
@@ -103,13 +103,13 @@ fn name_of(parcel: &StoryParcel) -> String {
 }
 
 impl Sold<'_> {
-    /// Lines that the shop has, with its ids. Others were added in the network.
+    /// Lines known to the shop, with the shop's ids. Any other lines were added in the network.
     fn lines(&self) -> impl Iterator<Item = (&StoryLine, &String)> {
         let id = |line: &StoryLine| self.lines.get(usize::try_from(line.line).ok()?.checked_sub(1)?);
         self.story.lines.iter().filter_map(move |line| Some((line, id(line)?)))
     }
 
-    /// Units that the shop cancelled and the network did not, beyond those that it was asked for.
+    /// Units cancelled in the shop but not in the network, excluding units whose cancellation was already requested.
     fn cancelled_there(&self, shop: &InShop) -> BTreeMap<u32, ShopCancelled> {
         let open = self.lines().map(|(line, id)| {
             let wanted = if shop.cancelled { 0 } else { shop.lines.get(id).copied().unwrap_or(0) };
@@ -122,7 +122,7 @@ impl Sold<'_> {
         open.filter(|(_, of)| of.units > 0).collect()
     }
 
-    /// The first parcel that the shop was not told.
+    /// The first parcel not yet reported to the shop.
     fn shipped(&self, shop: &InShop, now_ms: i64) -> Option<Next> {
         let mut told: BTreeMap<&String, i64> = BTreeMap::new();
         for parcel in self.story.parcels.iter().filter(|parcel| parcel.left_time_ms > 0) {
@@ -171,7 +171,7 @@ impl Sold<'_> {
         (!reduced.is_empty()).then_some(News::Reduced(reduced))
     }
 
-    /// The first refund that the shop has not paid back. For cancelled goods it may have done so by itself.
+    /// The first refund that the shop has not paid. The shop may have refunded cancelled goods on its own.
     fn refunded(&self, shop: &InShop) -> Option<News> {
         let mut amounts = self.grants.iter().map(|grant| {
             let known = shop.refunds.get(&grant.cause).copied().unwrap_or(0);
@@ -219,7 +219,7 @@ mod tests {
 
     const NOW: i64 = 1_796_672_520_000;
 
-    /// An order of three mugs and a lamp, and what became of it.
+    /// An order of three mugs and a lamp, with its history.
     struct World {
         story: OrderStory,
         grants: Vec<Grant>,
@@ -272,7 +272,7 @@ mod tests {
             next(&Sold { story, grants, lines, asked }, shop, now_ms)
         }
 
-        /// Steps until both sides agree, as the shell takes them.
+        /// Runs steps as the shell does, until both sides agree.
         fn settle(&mut self) -> Vec<Next> {
             let mut steps = Vec::new();
             loop {

@@ -1,4 +1,4 @@
-//! Stories: their sentences, which are the same in any order of arrival.
+//! Tests the sentences of stories, which must not depend on the order in which facts arrive.
 
 use std::collections::BTreeMap;
 
@@ -244,7 +244,7 @@ fn days_are_said_as_people_do() {
     }
 }
 
-/// The carrier's word on the first parcel of the split order.
+/// Tracking data for the first parcel of the split order.
 fn tracked(delivery: Delivery, scans: &[(i64, Delivery, &str)]) -> Track {
     let scan = |(hours, delivery, text): &(i64, Delivery, &str)| Scan {
         time_ms: MONDAY + hours * HOUR,
@@ -263,7 +263,7 @@ fn tracked(delivery: Delivery, scans: &[(i64, Delivery, &str)]) -> Track {
     }
 }
 
-/// The story of some facts, with carriers' words, as of a day.
+/// The story of some facts with tracking data, as of a day.
 fn tell_tracked(facts: Vec<Told>, tracks: &[Track], today: &str) -> OrderStory {
     let (mut story, items) = (tell(facts), [("MUG".to_owned(), "Mug, blue".to_owned())].into());
     let day_of = |time_ms: i64| stockmesh_types::LogTime(time_ms).date().to_string();

@@ -1,6 +1,6 @@
-//! Readable addresses of the methods that shops use: one row for each.
+//! REST-style routes ("readable addresses") for the methods that shops use, one table row each.
 //!
-//! Parts of the path and of the query are fields of the request; the body is the rest of it, or one field.
+//! Path and query parameters are fields of the request. The body is either the rest of the request or one of its fields.
 
 use prost_reflect::{FieldDescriptor, Kind, MessageDescriptor};
 use serde_json::{Map, Value};
@@ -15,19 +15,19 @@ pub struct Address {
     pub path: &'static str,
     /// Name for generated clients.
     pub name: &'static str,
-    /// Method that it stands for.
+    /// The gRPC method that the address maps to.
     pub method: &'static str,
-    /// Field of the request that the body gives, of a list the only one; empty: the request itself. `GET` and `DELETE` have no body.
+    /// Request field that the body fills (for a list, its only element); empty: the request itself. `GET` and `DELETE` have no body.
     pub body: &'static str,
-    /// Part of the answer that is given; empty: all of it.
+    /// Part of the response that is returned; empty: the whole response.
     pub answer: &'static str,
-    /// Names in path and query that stand for another field.
+    /// Path and query parameters that are aliases of a field.
     pub names: &'static [(&'static str, &'static str)],
-    /// Field that names the version which is changed; empty: one of [`VERSIONS`].
+    /// Field that holds the version being changed; empty: one of [`VERSIONS`].
     pub version: &'static str,
 }
 
-/// Fields of requests that name the version which is changed.
+/// Request fields that hold the version being changed.
 const VERSIONS: [&str; 2] = ["revision", "expected_version"];
 
 const fn row(verb: &'static str, path: &'static str, name: &'static str, method: &'static str) -> Address {
@@ -68,7 +68,7 @@ impl Address {
         self.names.iter().find(|(known, _)| *known == name).map_or(name, |(_, field)| field)
     }
 
-    /// The field of a request that names the version which is changed, for `If-Match`; `None`: the method compares no versions.
+    /// The request field that holds the version being changed, for `If-Match`; `None`: the method compares no versions.
     #[must_use]
     pub fn version_field(&self, request: &MessageDescriptor) -> Option<&'static str> {
         match self.version {
@@ -77,7 +77,7 @@ impl Address {
         }
     }
 
-    /// Names that the query may have beside those of the request's own fields, with their fields.
+    /// Query parameters accepted besides the request's own field names, each with the field it maps to.
     #[must_use]
     pub fn query_names(&self) -> Vec<(&'static str, &'static str)> {
         self.names.iter().copied().filter(|(name, _)| !self.path_names().any(|known| known == *name)).collect()
@@ -179,9 +179,9 @@ pub const ADDRESSES: &[Address] = &[
 /// The methods at a path.
 #[derive(Clone, Debug)]
 pub enum Found {
-    /// This address, with the values of the names in its path, as they stand there.
+    /// The matching address, with the raw values of its path parameters.
     Address(&'static Address, Vec<(&'static str, String)>),
-    /// Addresses with other HTTP methods: these.
+    /// The path exists only for these other HTTP methods.
     OtherVerbs(Vec<&'static str>),
     /// Nothing.
     Nothing,
@@ -203,7 +203,7 @@ fn matched(address: &'static Address, path: &str) -> Option<Vec<(&'static str, S
     Some(values)
 }
 
-/// Finds what an HTTP method and a path stand for.
+/// Finds the address for an HTTP method and a path.
 #[must_use]
 pub fn find(verb: &str, path: &str) -> Found {
     let mut others = Vec::new();
@@ -217,7 +217,7 @@ pub fn find(verb: &str, path: &str) -> Found {
     if others.is_empty() { Found::Nothing } else { Found::OtherVerbs(others) }
 }
 
-/// Puts body, path and query together to the JSON of the request.
+/// Merges body, path and query into the request's JSON.
 ///
 /// # Errors
 /// [`Reason::UnknownField`], [`Reason::WrongType`], [`Reason::InvalidValue`].
@@ -251,7 +251,7 @@ pub fn request_of(
     Ok(Value::Object(object))
 }
 
-/// Sets a field from text; of a list, adds to it.
+/// Sets a field from text, or appends to a list field.
 fn place(message: &MessageDescriptor, object: &mut Map<String, Value>, path: &str, text: &str) -> Result<(), Reject> {
     let (first, rest) = path.split_once('.').unwrap_or((path, ""));
     let unknown = || Reject::new(Reason::UnknownField, format!("there is no {path} to ask for"));
@@ -290,7 +290,7 @@ fn put(field: &FieldDescriptor, object: &mut Map<String, Value>, name: &str, val
     }
 }
 
-/// A value as text: numbers are given as such, too.
+/// Formats a value as text, numbers included.
 fn shown(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }

@@ -8,10 +8,10 @@ use prost_reflect::{DescriptorPool, EnumDescriptor, MessageDescriptor, MethodDes
 
 use super::addresses::Address;
 
-/// Packages whose methods are offered, in the order in which names of messages go to them.
+/// Packages whose methods are offered. When message names clash, the earlier package keeps the short name.
 const PACKAGES: [&str; 4] = ["common", "coordinator", "desk", "finance"];
 
-/// Comments of a file, by the path of what they stand at.
+/// Comments of each file, by the path of the commented element.
 type Comments = BTreeMap<String, BTreeMap<Vec<i32>, String>>;
 
 /// Public methods and their messages.
@@ -32,7 +32,7 @@ fn package_of(full_name: &str) -> &str {
 }
 
 impl Contract {
-    /// Reads an encoded descriptor set; `None`: it is damaged. `is_offered` judges methods by their path; those with streams are left out.
+    /// Reads an encoded descriptor set; `None`: it is damaged. `is_offered` selects methods by path. Streaming methods are left out.
     #[must_use]
     pub fn read(descriptors: &[u8], is_offered: impl Fn(&str) -> bool) -> Option<Self> {
         let mut set = FileDescriptorSet::decode(descriptors).ok()?;
@@ -71,7 +71,7 @@ impl Contract {
         self.methods.iter().map(|(name, method)| (name.as_str(), method))
     }
 
-    /// Path of a method, as gRPC has it, and the package of the service that answers: `coordinator`.
+    /// A method's gRPC path, and the package of its service: `coordinator`.
     #[must_use]
     pub fn path(method: &MethodDescriptor) -> (String, String) {
         (path_of(method), package_of(method.parent_service().full_name()).to_owned())
@@ -89,7 +89,7 @@ impl Contract {
         self.comments.get(file).and_then(|of| of.get(path)).map(String::as_str).unwrap_or_default()
     }
 
-    /// Description of a readable address. A part within a part of an answer has its own words: the parcels of an order.
+    /// Description of a readable address. A nested part of a response, such as the parcels of an order, has its own description.
     #[must_use]
     pub fn about(&self, address: &Address, method: &MethodDescriptor) -> String {
         let part = address.answer.split_once('.').and_then(|(outer, inner)| {
@@ -103,7 +103,7 @@ impl Contract {
         about.to_owned()
     }
 
-    /// Name of a message in documents: its own, with the package in front where an earlier package has one of the same name.
+    /// Name of a message in API documents, prefixed with its package if an earlier package has a message of the same name.
     #[must_use]
     pub fn name_of(&self, message: &MessageDescriptor) -> String {
         self.short_name(message.full_name(), message.name())

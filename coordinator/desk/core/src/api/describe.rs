@@ -5,13 +5,13 @@ use prost_reflect::{FieldDescriptor, Kind, MessageDescriptor};
 use super::contract::Contract;
 use stockmesh_json::{field_name, word};
 
-/// Messages within messages that are shown.
+/// Maximum nesting depth of the messages shown.
 const DEEPEST: usize = 6;
 
 /// A field, in the order of reading.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Described {
-    /// Messages around it.
+    /// Nesting depth.
     pub depth: usize,
     /// Name.
     pub name: String,
@@ -21,7 +21,7 @@ pub struct Described {
     pub about: String,
 }
 
-/// Every field of a message, with those of the messages in it.
+/// Describes every field of a message, including the fields of nested messages.
 #[must_use]
 pub fn describe(contract: &Contract, message: &MessageDescriptor) -> Vec<Described> {
     let mut described = Vec::new();

@@ -1,4 +1,4 @@
-//! JSON for every public method, made of the contract's descriptors.
+//! A JSON API for every public method, derived from the contract's descriptors.
 //!
 //! ```text
 //!   POST /v1/Service/Method ─┐                       ┌─ read ──▶ the request, encoded ──▶ its service
@@ -7,7 +7,7 @@
 //!   openapi, describe ◀── the same descriptors, with the comments of the protos
 //! ```
 //!
-//! The form of messages is that of `stockmesh_json`.
+//! Messages use the JSON format of `stockmesh_json`.
 //! Must not know: callers, connections.
 
 mod addresses;

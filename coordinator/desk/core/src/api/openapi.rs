@@ -1,4 +1,4 @@
-//! The OpenAPI 3.1 document of everything that is offered, with the comments of the protos.
+//! The OpenAPI 3.1 document of all offered methods, with descriptions from the proto comments.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -273,7 +273,7 @@ impl Writing<'_> {
         }
     }
 
-    /// The schema of one value of a field that is no message.
+    /// The schema of one value of a non-message field.
     fn scalar(&self, field: &FieldDescriptor) -> Value {
         match field.kind() {
             Kind::Bool => json!({ "type": "boolean" }),

@@ -1,5 +1,5 @@
-//! `ETag`: the version of a resource plus a hash of the whole answer. `If-Match` compares only the version. So no update is lost, and a
-//! unit that arrived meanwhile causes no refusal.
+//! An `ETag` is the version of a resource plus a hash of the whole response. `If-Match` compares only the version. This prevents lost updates,
+//! without refusing a request merely because a unit arrived meanwhile.
 
 use prost_reflect::{DynamicMessage, Value};
 use stockmesh_types::{Reason, Reject};
@@ -23,7 +23,7 @@ pub fn tag(answer: &DynamicMessage, part: &str, hash: &[u8]) -> String {
     format!("\"{}-{hash}\"", version(answer, part))
 }
 
-/// Servers between desk and client that compress an answer mark its tag as weak.
+/// Strips the weak marker, which proxies add to a tag when they compress a response.
 fn strong(tag: &str) -> &str {
     let tag = tag.trim();
     tag.strip_prefix("W/").unwrap_or(tag)

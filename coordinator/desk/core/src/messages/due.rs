@@ -9,11 +9,11 @@ use super::Kind;
 use crate::payments::refund_cause;
 use crate::story::Told;
 
-/// Age at which news is none: it is not told any more.
+/// Age after which an event is too old for a message.
 const OLD_MS: i64 = 3 * 24 * 3_600_000;
-/// How long the first message of an order waits for its days.
+/// How long an order's first message waits for the delivery days.
 const PATIENCE_MS: i64 = 60_000;
-/// Interval at which a refund is looked at that the payment provider has not confirmed.
+/// Interval for rechecking a refund that the payment provider has not confirmed.
 const UNPAID_MS: i64 = 5 * 60_000;
 
 /// A message that was written.
@@ -23,21 +23,21 @@ pub struct Written {
     pub kind: Kind,
     /// Subject within the order: a parcel, a pickup, a refund.
     pub about: String,
-    /// Days that it tells, by line: `1=2026-12-10 2=`.
+    /// Delivery days stated in the message, by line: `1=2026-12-10 2=`.
     pub days: String,
-    /// It waits to be sent.
+    /// Not sent yet.
     pub waits: bool,
 }
 
-/// Circumstances of a look at an order.
+/// Inputs for checking an order, besides its facts.
 pub struct Terms<'a> {
     /// Since when messages of a kind are sent, milliseconds since 1970-01-01T00:00:00Z; `None`: they are not.
     pub since_ms: &'a dyn Fn(Kind) -> Option<i64>,
-    /// Its goods replace those of another order.
+    /// The order's goods replace the goods of another order.
     pub replaces: bool,
     /// Whether the money of a refund, named by its cause, is on its way.
     pub is_paid_back: &'a dyn Fn(&str) -> bool,
-    /// How long other days must stand before they are told, milliseconds.
+    /// How long changed delivery days must stay stable before the customer is told, milliseconds.
     pub settles_ms: i64,
     /// Milliseconds since 1970-01-01T00:00:00Z.
     pub now_ms: i64,
@@ -50,12 +50,12 @@ impl Terms<'_> {
     }
 }
 
-/// Outcome of a look.
+/// Result of checking an order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Due {
     /// Messages to write.
     pub messages: Vec<Written>,
-    /// Time of the next look, whatever happens until then, milliseconds since 1970-01-01T00:00:00Z; `None`: none is needed.
+    /// Time of the next check regardless of new facts, milliseconds since 1970-01-01T00:00:00Z; `None`: none is needed.
     pub look_ms: Option<i64>,
 }
 
@@ -69,10 +69,10 @@ impl Due {
     }
 }
 
-/// Day on which the customer has all of a line, YYYY-MM-DD; empty: it waits for stock, and nobody knows. Lines of which nothing is to come are
-/// missing.
+/// Day by which each line is fully delivered, YYYY-MM-DD; empty: unknown, because the line waits for stock. Lines with nothing left to deliver are
+/// omitted.
 type Days = BTreeMap<u32, String>;
-/// Units that left, by node and line.
+/// Shipped units, by node and line.
 type Left = BTreeMap<(String, u32), i64>;
 
 fn days(promised: &OrderPromised, left: &Left) -> Days {
@@ -95,14 +95,14 @@ fn text_of(days: &Days) -> String {
     days.iter().map(|(line, day)| format!("{line}={day}")).collect::<Vec<_>>().join(" ")
 }
 
-/// Days that a message told, by line.
+/// Parses the delivery days stated in a message, by line.
 #[must_use]
 pub fn days_of(text: &str) -> BTreeMap<u32, String> {
     let read = |part: &str| part.split_once('=').and_then(|(line, day)| Some((line.parse().ok()?, day.to_owned())));
     text.split_whitespace().filter_map(read).collect()
 }
 
-/// Whether a customer who was told `said` has to hear of `now`: something comes later, or has a day at last.
+/// Whether a customer who was told `said` must be told `now`: a line is delayed, or finally has a delivery day.
 fn is_news(said: &Days, now: &Days) -> bool {
     now.iter().any(|(line, day)| match said.get(line).map(String::as_str) {
         Some("") => !day.is_empty(),
@@ -169,7 +169,7 @@ impl<'a> Known<'a> {
     }
 }
 
-/// Looks at an order: messages that are due, beside those that were written. `written` is in the order in which they were.
+/// Finds the messages that are due for an order and not yet written. `written` is in the order of writing.
 #[must_use]
 pub fn due(facts: &[Told], written: &[Written], terms: &Terms<'_>) -> Due {
     let (known, mut due) = (Known::of(facts), Due::default());
@@ -234,7 +234,7 @@ mod tests {
         told("coordinator/1", time_ms, Fact::OrderPlaced(OrderPlaced { order: Some(order), adds: false }))
     }
 
-    /// Two units of line 1 come on a day; empty: they wait.
+    /// Promises two units of line 1 for a day; empty: they wait for stock.
     fn promised(time_ms: i64, day: &str) -> Told {
         let units = PromisedUnits { line: 1, quantity: 2, ..PromisedUnits::default() };
         let part = PromisedPart {

@@ -18,17 +18,17 @@ pub use usual::usual;
 /// Kind of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    /// The order is taken.
+    /// The order was accepted.
     Ordered,
-    /// An order is taken whose goods replace others, or are sent again.
+    /// An order for replacement or re-sent goods was accepted.
     Replaced,
-    /// Goods wait to be fetched.
+    /// Goods are ready for pickup.
     Ready,
-    /// Goods come later than was said.
+    /// Goods will arrive later than promised.
     Late,
     /// A parcel left.
     Shipped,
-    /// Money goes back.
+    /// A refund is paid.
     Refunded,
     /// The page of the order has a new link.
     Linked,

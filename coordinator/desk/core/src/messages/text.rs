@@ -20,15 +20,15 @@ const MAX_TEXT: usize = 10_000;
 pub enum Value {
     /// Words within a sentence.
     Text(String),
-    /// Something to show at a counter.
+    /// A code to show at a counter.
     Code(String),
-    /// Several things, one a line.
+    /// A list, one element per line.
     List(Vec<String>),
     /// Address of a page.
     Link(String),
 }
 
-/// Values by placeholder; one that is missing has none.
+/// Values by placeholder; a placeholder that is absent has no value.
 pub type Values = BTreeMap<&'static str, Value>;
 
 /// Part of a line.
@@ -36,7 +36,7 @@ pub type Values = BTreeMap<&'static str, Value>;
 pub enum Span {
     /// Words.
     Text(String),
-    /// Something to show at a counter.
+    /// A code to show at a counter.
     Code(String),
 }
 
@@ -47,7 +47,7 @@ pub enum Block {
     Lines(Vec<Vec<Span>>),
     /// List.
     List(Vec<String>),
-    /// A page, with the words that lead there.
+    /// A link with its label.
     Link {
         /// Words.
         label: String,
@@ -66,7 +66,7 @@ pub struct Letter {
 }
 
 impl Letter {
-    /// The letter without any form.
+    /// The letter as plain text.
     #[must_use]
     pub fn plain(&self) -> String {
         let line =
@@ -150,7 +150,7 @@ pub fn check(kind: Kind, subject: &str, text: &str) -> Result<(), Reject> {
     Ok(())
 }
 
-/// Text of people as one line: nothing in it ends a header, or turns what follows around.
+/// Reduces user text to one line, without characters that could end a header or reverse the text direction.
 fn one_line(text: &str) -> String {
     let turns =
         |letter: char| matches!(letter, '\u{2028}' | '\u{2029}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
@@ -179,7 +179,7 @@ fn spans(pieces: &[Piece<'_>], values: &Values) -> Option<Vec<Span>> {
     pieces.iter().map(of).collect()
 }
 
-/// The block that a line is by itself; `None`: it belongs to a paragraph.
+/// The block that a line forms on its own; `None`: the line belongs to a paragraph.
 fn block(pieces: &[Piece<'_>], values: &Values) -> Option<Block> {
     let (Piece::Value(last), before) = pieces.split_last()? else { return None };
     match (values.get(*last)?, before) {

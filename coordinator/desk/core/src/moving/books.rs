@@ -1,7 +1,7 @@
-//! Splits the accounts of the old books: some go into a journal, and the rest are explained by other files.
+//! Splits the accounts of the old books in two. Some balances are posted in a journal; the rest are "explained", that is, itemised by other files.
 //!
-//! Stock, receivables, payables, gift cards and deposits come in as documents, each against the opening balances. The journal brings all
-//! other accounts, so nothing remains in the opening balances when the files agree.
+//! Stock, receivables, payables, gift cards and deposits are imported as documents, each posted against the opening balances account. The journal
+//! imports all other accounts, so that account ends at zero when the files agree.
 //!
 //! Must not know: rows of files, documents.
 
@@ -12,12 +12,12 @@ use stockmesh_proto::finance::v1::ChartAccount;
 
 use super::{Settings, plain};
 
-/// Counterpart of everything that comes from before the books.
+/// Offset account for everything that predates the books.
 pub const OPENING: &str = "Equity:OpeningBalances";
-/// Money of customers that belongs to no order.
+/// Customer money that belongs to no order.
 pub const CREDITS: &str = "Liabilities:UnappliedCash";
 
-/// Balances that files explain row by row.
+/// Balances that files itemise row by row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Explained {
     /// Stock.
@@ -32,7 +32,7 @@ pub enum Explained {
     Deposits,
 }
 
-/// Words of the settings, and accounts of the books.
+/// The name in the settings and the ledger account of each explained balance.
 const EXPLAINED: [(&str, &str, Explained); 5] = [
     ("stock", "Assets:Inventory", Explained::Stock),
     ("receivables", "Assets:AccountsReceivable", Explained::Receivables),
@@ -41,12 +41,12 @@ const EXPLAINED: [(&str, &str, Explained); 5] = [
     ("deposits", "Liabilities:CustomerDeposits", Explained::Deposits),
 ];
 
-/// Place of an account of the old books.
+/// Where an account of the old books maps to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Side {
     /// This account of the books.
     Books(String),
-    /// A file explains it.
+    /// A file itemises the balance.
     Explained(Explained),
 }
 
@@ -55,7 +55,7 @@ fn is_of(account: &str, name: &str) -> bool {
 }
 
 impl Explained {
-    /// Its account, without the parts by which it is kept.
+    /// The ledger account, without its sub-account segments.
     pub fn account(self) -> &'static str {
         EXPLAINED.iter().find(|(.., explained)| *explained == self).map_or("", |(_, account, _)| account)
     }
@@ -66,10 +66,10 @@ impl Explained {
     }
 }
 
-/// The place of an account of the old books.
+/// Maps an account of the old books.
 ///
 /// # Errors
-/// For people: it has none, or one that no journal may post to.
+/// A human-readable reason: the account has no mapping, or maps to an account that journals may not post to.
 pub fn side(old: &str, settings: &Settings, chart: &[ChartAccount]) -> Result<Side, String> {
     let Some(name) = settings.account(old) else {
         return Err(format!(
@@ -95,7 +95,7 @@ pub fn side(old: &str, settings: &Settings, chart: &[ChartAccount]) -> Result<Si
     }
 }
 
-/// Lines of a journal that brings these balances in, and its counterpart.
+/// Journal lines that import these balances, with the offsetting line.
 pub fn journal(balances: impl IntoIterator<Item = (String, i64)>) -> Vec<JournalLine> {
     let mut sums: BTreeMap<String, i64> = BTreeMap::new();
     for (account, minor) in balances {

@@ -13,27 +13,27 @@ use super::books::{self, Side};
 use super::rows::{Ordered, Purchase, Stock};
 use super::{At, Finding, Matter, Place, Read, Settings, Tables};
 
-/// A unit that costs so many times its price has the value of all units as its cost, as a rule.
+/// A unit cost this many times the price usually means that the value of all units was entered as the unit cost.
 const TIMES_ITS_PRICE: i64 = 3;
 
 /// The network, as far as files refer to it.
 #[derive(Clone, Debug, Default)]
 pub struct Known {
-    /// Services were asked: without their word, what no file has is missing.
+    /// Whether the services were queried. If not, anything absent from the files counts as missing.
     pub is_asked: bool,
     /// Sites, with their legal entities.
     pub nodes: BTreeMap<String, String>,
-    /// Items of the catalog that no file has.
+    /// Catalog items that are in no file.
     pub items: BTreeSet<String>,
-    /// Customers of the desk that no file has.
+    /// Customers of the desk that are in no file.
     pub customers: BTreeSet<String>,
-    /// Accounts of the books; none: nobody may ask for them.
+    /// Accounts of the books; empty: no permission to read them.
     pub accounts: Vec<ChartAccount>,
     /// Balances of the books.
     pub balances: Vec<AccountBalance>,
 }
 
-/// Names that files refer to, and that no file has.
+/// Names that files refer to but do not define.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Missing {
     /// Items.
@@ -67,7 +67,7 @@ fn named_customers(tables: &Tables) -> Vec<(&str, Place)> {
     of_orders.chain(invoices.map(|at| (at.row.party.as_str(), at.place))).collect()
 }
 
-/// Names that the network has to know, as no file brings them.
+/// Names that the network must already know, because no file defines them.
 #[must_use]
 pub fn missing(tables: &Tables) -> Missing {
     let items: BTreeSet<&str> = tables.items.iter().map(|at| at.row.item.as_str()).collect();
@@ -98,7 +98,7 @@ impl Checks<'_> {
         }
     }
 
-    /// Rows with a key that another one has. `may` says that both may be right when they differ in nothing.
+    /// Reports rows with duplicate keys. `may`: identical rows may both be valid.
     fn doubled<T: PartialEq>(&mut self, rows: &[At<T>], may: bool, key: impl Fn(&T) -> Option<String>) {
         let mut first: BTreeMap<String, &At<T>> = BTreeMap::new();
         for at in rows {
@@ -318,7 +318,7 @@ impl Checks<'_> {
     }
 }
 
-/// Checks everything that was read, and says what is wrong with it.
+/// Checks everything that was read, and returns the findings.
 #[must_use]
 pub fn check(read: &Read, settings: &Settings, known: &Known) -> Vec<Finding> {
     let mut checks = Checks { read, settings, known, found: Vec::new() };

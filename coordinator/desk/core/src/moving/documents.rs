@@ -1,4 +1,4 @@
-//! Documents in the order in which they are booked: items before their stock, stock before the orders that want it.
+//! Builds the import documents in booking order: items before their stock, and stock before the orders that need it.
 //!
 //! Must not know: rows of files, how documents are executed.
 
@@ -16,14 +16,14 @@ use super::check::item_of;
 use super::pieces::Part;
 use super::{Piece, Settings, books, short};
 
-/// Items, balances, or gift cards, of a document.
+/// Maximum items, balances or gift cards per document.
 const MANY: usize = 500;
-/// Prices, or invoices, of a document.
+/// Maximum prices or invoices per document.
 const SOME: usize = 200;
-/// Goods of a receipt.
+/// Maximum lines per receipt.
 const FEW: usize = 50;
 
-/// Documents that may be booked side by side, once those before them are.
+/// Documents that may be booked in parallel once the earlier steps are booked.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Step {
     /// Name, for people.
@@ -69,7 +69,7 @@ impl Making<'_> {
         MoveDocument { document_id: self.id(&rows), rows, content: Some(content) }
     }
 
-    /// Documents of up to so many parts.
+    /// Packs parts into documents of at most `size` parts each.
     fn chunks<T>(&self, parts: Parts<T>, size: usize, content: impl Fn(&str, Vec<T>) -> Content) -> Vec<MoveDocument> {
         let (mut parts, mut documents) = (parts.into_iter().peekable(), Vec::new());
         while parts.peek().is_some() {
@@ -153,7 +153,7 @@ impl Making<'_> {
         stock.into_iter().flat_map(of_node).collect()
     }
 
-    /// One journal of all accounts, as a rule. Credits of customers may be in other currencies, and too many for one.
+    /// Usually builds one journal for all accounts. Customer credits may need more: they may be in other currencies, or too many for one journal.
     fn journals(&self, balances: BTreeMap<String, Parts<(String, i64)>>) -> Vec<MoveDocument> {
         let of_currency = |(currency_code, balances): (String, Parts<(String, i64)>)| {
             self.chunks(balances, MANY, |id, balances| {
@@ -202,7 +202,7 @@ impl Making<'_> {
     }
 }
 
-/// The documents that pieces make, step by step. Steps without documents are left out.
+/// Builds documents from pieces, grouped into steps. Empty steps are left out.
 #[must_use]
 pub fn documents(pieces: Vec<Piece>, settings: &Settings, entity: &str) -> Vec<Step> {
     let making = Making { settings, entity };

@@ -14,7 +14,7 @@ use super::{Kind, Settings};
 pub enum Nature {
     /// Text, codes, words.
     Text,
-    /// Numbers and amounts: together they show how the file writes them.
+    /// Numbers and amounts. Together these columns reveal the file's number format.
     Number,
     /// Days, likewise.
     Day,
@@ -25,10 +25,10 @@ pub enum Nature {
 pub struct Field {
     /// Our name.
     pub name: &'static str,
-    /// Other names, parted by `|`; letters and digits of a name count, and not their case.
+    /// Alternative names, separated by `|`. Only letters and digits are compared, ignoring case.
     also: &'static str,
     nature: Nature,
-    /// The table is none without it.
+    /// The table requires this column.
     is_needed: bool,
 }
 
@@ -204,11 +204,11 @@ pub fn of(kind: Kind) -> &'static [Field] {
     }
 }
 
-/// Names by which the columns of one file are asked for.
+/// Names used to look up the columns of one file.
 #[derive(Clone, Debug)]
 pub struct Names {
     kind: Kind,
-    /// By our name: the name in the file, or all that it may have.
+    /// Maps our name to the column's name in the file, or to all its possible names.
     all: BTreeMap<&'static str, String>,
 }
 
@@ -234,7 +234,7 @@ impl Names {
         of(self.kind).iter().filter(|field| is(field)).map(|field| &self[field.name]).collect()
     }
 
-    /// The same as columns of a table.
+    /// Calls `work` with these names as the columns of a table.
     pub fn with_columns<T>(&self, work: impl FnOnce(&Columns<'_>) -> T) -> T {
         let (must, may) = (self.such(|field| field.is_needed), self.such(|field| !field.is_needed));
         let numbers = self.such(|field| field.nature == Nature::Number);
@@ -242,13 +242,13 @@ impl Names {
         work(&Columns { needed: &must, optional: &may, numbers: &numbers, dates: &dates })
     }
 
-    /// Whether a file has a column of numbers, which show how it writes them.
+    /// Whether a file has a numeric column, which reveals its number format.
     pub fn has_numbers(&self, layout: &Layout) -> bool {
         let numbers = self.such(|field| field.nature == Nature::Number);
         layout.columns.iter().any(|(known, _)| numbers.contains(&known.as_str()))
     }
 
-    /// A fault with our names in place of all names that a column may have.
+    /// Rewrites a fault to use our name for a column instead of all its possible names.
     pub fn told(&self, mut fault: Fault, layout: Option<&Layout>) -> Fault {
         let is_it = |all: &str| {
             let mut found = layout.into_iter().flat_map(|layout| &layout.columns);
@@ -274,7 +274,7 @@ impl Names {
         fault
     }
 
-    /// Our names of columns that were found, with those of the file.
+    /// The columns that were found: our name and the file's name for each.
     pub fn found(&self, layout: &Layout) -> Vec<(&'static str, String)> {
         let column = |(name, all): (&&'static str, &String)| {
             let found = layout.columns.iter().find(|(known, _)| known == all);
@@ -291,7 +291,7 @@ mod tests {
     use super::super::plain;
     use super::*;
 
-    /// The first column of a file that has a name gets it: two fields of one name would depend on the order of columns.
+    /// A name goes to the first matching column of a file, so two fields sharing a name would depend on column order.
     #[test]
     fn names_of_a_table_are_told_apart() {
         for kind in Kind::ALL {

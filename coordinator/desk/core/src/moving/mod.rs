@@ -32,7 +32,7 @@ pub use report::{Report, Section};
 pub use settings::{FILE_NAME, Settings};
 pub use totals::{Total, totals};
 
-/// A table of the old system, in the order in which they are booked.
+/// A table of the old system. The variants are in booking order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     /// Items.
@@ -72,7 +72,7 @@ impl Kind {
         Self::Totals,
     ];
 
-    /// Name, as files and settings have it.
+    /// The table's name in files and settings.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -89,7 +89,7 @@ impl Kind {
         }
     }
 
-    /// Words that names of its files have, as [`plain`] writes them.
+    /// Words that identify the table in a file name, as [`plain`] normalises them.
     fn known_by(self) -> &'static [&'static str] {
         match self {
             Self::Items => &["items", "articles", "products", "catalog", "artikel"],
@@ -107,7 +107,7 @@ impl Kind {
         }
     }
 
-    /// The tables that a file's name fits best: one, as a rule.
+    /// The tables that best match a file name; usually just one.
     #[must_use]
     pub fn of_name(name: &str) -> Vec<Self> {
         let stem = plain(name.rsplit_once('.').map_or(name, |(stem, _)| stem));
@@ -120,15 +120,15 @@ impl Kind {
     }
 }
 
-/// Letters and digits of a text, small.
+/// The letters and digits of a text, in lower case.
 fn plain(text: &str) -> String {
     text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
-/// Where a row stands.
+/// A row's file and line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
-    /// Number of its file among those that were read.
+    /// Index of the file among the files read.
     pub file: usize,
     /// Line; 0: the file as a whole.
     pub line: u64,
@@ -146,19 +146,19 @@ pub struct At<T> {
 /// Nature of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Matter {
-    /// It can't be read.
+    /// The row can't be read.
     Unreadable,
-    /// It stands twice.
+    /// The row is a duplicate.
     Doubled,
-    /// It refers to something that there is not.
+    /// The row refers to something that does not exist.
     Missing,
-    /// It can't be right.
+    /// The row has an impossible value.
     Impossible,
-    /// A service refuses it.
+    /// A service refuses the row.
     Refused,
-    /// It is booked with other values.
+    /// The row was already booked with other values.
     Changed,
-    /// It may be right: a person looks.
+    /// The row may be right, but a person should check it.
     Look,
 }
 
@@ -184,7 +184,7 @@ impl Matter {
     }
 }
 
-/// Something that people should know of a row.
+/// An error or a warning about a row.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Finding {
     /// Place; `None`: no single file.
@@ -203,7 +203,7 @@ impl Finding {
     }
 }
 
-/// Letters and digits that tell a text from others: the same for the same text.
+/// A short, deterministic alphanumeric hash of the parts.
 fn short(parts: &[&[u8]]) -> String {
     // FNV-1a.
     let mix = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);

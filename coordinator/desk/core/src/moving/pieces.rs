@@ -1,4 +1,5 @@
-//! Rows as parts of documents. Each part has a key, so that it is booked once, and its content, so that a later change is detected.
+//! Turns rows into parts of documents. Each part has a key, so that it is booked only once. It also carries its content, so that a later change is
+//! detected.
 //!
 //! Must not know: rows that are booked already, the size of documents.
 
@@ -71,7 +72,7 @@ impl Piece {
     }
 }
 
-/// Groups rows by a key, in the order in which the keys come.
+/// Groups rows by key, in order of first appearance.
 fn grouped<T>(rows: &[At<T>], key: impl Fn(&T) -> &str) -> Vec<Vec<&At<T>>> {
     let (mut places, mut groups) = (BTreeMap::new(), Vec::<Vec<&At<T>>>::new());
     for at in rows {
@@ -88,7 +89,8 @@ fn places<T>(rows: &[&At<T>]) -> Vec<Place> {
     rows.iter().map(|at| at.place).collect()
 }
 
-/// Prices of one item, channel and period are one, with its amounts by quantity. One that begins with the move does so on whatever day that is.
+/// Merges the rows of one item, channel and period into one price with quantity breaks. A price that starts with the move starts on the move's day,
+/// whichever that is.
 fn prices(rows: &[At<Price>], settings: &Settings) -> Vec<Piece> {
     let first_day = settings.date.to_string();
     let from = |price: &Price| if price.from_date == first_day { String::new() } else { price.from_date.clone() };
@@ -128,7 +130,7 @@ fn rate(country: &str, region: &str, rate_ppm: u32) -> TaxLine {
     TaxLine { jurisdiction, regime: regime.into(), rate_ppm, ..TaxLine::default() }
 }
 
-/// Amounts of a price by the VAT that is in them. The default tax stands for none.
+/// Splits a price's amounts by the VAT they include. The default tax value means no tax.
 fn parts(price: &LinePrice, is_declared: bool) -> Vec<(i64, TaxLine)> {
     let owed_minor = Charge::from(price).owed_minor();
     let taxes = price.taxes.iter().filter(|tax| is_declared && tax.regime() == TaxRegime::Vat);
@@ -150,7 +152,7 @@ struct Orders<'a> {
 }
 
 impl Orders<'_> {
-    /// An order as the network takes it.
+    /// Builds an order in the form that the network accepts.
     fn order(&self, rows: &[&At<Ordered>]) -> Result<PlaceOrderForCustomerRequest, String> {
         let (head, settings) = (&rows[0].row, self.settings);
         let known = self.customers.get(head.customer.as_str()).copied();

@@ -10,7 +10,7 @@ use super::fields::Names;
 use super::rows::{self, Balance, Invoice, Ordered, Purchase, Stock, TypedTotal};
 use super::{At, Finding, Kind, Matter, Place, Settings};
 
-/// Endings of files that hold tables.
+/// Extensions of files that hold tables.
 const TABLES: [&str; 6] = ["csv", "tsv", "tab", "txt", "xlsx", "xlsm"];
 
 /// A file.
@@ -27,15 +27,15 @@ pub struct Source {
 pub struct Understood {
     /// Name.
     pub name: String,
-    /// Its table; `None`: it is none.
+    /// The file's table; `None`: the file is not a known table.
     pub kind: Option<Kind>,
     /// Rows below the heading.
     pub rows: usize,
     /// Separators, dates and the like.
     pub layout: Layout,
-    /// Our names of its columns, and its own.
+    /// Each column's name in our terms and in the file.
     pub columns: Vec<(&'static str, String)>,
-    /// Rows that were passed over.
+    /// Notes on skipped rows.
     pub notes: Vec<String>,
 }
 
@@ -56,7 +56,7 @@ pub struct Tables {
 
 #[cfg(test)]
 impl Tables {
-    /// Forgets the lines of rows, which titles above them move.
+    /// Clears the rows' line numbers, which shift with any titles above them.
     pub(super) fn without_lines(&mut self) {
         fn forget<T>(rows: &mut [At<T>]) {
             rows.iter_mut().for_each(|at| at.place.line = 0);
@@ -80,13 +80,13 @@ impl Tables {
 pub struct Read {
     /// Files.
     pub files: Vec<Understood>,
-    /// Their sound rows.
+    /// Their valid rows.
     pub tables: Tables,
     /// Everything that can't be read.
     pub findings: Vec<Finding>,
 }
 
-/// Whether a file of this name is looked at: neither settings, reports, nor what programs leave behind.
+/// Whether a file of this name is read. Settings, reports and programs' temporary files are not.
 fn is_table(name: &str) -> bool {
     let ending = name.rsplit_once('.').map(|(_, ending)| ending.to_lowercase());
     let is_ours = name.to_lowercase().starts_with("move-in");
@@ -138,7 +138,7 @@ impl Read {
         }
     }
 
-    /// Sound rows of a table; faults of the others are noted.
+    /// Returns a table's valid rows, and records the faults of the others.
     fn rows<T>(&mut self, table: &Table, names: &Names, read: impl Fn(&Row<'_>) -> T) -> Vec<At<T>> {
         let file = self.files.len() - 1;
         let (good, faults) = table.sorted(read);

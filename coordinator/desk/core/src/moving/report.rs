@@ -1,5 +1,5 @@
-//! The report of a rehearsal: the interpretation, errors and totals of the files. It consists of rows, for terminals, spreadsheets and
-//! pages alike.
+//! The report of a rehearsal (a dry run of the import): how the files were interpreted, their errors and their totals. The report is plain rows, so
+//! it suits terminals, spreadsheets and pages alike.
 //!
 //! Must not know: how rows are shown.
 
@@ -10,7 +10,7 @@ use stockmesh_types::{Currency, Money};
 
 use super::{Finding, Kind, Matter, Place, Read, Total, Understood};
 
-/// Lines of equal findings that are named; the others are counted.
+/// Maximum line numbers listed for identical findings; the rest are only counted.
 const NAMED: usize = 5;
 
 /// A part of the report.
@@ -35,7 +35,7 @@ pub struct Report {
     pub totals: Vec<Total>,
 }
 
-/// How a file is written, in words.
+/// Describes a file's format in words.
 fn written(layout: &Layout) -> String {
     let separator = match layout.separator {
         None => "workbook",
@@ -57,7 +57,7 @@ fn amount(minor: i64, currency: Option<Currency>) -> String {
 }
 
 impl Report {
-    /// Of files that were read, with what else was found.
+    /// Builds the report from the files that were read and any further findings.
     #[must_use]
     pub fn new(read: &Read, more: Vec<Finding>, totals: Vec<Total>) -> Self {
         let mut findings = [read.findings.clone(), more].concat();
@@ -125,7 +125,7 @@ impl Report {
         Section { title: "Findings", columns, rows: groups.into_iter().map(row).collect() }
     }
 
-    /// `all`: with every customer and supplier, and not only those with a typed total.
+    /// The totals section. `all`: includes every customer and supplier, even without a typed total.
     fn of_totals(&self, all: bool) -> Section {
         let is_shown =
             |total: &&Total| all || total.of.is_empty() || total.name.starts_with("stock") || total.typed.is_some();

@@ -1,4 +1,4 @@
-//! Rows of the nine tables as values of the network. A cell that can't be read is noted with its line and column.
+//! Converts rows of the nine tables into the network's types. An unreadable cell is reported with its line and column.
 //!
 //! Must not know: other rows, other tables.
 
@@ -24,14 +24,14 @@ pub struct Stock {
     pub line: OpeningStockLine,
 }
 
-/// A line of a purchase order, with the order as its row has it.
+/// A purchase order line, with the order's fields from the same row.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Purchase {
     pub order: PurchaseOrder,
     pub line: PurchaseOrderLine,
 }
 
-/// A line of an order, with the order as its row has it.
+/// An order line, with the order's fields from the same row.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Ordered {
     pub order: String,
@@ -99,13 +99,13 @@ const TERMS: [(&str, PaymentTerms); 9] = [
     ("no", PaymentTerms::OnAccount),
 ];
 
-/// Minor units of an amount in major ones, rounded half to even; `None`: it is beyond any amount.
+/// Converts major units to minor units, rounding half to even; `None`: out of range.
 pub fn minor_of(amount: Decimal, currency: Currency) -> Option<i64> {
     let scale = Decimal::from(10_i64.checked_pow(currency.exponent())?);
     amount.checked_mul(scale)?.round().to_i64()
 }
 
-/// A code that the network takes.
+/// Reads a code that is valid in the network.
 fn id(row: &Row<'_>, column: &str, settings: &Settings, check: fn(&str) -> Result<(), Reject>) -> String {
     let code = row.must(column, row.code(column));
     let mut code = code.trim_start_matches('#').to_owned();
@@ -119,7 +119,7 @@ fn id(row: &Row<'_>, column: &str, settings: &Settings, check: fn(&str) -> Resul
     code
 }
 
-/// A barcode, also as a program wrote it that took the column for numbers: `96385074.0`.
+/// Reads a barcode, even if a program formatted it as a number: `96385074.0`.
 fn barcode(code: String) -> ScanCode {
     let digits = code.strip_suffix(".0").filter(|digits| digits.len() >= 8);
     let digits = digits.filter(|digits| digits.bytes().all(|byte| byte.is_ascii_digit()));
@@ -143,7 +143,7 @@ fn site(row: &Row<'_>, column: &str, settings: &Settings) -> String {
     node
 }
 
-/// Value of a row: as a whole, or that of a unit times its units.
+/// A row's value: either its total, or the unit value times its units.
 fn value(row: &Row<'_>, n: &Names, units: i64, currency: Currency) -> Option<i64> {
     if row.has(&n["value"]) {
         return row.amount(&n["value"], currency);

@@ -1,5 +1,5 @@
-//! Settings of a move, in `move-in.toml` beside the files: values that no file has, and the old system's names for
-//! nodes, taxes and the like.
+//! Settings of a migration (a "move"), read from `move-in.toml` beside the files. They hold values that the files lack, and the old system's names
+//! for nodes, taxes and the like.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use super::{Kind, plain};
 
 /// Name of the file.
 pub const FILE_NAME: &str = "move-in.toml";
-/// Longest name of a move: numbers of documents begin with it.
+/// Maximum length of a move's name, which prefixes document numbers.
 const MAX_NAME: usize = 24;
 
 /// The file as it is written.
@@ -41,33 +41,33 @@ struct Written {
 /// Settings of a move.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// Name, with which numbers of documents begin.
+    /// The move's name, which prefixes document numbers.
     pub name: String,
     /// Last day of the old books.
     pub date: BusinessDate,
-    /// Currency of amounts that name none.
+    /// Default currency of amounts.
     pub currency: Currency,
     /// Legal entity; empty: the only one of the network.
     pub entity: String,
-    /// Country of addresses that name none; may be empty.
+    /// Default country of addresses; may be empty.
     pub country: String,
-    /// Sales channel of orders that name none.
+    /// Default sales channel of orders.
     pub channel: String,
-    /// Program of gift cards that name none.
+    /// Default program of gift cards.
     pub program: String,
     /// Order of days and months where a file does not show it.
     pub dates: Option<DateOrder>,
-    /// Tax of order lines that name none, parts per million.
+    /// Default tax rate of order lines, parts per million.
     pub tax_ppm: Option<u32>,
-    /// Prices have their taxes in them.
+    /// Prices include tax.
     pub taxes_inside: bool,
     /// The old books declared the tax of paid orders that are still open.
     pub tax_declared: bool,
-    /// Weight of items that name none; 0: none.
+    /// Default weight of items; 0: none.
     pub weight_grams: i64,
-    /// Text that takes the place of blanks in codes; empty: codes with blanks are refused.
+    /// Replacement for blanks in codes; empty: codes with blanks are refused.
     pub blanks: String,
-    /// Text before the numbers of invoices to customers, where orders have the same numbers.
+    /// Prefix for customer invoice numbers, for when orders use the same numbers.
     pub invoice_prefix: String,
     files: Vec<(Kind, String)>,
     columns: BTreeMap<(Kind, String), String>,
@@ -76,7 +76,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// With a day and a currency, and else as usual.
+    /// Default settings with the given day and currency.
     #[must_use]
     pub fn new(date: BusinessDate, currency: Currency) -> Self {
         Self {
@@ -101,7 +101,7 @@ impl Settings {
         }
     }
 
-    /// Reads the file. `today` and `currency` count where it names none.
+    /// Reads the file. `today` and `currency` are the defaults.
     ///
     /// # Errors
     /// The fault, with its line where it has one.
@@ -110,13 +110,13 @@ impl Settings {
         written.settings(today, currency).map_err(Fault::file)
     }
 
-    /// Names columns of a table by its fields.
+    /// Maps a table's fields to column names.
     #[cfg(test)]
     pub(super) fn name_columns(&mut self, kind: Kind, columns: impl IntoIterator<Item = (String, String)>) {
         self.columns.extend(columns.into_iter().map(|(field, column)| ((kind, field), column)));
     }
 
-    /// Tables of a file that the settings name.
+    /// The tables that the settings assign to a file.
     pub(super) fn kinds_of(&self, file: &str) -> Vec<Kind> {
         self.files.iter().filter(|(_, name)| name.eq_ignore_ascii_case(file)).map(|(kind, _)| *kind).collect()
     }
@@ -126,7 +126,7 @@ impl Settings {
         self.columns.get(&(kind, field.to_owned())).map(String::as_str)
     }
 
-    /// The node of a site, as files name it.
+    /// The node for a site name used in the files.
     pub(super) fn site(&self, name: &str) -> String {
         self.sites.get(&plain(name)).cloned().unwrap_or_else(|| name.to_lowercase())
     }
@@ -136,7 +136,7 @@ impl Settings {
         format!("{}{number}", self.invoice_prefix)
     }
 
-    /// The account of the books, or the word of a file that explains it.
+    /// Maps an old account to an account of the books, or to the name of the file that itemises it.
     pub(super) fn account<'a>(&'a self, old: &'a str) -> Option<&'a str> {
         let known = self.accounts.get(&plain(old)).map(String::as_str);
         known.or_else(|| old.contains(':').then_some(old))

@@ -1,4 +1,4 @@
-//! A whole folder, each table as people save it, and rows that can't be right.
+//! Tests of a whole folder, of each table in the formats that people save it in, and of impossible rows.
 
 use stockmesh_proto::desk::v1::move_document::Content;
 use stockmesh_tables::again::hold;
@@ -91,7 +91,7 @@ fn a_folder_as_shops_leave_it_is_understood_and_adds_up() {
     assert_eq!(opening, Some(227_520 + 36_550 - 57_600 - 8_250 - 5_409));
 }
 
-/// Credits of customers come into the journal as sums. There are more of them than accounts.
+/// Customer credits enter the journal as sums, because there are more credits than accounts.
 #[test]
 fn credits_keep_their_currency_and_fit_into_journals() {
     let mut text = "invoice,customer,date,open,currency\n".to_owned();
@@ -181,7 +181,7 @@ fn rows_that_stand_twice_refer_to_nothing_or_cannot_be_right_are_told() {
     assert!(report.differing() > 0);
 }
 
-/// Every table, saved again in some hundred ways, gives the same rows, or a refusal with both meanings.
+/// Every table, saved in some hundred different formats, yields the same rows or a refusal that names both possible readings.
 #[test]
 fn each_table_is_read_alike_however_it_was_saved() {
     let mut settings = british();

@@ -1,5 +1,4 @@
-//! Control totals: sums of the files, compared with totals that people read off the old system, with its balances, and
-//! with the books.
+//! Control totals: sums of the files, compared with the totals that people read off the old system, with the old balances, and with the new books.
 //!
 //! Must not know: documents, services.
 
@@ -34,7 +33,7 @@ pub struct Total {
 }
 
 impl Total {
-    /// By how much the files are more than the old system, where it is known.
+    /// The files' sum minus the old system's figure, if that is known.
     #[must_use]
     pub fn difference(&self) -> Option<i64> {
         let off = |other: Option<i64>| other.map(|other| self.files - other);
@@ -61,7 +60,7 @@ const NAMES: [&str; 15] = [
     "trial balance",
 ];
 
-/// The total that an account's balance is held against.
+/// The total that each account's balance is compared with.
 const OF_ACCOUNTS: [(Explained, &str); 5] = [
     (Explained::Stock, "stock value"),
     (Explained::Deposits, "deposits"),
@@ -70,12 +69,12 @@ const OF_ACCOUNTS: [(Explained, &str); 5] = [
     (Explained::GiftCards, "gift card balances"),
 ];
 
-/// Sums by place of the name, part and currency.
+/// Sums by index of the name, part and currency.
 #[derive(Default)]
 struct Sums(BTreeMap<(usize, String, Option<Currency>), i64>);
 
 impl Sums {
-    /// Adds to the total of all, and to that of a part.
+    /// Adds to the grand total and to a part's total.
     fn add(&mut self, name: &str, part: &str, currency: Option<Currency>, amount: i64) {
         let at = NAMES.iter().position(|known| *known == name).unwrap_or(NAMES.len() - 1);
         *self.0.entry((at, String::new(), currency)).or_default() += amount;
@@ -137,7 +136,7 @@ fn sums(tables: &Tables, pieces: &[Piece], settings: &Settings) -> Sums {
     sums
 }
 
-/// Balances of the old books by what explains them.
+/// Balances of the old books, grouped by the file that itemises them.
 fn explained(tables: &Tables, settings: &Settings, known: &Known) -> BTreeMap<Explained, i64> {
     let mut found = BTreeMap::new();
     for at in &tables.balances {
@@ -148,7 +147,7 @@ fn explained(tables: &Tables, settings: &Settings, known: &Known) -> BTreeMap<Ex
     found
 }
 
-/// The balance of an account now, with all of its parts, or with one.
+/// An account's current balance, over all its sub-accounts or for just one.
 fn balance(known: &Known, account: &str, part: &str, currency: Currency) -> i64 {
     let is_of = |balance: &&AccountBalance| {
         let rest = balance.account.strip_prefix(account).unwrap_or("-");
@@ -182,7 +181,7 @@ fn in_books(known: &Known, name: &str, part: &str, currency: Option<Currency>) -
     Some(minor + beside)
 }
 
-/// Puts a typed total beside the one that it names.
+/// Attaches a typed total to the computed total that it names.
 fn hold(totals: &mut [Total], typed: &TypedTotal, settings: &Settings) -> Result<(), String> {
     let TypedTotal { total: name, of, amount } = typed;
     let Some(known) = NAMES.iter().find(|known| plain(known) == plain(name)) else {
@@ -203,7 +202,7 @@ fn hold(totals: &mut [Total], typed: &TypedTotal, settings: &Settings) -> Result
     Ok(())
 }
 
-/// Totals of everything, and typed ones that name none.
+/// Computes all totals, and reports typed totals that match none.
 #[must_use]
 pub fn totals(tables: &Tables, pieces: &[Piece], settings: &Settings, known: &Known) -> (Vec<Total>, Vec<Finding>) {
     let of_accounts = explained(tables, settings, known);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-/// Endings that programs give files which they still write.
+/// Extensions that programs give to files they are still writing.
 const PARTIAL: [&str; 9] =
     [".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload", ".writing", ".upload", ".swp"];
 /// Longest part of a name that is kept.
@@ -15,14 +15,14 @@ const MAX_CONTROL: u32 = 999_999_999;
 /// Size and time of the last change of a file.
 pub type Mark = (u64, i64);
 
-/// Whether a name says that the file is still written, or hidden.
+/// Whether a name marks a file as hidden or still being written.
 #[must_use]
 pub fn is_partial(name: &str) -> bool {
     let name = name.to_lowercase();
     name.starts_with(['.', '~']) || name.ends_with('~') || PARTIAL.iter().any(|ending| name.ends_with(ending))
 }
 
-/// Names of files that are complete, the oldest first: two looks found them alike.
+/// Names of the complete files, oldest first. A file is complete when two scans found it unchanged.
 #[must_use]
 pub fn complete(before: &BTreeMap<String, Mark>, now: &BTreeMap<String, Mark>) -> Vec<String> {
     let is_same = |(name, mark): &(&String, &Mark)| before.get(*name) == Some(*mark) && !is_partial(name);
@@ -31,7 +31,7 @@ pub fn complete(before: &BTreeMap<String, Mark>, now: &BTreeMap<String, Mark>) -
     complete.into_iter().map(|(_, name)| name.clone()).collect()
 }
 
-/// Name of a file that was taken: when, a part of its hash, and its own. `time`: `20260131T153400Z`.
+/// New name of an ingested file: the time, part of its hash, and its original name. `time`: `20260131T153400Z`.
 #[must_use]
 pub fn taken_name(time: &str, hash: &str, name: &str) -> String {
     let plain: String = name.chars().map(|letter| if letter.is_control() { '_' } else { letter }).collect();
@@ -39,7 +39,7 @@ pub fn taken_name(time: &str, hash: &str, name: &str) -> String {
     format!("{time}-{}-{}", hash.get(..8).unwrap_or(hash), &plain[from..])
 }
 
-/// The next control number: one more than the last. It is never behind the clock, so that a desk which was restored from a backup uses none twice.
+/// The next control number: the last number plus one, but never behind the clock. A desk restored from a backup therefore reuses no number.
 #[must_use]
 pub fn next_control(last: u32, now_ms: i64) -> u32 {
     let seconds = u32::try_from(now_ms / 1_000 - BEGINS_S).unwrap_or(0);

@@ -26,10 +26,10 @@ use stockmesh_proto::node::v1::{
 pub use received::received;
 pub use shipped::shipped;
 
-/// Longest part of a document's number that is the partner's own.
+/// Maximum length of the partner's part of a document number.
 const MAX_OWN: usize = 36;
 
-/// A command of a node. Its request id is drawn when it is kept.
+/// A command for a node. Its request id is generated when the command is stored.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Command {
     /// A parcel left.
@@ -40,7 +40,7 @@ pub enum Command {
     Receive(ReceiveStockRequest),
     /// Goods came from another node.
     ReceiveTransfer(ReceiveTransferRequest),
-    /// No more of them comes.
+    /// No more goods will come for the inbound.
     Close(CloseInboundRequest),
 }
 
@@ -51,27 +51,27 @@ pub struct Step {
     pub command: Command,
     /// Lines of the file.
     pub lines: BTreeSet<u64>,
-    /// Units that it moves, by item; negative: they leave.
+    /// Units moved, by item; negative: outbound.
     pub moved: BTreeMap<String, i64>,
 }
 
-/// Meaning of a document for a node.
+/// The commands that a document means for a node.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Plan {
-    /// Commands, in their order: when one is refused, those behind it are left out.
+    /// Commands, in order. When one is refused, the later commands are skipped.
     pub steps: Vec<Step>,
     /// Lines that can't be booked, and why.
     pub refused: Vec<(u64, String)>,
 }
 
-/// Surroundings of a document.
+/// Context for translating a document.
 #[derive(Clone, Copy, Debug)]
 pub struct Context<'a> {
     /// Node that stands for the warehouse.
     pub node: &'a str,
     /// Text that makes numbers of documents unique: the same for the same file and attempt.
     pub id: &'a str,
-    /// Items by numbers that the partner writes, as people keep them and as the node knows barcodes.
+    /// Items by the partner's item numbers, from mappings that people maintain and from the node's barcodes.
     pub known: &'a BTreeMap<String, String>,
     /// Lines that were booked before.
     pub booked: &'a BTreeSet<u64>,
@@ -85,7 +85,7 @@ impl Context<'_> {
         format!("{own}-{}-{n}", self.id).trim_start_matches('-').to_owned()
     }
 
-    /// The item that some numbers mean, among those that there are.
+    /// The existing item that the given codes refer to.
     fn item<'a>(&'a self, codes: &'a [Code], is_there: impl Fn(&str) -> bool) -> Option<&'a str> {
         let own = codes.iter().map(|code| code.number.as_str()).find(|number| is_there(number));
         let kept = || codes.iter().filter_map(|code| self.known.get(&code.number)).map(String::as_str);
@@ -93,7 +93,7 @@ impl Context<'_> {
     }
 }
 
-/// Numbers of goods, for people.
+/// Formats item codes for people.
 fn shown(codes: &[Code]) -> String {
     codes.iter().map(|code| code.number.as_str()).collect::<Vec<_>>().join(", ")
 }

@@ -1,7 +1,7 @@
-//! Receipts of a warehouse (944): the expected units, missing ones, excess ones, damaged ones.
+//! A warehouse's receipt advice (944): expected, missing, excess and damaged units.
 //!
-//! The node holds excess and damaged units until a person decides. When the warehouse reports missing units and no more units are due, the
-//! receipt is closed, and the buyer hears of the missing units.
+//! The node holds excess and damaged units until a person decides. When the warehouse reports missing units and no more are due, the receipt is
+//! closed and the buyer is told of the shortage.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,10 +14,10 @@ use stockmesh_proto::node::v1::{
 
 use super::{Command, Context, Plan, Step, shown};
 
-/// Lines of one receipt.
+/// Maximum lines per receipt.
 const MAX_LINES: usize = 200;
 
-/// Units of one line of what was expected.
+/// Units received for one expected line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Came {
     good: i64,
@@ -25,10 +25,10 @@ struct Came {
     missing: i64,
 }
 
-/// An expected receipt, as its lines fill.
+/// An expected receipt whose lines are being filled.
 struct Filling<'a> {
     inbound: &'a Inbound,
-    /// Units still to come, by the place of their line.
+    /// Units still expected, by line index.
     left: Vec<i64>,
     came: BTreeMap<usize, Came>,
 }
@@ -38,7 +38,7 @@ impl Filling<'_> {
         self.inbound.lines[place].stock_key.as_ref().map_or("", |key| key.item.as_str())
     }
 
-    /// Spreads units over the lines of an item; what goes beyond them is with the last.
+    /// Spreads units over an item's lines. Any excess goes to the last line.
     fn spread(&mut self, item: &str, mut units: i64, mut put: impl FnMut(&mut Came, i64)) {
         let places: Vec<usize> = (0..self.left.len()).filter(|place| self.item(*place) == item).collect();
         for place in &places {
@@ -53,7 +53,7 @@ impl Filling<'_> {
     }
 }
 
-/// The expected receipt that the goods are of.
+/// The expected receipt that the goods belong to.
 fn expected<'a>(goods: &ReceivedGoods, inbounds: &'a [Inbound]) -> Option<&'a Inbound> {
     let is_named = |name: &str| !name.is_empty() && goods.references.iter().any(|reference| reference == name);
     inbounds.iter().find(|inbound| {
@@ -63,10 +63,10 @@ fn expected<'a>(goods: &ReceivedGoods, inbounds: &'a [Inbound]) -> Option<&'a In
     })
 }
 
-/// Commands for goods that came. `inbounds`: what the node expects.
+/// Commands for received goods. `inbounds`: the node's expected receipts.
 ///
 /// # Errors
-/// For people: none of the goods are expected.
+/// A human-readable reason: none of the goods are expected.
 pub fn received(of: &Context<'_>, goods: &ReceivedGoods, inbounds: &[Inbound]) -> Result<Plan, String> {
     if goods.is_return {
         return Err("a customer sent the goods back: take the return in by its order".to_owned());

@@ -7,7 +7,7 @@ use stockmesh_proto::node::v1::{ReportShortPickRequest, ShipItemsRequest, ShipLi
 
 use super::{Command, Context, Plan, Step, shown};
 
-/// Lines of one parcel.
+/// Maximum lines per parcel.
 const MAX_LINES: usize = 200;
 
 /// Units of a task that are still to be shipped.
@@ -15,7 +15,7 @@ fn left(task: &Task) -> i64 {
     (task.quantity - task.shipped - task.cancelled).max(0)
 }
 
-/// Goods of one parcel, by the place of their task.
+/// Goods of one parcel, by task index.
 #[derive(Default)]
 struct Parcel {
     units: BTreeMap<usize, i64>,
@@ -29,7 +29,7 @@ struct Missing {
     lines: BTreeSet<u64>,
 }
 
-/// Commands for a shipment. `tasks`: of its shipping order, as the node has them now.
+/// Commands for a shipment. `tasks`: the node's current tasks for the shipping order.
 #[must_use]
 pub fn shipped(of: &Context<'_>, order: &ShippedOrder, tasks: &[Task]) -> Plan {
     let mut plan = Plan::default();

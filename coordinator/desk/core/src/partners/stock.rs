@@ -1,7 +1,7 @@
 //! Compares the stock of a warehouse with the stock of its node, as of the time of the report.
 //!
-//! Movements in files that the warehouse wrote after its report, by its own clock, are subtracted from the node's figure. So goods that
-//! moved since cause no difference, in whatever order the files arrive.
+//! Movements that the warehouse reported after the stock report, by its own clock, are subtracted from the node's figure. Later movements therefore
+//! cause no difference, in whatever order the files arrive.
 
 use std::collections::BTreeMap;
 
@@ -12,9 +12,9 @@ use stockmesh_proto::node::v1::StockLevel;
 pub struct Ours {
     /// Units in any condition.
     pub all: i64,
-    /// Units that can be sold, or are.
+    /// Units that are sellable or already sold.
     pub sellable: i64,
-    /// Units of them that the warehouse is to send.
+    /// Sellable units that the warehouse has yet to ship.
     pub open: i64,
 }
 
@@ -60,7 +60,8 @@ pub fn ours(levels: &[StockLevel], open: &BTreeMap<String, i64>) -> BTreeMap<Str
     items
 }
 
-/// Compares a report with our stock. `moved`: units by item that files moved which were written after it. `is_whole`: an item that it leaves out is not there.
+/// Compares a report with our stock. `moved`: units by item from files written after the report. `is_whole`: an item that the report omits has no
+/// stock.
 #[must_use]
 pub fn differences(
     report: &BTreeMap<String, Theirs>,

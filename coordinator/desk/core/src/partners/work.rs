@@ -1,6 +1,6 @@
-//! Open work of a node as shipping orders for the warehouse (940): new ones, and changes when the network cancels units.
+//! Turns a node's open work into shipping orders for the warehouse (940): new orders, and changes when the network cancels units.
 //!
-//! An order that gets more units at the node later gets a further shipping order.
+//! If the node is later given more units of an order, they go into another shipping order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,13 +32,13 @@ fn item(task: &Task) -> String {
     task.stock_key.as_ref().map(|key| key.item.clone()).unwrap_or_default()
 }
 
-/// Whether a warehouse is to send the goods of a task: nobody fetches them there, and nobody holds them back.
+/// Whether the warehouse should ship a task's goods: they are neither for pickup nor on hold.
 fn is_sent(task: &Task) -> bool {
     let is_fetched = task.transfer_id.is_empty() && task.plan.as_ref().is_some_and(|plan| plan.carrier.is_empty());
     task.hold_reason.is_empty() && task.pickup_id.is_empty() && !is_fetched
 }
 
-/// Open work of which no shipping order tells, by order.
+/// Open work that no shipping order covers yet, by order.
 #[must_use]
 pub fn untold<'a>(open: &'a [Task], told: &BTreeSet<String>) -> BTreeMap<&'a str, Vec<&'a Task>> {
     let mut orders: BTreeMap<&str, Vec<&Task>> = BTreeMap::new();
@@ -59,15 +59,15 @@ pub fn parts(tasks: &[&Task]) -> Vec<Told> {
     tasks.iter().map(part).filter(|part| part.units > 0).collect()
 }
 
-/// Number of a shipping order: that of the order, as long as it fits; `nth`: how many the order had before.
+/// Number of a shipping order: the order's id, if it fits. `nth`: the count of the order's earlier shipping orders.
 #[must_use]
 pub fn number(order_id: &str, nth: usize, control: u32) -> String {
     let number = if nth == 0 { order_id.to_owned() } else { format!("{order_id}-{}", nth + 1) };
     if number.len() <= MAX_NUMBER { number } else { format!("S{control}") }
 }
 
-/// Change of a shipping order since the warehouse heard of it: parts as they are now. `None`: there is none, or not all of its work is known.
-/// `tasks`: all of the order, closed ones too.
+/// How a shipping order has changed since it was sent, with its current parts. `None`: no change, or some of its work is unknown. `tasks`: all tasks
+/// of the order, closed tasks included.
 #[must_use]
 pub fn change(told: &[Told], tasks: &[Task]) -> Option<(Purpose, Vec<Told>)> {
     let mut now = Vec::with_capacity(told.len());

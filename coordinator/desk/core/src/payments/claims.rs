@@ -16,11 +16,11 @@ use crate::story::Told;
 /// A refund that was committed: the customer has a right to the money.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Grant {
-    /// Name of the refund, by which commands name it as their cause.
+    /// The refund's name, which commands give as their cause.
     pub cause: String,
     /// Amount, minor units.
     pub amount_minor: i64,
-    /// Of what was paid for cancelled goods.
+    /// Refunds a payment for cancelled goods.
     pub cancelled: bool,
     /// Part of the amount that pays for another order in place of money, or that a voucher paid.
     pub credited_minor: i64,
@@ -31,7 +31,7 @@ pub struct Grant {
 pub struct Claims {
     /// ISO 4217 code of every amount.
     pub currency_code: String,
-    /// When the order is paid.
+    /// The order's payment terms.
     pub terms: Terms,
     /// Account, with payments as the terms say.
     pub account: OrderAccount,
@@ -41,27 +41,27 @@ pub struct Claims {
     pub paid_at_sites_minor: i64,
     /// Part of the price that refunds of other orders pay.
     pub credit_minor: i64,
-    /// Orders of these refunds.
+    /// The orders that those refunds belong to.
     pub sources: Vec<Source>,
-    /// Part of this order's refunds that paid for other orders, and was forwarded back by them.
+    /// Part of this order's refunds that paid for other orders, which then forwarded it back.
     pub taken_back_minor: i64,
-    /// Units were refunded that have not come back: they were exchanged at once.
+    /// Some refunded units have not come back yet, because they were exchanged at once.
     pub awaits_goods: bool,
     /// Refunds, in the order in which they were committed.
     pub grants: Vec<Grant>,
-    /// Hold for payment, with the principal that placed it; empty: the order began with it.
+    /// The payment hold, as the principal that placed it; empty: the order was created on hold.
     pub payment_hold: Option<String>,
-    /// When such a hold was lifted last, milliseconds since 1970-01-01T00:00:00Z; 0: never.
+    /// When a payment hold was last lifted, milliseconds since 1970-01-01T00:00:00Z; 0: never.
     pub payment_let_go_ms: i64,
-    /// Units neither left nor were cancelled.
+    /// Some units are neither shipped nor cancelled.
     pub is_open: bool,
-    /// The latest shipment, as the cause of a capture; empty: nothing left yet.
+    /// The latest shipment, as the cause of a capture; empty: nothing has shipped.
     pub shipment: String,
     /// When it was placed, milliseconds since 1970-01-01T00:00:00Z.
     pub placed_ms: i64,
-    /// The desk keeps its payments, though there may be none: it replaces goods of another order.
+    /// The desk tracks the order's payments even if there are none, because the order replaces goods of another order.
     pub is_followed: bool,
-    /// Refund that is expected to pay for it, minor units; 0: none.
+    /// Refund that is expected to pay for this order, minor units; 0: none.
     pub expected_credit_minor: i64,
 }
 
@@ -108,20 +108,20 @@ pub fn refund_cause(refund: &RefundCommitted) -> String {
     named_refund(&refund.refund_id, &refund.node)
 }
 
-/// The same from the id of a refund. `node`: empty unless a node asked for it.
+/// Builds the same name from a refund's id. `node`: empty unless a node asked for the refund.
 #[must_use]
 pub fn named_refund(refund_id: &str, node: &str) -> String {
     if node.is_empty() { format!("refund {refund_id}") } else { format!("refund {refund_id} of {node}") }
 }
 
-/// Lines by their number, charges by theirs.
+/// Lines and charges, each by its number.
 type Sold = BTreeMap<(u32, u32), SoldLine>;
 
 fn minor_of(refund: &RefundCommitted) -> i64 {
     refund.amount.as_ref().map_or(0, |amount| amount.minor)
 }
 
-/// Net and taxes: those of a line in the same order.
+/// Builds a charge from a net amount and taxes, keeping the order of a line's taxes.
 fn charge_of(net_minor: i64, taxes: &[TaxLine]) -> Charge {
     let tax = |tax: &TaxLine| ChargedTax { taxable_minor: tax.taxable_minor, tax_minor: tax.tax_minor };
     Charge { sales_minor: net_minor, taxes: taxes.iter().map(tax).collect(), ..Charge::default() }
@@ -136,12 +136,12 @@ fn amount_of(line: &SoldLine, minor: i64, quantity: i64, taxes: &[TaxLine]) -> C
     charge_of(minor - taxes.iter().map(|tax| tax.tax_minor).sum::<i64>(), taxes)
 }
 
-/// Place of a fact in the order in which things happened.
+/// Sort key that puts facts in chronological order.
 fn place(told: &Told) -> (i64, &str, u64, u64) {
     (told.body.time_ms, &told.participant, told.epoch, told.seq)
 }
 
-/// The claims of an order's facts; `None`: none of them says that it was placed.
+/// Computes the claims from an order's facts; `None`: no fact says that the order was placed.
 #[must_use]
 pub fn claims(facts: &[Told]) -> Option<Claims> {
     let mut sorted: Vec<&Told> = facts.iter().collect();
@@ -203,7 +203,7 @@ impl Claims {
         }
     }
 
-    /// Takes a fact; gives what it refunds of cancelled goods.
+    /// Applies a fact, and returns the amount that it refunds for cancelled goods.
     fn take(&mut self, sold: &mut Sold, told: &Told) -> i64 {
         match &told.body.fact {
             Some(Fact::OrderLineCancelled(cancelled)) => {
@@ -280,7 +280,7 @@ impl Claims {
         }
     }
 
-    /// A charge leaves with the first goods, and is cancelled with the last.
+    /// Finishes the account. A charge counts as shipped with the first goods, and as cancelled with the last.
     fn end(&mut self, mut sold: Sold, cancelled_minor: i64) {
         for line in sold.values_mut() {
             line.shipped = line.shipped.clamp(0, line.ordered);

@@ -14,7 +14,7 @@ pub struct Credit {
     pub amount_minor: i64,
 }
 
-/// Parts of an order's price that refunds pay, in the order of the refunds: together the price at most.
+/// The parts of an order's price that refunds pay, in refund order. Their sum never exceeds the price.
 #[must_use]
 pub fn credits(price_minor: i64, refunds: impl IntoIterator<Item = Credit>) -> Vec<Credit> {
     let mut left_minor = price_minor;
@@ -41,7 +41,7 @@ impl Claims {
         }
     }
 
-    /// Notes at the refunds of this order what they pay of another one's price.
+    /// Records how much each refund of this order pays towards another order's price.
     pub fn credit_refunds(&mut self, order_id: &str, parts: &[Credit]) {
         for grant in &mut self.grants {
             let of_grant = parts.iter().filter(|part| part.order_id == order_id && part.cause == grant.cause);

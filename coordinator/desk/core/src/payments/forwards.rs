@@ -1,8 +1,7 @@
-//! Refunds of goods that other goods paid for: the replacement of an exchange comes back, or is cancelled.
+//! Forwarded refunds. They arise when the replacement goods of an exchange, which the old goods paid for, are returned or cancelled.
 //!
-//! No payment of the new order holds that money: the payments of the old order do. A command forwards the refund to the old order, where it
-//! is a refund like any other. So each payment is only ever refunded by its own order, and a chain of exchanges is followed back one order
-//! at a time.
+//! That money sits in the old order's payments, not the new order's. A command (a "forward") passes the refund to the old order, which treats it like
+//! any other refund. Each payment is therefore refunded only by its own order, and a chain of exchanges is followed back one order at a time.
 
 use super::claims::{Claims, Grant};
 use super::ledger::{Command, Step, Verb};
@@ -10,7 +9,7 @@ use super::plan::Wanted;
 
 /// Joins the cause of a forwarded refund and the order that forwarded it.
 const OF_ORDER: &str = " of order ";
-/// Orders that one refund passes at most. Orders can pay for each other.
+/// Maximum number of orders that one refund is forwarded through. Orders can pay for each other in a cycle.
 const MOST_FORWARDS: usize = 16;
 
 /// An order whose refunds paid for this one.
@@ -20,9 +19,9 @@ pub struct Source {
     pub order_id: String,
     /// Part of the price that its refunds paid, minor units.
     pub amount_minor: i64,
-    /// The desk keeps none of its payments: a person pays the money back.
+    /// The desk tracks none of that order's payments, so a person pays the money back.
     pub is_paid_elsewhere: bool,
-    /// The customer still has goods that were exchanged: the money waits for them, or for a person.
+    /// The customer still has the exchanged goods. The refund waits for their return, or for a person.
     pub awaits_goods: bool,
 }
 
@@ -38,7 +37,7 @@ pub fn forwarded_cause(command: &Command) -> String {
     format!("{}{OF_ORDER}{}", command.cause, command.order_id)
 }
 
-/// Order that a forwarded refund was granted for; `None`: the cause is of no forwarded refund.
+/// The order that a forwarded refund was granted for; `None`: the cause is not a forwarded refund.
 #[must_use]
 pub fn forwarded_from(cause: &str) -> Option<&str> {
     cause.split(OF_ORDER).nth(1)
@@ -56,7 +55,7 @@ pub(super) fn arrived_minor(commands: &[Command], source: &str) -> i64 {
 }
 
 impl Claims {
-    /// Takes the refunds that another order forwarded to this one. `commands`: all of the other order.
+    /// Adds the refunds that another order forwarded to this order. `commands`: all commands of the other order.
     pub fn take_forwards(&mut self, order_id: &str, commands: &[Command]) {
         let is_ours = |command: &&Command| {
             (command.verb, command.step) == (Verb::Forward, Step::Done) && command.payment_id == order_id
@@ -85,7 +84,7 @@ impl<'a> Rooms<'a> {
         Self(rooms)
     }
 
-    /// Forwards an amount as far as there is room, and lowers it by that.
+    /// Forwards as much of `left_minor` as there is room for, and subtracts the forwarded amount from it.
     pub(super) fn forward(&mut self, cause: &str, left_minor: &mut i64) -> Vec<Wanted> {
         let mut wanted = Vec::new();
         if cause.matches(OF_ORDER).count() >= MOST_FORWARDS {
@@ -103,7 +102,7 @@ impl<'a> Rooms<'a> {
     }
 }
 
-/// Reason for which a forward waits for a person; `None`: it is gone. `amount`: as people read it.
+/// Why a forward waits for a person; `None`: the reason no longer applies. `amount`: formatted for people.
 pub(super) fn waits_for(claims: &Claims, command: &Command, amount: &str) -> Option<String> {
     let Command { number, cause, payment_id: old, .. } = command;
     let source = claims.sources.iter().find(|source| source.order_id == *old);

@@ -14,12 +14,12 @@ pub enum Kind {
     Cash,
     /// Card terminal of a site.
     Terminal,
-    /// Nobody pays it: a second person agreed. It is set off against the refund that lowers the price by it.
+    /// An amount that nobody pays, waived with a second person's approval. It is set off against the refund that lowers the price by the same amount.
     Waived,
 }
 
 impl Kind {
-    /// The till of a site takes it.
+    /// Whether a site's till takes this kind of payment.
     #[must_use]
     pub fn is_at_site(self) -> bool {
         matches!(self, Self::Cash | Self::Terminal)
@@ -41,14 +41,14 @@ pub enum Verb {
     Hold,
     /// Lifts that hold.
     Lift,
-    /// Lowers the price of goods that left by a waived amount, at the coordinator.
+    /// Asks the coordinator to lower the price of shipped goods by a waived amount.
     Allow,
     /// Hands a refund to an order whose goods paid for this one. The command names that order in place of a payment.
     Forward,
 }
 
 impl Verb {
-    /// Money goes back to the customer by it.
+    /// Whether the verb pays money back to the customer.
     #[must_use]
     pub fn pays_back(self) -> bool {
         matches!(self, Self::Refund | Self::Forward)
@@ -74,13 +74,13 @@ macro_rules! words {
             /// Every value.
             pub const ALL: &'static [Self] = &[$(Self::$value,)*];
 
-            /// The word that tables and interfaces have.
+            /// The name used in tables and APIs.
             #[must_use]
             pub fn word(self) -> &'static str {
                 match self { $(Self::$value => $word,)* }
             }
 
-            /// The value of a word.
+            /// Parses a name.
             #[must_use]
             pub fn from_word(word: &str) -> Option<Self> {
                 Self::ALL.iter().copied().find(|value| value.word() == word)
@@ -126,7 +126,7 @@ pub struct Amounts {
     pub failed_minor: i64,
     /// Disputed by the customer.
     pub disputed_minor: i64,
-    /// Fees of the provider, as far as it says them.
+    /// The provider's fees, as far as it reports them.
     pub fee_minor: i64,
 }
 
@@ -177,9 +177,9 @@ pub struct Payment {
     pub expires_ms: i64,
     /// The provider takes several captures of one authorisation. Otherwise the first one releases the rest.
     pub several_captures: bool,
-    /// Payment whose authorisation this one continues; empty: none.
+    /// The payment whose authorisation this payment renews; empty: none.
     pub renews: String,
-    /// Somebody released it.
+    /// Someone asked to release the payment.
     pub unwanted: bool,
     /// Site whose till took it; empty: none.
     pub site: String,
@@ -187,26 +187,26 @@ pub struct Payment {
     pub reason: String,
     /// Person who asked to waive it, as `kind/id`.
     pub asked_by: String,
-    /// Second person, who waived it; empty: nobody did yet.
+    /// The second person, who approved the waiver; empty: not approved yet.
     pub approved_by: String,
-    /// Their roles then.
+    /// Their roles at the time.
     pub roles: String,
 }
 
 impl Payment {
-    /// The provider takes the card again without the customer.
+    /// Whether the provider can charge the card again without the customer.
     #[must_use]
     pub fn is_reusable(&self) -> bool {
         !self.method.is_empty() && !self.customer.is_empty()
     }
 
-    /// Somebody asked to waive it, and no second person decided.
+    /// Whether a waiver was requested and awaits a second person's decision.
     #[must_use]
     pub fn awaits_waiver(&self) -> bool {
         self.kind == Kind::Waived && self.approved_by.is_empty() && !self.unwanted
     }
 
-    /// Takes the provider's answer to a command.
+    /// Applies the provider's answer to a command.
     pub fn hear(&mut self, command: &Command, outcome: &Outcome) {
         let amounts = &mut self.amounts;
         match outcome {
@@ -249,18 +249,18 @@ impl Payment {
         }
     }
 
-    /// A refund took a part of a waived amount.
+    /// Sets a refund off against part of a waived amount.
     pub fn set_off(&mut self, minor: i64) {
         self.amounts.refunded_minor = (self.amounts.refunded_minor + minor).min(self.amounts.captured_minor);
     }
 
-    /// A second person waived it, or the till of a site took it: it counts as paid.
+    /// Marks the payment as paid, after a second person waived it or a site's till took it.
     pub fn settle(&mut self) {
         let amounts = &mut self.amounts;
         (amounts.authorised_minor, amounts.captured_minor) = (amounts.asked_minor, amounts.asked_minor);
     }
 
-    /// A refund that the provider had confirmed came back to it.
+    /// Reverses a refund that bounced after the provider had confirmed it.
     pub fn refund_failed(&mut self, command: &Command) {
         let amounts = &mut self.amounts;
         amounts.refunded_minor = (amounts.refunded_minor - command.amount_minor).max(0);
@@ -274,7 +274,7 @@ pub struct Command {
     pub number: u64,
     /// Order.
     pub order_id: String,
-    /// Payment; empty: it is of the order.
+    /// The payment; empty: the command concerns the whole order.
     pub payment_id: String,
     /// Action.
     pub verb: Verb,
@@ -320,7 +320,7 @@ pub struct Authorised {
 /// Answer to a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The provider has a record for the payment, and no money moved yet. The command goes on.
+    /// The provider has created a record for the payment, but no money has moved yet. The command continues.
     Begun {
         /// The provider's reference.
         reference: String,
@@ -340,11 +340,11 @@ pub enum Outcome {
     Refunded {
         /// The provider's reference.
         reference: String,
-        /// Amount, minor units: another one than was asked for where the provider had paid a part of the same refund back before, and the desk has
-        /// lost that.
+        /// Amount, minor units. Differs from the requested amount if the provider had already paid part of the same refund and the desk lost that
+        /// record.
         minor: i64,
     },
-    /// The provider, or the customer, takes time.
+    /// The provider or the customer needs more time.
     Pending {
         /// The provider's reference of a refund; may be empty.
         reference: String,
@@ -356,21 +356,21 @@ pub enum Outcome {
         /// Reason, for people.
         why: String,
     },
-    /// The coordinator did it.
+    /// The coordinator carried out the command.
     Done {
         /// Work that is left for people; empty: none.
         note: String,
     },
 }
 
-/// Delay after so many attempts without a final answer, milliseconds: it doubles from two seconds to an hour.
+/// Delay after `attempts` attempts without a final answer, milliseconds. It doubles from two seconds up to an hour.
 #[must_use]
 pub fn retry_delay_ms(attempts: u32) -> i64 {
     (1_000_i64 << attempts.clamp(1, 12)).min(3_600_000)
 }
 
 impl Command {
-    /// Takes an answer.
+    /// Applies an answer.
     pub fn hear(&mut self, outcome: &Outcome, now_ms: i64) {
         self.trouble.clear();
         match outcome {
@@ -397,7 +397,7 @@ impl Command {
         }
     }
 
-    /// Nobody answered: it is repeated later.
+    /// Schedules a retry of an unanswered command.
     pub fn was_not_answered(&mut self, why: &str, now_ms: i64) {
         why.clone_into(&mut self.trouble);
         self.next_ms = now_ms + retry_delay_ms(self.attempts);

@@ -6,7 +6,7 @@
 //!                                                                                  └ money ─▶ figures for people
 //! ```
 //!
-//! All figures are totals of the order. Facts that come late or again, and commands that are repeated, change nothing twice.
+//! All figures are order totals, so late or duplicate facts and repeated commands never take effect twice.
 //! Must not know: the provider.
 
 mod claims;

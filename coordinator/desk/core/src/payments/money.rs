@@ -1,4 +1,4 @@
-//! An order's money figures for people, and its payments and commands as API messages.
+//! Builds the API views of an order's money: its totals, payments and commands.
 
 use stockmesh_proto::desk::v1 as api;
 
@@ -6,7 +6,7 @@ use super::claims::Claims;
 use super::forwards::forwarded_minor;
 use super::ledger::{Command, Kind, Payment, Step};
 
-/// A word for people and programs on how a payment stands.
+/// A payment's state as one word, for people and programs.
 fn state(payment: &Payment) -> &'static str {
     let amounts = &payment.amounts;
     match () {
@@ -19,7 +19,7 @@ fn state(payment: &Payment) -> &'static str {
     }
 }
 
-/// A payment as the API says it.
+/// The API view of a payment.
 #[must_use]
 pub fn payment_view(payment: &Payment) -> api::Payment {
     let amounts = payment.amounts;
@@ -49,7 +49,7 @@ pub fn payment_view(payment: &Payment) -> api::Payment {
     }
 }
 
-/// A command as the API says it.
+/// The API view of a command.
 #[must_use]
 pub fn command_view(command: &Command, currency_code: &str) -> api::PaymentCommand {
     api::PaymentCommand {
@@ -75,10 +75,10 @@ pub fn unpaid_minor(money: &api::OrderMoney) -> i64 {
     (money.owed_minor - money.awaited_minor - money.authorised_minor).max(0)
 }
 
-/// The money of an order: what was charged, authorised, captured, refunded and is owed. `claims`: `None` while the order is not known.
+/// An order's charged, authorised, captured, refunded and owed amounts. `claims`: `None` while the order is unknown.
 ///
-/// Without payments, captured and refunded follow from the terms of the order and its refunds, as in the coordinator's account. An order that
-/// replaces goods of another one is paid by them, and by what the customer adds, whatever its terms say.
+/// Without payments, the captured and refunded amounts follow from the order's terms and refunds, as in the coordinator's account. A replacement
+/// order is paid by the old goods plus any extra payment from the customer, regardless of its terms.
 #[must_use]
 pub fn money(order_id: &str, claims: Option<&Claims>, payments: &[Payment], commands: &[Command]) -> api::OrderMoney {
     let account = claims.map(|claims| claims.account).unwrap_or_default();

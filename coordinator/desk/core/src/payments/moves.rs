@@ -15,7 +15,7 @@ pub struct Refund<'a> {
     pub cause: &'a str,
 }
 
-/// The desk keeps the payments of an order from now on.
+/// The movement that announces that the desk tracks an order's payments from now on.
 #[must_use]
 pub fn followed(order_id: &str) -> PaymentMoved {
     PaymentMoved { order_id: order_id.to_owned(), r#move: PaymentMove::Followed.into(), ..PaymentMoved::default() }
@@ -25,7 +25,7 @@ fn going_back(cause: &str) -> PaymentMove {
     if cause == OVERPAID { PaymentMove::Returned } else { PaymentMove::Refunded }
 }
 
-/// Movement of a forward that is done. `commands`: all of its order, this one included.
+/// The movement of a completed forward. `commands`: all commands of its order, including this command.
 #[must_use]
 pub fn forwarded(command: &Command, commands: &[Command], currency_code: &str) -> PaymentMoved {
     PaymentMoved {

@@ -1,6 +1,6 @@
-//! Money beyond the price of an order: the customer paid twice, or more than it costs. It goes back to the payments that hold it.
+//! Overpayments: the customer paid twice, or paid more than the order costs. The excess is refunded to the payments that hold it.
 //!
-//! This is not a refund of goods: nobody approves it, and the account of an order counts its payments without that money.
+//! This is not a refund of goods. It needs no approval, and the order's account leaves the excess out of its payments.
 
 use stockmesh_types::Terms;
 
@@ -9,17 +9,17 @@ use super::forwards::{Rooms, forwarded_minor};
 use super::ledger::{Command, Kind, Payment, Step, Verb};
 use super::plan::{REFUNDED_FIRST, Wanted};
 
-/// Cause of the commands that pay it back.
+/// Cause of the commands that refund an overpayment.
 pub const OVERPAID: &str = "payment beyond the price";
 
-/// Amount that went back, or is on its way, minor units.
+/// Overpaid amount that is refunded or being refunded, minor units.
 pub(super) fn returned_minor(commands: &[Command]) -> i64 {
     let returned = commands.iter().filter(|command| command.verb == Verb::Refund && command.cause == OVERPAID);
     returned.map(|command| command.amount_minor).sum()
 }
 
-/// Amount that payments hold beyond all that the order costs, minor units. The price of cancelled goods of a prepaid order is not part of it:
-/// the coordinator refunds it.
+/// Amount that payments hold beyond the order's full cost, minor units. Excludes the cancelled goods of a prepaid order, which the coordinator
+/// refunds.
 #[must_use]
 pub fn overpaid_minor(claims: &Claims, payments: &[Payment], commands: &[Command]) -> i64 {
     let price_minor = match claims.terms {
@@ -41,8 +41,8 @@ fn room_minor(payment: &Payment, commands: &[Command]) -> i64 {
     payment.amounts.refundable_minor() - under_way.map(|command| command.amount_minor).sum::<i64>()
 }
 
-/// Refunds that pay it back: to one payment if one holds all of it, to cards first, and to the latest payment first. The rest goes to orders whose
-/// goods paid for this one.
+/// Plans the refunds of an overpayment. Prefers a single payment that holds the whole amount, then cards, then the latest payment. The rest goes to
+/// the orders whose goods paid for this order.
 #[must_use]
 pub fn pay_back(claims: &Claims, payments: &[Payment], commands: &[Command]) -> Vec<Wanted> {
     let mut left_minor = overpaid_minor(claims, payments, commands);

@@ -1,6 +1,6 @@
-//! The next commands of an order's payments, and its exceptions: a pure function of claims, payments and earlier commands.
+//! Plans an order's next payment commands and its exceptions, as a pure function of its claims, payments and earlier commands.
 //!
-//! It is worked out anew after every fact and every answer. Totals are compared with totals, so that a command is never planned twice.
+//! The plan is recomputed after every fact and every answer. It compares totals with totals, so no command is planned twice.
 
 use stockmesh_proto::convert::money_text;
 use stockmesh_types::{ExceptionCode, Terms};
@@ -12,22 +12,22 @@ use super::overpaid::{OVERPAID, overpaid_minor, returned_minor};
 
 /// An authorisation that goods still need is renewed this long before its end, milliseconds.
 pub const RENEW_AHEAD_MS: i64 = 24 * 3_600_000;
-/// An authorisation that nothing needs is kept this long, milliseconds: lines that it is for may be added to the order.
+/// How long an unneeded authorisation is kept, milliseconds. The lines that it is meant for may yet be added to the order.
 const GRACE_MS: i64 = 15 * 60_000;
-/// Kinds of payments in the order in which money goes back to them.
+/// Payment kinds, in the order in which they are refunded.
 pub(super) const REFUNDED_FIRST: [Kind; 4] = [Kind::Card, Kind::Terminal, Kind::GiftCard, Kind::Cash];
-/// The same with amounts that nobody paid: nothing goes back of them.
+/// The same order, followed by waived amounts, of which no money is refunded.
 const SET_OFF_LAST: [Kind; 5] = [Kind::Card, Kind::Terminal, Kind::GiftCard, Kind::Cash, Kind::Waived];
-/// Refunds by which waived amounts lower the price begin with this, as a cause.
+/// Prefix of the cause of a refund that lowers the price by a waived amount.
 const OF_WAIVER: &str = "refund waived-";
 
-/// Id of the refund of a line by which a waived amount lowers the price. `key`: of the command.
+/// Id of the refund that lowers a line's price by a waived amount. `key`: the command's key.
 #[must_use]
 pub fn waiver_refund(key: &str, line: u32) -> String {
     format!("waived-{key}-{line}")
 }
 
-/// A command that is wanted.
+/// A planned command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Wanted {
     /// Captures a part of a payment.
@@ -50,7 +50,7 @@ pub enum Wanted {
         payment_id: String,
         /// Amount, minor units.
         minor: i64,
-        /// Refund that is paid by it.
+        /// The refund being paid.
         cause: String,
         /// A person pays it.
         by_hand: bool,
@@ -61,12 +61,12 @@ pub enum Wanted {
         order_id: String,
         /// Amount, minor units.
         minor: i64,
-        /// Refund that is paid by it.
+        /// The refund being paid.
         cause: String,
         /// A person confirms it first.
         by_hand: bool,
     },
-    /// Lets a forward go that waited for goods.
+    /// Releases a forward that was waiting for goods.
     LetGo {
         /// Command.
         number: u64,
@@ -80,14 +80,14 @@ pub enum Wanted {
         /// Refund that is set off.
         cause: String,
     },
-    /// Lowers the price of goods that left by a waived amount.
+    /// Lowers the price of shipped goods by a waived amount.
     Allow {
         /// Payment.
         payment_id: String,
         /// Amount, minor units.
         minor: i64,
     },
-    /// Authorises a released amount anew, as a payment of its own.
+    /// Re-authorises a released amount as a separate payment.
     Renew {
         /// Payment.
         payment_id: String,
@@ -116,18 +116,18 @@ pub struct Problem {
     pub description: String,
 }
 
-/// Result of a look at an order.
+/// Result of planning for an order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
     /// Commands.
     pub wanted: Vec<Wanted>,
     /// All open exceptions.
     pub problems: Vec<Problem>,
-    /// Time of the next look without any news, milliseconds since 1970-01-01T00:00:00Z.
+    /// When to plan again if nothing happens, milliseconds since 1970-01-01T00:00:00Z.
     pub look_ms: i64,
 }
 
-/// Time from which an authorisation is renewed, milliseconds: not before half of it is over, or a short one would be renewed without end.
+/// When an authorisation becomes due for renewal, milliseconds. Never before half its lifetime, or a short authorisation would be renewed endlessly.
 fn fades_ms(payment: &Payment) -> i64 {
     let half_ms = (payment.expires_ms - payment.created_ms).max(0) / 2;
     payment.expires_ms - RENEW_AHEAD_MS.min(half_ms)
@@ -145,13 +145,13 @@ struct Place<'a> {
     refunding_minor: i64,
     /// A capture is under way: the rest is released after it.
     is_capturing: bool,
-    /// The provider has not answered whether it authorises it.
+    /// The provider has not answered the authorisation request.
     is_asked: bool,
-    /// It will hold more in a moment: a capture is under way, or the first request for its authorisation.
+    /// The payment will soon hold more: a capture or its first authorisation request is in flight.
     is_filling: bool,
     /// The authorisation ends soon, or has ended.
     is_fading: bool,
-    /// Asked for again by payments that continue this one.
+    /// Amount requested again by payments that renew this payment.
     renewed_minor: i64,
 }
 
@@ -194,12 +194,12 @@ impl<'a> Place<'a> {
         self.payment.expires_ms > 0 && self.payment.expires_ms <= now_ms
     }
 
-    /// The desk can authorise it anew by itself.
+    /// Whether the desk can re-authorise the payment on its own.
     fn is_renewable(&self) -> bool {
         self.is_card() && self.payment.is_reusable() && !self.payment.unwanted
     }
 
-    /// An amount is gone that only another payment of the customer replaces.
+    /// Whether an amount is lost that only a new payment from the customer can replace.
     fn is_lost(&self) -> bool {
         let fading_minor = if self.is_fading { self.free_minor } else { 0 };
         let gone_minor = self.payment.amounts.voided_minor + self.rest_minor + fading_minor;
@@ -212,17 +212,16 @@ struct Planner<'a> {
     commands: &'a [Command],
     places: Vec<Place<'a>>,
     now_ms: i64,
-    /// Amount that is to be captured by now, with what goes back of cancelled goods.
+    /// Amount to be captured by now, including the amount that is refunded for cancelled goods.
     due_minor: i64,
-    /// The same for all goods that may still leave.
+    /// The same, for all goods that may still ship.
     most_minor: i64,
-    /// Payments beyond the price that went back: they pay for nothing.
+    /// Refunded overpayments, which pay for nothing.
     returned_minor: i64,
     plan: Plan,
 }
 
-/// Works out what is to be done. `claims`: `None` while the order is not known. `payments` and `commands` are all of the order, the earliest
-/// first.
+/// Plans the next commands. `claims`: `None` while the order is unknown. `payments` and `commands` are the order's full lists, earliest first.
 #[must_use]
 pub fn plan(claims: Option<&Claims>, payments: &[Payment], commands: &[Command], now_ms: i64) -> Plan {
     let places = payments.iter().map(|payment| Place::of(payment, payments, commands, now_ms)).collect();
@@ -250,7 +249,7 @@ pub fn plan(claims: Option<&Claims>, payments: &[Payment], commands: &[Command],
     planner.plan
 }
 
-/// Way in which a person pays a payment back.
+/// Describes how a person refunds a payment by hand.
 fn way_by_hand(payment: &Payment) -> String {
     let at = if payment.site.is_empty() { String::new() } else { format!(" at {}", payment.site) };
     match payment.kind {
@@ -261,7 +260,7 @@ fn way_by_hand(payment: &Payment) -> String {
     }
 }
 
-/// Credit that went back for cancelled goods, or as a surplus, pays for nothing any more.
+/// Subtracts credit that was forwarded back for cancelled goods or as a surplus, since it no longer pays for anything.
 fn less_forwards(claims: &Claims, commands: &[Command]) -> Claims {
     let is_cancelled = |cause: &str| claims.grants.iter().any(|grant| grant.cancelled && grant.cause == cause);
     let gone_minor = forwarded_minor(commands, |command| command.cause == OVERPAID || is_cancelled(&command.cause));
@@ -277,7 +276,7 @@ impl Planner<'_> {
         self.places.iter().map(|place| place.payment.amounts.captured_minor).sum::<i64>() - self.returned_minor
     }
 
-    /// Amounts that will be there when the goods leave.
+    /// Amount that will be available when the goods ship.
     fn cover_minor(&self) -> i64 {
         let lasting = self.places.iter().filter(|place| !place.is_fading).map(|place| match place.payment.kind {
             Kind::Account => place.payment.amounts.authorised_minor,
@@ -293,7 +292,7 @@ impl Planner<'_> {
         self.plan.wanted.push(Wanted::Void { payment_id });
     }
 
-    /// Releases what somebody gave up, and notes what the provider let go.
+    /// Releases payments that someone gave up, and records authorisations that the provider ended.
     fn release_ended(&mut self) {
         for at in 0..self.places.len() {
             let place = &self.places[at];
@@ -304,7 +303,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Captures what is due and was not captured.
+    /// Captures the amount that is due and not yet captured.
     fn capture(&mut self) {
         let mut missing_minor = self.due_minor - self.taken_minor();
         let mut to_come_minor = self.most_minor - self.taken_minor();
@@ -384,7 +383,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Forwards that wait for a person, or waited for goods.
+    /// Handles forwards that wait for a person, or were waiting for goods.
     fn note_forwards(&mut self, claims: &Claims) {
         let waiting = self.commands.iter().filter(|one| (one.verb, one.step) == (Verb::Forward, Step::ByHand));
         for command in waiting {
@@ -397,8 +396,8 @@ impl Planner<'_> {
         }
     }
 
-    /// Once the goods have left, what was waived of their price is an allowance at the coordinator: every service has the same price then, and no more
-    /// is refunded for goods that come back.
+    /// Once the goods have shipped, books the waived part of their price as an allowance at the coordinator. Every service then has the same price,
+    /// and a return refunds no more than that.
     fn lower_price(&mut self, claims: &Claims) {
         if claims.is_open || claims.shipment.is_empty() {
             return;
@@ -413,7 +412,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Authorises anew what goods that are still to leave lack. Gives what stays missing, minor units.
+    /// Re-authorises the amount that unshipped goods lack. Returns the amount still missing, minor units.
     fn renew(&mut self) -> i64 {
         let coming = self.places.iter().map(|place| match (place.is_asked, place.is_renewable()) {
             (true, _) => place.payment.amounts.asked_minor,
@@ -458,8 +457,8 @@ impl Planner<'_> {
         }
     }
 
-    /// Something is due that no payment covers, and none was added lately: goods were added to the order, exchanged for dearer ones, or one payment
-    /// was forgotten.
+    /// Whether an amount is due that no payment covers, and no payment was added recently. Causes: goods were added or exchanged for dearer goods, or
+    /// a payment was forgotten.
     fn is_left_unpaid(&mut self, claims: &Claims) -> bool {
         let latest_ms = self.places.iter().map(|place| place.payment.created_ms).max();
         let until_ms = latest_ms.unwrap_or(claims.placed_ms) + GRACE_MS;
@@ -472,12 +471,12 @@ impl Planner<'_> {
         until_ms <= self.now_ms
     }
 
-    /// A payment that was added after a moment is lost.
+    /// Whether a payment added after `time_ms` is lost.
     fn is_lost_since(&self, time_ms: i64) -> bool {
         self.places.iter().any(|place| place.payment.created_ms > time_ms && place.is_lost())
     }
 
-    /// Payments hold more than the order costs, and nothing is under way that would change it.
+    /// Raises an exception when payments hold more than the order costs and no command is planned or in flight.
     fn note_overpaid(&mut self, claims: &Claims, payments: &[Payment]) {
         let is_settled =
             self.plan.wanted.is_empty() && self.commands.iter().all(|command| command.step != Step::Waiting);
@@ -489,7 +488,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Stops an order that lost its payment, and lets it go once it is covered.
+    /// Holds an order that lost its payment, and lifts the hold once the order is covered.
     fn judge(&mut self, claims: &Claims, missing_minor: i64) {
         let mut holds = self.commands.iter().filter(|command| matches!(command.verb, Verb::Hold | Verb::Lift));
         let last = holds.next_back();
@@ -525,7 +524,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Refunds that wait for a person, and disputes.
+    /// Raises exceptions for disputes and for refunds that wait for a person.
     fn note_problems(&mut self) {
         for command in self.commands.iter().filter(|command| command.verb == Verb::Refund) {
             let Command { number, cause, amount_minor, trouble, .. } = command;

@@ -10,12 +10,12 @@ use stockmesh_pricing::{Market, Price, PriceList};
 use stockmesh_proto::desk::v1 as wire;
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
-/// Prices of one change, at most.
+/// Maximum prices per change.
 pub const MOST: usize = 100_000;
-/// A whole in parts per million.
+/// 100 % in parts per million.
 const WHOLE_PPM: i64 = 1_000_000;
 
-/// A change as somebody asks for it, in the order of the request.
+/// A requested change, in request order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wanted {
     /// Prices that are set.
@@ -27,7 +27,7 @@ pub struct Wanted {
 /// A price that changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Changed {
-    /// The price that counted on the first day; `None`: there was none.
+    /// The price in force on the first day; `None`: there was none.
     pub before: Option<Price>,
     /// `None`: the price is withdrawn.
     pub after: Option<Price>,
@@ -43,8 +43,7 @@ impl From<&Changed> for wire::PriceDifference {
 }
 
 impl Wanted {
-    /// Reads a request. Gives everything that is wrong as well, each with its place among the prices, or behind them for those that are
-    /// withdrawn.
+    /// Reads a request. Also returns every error with its index; withdrawn prices are numbered after the prices that are set.
     #[must_use]
     pub fn read(request: &wire::ChangePricesRequest, today: BusinessDate) -> (Self, Vec<(usize, Reject)>) {
         let (mut wanted, mut faults, mut seen) = (Self::default(), Vec::new(), BTreeSet::new());
@@ -67,7 +66,7 @@ impl Wanted {
         (wanted, faults)
     }
 
-    /// Items that it is about.
+    /// The affected items.
     #[must_use]
     pub fn items(&self) -> BTreeSet<&str> {
         self.prices.iter().chain(&self.withdrawn).map(|price| price.item.as_str()).collect()
@@ -95,7 +94,8 @@ fn change_ppm(before: &Price, after: &Price) -> i64 {
     quantities.map(change).max().unwrap_or(0)
 }
 
-/// The largest change that a customer sees on any day of a price, parts per million: it may count later than on its first day, or count no more.
+/// The largest change that a customer sees on any day of a price's period, parts per million. The price may take effect after its first day, or stop
+/// applying.
 fn moved_ppm(before: &PriceList, after: &PriceList, price: &Price) -> i64 {
     let known = before.of_item(&price.item).iter().chain(after.of_item(&price.item));
     let turns = known.flat_map(|known| {
@@ -118,7 +118,7 @@ fn moved_ppm(before: &PriceList, after: &PriceList, price: &Price) -> i64 {
     days.into_iter().map(moved).max().unwrap_or(0)
 }
 
-/// A price without an end that says what the one in force says already: a list that is sent again changes nothing.
+/// Whether an open-ended price merely repeats the price in force. Resending a list therefore changes nothing.
 fn is_in_force(list: &PriceList, price: &Price) -> bool {
     let is_open = |known: &&Price| {
         (&known.channel, known.currency, known.period.until) == (&price.channel, price.currency, None)
@@ -128,7 +128,7 @@ fn is_in_force(list: &PriceList, price: &Price) -> bool {
     price.period.until.is_none() && known.is_some_and(|known| known.costs_the_same(price))
 }
 
-/// Puts a change into the list, and gives the prices that differ.
+/// Applies a change to the list, and returns the prices that differ.
 pub fn change(list: &mut PriceList, wanted: &Wanted) -> Vec<Changed> {
     let (was, mut changed) = (list.clone(), Vec::new());
     for price in &wanted.withdrawn {
@@ -156,14 +156,14 @@ pub fn change(list: &mut PriceList, wanted: &Wanted) -> Vec<Changed> {
     changed
 }
 
-/// Whether a second person decides about a change; `limit_ppm`: the largest change that one person makes alone.
+/// Whether a change needs a second person's approval. `limit_ppm`: the largest change that one person may make alone.
 #[must_use]
 pub fn needs_second(changed: &[Changed], limit_ppm: Option<u32>) -> bool {
     limit_ppm.is_some_and(|limit| changed.iter().any(|one| one.change_ppm > i64::from(limit)))
 }
 
-/// Prices that count on a day, by channel and currency, each with the reason. With a channel: those that count there; without: the price of
-/// each channel that has its own.
+/// Prices in force on a day, by channel and currency, each with the reason. With a channel: the prices that apply there. Without: the price of each
+/// channel that has its own.
 #[must_use]
 pub fn counting(
     list: &PriceList,

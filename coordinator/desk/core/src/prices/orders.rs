@@ -11,31 +11,32 @@ use stockmesh_types::{BusinessDate, Currency};
 
 use crate::story::Told;
 
-/// Differences that a note names.
+/// Maximum differences listed in a note.
 const NAMED: usize = 2;
-/// Longest delay of an order that counts, milliseconds. A shop says when an order was placed, and would choose among all prices that there ever were.
+/// How far an order may be backdated for pricing, milliseconds. The shop states when an order was placed, so without a limit it could pick any past
+/// price.
 const LATE_MS: i64 = 3 * 24 * 3_600_000;
 
-/// An order as its facts tell it.
+/// An order, rebuilt from its facts.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct HeldOrder {
-    /// Without its lines.
+    /// The order without its lines.
     pub order: Order,
     /// Lines by when they were ordered, milliseconds since 1970-01-01T00:00:00Z: some may have been added later.
     pub lines: BTreeMap<i64, Vec<OrderLine>>,
 }
 
-/// The desk's word on an order.
+/// The desk's verdict on an order's prices.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Its prices are those of the list: it goes, as long as it has so many lines.
+    /// The prices match the list. The order is released, provided that it still has this many lines.
     Approve(u32),
-    /// A person decides; for them, in at most 200 characters.
+    /// A person must decide. Holds a note for them of at most 200 characters.
     Leave(String),
 }
 
 impl HeldOrder {
-    /// Of an order's facts; `None`: none of them says that it was placed.
+    /// Builds the order from its facts; `None`: no fact says that it was placed.
     #[must_use]
     pub fn of(facts: &[Told]) -> Option<Self> {
         let mut lines = BTreeMap::new();

@@ -5,13 +5,13 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 
 use crate::story::Told;
 
-/// Decimal places of prices that count.
+/// Decimal places kept of a price.
 const PLACES: usize = 5;
 
 /// Offer of a carrier for one parcel.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rate {
-    /// Id, by which it is bought.
+    /// Id used to buy the rate.
     pub id: String,
     /// Carrier.
     pub carrier: String,
@@ -21,7 +21,7 @@ pub struct Rate {
     pub price: i64,
     /// ISO 4217 code.
     pub currency_code: String,
-    /// Days to the delivery; `None`: not said.
+    /// Days until delivery; `None`: not stated.
     pub days: Option<i64>,
 }
 
@@ -37,7 +37,7 @@ pub fn price_of(text: &str) -> Option<i64> {
     format!("{whole}{fraction}").parse().ok()
 }
 
-/// Whether a rate is of a service that may be bought: `DPDUK` means all of a carrier, `DPDUK/NextDay` one. None are named: any.
+/// Whether a rate's service may be bought. `DPDUK` allows all services of a carrier, `DPDUK/NextDay` just one. An empty list allows any.
 fn is_allowed(rate: &Rate, allowed: &[String]) -> bool {
     let fits = |name: &String| match name.split_once('/') {
         Some((carrier, service)) => {
@@ -48,7 +48,7 @@ fn is_allowed(rate: &Rate, allowed: &[String]) -> bool {
     allowed.is_empty() || allowed.iter().any(fits)
 }
 
-/// The cheapest rate that arrives within so many days; where none does, the fastest. Rates in another currency than the first are left out.
+/// The cheapest rate that arrives within `days`, or else the fastest. Rates in a currency other than the first rate's are ignored.
 #[must_use]
 pub fn choose<'a>(rates: &'a [Rate], allowed: &[String], days: Option<i64>) -> Option<&'a Rate> {
     let mut rates: Vec<_> = rates.iter().filter(|rate| is_allowed(rate, allowed)).collect();
@@ -59,7 +59,7 @@ pub fn choose<'a>(rates: &'a [Rate], allowed: &[String], days: Option<i64>) -> O
     in_time.or_else(|| rates.iter().min_by_key(|rate| (rate.days, rate.price))).copied()
 }
 
-/// Day on which the customer was promised what comes from a node, as it was said last; empty: none was.
+/// The delivery day last promised to the customer for a node's goods; empty: none.
 #[must_use]
 pub fn promised_day(facts: &[Told], node: &str) -> String {
     let promises = facts.iter().filter_map(|told| match &told.body.fact {

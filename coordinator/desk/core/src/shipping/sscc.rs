@@ -1,4 +1,4 @@
-//! Serial shipping container codes (GS1): 18 digits that tell one parcel from all others.
+//! Serial shipping container codes (GS1): 18 digits that uniquely identify a parcel.
 
 /// Digits before the check digit.
 const DIGITS: usize = 17;
@@ -9,7 +9,7 @@ pub fn is_prefix(text: &str) -> bool {
     (6..=12).contains(&text.len()) && text.bytes().all(|digit| digit.is_ascii_digit())
 }
 
-/// The code of a parcel. `serial` is any number: as many of its digits count as there is room for; `None`: the prefix is none.
+/// A parcel's code. `serial` may be any number; only the digits that fit are used. `None`: the prefix is invalid.
 #[must_use]
 pub fn sscc(prefix: &str, serial: u64) -> Option<String> {
     if !is_prefix(prefix) {

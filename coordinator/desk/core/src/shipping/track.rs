@@ -2,17 +2,17 @@
 
 use stockmesh_types::ExceptionCode;
 
-/// Where a parcel is, by its carrier's word.
+/// A parcel's delivery state, according to its carrier.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Delivery {
-    /// The carrier has its data, and not the parcel.
+    /// The carrier has the shipment data, but not yet the parcel.
     #[default]
     Announced,
     /// On its way.
     OnTheWay,
     /// On the van to its recipient.
     OutForDelivery,
-    /// Nobody took it; the carrier tries again.
+    /// Delivery failed because nobody took the parcel; the carrier will try again.
     Attempted,
     /// The recipient collects it from the carrier.
     ToCollect,
@@ -37,7 +37,7 @@ impl Delivery {
         Self::Lost,
     ];
 
-    /// Its word in stories, events and tables.
+    /// The state's name in stories, events and tables.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -52,13 +52,13 @@ impl Delivery {
         }
     }
 
-    /// The state with a word.
+    /// Parses a state's name.
     #[must_use]
     pub fn from_word(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|state| state.word() == word)
     }
 
-    /// The exception that a parcel in this state is.
+    /// The exception raised for a parcel in this state.
     #[must_use]
     pub fn problem(self) -> Option<ExceptionCode> {
         match self {
@@ -68,7 +68,7 @@ impl Delivery {
         }
     }
 
-    /// Nothing more is expected of its carrier.
+    /// Whether nothing more is expected from the carrier.
     #[must_use]
     pub fn is_over(self) -> bool {
         matches!(self, Self::Delivered | Self::Lost)
@@ -80,7 +80,7 @@ impl Delivery {
 pub struct Scan {
     /// When, milliseconds since 1970-01-01T00:00:00Z.
     pub time_ms: i64,
-    /// Where the parcel was after it.
+    /// The parcel's state after the scan.
     pub delivery: Delivery,
     /// The carrier's words; may be empty.
     pub text: String,
@@ -101,7 +101,7 @@ pub struct Tracked {
     pub scans: Vec<Scan>,
 }
 
-/// Scans after which a parcel was somewhere else than before, the earliest first.
+/// Scans that changed the parcel's state, earliest first.
 #[must_use]
 pub fn turns(scans: &[Scan]) -> Vec<Scan> {
     let mut sorted: Vec<_> = scans.to_vec();

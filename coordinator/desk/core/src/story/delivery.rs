@@ -1,4 +1,4 @@
-//! Carrier scans in a story: where each parcel is since it left its node.
+//! Adds carrier scans to a story, to show where each parcel has been since it left its node.
 //!
 //! Carrier scans are not facts of the network. Without them a story ends when its parcels leave.
 //!
@@ -10,7 +10,7 @@ use super::goods::Goods;
 use super::{Words, summary};
 use crate::shipping::{Delivery, Scan, turns};
 
-/// A parcel as its carrier tells of it.
+/// A parcel's tracking data from its carrier.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Track {
     /// Node that sent it.
@@ -35,7 +35,7 @@ pub struct Track {
     pub problem: String,
 }
 
-/// Adds carriers' words to a story. `today`: the local day (YYYY-MM-DD), by which parcels are late; empty: none is.
+/// Adds tracking data to a story. `today`: the local day (YYYY-MM-DD), used to find late parcels; empty: no parcel counts as late.
 pub fn track(story: &mut OrderStory, tracks: &[Track], words: &Words<'_>, today: &str) {
     if tracks.is_empty() {
         return;

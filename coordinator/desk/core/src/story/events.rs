@@ -1,4 +1,4 @@
-//! Events of an order, in words for the people of the retailer.
+//! An order's events, worded for the retailer's staff.
 
 use stockmesh_proto::common::v1::{CancelReason, HoldReason};
 use stockmesh_proto::convert;
@@ -14,7 +14,7 @@ use super::summary::day;
 use super::{Teller, Told};
 
 impl Teller<'_> {
-    /// Adds an event; `kind` is what webhooks will call it.
+    /// Adds an event. `kind` is its name in webhooks.
     pub(super) fn event(&mut self, told: &Told, kind: &str, node: &str, text: String) {
         let by = told.body.principal.as_ref().and_then(convert::principal);
         self.story.events.push(StoryEvent {
@@ -210,7 +210,7 @@ fn first_promise(promised: &OrderPromised) -> String {
     }
 }
 
-/// An exception for people.
+/// Describes an exception for people.
 pub(super) fn exception(raised: &ExceptionRaised) -> String {
     let code = u32::try_from(raised.code).ok().and_then(ExceptionCode::from_number);
     let code = code.map_or_else(|| "exception".to_owned(), |code| upper(&code.code().to_lowercase().replace('_', " ")));

@@ -6,7 +6,7 @@ use stockmesh_proto::desk::v1::StoryUnits;
 
 use super::Words;
 
-/// Items that are named; more are counted.
+/// Maximum items named; beyond that, items are only counted.
 const NAMED: usize = 3;
 
 /// Some units.
@@ -28,7 +28,7 @@ impl Goods {
         Self { named, units: all, kinds }
     }
 
-    /// Whether verbs go with several.
+    /// Whether the phrase takes a plural verb.
     pub fn is_plural(&self) -> bool {
         self.units != 1
     }

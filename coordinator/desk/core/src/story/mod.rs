@@ -1,7 +1,7 @@
-//! The story of an order: a pure function of its facts.
+//! The story of an order (its lines, parcels and events, in words), as a pure function of its facts.
 //!
-//! Facts come from several writers, in the order of their links. They are sorted by time here, so that the same facts give the same story,
-//! to the byte, whenever they arrived.
+//! Facts from several writers arrive in whatever order their links deliver them. They are sorted by time here, so the same facts always give a
+//! byte-identical story.
 //!
 //! Must not know: where facts are stored, the customer.
 
@@ -25,12 +25,12 @@ use parcels::Parcels;
 pub use delivery::{Track, track};
 pub use summary::day;
 
-/// A fact of an order, and where it stands.
+/// A fact of an order, with its position in its feed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Told {
     /// Its writer: `node/dc-1`, `coordinator/1`.
     pub participant: String,
-    /// Life of the writer's history.
+    /// Epoch of the writer's feed.
     pub epoch: u64,
     /// Number in the feed.
     pub seq: u64,
@@ -68,7 +68,7 @@ pub fn items_of(facts: &[Told]) -> BTreeSet<String> {
     keys.map(|key| key.item.clone()).collect()
 }
 
-/// Tells the story; `None`: nobody has said yet that the order was placed.
+/// Builds the story; `None`: no fact says yet that the order was placed.
 #[must_use]
 pub fn story(mut facts: Vec<Told>, words: &Words<'_>) -> Option<OrderStory> {
     let place = |told: &Told| (told.body.time_ms, told.participant.clone(), told.epoch, told.seq);
@@ -87,18 +87,18 @@ pub fn story(mut facts: Vec<Told>, words: &Words<'_>) -> Option<OrderStory> {
     Some(teller.end())
 }
 
-/// A story that is being told.
+/// A story under construction.
 struct Teller<'a> {
     words: &'a Words<'a>,
     story: OrderStory,
     lines: BTreeMap<u32, StoryLine>,
     /// Charges beside the goods.
     charges_minor: i64,
-    /// How it ships, as was said last.
+    /// The latest promise of how the order ships.
     promised: Option<OrderPromised>,
     parcels: Parcels,
     holds: BTreeMap<i32, String>,
-    /// Open ones, by their writer and number.
+    /// Open exceptions, by writer and number.
     exceptions: BTreeMap<(String, String), ExceptionRaised>,
     /// Nodes that began to pick.
     picking: BTreeSet<String>,
@@ -119,7 +119,7 @@ impl<'a> Teller<'a> {
         }
     }
 
-    /// Lines as ordered: with the order, or added later.
+    /// Records ordered lines, whether placed with the order or added later.
     fn lines_of(&mut self, told: &Told) {
         let Some(Fact::OrderPlaced(OrderPlaced { order: Some(order), adds })) = &told.body.fact else { return };
         let story = &mut self.story;

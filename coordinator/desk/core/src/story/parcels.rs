@@ -7,13 +7,13 @@ use stockmesh_proto::feed::v1::{OrderPromised, PromisedPart, ShipmentDispatched}
 
 use super::Words;
 
-/// Service of a part that the customer fetches.
+/// Service name of a part that the customer picks up.
 const PICKUP: &str = "pickup";
 
 /// Days of a node's part.
 #[derive(Clone, Debug, Default)]
 struct Days {
-    /// Day of delivery that was said first.
+    /// The delivery day first promised.
     first: String,
     ship_date: String,
     delivery_date: String,
@@ -23,17 +23,17 @@ struct Days {
 #[derive(Debug, Default)]
 pub(super) struct Parcels {
     left: Vec<StoryParcel>,
-    /// Units that left, by node and line.
+    /// Shipped units, by node and line.
     units: BTreeMap<(String, u32), i64>,
     days: BTreeMap<String, Days>,
-    /// Node that lacked units, by node and line of where they went instead, as was said first.
+    /// The node first reported short of units, keyed by the node and line that took the units over.
     short_at: BTreeMap<(String, u32), String>,
     /// Pickups that wait for the customer, by node.
     pub ready: BTreeMap<String, u32>,
 }
 
 impl Parcels {
-    /// How the order ships was said anew.
+    /// Applies a new promise of how the order ships.
     pub fn promised(&mut self, promised: &OrderPromised) {
         for PromisedPart { node, units, ship_date, delivery_date, .. } in &promised.parts {
             if !delivery_date.is_empty() {
@@ -49,7 +49,7 @@ impl Parcels {
         }
     }
 
-    /// A parcel left, or was handed over.
+    /// Records that a parcel shipped or was handed over.
     pub fn leave(
         &mut self,
         words: &Words<'_>,
@@ -88,7 +88,7 @@ impl Parcels {
         units.iter().filter_map(of).find(|short| !short.is_empty()).cloned().unwrap_or_default()
     }
 
-    /// Says of each line how much left, waits and is still promised.
+    /// Fills in each line's shipped, waiting and still promised units.
     pub fn count(&self, lines: &mut BTreeMap<u32, StoryLine>, promised: Option<&OrderPromised>) {
         for ((_, line), units) in &self.units {
             if let Some(line) = lines.get_mut(line) {
@@ -105,7 +105,7 @@ impl Parcels {
         }
     }
 
-    /// Parcels that left, then those to come.
+    /// Lists the shipped parcels, then the future parcels.
     pub fn end(
         self,
         words: &Words<'_>,
@@ -144,7 +144,7 @@ impl Parcels {
     }
 }
 
-/// The first day, when another one holds now.
+/// The day first promised, if the promise has changed since.
 fn other_day(days: &Days) -> String {
     if days.first == days.delivery_date { String::new() } else { days.first.clone() }
 }

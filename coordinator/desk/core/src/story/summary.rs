@@ -1,4 +1,4 @@
-//! An answer to the customer, in a few sentences that are read aloud.
+//! Summarises an order in a few sentences that staff can read aloud to the customer.
 
 use stockmesh_proto::desk::v1::{OrderStory, StoryParcel, StoryUnits};
 use stockmesh_types::BusinessDate;

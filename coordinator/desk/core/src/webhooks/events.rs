@@ -1,4 +1,4 @@
-//! Facts of coordinator and nodes as events.
+//! Converts facts of the coordinator and the nodes into webhook events.
 
 use stockmesh_proto::common::v1::{HoldReason, OrderHold, OrderLine, StockKey};
 use stockmesh_proto::desk::v1::event::Data;
@@ -64,7 +64,7 @@ pub fn type_of(data: &Data) -> &'static str {
     }
 }
 
-/// Whether a fact may be an event.
+/// Whether a fact may yield an event.
 #[must_use]
 pub fn may_tell(fact: &Fact) -> bool {
     matches!(
@@ -85,19 +85,19 @@ pub fn may_tell(fact: &Fact) -> bool {
     )
 }
 
-/// How a promise stands to the one before it.
+/// How a promise compares with the previous promise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TellsPromise {
     /// There was none.
     First,
     /// Customers notice the difference.
     Change,
-    /// They don't: there is no event.
+    /// Customers notice no difference, so there is no event.
     Nothing,
 }
 
 impl TellsPromise {
-    /// Compares a promise with the last one that was an event.
+    /// Compares a promise with the last promise that yielded an event.
     #[must_use]
     pub fn of(before: Option<&OrderPromised>, now: &OrderPromised) -> Self {
         let Some(before) = before else { return Self::First };
@@ -128,7 +128,7 @@ fn item(key: Option<&StockKey>) -> String {
     key.map(|key| key.item.clone()).unwrap_or_default()
 }
 
-/// Content of the event that a fact is; `None`: it is none. `order_id`: the order that it belongs to; empty: none.
+/// The content of a fact's event; `None`: the fact yields no event. `order_id`: the fact's order; empty: none.
 #[must_use]
 pub fn data_of(participant: &str, fact: &Fact, order_id: &str, promise: TellsPromise) -> Option<Data> {
     let node = participant.strip_prefix("node/").unwrap_or_default().to_owned();

@@ -1,25 +1,25 @@
 //! The delivery queue of one endpoint. Events of one subject (an order, an item) go in order; a failed event holds up its own subject only.
 //!
-//! Each event that is under way or failed has a lane. Later events of its subject wait in the log: the lane only notes that there are some.
-//! So a receiver that is down for days needs no more lanes than a working receiver.
+//! Each event that is in flight or has failed occupies a slot, called a lane. Later events of its subject wait in the log, and the lane only notes
+//! that they exist. A receiver that is down for days therefore needs no more lanes than a working receiver.
 
 use std::collections::BTreeMap;
 
-/// Lanes at most. While all are taken, no further event leaves the log.
+/// Maximum lanes. While all are occupied, no further event is read from the log.
 const LANES: usize = 64;
-/// Events under way at a time.
+/// Maximum events in flight.
 const AT_ONCE: usize = 8;
-/// Delays after the first failed try and those that follow. The last try is over three days after the first.
+/// Delays after each failed try. The last try comes more than three days after the first.
 pub const DELAYS_MS: [i64; 9] =
     [5_000, 5 * MINUTE, 30 * MINUTE, 2 * HOUR, 5 * HOUR, 10 * HOUR, 14 * HOUR, 20 * HOUR, 24 * HOUR];
 const MINUTE: i64 = 60_000;
 const HOUR: i64 = 60 * MINUTE;
-/// Interval at which a receiver that takes nothing at all is tried once, whatever the delays.
+/// Interval for probing a receiver that accepts nothing, regardless of the retry delays.
 const PROBE_MS: i64 = 5 * MINUTE;
 /// Longest delay that a receiver may ask for.
 const LONGEST_MS: i64 = 24 * HOUR;
 
-/// An event that is under way, or failed.
+/// An event that is in flight or has failed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Lane {
     /// Number of the event in the log.
@@ -39,42 +39,42 @@ pub struct Lane {
 pub struct Line {
     cursor: u64,
     lanes: BTreeMap<String, Lane>,
-    /// Subjects whose event is under way, and whether it is tried before its time.
+    /// Subjects with an event in flight, and whether that try is ahead of schedule.
     sending: BTreeMap<String, bool>,
-    /// Last event that was taken.
+    /// Time of the last successful delivery.
     delivered_ms: i64,
-    /// Last try while every lane was taken.
+    /// Time of the last try made while every lane was occupied.
     probed_ms: i64,
     /// The receiver asked for no requests until then.
     quiet_ms: i64,
 }
 
 impl Line {
-    /// As it was kept: events up to `cursor` were taken, but for those in lanes.
+    /// Restores a stored queue. Events up to `cursor` were delivered, except the events in lanes.
     #[must_use]
     pub fn new(cursor: u64, lanes: BTreeMap<String, Lane>, delivered_ms: i64) -> Self {
         Self { cursor, lanes, delivered_ms, ..Self::default() }
     }
 
-    /// Number of the last event that left the log.
+    /// Number of the last event read from the log.
     #[must_use]
     pub fn cursor(&self) -> u64 {
         self.cursor
     }
 
-    /// Events that are not taken yet, by subject.
+    /// Undelivered events, by subject.
     #[must_use]
     pub fn lanes(&self) -> &BTreeMap<String, Lane> {
         &self.lanes
     }
 
-    /// When an event was taken last; 0: never.
+    /// Time of the last successful delivery; 0: never.
     #[must_use]
     pub fn delivered_ms(&self) -> i64 {
         self.delivered_ms
     }
 
-    /// Whether another event may leave the log.
+    /// Whether another event may be read from the log.
     #[must_use]
     pub fn has_room(&self) -> bool {
         self.sending.len() < AT_ONCE && self.lanes.len() < LANES
@@ -89,12 +89,12 @@ impl Line {
         }
     }
 
-    /// Passes over events that the endpoint does not want.
+    /// Skips events that the endpoint does not subscribe to.
     pub fn pass_to(&mut self, event: u64) {
         self.cursor = self.cursor.max(event);
     }
 
-    /// The event to send now. It counts as under way until its outcome is told.
+    /// The event to send now. It counts as in flight until its outcome is reported.
     pub fn next(&mut self, now_ms: i64) -> Option<(String, u64)> {
         if self.sending.len() >= AT_ONCE || now_ms < self.quiet_ms {
             return None;
@@ -112,8 +112,8 @@ impl Line {
         Some((subject, event))
     }
 
-    /// The endpoint took the event of a subject. `Some`: the log may have more of the subject after this event and up to the cursor. Look there
-    /// before anything else leaves the log, and tell [`Self::follow`].
+    /// Records that the endpoint accepted a subject's event. `Some`: the log may hold more events of the subject between this event and the cursor.
+    /// Search that range before reading anything else from the log, and call [`Self::follow`].
     pub fn delivered(&mut self, subject: &str, now_ms: i64) -> Option<u64> {
         self.sending.remove(subject);
         let lane = self.lanes.remove(subject)?;
@@ -125,14 +125,14 @@ impl Line {
         lane.more.then_some(lane.event)
     }
 
-    /// Further event of a subject, as the log has it.
+    /// Queues the subject's next event, found in the log.
     pub fn follow(&mut self, subject: &str, event: u64, now_ms: i64) {
         // There may be more behind it.
         self.lanes.insert(subject.to_owned(), Lane { event, due_ms: now_ms, more: true, ..Lane::default() });
     }
 
-    /// The endpoint did not take the event of a subject. `wait_ms`: time without requests that it asks for; `jitter`: 0 to 1,000, drawn by the
-    /// caller. Gives whether this was the last try.
+    /// Records that the endpoint did not accept a subject's event. `wait_ms`: the pause that the endpoint asks for. `jitter`: 0 to 1,000, drawn by
+    /// the caller. Returns whether this was the last try.
     pub fn failed(&mut self, subject: &str, wait_ms: i64, now_ms: i64, jitter: i64) -> bool {
         let was_probe = self.sending.remove(subject).unwrap_or_default();
         self.quiet_ms = self.quiet_ms.max(now_ms + wait_ms.min(LONGEST_MS));
@@ -149,7 +149,7 @@ impl Line {
         false
     }
 
-    /// Time of the next try; `None`: nothing waits for one.
+    /// Time of the next try; `None`: no try is pending.
     #[must_use]
     pub fn wakes_ms(&self) -> Option<i64> {
         let idle = self.lanes.iter().filter(|(subject, _)| !self.sending.contains_key(*subject));
@@ -158,7 +158,7 @@ impl Line {
         Some(due.max(self.quiet_ms))
     }
 
-    /// Begins all tries anew, as somebody wants who mended the receiver.
+    /// Restarts all retries, for use after the receiver has been fixed.
     pub fn begin_anew(&mut self, now_ms: i64) {
         self.quiet_ms = 0;
         for lane in self.lanes.values_mut() {

@@ -1,4 +1,4 @@
-//! The line of events with random logs and receivers of every kind; facts as events.
+//! Tests of the delivery queue with random logs and every kind of receiver, and of converting facts into events.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,7 @@ use super::*;
 
 const MINUTE: i64 = 60_000;
 
-/// A log, an endpoint, and what it took.
+/// A log, an endpoint, and the events it accepted.
 #[derive(Default)]
 struct World {
     log: Vec<(u64, String)>,
@@ -61,7 +61,7 @@ impl World {
         }
     }
 
-    /// Goes on from time to time until nothing waits, or it is paused; gives the time.
+    /// Advances from one wake-up to the next until the queue is empty or paused. Returns the time.
     fn run(&mut self, mut now_ms: i64, takes: &mut dyn FnMut(i64, u64) -> bool) -> i64 {
         loop {
             self.send(now_ms, &mut |event| takes(now_ms, event));
@@ -72,7 +72,7 @@ impl World {
         }
     }
 
-    /// Everything was taken once, and in order for each subject.
+    /// Checks that every event was delivered once, and in order within its subject.
     fn check(&self) {
         let mut last = BTreeMap::new();
         for (event, subject) in &self.taken {

@@ -1,4 +1,4 @@
-//! Payments over random histories: of an order, of a bank that forgets nothing, and of answers that get lost.
+//! Tests payments over random order histories, with a bank that remembers everything and answers that get lost.
 //!
 //! The bank panics when more is captured than it authorised, or more refunded than it captured. In the end customers have paid for what
 //! they keep, to the minor unit.
@@ -103,7 +103,7 @@ fn a_second_payment_is_told_and_goes_back() {
     assert_eq!((last.payment_id.as_str(), last.step), ("cash", Step::ByHand));
 }
 
-/// A site that was given up had shipped all of a line, of which another site cancels a unit.
+/// A site that was given up had shipped a whole line, and another site cancels a unit of that line.
 #[test]
 fn money_that_went_back_for_a_cancelled_unit_is_not_taken_again() {
     let mut world = World::new(1, PaymentTerms::OnShipment);
@@ -124,7 +124,7 @@ fn money_that_went_back_for_a_cancelled_unit_is_not_taken_again() {
     assert_eq!((world.payments.len(), world.problems.len(), owed_minor), (1, 0, 0));
 }
 
-/// The desk hears of a refund before the provider has answered, as one does that goes on from a backup.
+/// The desk learns of a refund before the provider has answered, as happens after a restore from a backup.
 #[test]
 fn a_refund_waits_for_a_card_that_is_being_captured() {
     let mut world = World::new(1, PaymentTerms::Prepaid);
@@ -185,7 +185,7 @@ fn a_waived_amount_lowers_the_price_and_is_never_paid_back() {
     }
 }
 
-/// Goods for 15.00 replace others, whose refund of 12.00 pays for them. The customer has no card here.
+/// Goods for 15.00 replace goods whose refund of 12.00 pays towards them. The customer has no card on the new order.
 #[test]
 fn the_difference_of_dearer_goods_is_owed() {
     let mut world = World::new(1, PaymentTerms::Prepaid);
@@ -210,7 +210,7 @@ fn the_difference_of_dearer_goods_is_owed() {
     assert!(later[0].description.starts_with("3.00 GBP of the order are not covered"), "{}", later[0].description);
 }
 
-/// A card is declined, somebody lets the order go all the same, and the next card is declined as well.
+/// A card is declined, someone lifts the hold anyway, and the next card is declined too.
 #[test]
 fn an_order_that_was_let_go_by_hand_is_held_again_for_a_new_loss() {
     let mut world = World::new(2, PaymentTerms::OnShipment);
@@ -251,7 +251,7 @@ fn added_goods_that_nobody_pays_for_are_told() {
     assert_eq!(world.problems, []);
 }
 
-/// A card is reserved for an hour only. Its renewals would be renewed as well, one after the other.
+/// A card is authorised for only an hour. Its renewals would otherwise be renewed too, in an endless chain.
 #[test]
 fn a_short_authorisation_is_renewed_when_half_of_it_is_over() {
     let mut world = World::new(1, PaymentTerms::OnShipment);

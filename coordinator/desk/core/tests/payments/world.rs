@@ -17,10 +17,10 @@ use stockmesh_proto::feed::v1::{
 use stockmesh_types::{Charge, ExceptionCode, SoldLine};
 
 pub const DAY_MS: i64 = 24 * 3_600_000;
-/// The bank reserves money for so long.
+/// How long the bank's authorisations last.
 pub const VALID_MS: i64 = 7 * DAY_MS;
 
-/// Numbers from a seed.
+/// Seeded random numbers.
 pub struct Dice(u64);
 
 impl Dice {
@@ -156,7 +156,7 @@ impl World {
         });
     }
 
-    /// Looks at the order as the desk does; gives whether something new is wanted.
+    /// Plans for the order as the desk does. Returns whether there are new commands.
     pub fn look(&mut self) -> bool {
         let Plan { wanted, problems, look_ms: _ } =
             plan(Some(&self.claims()), &self.payments, &self.commands, self.now_ms);
@@ -201,7 +201,7 @@ impl World {
         !wanted.is_empty()
     }
 
-    /// The bank carries a command out once, however often it comes.
+    /// The bank executes a command once, however often it is sent.
     pub fn bank(&mut self, command: &Command) -> Outcome {
         if let Some(known) = self.answered.get(&command.key) {
             return known.clone();
@@ -244,7 +244,7 @@ impl World {
         outcome
     }
 
-    /// The coordinator holds an order, and tells it by a fact.
+    /// The coordinator holds an order and reports the hold as a fact.
     pub fn coordinator(&mut self, verb: Verb) -> Outcome {
         let (order_id, reason) = ("o".to_owned(), HoldReason::Payment.into());
         self.say(if verb == Verb::Hold {
@@ -256,7 +256,7 @@ impl World {
         Outcome::Done { note: String::new() }
     }
 
-    /// The coordinator gives a waived amount back for goods that left, line by line.
+    /// The coordinator refunds a waived amount for shipped goods, line by line.
     pub fn lower_price(&mut self, command: &Command) -> Outcome {
         let mut left_minor = command.amount_minor;
         for line in 1..=3 {
@@ -326,7 +326,7 @@ impl World {
         }
     }
 
-    /// Runs until nothing is wanted and nothing waits.
+    /// Runs until no command is planned or pending.
     pub fn settle(&mut self) {
         for _ in 0..500 {
             let news = self.look();
@@ -392,7 +392,7 @@ impl World {
         self.grant(RefundCommitted { line, quantity: 1, with_return: true, ..RefundCommitted::default() }, minor);
     }
 
-    /// Something back for a scratch.
+    /// Grants an allowance for a scratch.
     pub fn allow(&mut self, line: u32) {
         let sold = self.lines.get_mut(&line).unwrap();
         let most = sold.allowable(1);
@@ -405,7 +405,7 @@ impl World {
         self.grant(RefundCommitted { line, quantity: 1, refunded_total, ..RefundCommitted::default() }, minor);
     }
 
-    /// Money for cancelled goods of a prepaid order, as the coordinator grants it.
+    /// Refunds the cancelled goods of a prepaid order, as the coordinator does.
     pub fn refund_cancelled(&mut self) {
         let account = self.claims().account;
         let granted: i64 = self.claims().grants.iter().filter(|one| one.cancelled).map(|one| one.amount_minor).sum();
