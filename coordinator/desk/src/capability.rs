@@ -1,6 +1,7 @@
-//! A capability of the desk: one folder with its tables, its rules, its methods, its pages and its tests.
+//! A capability is one feature of the desk: a folder with its own tables, rules, methods, pages and tests.
 //!
-//! The frame knows capabilities by [`CAPABILITIES`] only. `coordinator/desk/README.md` explains how to add a capability.
+//! The frame (the code shared by all features) knows capabilities only through [`CAPABILITIES`]. `coordinator/desk/README.md` explains how to add a
+//! capability.
 
 use std::sync::Arc;
 
@@ -24,7 +25,7 @@ use crate::readers::Readers;
 use crate::store::{Arrived, StoreError};
 use crate::writer::Writer;
 
-/// Every capability, in the order in which they take facts. A new one begins here.
+/// Every capability, in the order in which they receive facts. Register a new capability here.
 #[rustfmt::skip]
 pub const CAPABILITIES: &[&dyn Capability] = &[
     &crate::orders::Orders,
@@ -53,7 +54,7 @@ pub const CAPABILITIES: &[&dyn Capability] = &[
     &crate::moving::Moving,
 ];
 
-/// Tools that the frame gives to capabilities.
+/// Shared resources that the frame gives to capabilities.
 pub struct Desk {
     /// Settings.
     pub config: Config,
@@ -67,23 +68,23 @@ pub struct Desk {
     pub coordinator: Cluster,
     /// Keys of personal data.
     pub keys: Keys,
-    /// How the desk follows the network.
+    /// State of the incoming feeds.
     pub following: Arc<Following>,
     /// Accounts and sessions.
     pub gate: Gate,
-    /// The company's identity provider, where there is one.
+    /// The company's identity provider, if configured.
     pub provider: Option<Provider>,
-    /// The payment provider, where there is one.
+    /// The payment provider, if configured.
     pub payments: crate::payments::provider::Gateway,
-    /// The way out for mails, where the settings name one.
+    /// Outgoing mail, if configured.
     pub mail: Option<crate::messages::Mail>,
-    /// The carrier, where there is one.
+    /// The carrier, if configured.
     pub shipping: crate::shipping::carrier::Gateway,
     /// Connected shops.
     pub shops: crate::shops::Doors,
     /// Changes that the copy of this desk lacks.
     pub changes: Arc<Changes>,
-    /// Ends this desk when another machine is the desk.
+    /// Stops this desk when another machine has taken over.
     pub retiring: Arc<Retiring>,
     /// Finance.
     pub books: Cluster,
@@ -91,12 +92,12 @@ pub struct Desk {
     pub said: crate::web::said::Said,
     /// Feeds to other services.
     pub links: crate::outbox::Links,
-    /// Turns true when the process goes down.
+    /// Becomes true when the process shuts down.
     pub stopping: tokio::sync::watch::Receiver<bool>,
 }
 
 impl Desk {
-    /// A request to another service, for the person or system that asked here.
+    /// Builds a request to another service on behalf of the person or system that called the desk.
     ///
     /// # Errors
     /// `INVALID_ID` for a name that can't be passed on.
@@ -112,23 +113,23 @@ impl Desk {
     }
 }
 
-/// Work that goes on beside requests.
+/// A background task.
 pub type Work = futures::future::BoxFuture<'static, ()>;
 
 /// A capability.
 pub trait Capability: Send + Sync {
-    /// Name, by which its steps are counted. Never changes.
+    /// Name under which the capability's migrations are counted. Never changes.
     fn name(&self) -> &'static str;
 
-    /// Steps that make its tables, oldest first. One that was released never changes: add another.
+    /// Migrations that create the tables, oldest first. Never change a released migration: add another.
     fn tables(&self) -> &'static [&'static str];
 
-    /// Whether it uses a fact of this writer. Only such facts are kept.
+    /// Whether the capability uses a fact of this writer. Only used facts are stored.
     fn uses(&self, _participant: &str, _fact: &Fact) -> bool {
         false
     }
 
-    /// Takes a fact that it uses into its tables, in the transaction that moves the feed's cursor.
+    /// Applies a used fact to the tables, in the transaction that moves the feed's cursor.
     ///
     /// # Errors
     /// A fault: the desk stops.
@@ -136,7 +137,7 @@ pub trait Capability: Send + Sync {
         Ok(())
     }
 
-    /// Empties what [`Self::take`] fills: all kept facts are taken anew afterwards.
+    /// Empties the tables that [`Self::take`] fills. All stored facts are replayed afterwards.
     ///
     /// # Errors
     /// A fault.
@@ -147,7 +148,7 @@ pub trait Capability: Send + Sync {
     /// Adds its gRPC services.
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder);
 
-    /// Its work beside requests, until the desk goes down; `None`: it has none.
+    /// The background task, which runs until the desk shuts down; `None`: there is none.
     fn work(&self, _desk: &Arc<Desk>, _stopping: tokio::sync::watch::Receiver<bool>) -> Option<Work> {
         None
     }

@@ -25,8 +25,7 @@ pub struct Config {
     pub metrics_listen: Option<SocketAddr>,
     /// Folder of the desk's file.
     pub data_dir: PathBuf,
-    /// Key that personal data is encrypted with; made when it is not there. Backups don't hold it. None: `customers.key` in the data
-    /// folder.
+    /// File of the key that encrypts personal data; created if missing. Backups don't contain it. None: `customers.key` in the data folder.
     #[serde(default)]
     pub customer_key: Option<PathBuf>,
     /// List of erased customers, which is applied again after a restore: keep it where no backup replaces it. None: `erased.txt` in the
@@ -39,7 +38,7 @@ pub struct Config {
     /// Addresses of the coordinator's replicas.
     #[serde(default)]
     pub coordinator: Vec<String>,
-    /// Addresses of finance, whose archive has the facts of nodes. None: stories end where the coordinator's word ends.
+    /// Addresses of finance, whose archive has the facts of nodes. None: stories contain only the coordinator's facts.
     #[serde(default)]
     pub finance: Vec<String>,
     /// Addresses of this desk's other machine. With an empty data folder, this machine starts as its copy, follows it, and becomes the desk
@@ -52,7 +51,7 @@ pub struct Config {
     /// Payment provider. None: the desk takes no cards.
     #[serde(default)]
     pub payments: Option<crate::payments::provider::Settings>,
-    /// Mails to customers and to people of the company. None: nobody gets any.
+    /// Mail to customers and staff. None: no mail is sent.
     #[serde(default)]
     pub mail: Option<crate::messages::Settings>,
     /// Carrier of parcels. None: nodes print labels of their own.
@@ -98,7 +97,7 @@ pub struct Pages {
     pub provider: Option<Provider>,
 }
 
-/// An identity provider (OpenID Connect). The people whom it vouches for need no account at the desk.
+/// An identity provider (OpenID Connect). People who sign in through it need no account at the desk.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Provider {
@@ -124,8 +123,8 @@ pub struct Provider {
     pub role_claim: String,
     /// Roles by value: `leeds = ["store-manager@store-1"]`. A person without any may not sign in.
     pub roles: BTreeMap<String, Vec<String>>,
-    /// Services check its tokens, by `identity_provider` in their settings: a person's token goes along with each of their calls and decisions,
-    /// and a session lasts as long as its token.
+    /// Services verify the provider's tokens, using `identity_provider` in their settings. A person's token then accompanies each of their calls and
+    /// decisions, and a session lasts as long as its token.
     #[serde(default)]
     pub passes_tokens: bool,
     /// Further hosts that serve the provider's keys or tokens. The desk dials only these and the host of `issuer`.
@@ -173,10 +172,10 @@ fn usual_locale() -> String {
 }
 
 impl Config {
-    /// Checks what the types don't.
+    /// Checks the rules that the types can't express.
     ///
     /// # Errors
-    /// A name that can't be, pages in plain text beyond loopback, an unknown time zone.
+    /// An invalid name, plain HTTP pages beyond loopback, or an unknown time zone.
     pub fn check(&self) -> Result<(), Reject> {
         NodeId::new(&self.id).map_err(|reject| Reject { field: "id".to_owned(), ..reject })?;
         if self.group.0 == 0 {
@@ -226,7 +225,7 @@ impl Config {
     }
 }
 
-/// Settings as a file has them.
+/// Parses settings from a file's text.
 #[cfg(test)]
 pub(crate) fn config_of(text: &str) -> Config {
     let dir = tempfile::tempdir().unwrap();

@@ -1,6 +1,5 @@
-//! Keys of personal data: one for each person, one for the words by which people are found, one for their badges, and one for links and
-//! codes that are sent to customers. All are derived from one key, in a file that no backup of the desk holds, and from a salt that is
-//! deleted with the person.
+//! Keys for personal data: one per person, one for search words, one for badges, and one for the links and codes sent to customers. All derive from a
+//! master key, whose file is in no backup of the desk. A person's key also derives from a salt that is deleted with the person.
 //!
 //! Must not know: what is encrypted.
 
@@ -33,7 +32,7 @@ pub enum KeyError {
     /// The system gives no random numbers.
     #[error("the system gives no random numbers")]
     Random,
-    /// The file holds the key of something else.
+    /// The file holds a different key.
     #[error("{0} is another key than that of the desk: move it away, and the desk's takes its place")]
     Another(PathBuf),
 }
@@ -71,10 +70,10 @@ fn write_key(path: &Path, key: &str) -> Result<(), KeyError> {
     written.map_err(|error| KeyError::Io { path: path.to_owned(), error })
 }
 
-/// Keeps the key of a desk that this one is a copy of.
+/// Stores the key of the desk that this machine is a copy of.
 ///
 /// # Errors
-/// [`KeyError::Another`], where the file has one already; see [`KeyError`].
+/// [`KeyError::Another`] if the file already holds a different key; see [`KeyError`].
 pub fn keep(path: &Path, key: &str) -> Result<(), KeyError> {
     if !path.exists() {
         key_of(key).ok_or_else(|| KeyError::Malformed(path.to_owned()))?;
@@ -120,7 +119,7 @@ impl Keys {
         UnboundKey::new(&AES_256_GCM, hmac::sign(&self.people, salt).as_ref()).ok().map(LessSafeKey::new)
     }
 
-    /// Encrypts something about the person with this salt. `about` says what it is, so that it is never taken for something else.
+    /// Encrypts data about the person with this salt. `about` labels the data, so that it can't be mistaken for another kind.
     ///
     /// # Errors
     /// [`KeyError::Random`].
@@ -137,7 +136,7 @@ impl Keys {
         Ok([nonce.as_slice(), &sealed].concat())
     }
 
-    /// Seed of the key that signs prices. Persons have random salts: none of their keys follows from it.
+    /// Seed of the key that signs prices. No person's key can be derived from it, since people have random salts.
     #[must_use]
     pub fn prices(&self) -> [u8; KEY_BYTES] {
         let mut seed = [0; KEY_BYTES];
@@ -145,7 +144,7 @@ impl Keys {
         seed
     }
 
-    /// The way back; `None`: another key, another person, or damage.
+    /// Decrypts sealed data; `None`: wrong key, wrong person, or damaged data.
     #[must_use]
     pub fn open_sealed(&self, salt: &[u8], about: &str, sealed: &[u8]) -> Option<Vec<u8>> {
         let (nonce, sealed) = sealed.split_first_chunk::<NONCE_LEN>()?;
@@ -156,13 +155,13 @@ impl Keys {
         Some(opened.to_vec())
     }
 
-    /// Key of badge codes. Nodes have it as well: nothing else follows from it.
+    /// Key for badge codes. Nodes have it too, so no other key derives from it.
     #[must_use]
     pub fn badges(&self) -> &[u8] {
         &self.badges
     }
 
-    /// Secret that nobody can guess, and that is the same each time: it need not be kept. `purpose` tells it from others.
+    /// Derives an unguessable secret that is the same each time, so it need not be stored. `purpose` distinguishes it from other secrets.
     #[must_use]
     pub fn secret(&self, purpose: &str) -> [u8; KEY_BYTES] {
         let mut secret = [0; KEY_BYTES];
@@ -170,7 +169,7 @@ impl Keys {
         secret
     }
 
-    /// A word as it is kept for search.
+    /// The keyed hash of a search word.
     #[must_use]
     pub fn word(&self, word: &str) -> Vec<u8> {
         hmac::sign(&self.words, word.as_bytes()).as_ref()[..WORD_BYTES].to_vec()

@@ -1,7 +1,7 @@
-//! The desk: where people in offices and other systems meet the network.
+//! The desk: the service through which office staff and other systems use the network.
 //!
-//! The frame gives each capability a file to keep tables in, the facts of the network, a way to other services, gRPC, pages and JSON.
-//! A capability is one folder, and one line in [`capability`].
+//! Each feature is a capability: one folder, plus one line in [`capability`]. The shared code (the frame) gives each capability a database file for
+//! its tables, the network's facts, connections to other services, gRPC, pages and JSON.
 //!
 //! ```text
 //!   coordinator ── Pull ──▶ feeds ─┐                       ┌─ store (SQLite; cursor and effect in one transaction)

@@ -52,8 +52,7 @@ impl Readers {
         found.downcast().map(|found| *found).map_err(|_| failed(&"a read found something of another type"))
     }
 
-    /// A read waits for its turn in a task of its own. A caller that does not poll it for a while would keep the turn from all others, and
-    /// from its own next read.
+    /// Queues a read in its own task. Otherwise a caller that stopped polling would hold the turn, blocking all other reads and its own next read.
     async fn run(&self, read: Read) -> Result<Found, Reject> {
         // A read that still waits ends with its caller.
         let mut task = JoinSet::new();

@@ -1,4 +1,4 @@
-//! The running desk: file, feeds, methods and pages put together, and taken down in order.
+//! Runs the desk: starts the file, feeds, methods and pages, and shuts them down in order.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -49,7 +49,7 @@ pub enum ServeError {
     /// The payment provider.
     #[error(transparent)]
     Payments(#[from] crate::payments::provider::GatewayError),
-    /// The way out for mails.
+    /// Outgoing mail.
     #[error(transparent)]
     Mail(#[from] crate::messages::MailError),
     /// The carrier.
@@ -67,7 +67,7 @@ pub enum ServeError {
     /// A copy stopped following, and did not become the desk.
     #[error("this copy could not take over, as its caller was told: it follows again after a start")]
     NotTaken,
-    /// The folder of a copy that names no desk.
+    /// The folder belongs to a copy, but the settings name no desk to follow.
     #[error(
         "{0} is the folder of a copy: name the desk that it follows in copy_of, and let it take over when that is lost"
     )]
@@ -96,7 +96,7 @@ pub enum ServeError {
     Thread(std::io::Error),
 }
 
-/// Serves until SIGTERM or SIGINT, or a fault; as a copy first, where the folder is that of one.
+/// Serves until SIGTERM, SIGINT or a fault. If the folder belongs to a copy, it first runs as that copy.
 ///
 /// # Errors
 /// See [`ServeError`].

@@ -14,7 +14,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::store::{Stop, Store, StoreError};
 
-/// Work that may wait: beyond it callers wait before they hand over more.
+/// Queue length. When the queue is full, callers wait before submitting more work.
 const QUEUE: usize = 64;
 /// Pieces of work in one transaction.
 const MAX_BATCH: usize = 256;
@@ -80,7 +80,7 @@ impl Writer {
         .await
     }
 
-    /// Takes work again.
+    /// Accepts work again.
     pub fn reopen(&self) {
         self.closed.store(false, Ordering::Relaxed);
     }
@@ -94,7 +94,7 @@ pub struct Thread {
 }
 
 impl Thread {
-    /// Waits for the end of the thread: when every [`Writer`] is gone, or by a fault.
+    /// Waits for the thread to end, which happens when every [`Writer`] is dropped, or on a fault.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -106,7 +106,7 @@ impl Thread {
 /// Starts the writer of a file. `committed` is called after each commit, before anybody is answered.
 ///
 /// # Errors
-/// When the system gives no thread.
+/// The system can't start a thread.
 pub fn start(store: Store, mut committed: impl FnMut() + Send + 'static) -> std::io::Result<(Writer, Thread)> {
     let (queue, waiting) = mpsc::channel(QUEUE);
     let (alive, ended) = oneshot::channel();

@@ -1,4 +1,4 @@
-//! Deliveries that keep failing: endpoints of other systems that accept nothing, the mail server, shops, payment providers and carriers.
+//! Finds deliveries that keep failing: to webhook endpoints, the mail server, shops, payment providers and carriers.
 
 use rusqlite::Connection;
 
@@ -6,7 +6,7 @@ use crate::capability::Desk;
 use crate::store::StoreError;
 use crate::{payments, shops, webhooks};
 
-/// How long a delivery fails before it is an exception, milliseconds.
+/// How long a delivery must keep failing to raise an exception, milliseconds.
 const LONG_MS: i64 = 15 * 60_000;
 
 /// A delivery that keeps failing.
@@ -20,7 +20,7 @@ pub struct Failing {
     pub since_ms: i64,
 }
 
-/// Ways out whose trouble stands in no table: the mail server, and the carrier.
+/// Failing connections whose errors are stored in no table: the mail server and the carrier.
 #[must_use]
 pub fn silent(desk: &Desk) -> Vec<Failing> {
     let mail = desk.mail.as_ref().and_then(|mail| mail.trouble());
@@ -35,7 +35,7 @@ pub fn silent(desk: &Desk) -> Vec<Failing> {
     mail.into_iter().chain(carrier).collect()
 }
 
-/// Deliveries that fail for a while, with those of `silent`.
+/// Deliveries that have been failing for a while, including `silent`.
 ///
 /// # Errors
 /// See [`StoreError`].

@@ -1,5 +1,5 @@
-//! Collects open exceptions from three sources: facts that raise and resolve them, this desk's own state, and differences in the books.
-//! Exceptions without a fact also become events for other systems.
+//! Collects open exceptions from three sources: facts that raise and resolve them, this desk's own state, and differences in the books. Exceptions
+//! that have no fact are also published as events for other systems.
 
 use std::sync::Arc;
 
@@ -42,7 +42,7 @@ fn raised(connection: &Connection, participant: &str, fact: &Fact, of: &Exceptio
     Ok(Raised { number: 0, code: u32::try_from(of.code).unwrap_or(0), node, order_id, text: of.description.clone() })
 }
 
-/// Takes facts after the last one; gives whether there may be more.
+/// Applies the next batch of facts. Returns whether there may be more.
 fn from_facts(connection: &Connection) -> Result<bool, StoreError> {
     let last = facts_after(connection, tables::head(connection)?, FACTS, |arrived| match arrived.fact {
         Fact::ExceptionRaised(of) => {
@@ -57,7 +57,7 @@ fn from_facts(connection: &Connection) -> Result<bool, StoreError> {
     Ok(last.is_some())
 }
 
-/// Tells other systems of an exception that is no fact.
+/// Publishes an event for an exception that has no fact.
 fn tell(connection: &Connection, of: &Open, number: u64, is_open: bool) -> Result<(), StoreError> {
     let Open { source, id, raised: Raised { code, node, order_id, text, .. }, .. } = of;
     let code = ExceptionCode::from_number(*code).filter(|_| is_open);
@@ -79,7 +79,7 @@ fn tell(connection: &Connection, of: &Open, number: u64, is_open: bool) -> Resul
     webhooks::tell(connection, &subject, &format!("evt_exception_{number}_{end}_{now}"), now, data)
 }
 
-/// Has the open exceptions of a source be these.
+/// Replaces a source's open exceptions with `all`.
 fn stand(connection: &Connection, source: &str, all: Vec<Open>) -> Result<(), StoreError> {
     // Of a longer list only a part is known: nothing says that the others are closed.
     if all.len() < MAX_PAGE_SIZE {
@@ -128,7 +128,7 @@ fn from_desk(connection: &Connection, desk: &Desk, silent: Vec<Failing>) -> Resu
     stand(connection, PARTNERS, partners.collect())
 }
 
-/// Differences in the books; `None`: finance says nothing, and those that are known stay.
+/// Differences in the books. `None`: finance does not answer, so the known differences stay.
 async fn from_books(desk: &Desk) -> Option<Vec<Open>> {
     if desk.config.finance.is_empty() {
         return None;
@@ -146,7 +146,7 @@ async fn from_books(desk: &Desk) -> Option<Vec<Open>> {
     Some(differences.differences.into_iter().map(open).collect())
 }
 
-/// Differences in the books as exceptions of the coordinator, without its number: they close by themselves.
+/// Differences in the books, in the form of coordinator exceptions. They have no coordinator number, because they close by themselves.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -168,7 +168,7 @@ pub fn of_books(connection: &Connection) -> Result<Vec<NetworkException>, StoreE
     Ok(tables::open_of(connection, BOOKS)?.into_iter().map(exception).collect())
 }
 
-/// Brings the list of open exceptions up to date; gives whether there may be more facts at once.
+/// Updates the list of open exceptions. Returns whether more facts may be waiting.
 pub async fn gather(desk: &Arc<Desk>) -> Result<bool, Reject> {
     if desk.writer.run(|connection| Ok(from_facts(connection)?)).await? {
         return Ok(true);

@@ -24,13 +24,13 @@ use crate::capability::Desk;
 use crate::store::note;
 use crate::{partners, payments, shipping};
 
-/// Alerts that there may be.
+/// Maximum number of alerts.
 const MOST: usize = 200;
 
-/// Sources that not everybody may see, with the methods that stand for them.
+/// Restricted sources, each with the method that a caller must be allowed to call in order to see it.
 const GUARDED: [(&str, &str); 4] =
     [(PAYMENTS, payments::LIST), (PARCELS, shipping::LIST), (PARTNERS, partners::LIST), (BOOKS, OF_BOOKS)];
-/// Kind of the tokens of pages.
+/// Kind of the page tokens.
 const PAGES: &str = "open exceptions";
 
 /// The service.

@@ -1,5 +1,5 @@
-//! Exceptions of all services in one list: each goes to the people who resolve it, by mail at once or in a daily list, and to other
-//! systems.
+//! One list of the exceptions of all services. Each exception is mailed to the people who resolve it, at once or in a daily digest, and is published
+//! to other systems.
 //!
 //! ```text
 //!   facts of nodes and the coordinator ────────┐                      ┌─ grpc ──▶ ListOpenExceptions, GET /v1/exceptions
@@ -28,7 +28,7 @@ use crate::capability::{Capability, Desk, Work};
 pub use failing::{Failing, failing, silent};
 pub use gather::of_books;
 
-/// Method that differences in the books stand for: they are shown to its callers.
+/// Differences in the books are shown to anyone who may call this method.
 pub const OF_BOOKS: &str = "stockmesh.finance.v1.LedgerService/GetDifferences";
 
 /// The capability.
@@ -43,7 +43,7 @@ impl Capability for Alerts {
         &[tables::TABLES]
     }
 
-    /// They are kept for [`gather`], which reads them at its own pace: nobody hears twice of them after a rebuild.
+    /// Keeps the facts for [`gather`], which reads them at its own pace, so that a rebuild notifies nobody twice.
     fn uses(&self, _: &str, fact: &Fact) -> bool {
         matches!(fact, Fact::ExceptionRaised(_) | Fact::ExceptionResolved(_))
     }

@@ -40,7 +40,7 @@ CREATE TABLE alert_head (
 INSERT INTO alert_head (id, fact) VALUES (1, 0);
 ";
 
-/// An alert, and how far its receiver was told.
+/// An alert, and how far its recipient has been notified.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Kept {
     pub alert: Alert,
@@ -72,7 +72,7 @@ pub fn alerts(connection: &Connection) -> Result<Vec<Kept>, StoreError> {
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// Keeps an alert in place of one of its name. It hears of exceptions that are raised from now on; a daily one of all that are open.
+/// Stores an alert, replacing any alert of the same name. It covers exceptions raised from now on; a daily alert covers all open exceptions.
 pub fn put(connection: &Connection, alert: &Alert) -> Result<(), StoreError> {
     let Alert { alert_id, address, owners, codes, node, daily } = alert;
     let sql = "INSERT OR REPLACE INTO alert (alert_id, address, owners, codes, node, daily, told, told_day) \
@@ -86,7 +86,7 @@ pub fn delete(connection: &Connection, alert_id: &str) -> Result<bool, StoreErro
     Ok(connection.execute("DELETE FROM alert WHERE alert_id = ?1", [alert_id])? > 0)
 }
 
-/// Notes how far somebody was told.
+/// Records how far a recipient has been notified.
 pub fn told(connection: &Connection, alert_id: &str, told: u64, day: &str) -> Result<(), StoreError> {
     let sql = "UPDATE alert SET told = ?2, told_day = ?3 WHERE alert_id = ?1";
     connection.prepare_cached(sql)?.execute(params![alert_id, signed(told), day])?;
@@ -104,7 +104,7 @@ pub struct Open {
     pub since_ms: i64,
 }
 
-/// Exceptions that a list wants; by default all.
+/// Filter for a list of exceptions; the default matches all.
 #[derive(Clone, Debug, Default)]
 pub struct Wanted {
     /// Numbers of codes; `None`: any.
@@ -145,7 +145,7 @@ pub fn open_of(connection: &Connection, source: &str) -> Result<Vec<Open>, Store
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// Notes an exception, and gives its number; `None`: it is known, and stays as it is.
+/// Records an exception and returns its number; `None`: it is already known and stays unchanged.
 pub fn raise(connection: &Connection, of: &Open) -> Result<Option<u64>, StoreError> {
     let Open { source, id, raised: Raised { number: _, code, node, order_id, text }, since_ms } = of;
     let sql = "INSERT OR IGNORE INTO open_exception (source, id, code, node, order_id, text, since_ms) \
@@ -155,7 +155,7 @@ pub fn raise(connection: &Connection, of: &Open) -> Result<Option<u64>, StoreErr
     Ok((added > 0).then(|| unsigned(connection.last_insert_rowid())))
 }
 
-/// An exception is closed.
+/// Closes an exception.
 pub fn close(connection: &Connection, source: &str, id: &str) -> Result<(), StoreError> {
     connection.prepare_cached("DELETE FROM open_exception WHERE source = ?1 AND id = ?2")?.execute([source, id])?;
     Ok(())

@@ -18,12 +18,12 @@ use crate::capability::Desk;
 use crate::messages::{Draft, Mail, html_of};
 use crate::web::locale::Locale;
 
-/// Interval at which exceptions are gathered and told: those of one cause come together.
+/// Interval for gathering and mailing exceptions, so that exceptions with one cause arrive together.
 const INTERVAL: Duration = Duration::from_secs(60);
-/// Exceptions that are looked at for one mail.
+/// Maximum exceptions considered for one mail.
 const MOST: usize = 10_000;
 
-/// Works until the desk goes down.
+/// Runs until the desk shuts down.
 pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
     let locale = Locale::new(&desk.config);
     while !*stopping.borrow() {
@@ -40,13 +40,13 @@ pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
     }
 }
 
-/// Mails that are written to a folder are there to be looked at soon.
+/// The interval to use. It is shorter when mails go to a folder, where someone expects to see them soon.
 fn interval(desk: &Desk) -> Duration {
     let tries = desk.mail.as_ref().is_some_and(|mail| mail.settings.folder.is_some());
     if tries { Duration::from_secs(1) } else { INTERVAL }
 }
 
-/// Exceptions for somebody now, and the day of the list; `None`: it is not their time.
+/// The exceptions to mail to a recipient now, and the day of the digest; `None`: no mail is due.
 fn due(kept: &Kept, open: &[Raised], today: &str, minute: i64) -> Option<Vec<Raised>> {
     let is_daily = !kept.alert.daily.is_empty();
     if is_daily && (kept.told_day == today || minutes(&kept.alert.daily).is_none_or(|from| minute < from)) {
@@ -86,7 +86,7 @@ async fn tell(desk: &Desk, locale: &Locale) -> Result<(), Reject> {
     Ok(())
 }
 
-/// A name as a Message-ID may have it.
+/// Makes a name safe for use in a Message-ID.
 fn safe(id: &str) -> String {
     id.chars().map(|letter| if letter.is_ascii_alphanumeric() { letter } else { '-' }).collect()
 }

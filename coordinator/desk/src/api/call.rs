@@ -1,4 +1,4 @@
-//! One request over HTTP: the method that it stands for, its message, and the answer as JSON.
+//! Handles one HTTP request: finds its method, builds the request message, and returns the response as JSON.
 
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -24,10 +24,10 @@ use super::{CONTRACT, Door};
 use crate::web::problem::{Wants, problem, refuse};
 use crate::web::request::{Visitor, decoded, is_ours, pairs};
 
-/// Field by which services know repeats.
+/// Field by which services recognise a repeated request.
 const REQUEST_ID: &str = "request_id";
 
-/// Bytes of a body that is too long which are read all the same.
+/// Maximum bytes drained from an oversized body.
 const DRAINED: usize = 4 * MAX_MESSAGE_BYTES;
 
 /// A call that is ready to be made.
@@ -54,7 +54,7 @@ pub async fn call(State(door): State<Door>, visitor: Visitor, request: Request) 
     answered.await.unwrap_or_else(|refusal| refusal)
 }
 
-/// Reads a body. Of one that is too long the rest is read as well: a client that is still sending would miss the answer.
+/// Reads a body. An oversized body is drained, because a client that is still sending would miss the response.
 async fn bytes_of(body: Body) -> Result<Vec<u8>, Reject> {
     let (mut stream, mut bytes, mut length) = (body.into_data_stream(), Vec::new(), 0);
     while let Some(part) = stream.next().await {
@@ -78,7 +78,7 @@ fn refused(reject: &Reject) -> Response {
     refuse(Wants::Json, reject)
 }
 
-/// Refusal of a service. One with a reason that this release does not know keeps it.
+/// The response for a service's refusal. A reason unknown to this release is passed through.
 fn refused_by(status: &Status) -> Response {
     if let Some(reject) = reject_of(status) {
         return refused(&reject);
@@ -99,7 +99,7 @@ fn refused_by(status: &Status) -> Response {
     problem(http, &reason, &explain(status), "")
 }
 
-/// Refusal of a service. One of a version that `If-Match` named is its own status.
+/// The response for a service's refusal. A mismatch with the version in `If-Match` gets its own status.
 fn refused_edit(headers: &HeaderMap, status: &Status) -> Response {
     let is_older = |reason| matches!(reason, Reason::ItemChanged | Reason::PolicyChanged | Reason::RevisionChanged);
     match reject_of(status).filter(|reject| headers.contains_key(header::IF_MATCH) && is_older(reject.reason)) {
@@ -108,12 +108,12 @@ fn refused_edit(headers: &HeaderMap, status: &Status) -> Response {
     }
 }
 
-/// A header as text; empty: it is not there, or is none.
+/// A header as text; empty: missing, or not text.
 fn text_in(headers: &HeaderMap, name: header::HeaderName) -> &str {
     headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
-/// The answer of a service as JSON. That of a `GET` has a tag, and no body for a client that has it.
+/// A service's response as JSON. A `GET` response has an `ETag`, and omits the body if the client already has it.
 fn answered(ready: &Ready, headers: &HeaderMap, answer: &MessageType) -> Response {
     let (json, part) = ([(header::CONTENT_TYPE, "application/json")], ready.address.answer);
     let text = write_part(answer, part);
@@ -126,7 +126,7 @@ fn answered(ready: &Ready, headers: &HeaderMap, answer: &MessageType) -> Respons
     if is_known { (StatusCode::NOT_MODIFIED, tag).into_response() } else { (json, tag, text).into_response() }
 }
 
-/// The method that an HTTP method and a path stand for.
+/// Resolves an HTTP method and a path to a gRPC method.
 #[expect(clippy::result_large_err, reason = "the refusal is the answer")]
 fn ready(parts: &Parts) -> Result<Ready, Response> {
     let (verb, path) = (parts.method.as_str(), parts.uri.path());
@@ -179,7 +179,7 @@ fn message(ready: &Ready, parts: &Parts, body: &[u8]) -> Result<MessageType, Rej
 }
 
 impl Door {
-    /// Makes a call, once for its key, and writes the answer.
+    /// Makes a call, at most once per idempotency key, and writes the response.
     async fn forward(
         &self,
         visitor: &Visitor,

@@ -24,12 +24,12 @@ use tonic::{Request, Response, Status};
 use crate::capability::{CAPABILITIES, Desk};
 use crate::status::Standing;
 
-/// Longest time of a call to finance.
+/// Timeout of a call to finance.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Longest time of a call of the desk's own methods, which may ask others.
+/// Timeout of a call to the desk's own methods, which may call other services.
 const OWN: Duration = Duration::from_secs(30);
 
-/// Services that answer.
+/// The services that requests are forwarded to.
 pub struct Services {
     desk: Arc<Desk>,
     finance: Cluster,
@@ -53,7 +53,7 @@ where
 }
 
 impl Services {
-    /// Services of the desk, and those that it reaches.
+    /// The desk's own services, and the services that it can reach.
     pub fn new(desk: &Arc<Desk>) -> Self {
         let mut own = RoutesBuilder::default();
         own.add_service(DeskServiceServer::new(Standing(Arc::clone(desk))));
@@ -85,7 +85,7 @@ impl Services {
         }
     }
 
-    /// The desk's own methods find the caller where the server puts them.
+    /// Calls one of the desk's own methods, putting the caller where the gRPC server would.
     async fn own(
         &self,
         credentials: &Credentials,

@@ -1,5 +1,5 @@
-//! `Idempotency-Key`: any text that names a request. It is stored with the request id that was drawn for it. A repeat gets the same id, so
-//! the service recognises the repeat too. The desk and the service remember requests equally long.
+//! `Idempotency-Key`: any text by which a client identifies a request. The key is stored with the request id generated for it. A retry gets the same
+//! id, so the service recognises the retry too. The desk and the service remember requests equally long.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -28,13 +28,13 @@ CREATE INDEX idempotency_key_by_time ON idempotency_key (made_ms);
 const KEPT_MS: i64 = 24 * 3_600_000;
 /// Longest key.
 const LONGEST: usize = 255;
-/// Header, and the field that refusals name.
+/// Name of the header, also used as the field name in refusals.
 pub const HEADER: &str = "Idempotency-Key";
 
 /// A hash of several texts.
 pub type Hash = [u8; 32];
 
-/// Hashes texts, each apart from the next.
+/// Hashes several texts, keeping their boundaries distinct.
 pub fn hash(texts: &[&[u8]]) -> Hash {
     let mut context = Context::new(&SHA256);
     for text in texts {
@@ -46,7 +46,7 @@ pub fn hash(texts: &[&[u8]]) -> Hash {
     hash
 }
 
-/// Keys whose first request is not answered yet.
+/// Keys whose first request is still in flight.
 #[derive(Default)]
 pub struct UnderWay(Mutex<BTreeSet<Hash>>);
 
@@ -74,14 +74,14 @@ impl UnderWay {
 
 /// A request under its key.
 pub struct KeyedRequest<'a> {
-    /// Id that was drawn for it.
+    /// The request id generated for the key.
     pub request_id: String,
     /// This is the first request with the key.
     is_first: bool,
     in_use: InUse<'a>,
 }
 
-/// Notes a key, or finds its request id.
+/// Stores a new key, or finds the request id of a known key.
 fn note(connection: &Connection, key: &Hash, body: &Hash, drawn: String, now_ms: i64) -> Result<(String, bool), Stop> {
     connection.prepare_cached("DELETE FROM idempotency_key WHERE made_ms < ?1")?.execute([now_ms - KEPT_MS])?;
     let mut find = connection.prepare_cached("SELECT body, request_id FROM idempotency_key WHERE key = ?1")?;
@@ -100,7 +100,7 @@ fn note(connection: &Connection, key: &Hash, body: &Hash, drawn: String, now_ms:
     }
 }
 
-/// Begins a request of a caller under a key. `drawn`: id of the request if it is the first.
+/// Begins a caller's request under a key. `drawn`: the request id to use if the key is new.
 ///
 /// # Errors
 /// [`Reason::IdempotencyKeyReused`], [`Reason::IdempotencyKeyInUse`], [`Reason::InvalidValue`].
@@ -123,8 +123,8 @@ pub async fn begin<'a>(
 }
 
 impl KeyedRequest<'_> {
-    /// The request was refused for good, and changed nothing: its key may name a mended one. That of a repeat stays, because the first request
-    /// may have been taken.
+    /// Frees the key of a request that was refused for good and changed nothing, so that a corrected request may reuse it. A refused retry keeps its
+    /// key, because the first request may have succeeded.
     ///
     /// # Errors
     /// `SHUTTING_DOWN`.

@@ -1,5 +1,4 @@
-//! JSON over HTTP for every public method of coordinator, finance and desk, in the name of the person or system that
-//! signed in.
+//! JSON over HTTP for every public method of the coordinator, finance and the desk. Calls are made on behalf of the signed-in person or system.
 //!
 //! ```text
 //!   /v1/… ── call (who, which method, JSON to message) ── keys (a repeat takes effect once) ── forward ──▶ the service
@@ -43,7 +42,7 @@ pub fn json_of(full_name: &str, message: &impl Message) -> String {
     read.map(|read| write(&read)).unwrap_or_default()
 }
 
-/// State of the addresses. Cheap to clone.
+/// Shared state of the routes. Cheap to clone.
 #[derive(Clone)]
 struct Door(Arc<Inner>);
 
@@ -51,7 +50,7 @@ struct Inner {
     desk: Arc<Desk>,
     services: Services,
     under_way: UnderWay,
-    /// The OpenAPI document, once somebody asked for it.
+    /// The OpenAPI document, built on first request.
     document: OnceLock<String>,
 }
 

@@ -1,4 +1,4 @@
-//! Reference for people who connect a system: the OpenAPI document, and pages made of the same descriptors. They are open to everybody.
+//! The API reference for integrators: the OpenAPI document, and pages generated from the same descriptors. Both are public.
 
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
@@ -21,7 +21,7 @@ fn about(method: &Method) -> &'static str {
     CONTRACT.comment(method.parent_file().name(), method.path())
 }
 
-/// Everything that there is.
+/// The index of the reference.
 pub async fn index() -> Response {
     let mut services: Vec<(&str, Vec<(&str, &Method)>)> = Vec::new();
     for (name, method) in CONTRACT.methods() {

@@ -13,7 +13,7 @@ use super::client::Failure;
 /// Commands for alerts
 #[derive(clap::Subcommand, Clone, Debug)]
 pub(super) enum AlertCommand {
-    /// Send somebody exceptions by mail, in place of what they got under this name
+    /// Mail exceptions to someone, replacing any alert of this name
     ///
     /// Example: alert set leeds leeds@shop.example --owner "store manager" --node store-1 --daily 07:00
     Set {
@@ -31,11 +31,11 @@ pub(super) enum AlertCommand {
         /// Only exceptions of this node
         #[arg(long, default_value = "", hide_default_value = true)]
         node: String,
-        /// A list of everything that is open, each day at this time [default: each exception at once]
+        /// Mail a list of all open exceptions daily at this time [default: each exception at once]
         #[arg(long, default_value = "", hide_default_value = true, value_name = "HH:MM")]
         daily: String,
     },
-    /// Everything that is open, of every service
+    /// List the open exceptions of all services
     ///
     /// Example: alert open --owner "AP clerk"
     Open {
@@ -49,9 +49,9 @@ pub(super) enum AlertCommand {
         #[arg(long, default_value = "", hide_default_value = true)]
         node: String,
     },
-    /// Everybody who gets exceptions
+    /// List everyone who gets exceptions
     List,
-    /// Send somebody no more exceptions
+    /// Stop mailing exceptions to someone
     Remove {
         /// Name
         id: String,

@@ -27,14 +27,14 @@ pub(super) enum CustomerCommand {
     },
     /// Replace the data of a customer
     Set(SetArgs),
-    /// Two references are one person
+    /// Merge two references that are the same person
     Merge {
-        /// Reference that stays, with its details
+        /// Reference to keep, with its details
         id: String,
-        /// Reference that becomes another name of it
+        /// Reference that becomes an alias
         merged: String,
     },
-    /// Erase a customer for good, out of backups that are restored as well
+    /// Erase a customer for good, even from backups that are restored later
     Erase {
         /// Reference
         id: String,
@@ -55,7 +55,7 @@ pub(super) struct SetArgs {
     /// Phone number
     #[arg(long, default_value = "")]
     phone: String,
-    /// Street and number; more lines by repeating it
+    /// Street and number; repeat for more lines
     #[arg(long = "street", value_name = "LINE")]
     lines: Vec<String>,
     /// City

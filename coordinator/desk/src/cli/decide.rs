@@ -16,9 +16,9 @@ use stockmesh_service::{Cluster, ask, hint, moment};
 
 use super::client::Failure;
 
-/// How long an outcome is waited for: a node whose link is up answers within a few seconds.
+/// How long to wait for an outcome. A node whose link is up answers within a few seconds.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Between two looks for it.
+/// Interval for polling the outcome.
 const LOOK: Duration = Duration::from_millis(300);
 
 /// Commands for decisions
@@ -30,7 +30,7 @@ pub(super) enum DecideCommand {
         #[arg(long, default_value = "", hide_default_value = true)]
         node: String,
     },
-    /// Give or reject a refund that waits
+    /// Approve or reject a pending refund
     Refund {
         /// Refund
         refund: String,
@@ -40,7 +40,7 @@ pub(super) enum DecideCommand {
         #[command(flatten)]
         at: At,
     },
-    /// Book the differences of a count, or have it counted again
+    /// Book the differences of a count, or request a recount
     Count {
         /// Count
         count: String,
@@ -55,7 +55,7 @@ pub(super) enum DecideCommand {
     },
     /// Decide about units that were reported lost
     Loss {
-        /// The exception that holds them
+        /// The exception that holds the units
         exception: String,
         /// Units that were found again; the others are booked as lost
         #[arg(long, value_name = "UNITS")]
@@ -71,7 +71,7 @@ pub(super) enum DecideCommand {
         /// At most this many
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
         limit: i32,
-        /// Go on after the page that gave this token
+        /// Continue after the page that returned this token
         #[arg(long, default_value = "", hide_default_value = true, value_name = "TOKEN")]
         page_token: String,
     },
@@ -80,7 +80,7 @@ pub(super) enum DecideCommand {
 /// Where, and why
 #[derive(clap::Args, Clone, Debug)]
 pub(super) struct At {
-    /// Node at which it waits
+    /// Node at which the matter waits
     #[arg(long)]
     node: String,
     /// Note, kept with the decision

@@ -22,19 +22,19 @@ pub(super) struct OldGoods {
     line: u32,
     /// Units that are replaced
     units: i64,
-    /// The new goods leave once the old ones are back and inspected
+    /// Ship the new goods only after the old goods are back and inspected
     #[arg(long, conflicts_with = "kept")]
     after_inspection: bool,
     /// The old goods don't come back: they were lost, or are of no use
     #[arg(long)]
     kept: bool,
-    /// Reason of the list of returns and refunds
+    /// Reason, from the list of return and refund reasons
     #[arg(long, default_value = "")]
     reason: String,
-    /// Show what it would do to stock and money, and do nothing
+    /// Show the effect on stock and money without changing anything
     #[arg(long)]
     preview: bool,
-    /// Id of the request, to repeat one that was not answered: it takes effect once
+    /// Request id, for retrying an unanswered request so that it takes effect only once
     #[arg(long, default_value = "", value_name = "UUID")]
     request_id: String,
 }
@@ -46,10 +46,10 @@ pub(super) struct ExchangeArgs {
     old: OldGoods,
     /// Item that the customer gets
     item: String,
-    /// Units of it, where they are not as many
+    /// Units of the new item, if they differ from the units replaced
     #[arg(long, default_value_t = 0, hide_default_value = true)]
     new_units: i64,
-    /// Price of the new goods as the customer sees it, taxes included: 12.50. Without it nothing is paid, and nothing goes back
+    /// Price of the new goods as the customer sees it, taxes included: 12.50. Without a price, nothing is charged or refunded
     #[arg(long)]
     price: Option<String>,
     /// Currency of the price
@@ -73,7 +73,7 @@ fn request(old: OldGoods) -> (ExchangeGoodsRequest, bool) {
     (request, preview)
 }
 
-/// Replaces goods by others.
+/// Replaces goods with other goods.
 pub(super) async fn exchange(cluster: &Cluster, args: ExchangeArgs, output: OutputFormat) -> Result<(), Failure> {
     let ExchangeArgs { old, item, new_units, price, currency } = args;
     let price = match price {

@@ -1,4 +1,4 @@
-//! `import`: orders from another shop's export file. The command shows the outcome of each, and places them only with `--book`.
+//! `import`: orders from another shop's export file. The command shows each order's outcome, and places orders only with `--book`.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -39,10 +39,10 @@ pub(super) struct ImportArgs {
     /// Sales channel of the orders
     #[arg(long, default_value = "web")]
     channel: String,
-    /// Choices that are kept: items by name, a prefix of order numbers (TOML)
+    /// File of saved choices: items by name, a prefix for order numbers (TOML)
     #[arg(long, env = "STOCKMESH_IMPORTS", value_name = "FILE")]
     kept: Option<PathBuf>,
-    /// Currency of orders that name none
+    /// Default currency of orders
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
     /// Item of goods that have no SKU in the shop: --item "Mug, blue=MUG-1"
@@ -50,20 +50,20 @@ pub(super) struct ImportArgs {
     items: Vec<String>,
 }
 
-/// Fate of an order.
+/// Outcome of importing an order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Fate {
-    /// It would be placed.
+    /// Would be placed.
     New,
-    /// It was placed now.
+    /// Placed by this run.
     Placed,
-    /// It was placed before.
+    /// Placed earlier.
     There,
-    /// It is over in the shop.
+    /// Already finished in the shop.
     History(&'static str),
-    /// It is not paid yet.
+    /// Not paid yet.
     Unpaid,
-    /// It can't be taken: why.
+    /// Can't be imported, with the reason.
     Wrong(String),
 }
 
@@ -91,7 +91,7 @@ impl Fate {
 struct Row {
     order: ShopOrder,
     fate: Fate,
-    /// The order as it is placed, where it can be.
+    /// The request that places the order, if it can be placed.
     request: Option<PlaceOrderForCustomerRequest>,
 }
 
@@ -154,7 +154,7 @@ async fn check(cluster: &Cluster, rows: &mut [Row]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Places an order. A refusal is its fate; a service that does not answer ends the import.
+/// Places an order. A refusal becomes the order's outcome; a service that does not answer ends the import.
 async fn place(cluster: &Cluster, row: &mut Row) -> Result<(), Failure> {
     let Some(request) = &row.request else { return Ok(()) };
     match ask!(cluster, CustomerServiceClient, place_order_for_customer, *request) {

@@ -1,4 +1,4 @@
-//! Commands on the desk's file, on its own machine.
+//! Commands that work directly on the desk's database file, on the desk's machine.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

@@ -36,7 +36,7 @@ pub(super) enum MessagesCommand {
         /// File with the text
         text: PathBuf,
     },
-    /// Take the text that the desk comes with
+    /// Restore the built-in text
     Reset {
         /// Kind
         kind: String,
@@ -51,7 +51,7 @@ pub(super) enum MessagesCommand {
         /// Kind
         kind: String,
     },
-    /// Show a message as an invented customer gets it
+    /// Preview a message for a sample customer
     Preview {
         /// Kind
         kind: String,
@@ -61,25 +61,25 @@ pub(super) enum MessagesCommand {
     },
     /// Messages that were written, the latest first
     Sent {
-        /// Only of this order
+        /// Only messages of this order
         #[arg(long, default_value = "", hide_default_value = true)]
         order: String,
-        /// Only those that were not sent
+        /// Only messages that were not sent
         #[arg(long)]
         unsent: bool,
         /// At most this many
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
         limit: i32,
-        /// Go on after the page that gave this token
+        /// Continue after the page that returned this token
         #[arg(long, default_value = "", hide_default_value = true, value_name = "TOKEN")]
         page_token: String,
     },
-    /// Send a message again, to the address that the customer has now
+    /// Resend a message to the customer's current address
     Repeat {
         /// Number of the message
         number: u64,
     },
-    /// End the link to the customer's page of an order, because others have it, and send the customer a new one
+    /// Revoke a leaked link to the customer's order page, and send the customer a new link
     Link {
         /// Order
         order: String,

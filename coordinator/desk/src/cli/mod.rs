@@ -1,4 +1,4 @@
-//! The command line: the service, work on its file, and its own client.
+//! The command line: runs the service, maintains its database file, and acts as its client.
 
 mod alerts;
 mod client;
@@ -112,7 +112,7 @@ enum Command {
     /// People and systems that sign in, and the log of their actions
     #[command(subcommand)]
     Account(people::AccountCommand),
-    /// Messages to customers: their texts, and what became of them
+    /// Messages to customers: their texts and delivery status
     #[command(subcommand)]
     Messages(messages::MessagesCommand),
     /// Exceptions of all services, and people who get them by mail
@@ -123,42 +123,42 @@ enum Command {
     Webhook(webhooks::WebhookCommand),
     /// Decide from the office about refunds, counts and losses that wait for a second person at a site
     ///
-    /// The node pulls the decision, judges it by the roles of the person, and reports what became of it.
+    /// The node pulls the decision, checks it against the person's roles, and reports the outcome.
     #[command(subcommand)]
     Decide(decide::DecideCommand),
-    /// Show the orders of another shop's file, and place the open ones with their customers
+    /// Show the orders in another shop's file, and place the open orders with their customers
     Import(import::ImportArgs),
-    /// Check a folder with the files of an old system, as often as it takes, and book it once it is right
+    /// Check a folder of an old system's files as often as needed, and book it once it is right
     MoveIn(moving::MoveInArgs),
-    /// Write a copy of the desk's file as it is at one moment, while the desk runs or not; it is checked before it gets its name
+    /// Write a snapshot of the desk's file, whether or not the desk is running; the snapshot is verified before it gets its name
     ///
-    /// It can't be read without the key of customers, which it does not hold.
+    /// The backup can't be read without the customer key, which it does not contain.
     Backup {
-        /// File to write; it must not be there yet
+        /// File to write; must not exist yet
         file: PathBuf,
         #[command(flatten)]
         data: local::Data,
     },
-    /// Put a backup in place while the desk is stopped; never over a file that is there
+    /// Restore a backup while the desk is stopped; never overwrites an existing file
     ///
-    /// Facts of the network since then come again by themselves. Customers who were erased since are erased again, as `erased` lists them.
+    /// The network's facts since the backup are fetched again automatically. Customers erased since then are erased again, as listed in `erased`.
     Restore {
         /// Backup
         file: PathBuf,
         #[command(flatten)]
         data: local::Data,
     },
-    /// Make everything anew that follows from facts, while the desk is stopped
+    /// Rebuild everything that is derived from facts, while the desk is stopped
     Rebuild {
         #[command(flatten)]
         data: local::Data,
     },
-    /// Make a copy the desk: ask the copy, by --address
+    /// Promote a copy to be the desk; point --address at the copy
     ///
-    /// It is refused while the desk still works. Entries of people from the last seconds before the desk was lost may be missing: the answer
-    /// names the time, and `status` the orders that came without their customer.
+    /// Refused while the desk is still running. Data that people entered in the last seconds before the desk was lost may be missing. The answer
+    /// gives the time, and `status` lists the orders that lack their customer.
     TakeOver {
-        /// The desk still works: it hands over, with nothing missing, and ends
+        /// The desk is still running: it hands over without loss, and stops
         #[arg(long)]
         hand_over: bool,
     },
@@ -249,7 +249,7 @@ mod tests {
         Cli::command().debug_assert();
     }
 
-    /// A value of the same name would take its place, and the command go to another address.
+    /// An argument of the same name would shadow the global option, and send the command to another address.
     #[test]
     fn options_for_all_commands_are_there_for_all() {
         fn check(command: &clap::Command, for_all: &[&str]) {

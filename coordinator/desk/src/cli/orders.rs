@@ -17,7 +17,7 @@ pub(super) enum OrderCommand {
         /// Order
         id: String,
     },
-    /// Find orders by number, tracking number, customer, name, e-mail address or phone number; without any, the latest
+    /// Find orders by number, tracking number, customer, name, e-mail address or phone number; without a query, list the latest
     Find {
         /// Order, customer, e-mail, phone or tracking number
         #[arg(default_value = "")]
@@ -25,13 +25,13 @@ pub(super) enum OrderCommand {
         /// At most this many
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
         limit: i32,
-        /// Go on after the page that gave this token
+        /// Continue after the page that returned this token
         #[arg(long, default_value = "", value_name = "TOKEN")]
         page_token: String,
     },
-    /// Replace goods that left by others: the refund of the old ones pays for the new ones
+    /// Exchange shipped goods: the refund of the old goods pays for the new goods
     Exchange(super::exchanges::ExchangeArgs),
-    /// Send goods again: they came back, were lost, or are replaced by the same ones
+    /// Send the same goods again: they came back, were lost, or need replacing
     Resend(super::exchanges::OldGoods),
     /// Exchanges of an order
     Exchanges {

@@ -13,20 +13,20 @@ use super::client::Failure;
 pub(super) enum ParcelVerb {
     /// Parcels with their tracking numbers, and where they are; the latest first
     List {
-        /// Only of this order
+        /// Only parcels of this order
         #[arg(default_value = "")]
         order: String,
-        /// Only those with an open exception: refused by a carrier, on the way back, lost
+        /// Only parcels with an open exception: refused by a carrier, on the way back, lost
         #[arg(long)]
         problems: bool,
         /// At most this many
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
         limit: i32,
-        /// Go on after the page that gave this token
+        /// Continue after the page that returned this token
         #[arg(long, default_value = "", value_name = "TOKEN")]
         page_token: String,
     },
-    /// Void the label of a parcel that does not go
+    /// Void the label of a parcel that will not ship
     Void {
         /// Number of the parcel
         number: u64,

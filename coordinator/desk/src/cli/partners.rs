@@ -18,7 +18,7 @@ pub(super) struct Page {
     /// At most this many
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
     limit: i32,
-    /// Go on after the page that gave this token
+    /// Continue after the page that returned this token
     #[arg(long, default_value = "", value_name = "TOKEN")]
     page_token: String,
 }
@@ -26,33 +26,33 @@ pub(super) struct Page {
 /// Commands for partners who exchange files
 #[derive(clap::Subcommand, Clone, Debug)]
 pub(super) enum PartnerVerb {
-    /// Partners of the settings, and whether files get through
+    /// Configured partners, and whether their files get through
     List,
-    /// Files that they brought, the latest first
+    /// Files received from partners, the latest first
     Files {
         /// Only of this partner
         #[arg(default_value = "")]
         partner: String,
-        /// Only those that wait for a person
+        /// Only files that wait for a person
         #[arg(long)]
         open: bool,
         #[command(flatten)]
         page: Page,
     },
-    /// Book a file that waits, in your name, also where it differs from the books
+    /// Book a waiting file in your name, even where it differs from the books
     Book {
         /// Number of the file
         number: u64,
     },
-    /// End the exception of a file that was dealt with in another way
+    /// Close the exception of a file that was dealt with in another way
     Settle {
         /// Number of the file
         number: u64,
-        /// Note that is kept with it
+        /// Note to keep with the file
         #[arg(long, default_value = "")]
         note: String,
     },
-    /// Shipping orders to their warehouses, the latest first
+    /// Shipping orders to partners' warehouses, the latest first
     Orders {
         /// Only to this partner
         #[arg(default_value = "")]
@@ -70,13 +70,13 @@ pub(super) enum PartnerVerb {
         /// Number of the shipping order
         number: String,
     },
-    /// Stock of their warehouses that differs from ours
+    /// Stock at partners' warehouses that differs from our records
     Stock {
         /// Only of this partner
         #[arg(default_value = "")]
         partner: String,
     },
-    /// Make a count of a difference, with their figure
+    /// Turn a stock difference into a count, using the partner's figure
     Count {
         /// Partner
         partner: String,

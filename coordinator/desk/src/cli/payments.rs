@@ -38,16 +38,16 @@ pub(super) enum PaymentVerb {
         /// At most this many
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
         limit: i32,
-        /// Go on after the page that gave this token
+        /// Continue after the page that returned this token
         #[arg(long, default_value = "", value_name = "TOKEN")]
         page_token: String,
     },
-    /// Release what is authorised and not captured
+    /// Release the amount that is authorised but not captured
     Release {
         /// Payment
         payment: String,
     },
-    /// Send a refused refund anew, or a waiting command at once
+    /// Retry a refused refund, or send a waiting command at once
     Repeat {
         /// Number of the command
         number: u64,
@@ -62,36 +62,36 @@ pub(super) enum PaymentVerb {
     },
     /// Ask to waive an amount that the customer owes: a second person decides
     Waive {
-        /// Id of the payment that stands for it, chosen by you
+        /// Id of the payment that represents the waiver, chosen by you
         payment: String,
         /// Order
         order: String,
         /// Reason
         #[arg(long)]
         reason: String,
-        /// Amount in major units; without it all that is owed
+        /// Amount in major units; if omitted, the whole amount owed
         #[arg(long)]
         amount: Option<String>,
         /// Currency of the amount
         #[arg(long, default_value = "GBP")]
         currency: String,
     },
-    /// Waive it, as the second person. `release` ends one that waits
+    /// Approve a waiver, as the second person. `release` cancels a pending waiver
     ApproveWaiver {
         /// Payment
         payment: String,
     },
-    /// The customer's page of an order, where they pay what they owe by card
+    /// Link to the customer's order page, where they pay the amount owed by card
     Link {
         /// Order
         order: String,
     },
-    /// Pay back what was paid beyond the price of an order
+    /// Refund an overpayment of an order
     PayBack {
         /// Order
         order: String,
     },
-    /// Close an exception whose cause stays
+    /// Close an exception although its cause remains
     Close {
         /// Order
         order: String,
@@ -118,13 +118,13 @@ pub(super) struct AddArgs {
     /// card, gift-card, account, cash or terminal (card terminal of a site)
     #[arg(long, default_value = "card")]
     kind: String,
-    /// The provider's reference of an authorisation that there is already (Stripe: pi_...), or number of the gift card
+    /// The provider's reference of an existing authorisation (Stripe: pi_...), or the gift card's number
     #[arg(long, default_value = "")]
     reference: String,
     /// Card to authorise, as the provider names it (Stripe: pm_...)
     #[arg(long, default_value = "")]
     method: String,
-    /// Customer as the provider names them (Stripe: cus_...): authorisations can be renewed then
+    /// The provider's id of the customer (Stripe: cus_...), which allows authorisations to be renewed
     #[arg(long, default_value = "")]
     customer: String,
     /// Site whose till took cash, or a card by its terminal

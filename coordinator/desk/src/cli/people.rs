@@ -30,17 +30,17 @@ pub(super) enum AccountCommand {
         #[arg(long, conflicts_with = "system")]
         without_password: bool,
     },
-    /// Give a person of a site a badge, or a new PIN; nodes know it within seconds
+    /// Give a site worker a badge or a new PIN; nodes learn of it within seconds
     ///
-    /// The code of a new badge is printed once: print it on the badge, as a barcode or for typing. Wrong PINs lock a badge at a site for
-    /// minutes, and for hours in the end; a new PIN unlocks it.
+    /// The code of a new badge is shown only once: print it on the badge, as a barcode or for typing. Wrong PINs lock a badge at a site, first for
+    /// minutes and eventually for hours. A new PIN unlocks it.
     Badge {
         /// Name of the account
         name: String,
         /// PIN, 4 to 12 digits [default: read from standard input]
         #[arg(long, value_name = "DIGITS")]
         pin: Option<String>,
-        /// Code of a card that the person has [default: a new one that can't be guessed]
+        /// Code of a card that the person already has [default: a new, unguessable code]
         #[arg(long, default_value = "", hide_default_value = true)]
         code: String,
         /// Take the badge back
@@ -51,13 +51,13 @@ pub(super) enum AccountCommand {
     Change {
         /// Name
         name: String,
-        /// Roles in place of those before
+        /// Roles that replace the current roles
         #[arg(long = "role", value_name = "ROLE")]
         roles: Vec<String>,
         /// Read a new password from standard input
         #[arg(long)]
         password: bool,
-        /// Nobody signs in with it any more
+        /// Close the account, so that nobody can sign in with it
         #[arg(long)]
         close: bool,
     },
@@ -68,13 +68,13 @@ pub(super) enum AccountCommand {
         /// At most this many
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
         limit: i32,
-        /// Go on after the page that gave this token
+        /// Continue after the page that returned this token
         #[arg(long, default_value = "", value_name = "TOKEN")]
         page_token: String,
     },
 }
 
-/// One line of standard input: a command line is read by others on the machine.
+/// Reads a secret from one line of standard input, because other users of the machine can see a command line.
 fn secret(what: &str) -> Result<String, Failure> {
     hint!("{what}, then Enter and Ctrl-D:");
     let mut text = String::new();

@@ -28,12 +28,12 @@ const IMPORT: &str = "EXAMPLE:
 /// Commands for prices
 #[derive(clap::Subcommand, Clone, Debug)]
 pub(super) enum PriceCommand {
-    /// Prices that count on a day, by item
+    /// Prices in force on a day, by item
     List {
         /// Part of an item's number
         #[arg(default_value = "", hide_default_value = true)]
         query: String,
-        /// Sales channel [default: each that has prices of its own]
+        /// Sales channel [default: every channel with prices of its own]
         #[arg(long, default_value = "", hide_default_value = true)]
         channel: String,
         /// Day [default: today]
@@ -42,7 +42,7 @@ pub(super) enum PriceCommand {
         /// At most so many items
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(i32).range(1..=1_000))]
         limit: i32,
-        /// Go on after the page that gave this token
+        /// Continue after the page that returned this token
         #[arg(long, default_value = "", hide_default_value = true, value_name = "TOKEN")]
         page_token: String,
     },
@@ -59,13 +59,13 @@ pub(super) enum PriceCommand {
         terms: Terms,
         /// Price of a unit: 9.00
         price: String,
-        /// Price of a unit from so many on (may be repeated)
+        /// Unit price from a minimum quantity (may be repeated)
         #[arg(long = "from-quantity", value_name = "UNITS=PRICE")]
         steps: Vec<String>,
-        /// Taxes are added to the price [default: they are in it]
+        /// Taxes are added to the price [default: taxes are included]
         #[arg(long)]
         tax_added: bool,
-        /// Tax that counters take, percent
+        /// Tax rate charged at counters, percent
         #[arg(long, value_name = "PERCENT", value_parser = typed::percent)]
         tax_percent: Option<u32>,
         /// Reason, kept with the price
@@ -84,21 +84,21 @@ pub(super) enum PriceCommand {
         #[command(flatten)]
         once: Once,
     },
-    /// Show what a price list changes, and change it with --book: all of it or nothing
+    /// Show what a price list would change; --book applies all of it or nothing
     #[command(after_help = IMPORT)]
     Import(ImportArgs),
     /// Changes of the list, the latest first
     Changes {
-        /// Only those that wait for a second person
+        /// Only changes that wait for a second person
         #[arg(long)]
         waiting: bool,
     },
-    /// Put a change that waits into the list, as the second person
+    /// Approve a pending change, as the second person
     Approve {
         /// Change
         change: String,
     },
-    /// Reject a change that waits, as the second person
+    /// Reject a pending change, as the second person
     Reject {
         /// Change
         change: String,
@@ -117,9 +117,9 @@ pub(super) enum PriceCommand {
         #[arg(long, default_value = "GBP")]
         currency: String,
     },
-    /// Prices that were entered at counters in place of those of the list, the latest first
+    /// Prices entered at counters instead of the list price, the latest first
     Overrides,
-    /// The key that replicas check signatures of prices with
+    /// The key that replicas use to verify price signatures
     Key,
 }
 
@@ -128,7 +128,7 @@ pub(super) enum PriceCommand {
 pub(super) struct Terms {
     /// Item
     item: String,
-    /// Sales channel [default: every one that has no price of its own]
+    /// Sales channel [default: every channel without a price of its own]
     #[arg(long, default_value = "", hide_default_value = true)]
     channel: String,
     /// Currency
@@ -153,10 +153,10 @@ pub(super) struct ImportArgs {
     /// Reason, kept with each price
     #[arg(long, default_value = "", hide_default_value = true)]
     reason: String,
-    /// Currency of prices that name none
+    /// Default currency of prices
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
-    /// Sales channel of prices that name none [default: every one]
+    /// Default sales channel of prices [default: every channel]
     #[arg(long, default_value = "", hide_default_value = true)]
     channel: String,
     /// Taxes are added to the prices, unless a row says otherwise

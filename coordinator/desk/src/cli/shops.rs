@@ -19,17 +19,17 @@ pub(super) enum ShopVerb {
     Orders {
         /// Shop, as the settings name it
         shop: String,
-        /// Only those that wait for a person
+        /// Only orders that wait for a person
         #[arg(long)]
         problems: bool,
         /// At most this many
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
         limit: i32,
-        /// Go on after the page that gave this token
+        /// Continue after the page that returned this token
         #[arg(long, default_value = "", value_name = "TOKEN")]
         page_token: String,
     },
-    /// Look at an order again at once
+    /// Check an order again at once
     Retry {
         /// Shop
         shop: String,

@@ -12,7 +12,7 @@ use tonic::Status;
 
 use super::Common;
 
-/// Least time to wait for a take-over, whatever `--deadline` says: the desk may hand over first.
+/// Minimum wait for a take-over, regardless of `--deadline`, because the desk may hand over first.
 const TAKING_OVER: Duration = Duration::from_secs(60);
 
 fn value(taken: &TakeOver) -> Value {
@@ -78,7 +78,7 @@ pub(super) fn take_over(common: &Common, hand_over: bool) -> Result<(), Failure>
     wait(Box::pin(ask_for_take_over(common, hand_over)))
 }
 
-/// Asks once: a repeat would ask the desk that the copy has become.
+/// Sends the request only once: a retry would reach the copy after it has become the desk.
 async fn ask_for_take_over(common: &Common, hand_over: bool) -> Result<(), Failure> {
     let channel = common.call.dialer()?.channel(&common.address).map_err(Failure::usage)?;
     let mut client = DeskServiceClient::new(channel);

@@ -39,18 +39,18 @@ pub(super) enum WebhookCommand {
         /// Name
         id: String,
     },
-    /// Send events again from a point on, or go on after a pause
+    /// Resend events from a given point, or resume after a pause
     Replay {
         /// Name
         id: String,
-        /// Events since this time [default: from where it stood]
+        /// Events since this time [default: from where delivery stopped]
         #[arg(long, value_name = moment::FORMS, value_parser = moment::parse_ms, default_value = "0", hide_default_value = true)]
         since: i64,
-        /// Events after the one with this cursor
+        /// Events after this cursor
         #[arg(long, default_value = "", hide_default_value = true, value_name = "CURSOR", conflicts_with = "since")]
         after: String,
     },
-    /// Give an endpoint a new secret; the old one signs as well for 24 hours
+    /// Give an endpoint a new secret; the old secret also signs for another 24 hours
     Rotate {
         /// Name
         id: String,

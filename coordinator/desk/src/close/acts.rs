@@ -1,4 +1,4 @@
-//! People's decisions about the books. Each is carried out by a method of finance, once for each form.
+//! People's decisions about the books. Each decision calls a finance method, and takes effect once per form.
 
 use stockmesh_desk_core::cases::nth_request;
 use stockmesh_proto::feed::v1::BankLineResolved;
@@ -18,7 +18,7 @@ use crate::web::request::Form;
 use crate::web::said::{Answer, Tone};
 use crate::web::words::close as say;
 
-/// Bank lines that one form accepts.
+/// Maximum bank lines accepted by one form.
 pub const MOST: usize = 200;
 
 pub const BANK: &str = "stockmesh.finance.v1.SettlementService/ResolveBankLine";
@@ -27,7 +27,8 @@ pub const PAYMENT: &str = "stockmesh.finance.v1.PayableService/ApprovePayment";
 pub const INVOICE: &str = "stockmesh.finance.v1.PayableService/ReleaseInvoice";
 pub const CLOSE: &str = "stockmesh.finance.v1.CloseService/HardClosePeriod";
 
-/// A bank line and what it is, as a form has them: statement, line, document; the last is empty for an account alone. Ids have no blanks.
+/// Encodes a bank line and its match as a form value: statement, line, document. The document is empty if the match is only an account. Ids contain
+/// no blanks.
 pub fn written(statement: &str, line: u32, document: &str) -> String {
     format!("{statement} {line} {document}")
 }
@@ -73,7 +74,7 @@ async fn accept(asking: &Asking, request: &str, form: &Form) -> Result<Answer, R
     }
 }
 
-/// Does what a form wants.
+/// Carries out the action that a form requests.
 ///
 /// # Errors
 /// Finance's refusal.

@@ -1,4 +1,4 @@
-//! Content of the page of a month: its checklist, and the documents behind the check that is open.
+//! Data for a month's page: the closing checklist, and the documents behind the selected check.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use stockmesh_types::Reject;
 
 use crate::web::asking::{Asking, ask, soon};
 
-/// Documents of one list.
+/// Maximum documents per list.
 const MOST: i32 = 200;
 
 /// Documents that wait for a person, by the check that they fail.
@@ -26,7 +26,7 @@ pub enum Documents {
     Journals(Vec<ManualJournal>),
     Payments(Vec<SupplierPayment>),
     Invoices(Vec<SupplierInvoice>),
-    /// Its details say all there is.
+    /// No documents: the check's details say everything.
     None,
 }
 
@@ -37,12 +37,12 @@ pub struct Month {
     pub entities: Vec<String>,
     pub close: PeriodClose,
     pub faults: Vec<CloseFaults>,
-    /// Check that is open.
+    /// The selected check.
     pub check: String,
     pub documents: Documents,
 }
 
-/// Choice in the address; empty: the usual.
+/// The selection in the URL; empty fields take their defaults.
 #[derive(Clone, Debug, Default)]
 pub struct Wanted {
     pub entity: String,
@@ -92,10 +92,10 @@ async fn entities(asking: &Asking) -> Result<Vec<String>, Reject> {
     Ok(entities.into_iter().collect())
 }
 
-/// Looks at a month; `None`: nothing was posted yet. Without a month it is the one to close next.
+/// Loads a month, by default the next month to close. `None`: nothing has been posted yet.
 ///
 /// # Errors
-/// Finance's refusal, or its silence.
+/// Finance refuses, or does not answer.
 pub async fn look(asking: &Asking, wanted: &Wanted) -> Result<Option<Month>, Reject> {
     let look = async {
         let entities = entities(asking).await?;

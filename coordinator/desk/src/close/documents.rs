@@ -17,7 +17,7 @@ struct Waiting<'a> {
     /// The person who made it, and a sentence that says so.
     by: (&'a str, String),
     details: Markup,
-    /// Method that approves it, the words of its forms, and those on the button.
+    /// The approving method, the action name in its forms, and the button's label.
     approves: (&'static str, &'static str, String),
     rejects: (&'static str, &'static str),
 }
@@ -92,7 +92,7 @@ pub fn payments(locale: &Locale, place: &Place, payments: &[SupplierPayment], as
     }), place, asking)
 }
 
-/// Suppliers' invoices that something blocks.
+/// Blocked supplier invoices.
 pub fn invoices(locale: &Locale, place: &Place, invoices: &[SupplierInvoice], asking: &Asking) -> Markup {
     list(invoices.iter().filter_map(|waits| {
         let invoice = waits.invoice.as_ref()?;

@@ -22,7 +22,7 @@ const PAGE: i32 = 100;
 /// Entries of an export.
 const EXPORT: i32 = 1_000;
 
-/// Entries that an address asks for.
+/// The entries that a URL selects.
 pub async fn entries(asking: &Asking, form: &Form) -> Result<ListJournalEntriesResponse, Reject> {
     let field = |name: &str| form.get(name).to_owned();
     let message = ListJournalEntriesRequest {
@@ -69,7 +69,7 @@ pub fn list(locale: &Locale, entries: &[JournalEntry]) -> Markup {
     }
 }
 
-/// Entries as a file, a posting a row.
+/// Entries as an export table, one posting per row.
 pub fn table(entries: &[JournalEntry]) -> Table {
     let columns = ["entry", "date", "entity", "description", "rule", "account", "node", "order", "currency", "amount"];
     let mut table = Table::new(&columns);
@@ -102,7 +102,7 @@ pub async fn balances(asking: &Asking, place: &Place) -> Result<Vec<PeriodBalanc
     Ok(soon(ask!(asking, books, ReportServiceClient::get_period_balances, message)).await?.balances)
 }
 
-/// The accounts of a month, each with a way to its entries.
+/// A month's accounts, each linked to its entries.
 pub fn accounts(locale: &Locale, place: &Place, balances: &[PeriodBalance]) -> Markup {
     let mut totals: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
     for one in balances {

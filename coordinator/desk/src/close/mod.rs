@@ -21,7 +21,7 @@ use crate::capability::{Capability, Desk};
 /// The capability.
 pub struct Close;
 
-/// Method that the pages stand for: whoever may call it may see them.
+/// Anyone who may call this method may see the pages.
 pub const SHOW: &str = "stockmesh.finance.v1.CloseService/GetCloseStatus";
 
 impl Capability for Close {

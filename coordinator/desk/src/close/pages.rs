@@ -25,7 +25,7 @@ use crate::web::request::{Form, Visitor, encoded};
 use crate::web::said::{Answer, SAID};
 use crate::web::words::close as say;
 
-/// A legal entity's month, and the check that is open.
+/// A legal entity's month, and the selected check.
 #[derive(Clone, Debug, Default)]
 pub struct Place {
     pub entity: String,
@@ -34,7 +34,7 @@ pub struct Place {
 }
 
 impl Place {
-    /// Entity and month as addresses have them.
+    /// Entity and month as a query string.
     pub fn query(&self) -> String {
         format!("entity={}&period={}", encoded(&self.entity), encoded(&self.period))
     }
@@ -44,7 +44,7 @@ impl Place {
     }
 }
 
-/// Hidden fields of a form: its id, the month, and what it does, unless a button says that.
+/// A form's hidden fields: its id, the month, and its action unless a button supplies that.
 pub fn hidden(place: &Place, does: &str) -> Markup {
     html! {
         input type="hidden" name="request" value=(new_request_id());
@@ -174,7 +174,7 @@ impl Pages {
         }
     }
 
-    /// The check that is open: its documents, or its details, and the word that accepts it as it is.
+    /// The selected check: its documents or details, and the form that accepts the check as it is.
     fn check(&self, month: &Month, place: &Place, accounts: &[String], asking: &Asking) -> Markup {
         let item = month.close.items.iter().find(|item| item.item == month.check);
         let faults =

@@ -1,7 +1,7 @@
-//! In-memory buffer of the changed pages that the copy does not have yet. It is kept while a copy follows the desk.
+//! In-memory buffer of the changed database pages that the standby copy lacks. It is kept while a copy follows the desk.
 //!
-//! The writer adds the pages of each commit before any caller is answered. Only the latest version of a page is kept, until the copy has it
-//! on disk. A copy that stops asking costs at most [`MOST_BYTES`]; beyond that it starts over.
+//! The writer adds the pages of each commit before any caller is answered. Only the latest version of a page is kept, until the copy has it on disk.
+//! A copy that stops polling costs at most [`MOST_BYTES`]; beyond that, the copy must start over.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -16,15 +16,15 @@ use super::mirror::{note_time, noted_time};
 use super::wal::{Committed, Log};
 use crate::store::FILE_NAME;
 
-/// Bytes of pages that are remembered.
+/// Maximum bytes of buffered pages.
 const MOST_BYTES: usize = 256 << 20;
-/// A copy that asks for nothing for so long is away: nobody waits for it.
+/// A copy that has not polled for this long counts as away, and nothing waits for it.
 const SILENT_MS: i64 = 60_000;
-/// A copy that has not followed for so long is none.
+/// A copy that has not followed for this long no longer counts as a copy.
 const GIVEN_UP_MS: i64 = 7 * 86_400_000;
-/// Says in the desk's folder how far its copy is, for the next start.
+/// File in the desk's folder that records the copy's progress for the next start.
 const NOTE: &str = "copy-followed";
-/// Between two such notes.
+/// Interval between writes of that file.
 const NOTED_MS: i64 = 10_000;
 
 /// A page, and the commit that wrote it.
@@ -35,7 +35,7 @@ struct Kept {
 
 #[derive(Default)]
 struct State {
-    /// The copy's run; 0: none follows.
+    /// The copy's current run (one unbroken period of following); 0: no copy follows.
     run: u64,
     /// Nothing of the run was read from the log yet.
     fresh: bool,
@@ -44,7 +44,7 @@ struct State {
     pages: BTreeMap<u32, Kept>,
     bytes: usize,
     page_count: u32,
-    /// Version that was sent last, and when it was taken.
+    /// The version last sent, and when it was taken.
     sent: (u64, i64),
     /// The copy has everything up to this time; 0: there is none.
     copied_ms: i64,
@@ -62,9 +62,9 @@ impl State {
 pub struct Lacking {
     /// Pages by number, from 1.
     pub pages: Vec<(u32, Arc<[u8]>)>,
-    /// Version that the copy has with them.
+    /// The copy's version once it has these pages.
     pub version: u64,
-    /// Pages of the file; 0: it has the length that it had when the run began.
+    /// Page count of the file; 0: unchanged since the run began.
     pub page_count: u32,
 }
 
@@ -76,7 +76,7 @@ pub struct Changes {
 }
 
 impl Changes {
-    /// Of the desk in a folder.
+    /// Creates the buffer for the desk in a folder.
     #[must_use]
     pub fn new(dir: &Path) -> Self {
         let note = dir.join(NOTE);
@@ -90,7 +90,7 @@ impl Changes {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Begins a run, from the next commit on and with all that the log holds then. Call it within a transaction.
+    /// Begins a run, which starts at the next commit with everything that the log then holds. Call it within a transaction.
     pub fn begin(&self) -> u64 {
         let mut state = self.state();
         state.forget();
@@ -102,7 +102,7 @@ impl Changes {
         state.run
     }
 
-    /// Reads the log of the desk's file on, after a commit. `log`: as the last call left it.
+    /// Reads the new part of the write-ahead log after a commit. `log`: the reader, as the last call left it.
     pub fn committed(&self, dir: &Path, log: &mut Option<Log>) {
         let fresh = {
             let mut state = self.state();
@@ -144,7 +144,7 @@ impl Changes {
         }
     }
 
-    /// Notes that the copy has a version on its disk, and gives what it lacks.
+    /// Records that the copy has a version on disk, and returns the pages that it lacks.
     ///
     /// # Errors
     /// `COPY_BEHIND`: the copy begins a new run.
@@ -179,7 +179,7 @@ impl Changes {
         self.state().copied_ms
     }
 
-    /// Waits until the copy has everything that was committed; `false`: it is away, or takes longer. Without a copy there is nothing to wait for.
+    /// Waits until the copy has every commit; `false`: the copy is away or too slow. Returns at once if there is no copy.
     pub async fn reached(&self, patience: Duration) -> bool {
         match self.copied_ms() {
             0 => true,
@@ -188,7 +188,7 @@ impl Changes {
         }
     }
 
-    /// Waits until a copy says that it has everything that was committed; `false`: none does in time.
+    /// Waits until a copy confirms that it has every commit; `false`: no copy confirms in time.
     pub async fn confirmed(&self, patience: Duration) -> bool {
         let version = {
             let state = self.state();

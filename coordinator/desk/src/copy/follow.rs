@@ -21,13 +21,13 @@ use super::mirror::{BLOCK, Mirror, Round};
 use crate::config::Config;
 use crate::keys::keep;
 
-/// Between two questions for changes.
+/// Interval for polling changes.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// The same, when a person must act first.
+/// Polling interval while a person must act first.
 const LATER: Duration = Duration::from_secs(10);
-/// How long a question may take, and each piece of an answer.
+/// Timeout of a request, and of each piece of a response.
 const PATIENCE: Duration = Duration::from_secs(15);
-/// Blocks whose hashes go with one question.
+/// Block hashes per request.
 const ASKED: usize = 1_024;
 
 /// The desk lost its file, and the copy may be all that is left of it.
@@ -38,27 +38,27 @@ const ANOTHER: &str = "the desk has another file than the one copied here: it be
 const BOTH: &str = "the other machine is a copy as well, and nobody is the desk. Let the one that has the data take over; if neither has any, \
                     start one of them without copy_of";
 
-/// How the copy is.
+/// The copy's status.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Standing {
-    /// Everything up to this time is here; 0: it never was whole.
+    /// The copy has everything up to this time; 0: it was never complete.
     pub copied_ms: i64,
-    /// Why it does not follow; empty: it does.
+    /// Why the copy is not following; empty: it is.
     pub trouble: String,
 }
 
-/// Shared with those who ask.
+/// The status, shared with its readers.
 pub type Shared = Arc<Mutex<Standing>>;
 
-/// Why a round did not come to its end.
+/// Why a round did not finish.
 enum Trouble {
-    /// The desk, or the way to it: tried again.
+    /// The desk or the connection failed; the copy retries.
     Desk(String),
-    /// It goes on when a person has acted.
+    /// A person must act before the copy can continue.
     Person(String),
-    /// The desk no longer remembers what the copy lacks.
+    /// The desk no longer has the changes that the copy lacks.
     Behind,
-    /// The copy's own disk: it ends.
+    /// The copy's own disk failed; the copy stops.
     File(std::io::Error),
 }
 
@@ -90,12 +90,12 @@ pub struct Follower {
     mirror: Mirror,
     runtime: Handle,
     stopping: watch::Receiver<bool>,
-    /// Run and version that the copy has; `None`: it begins anew.
+    /// The copy's run and version; `None`: it starts over.
     place: Option<(u64, u64)>,
 }
 
 impl Follower {
-    /// Of the desk that a config names, in the folder that it names. It goes on until `stopping` turns true.
+    /// Opens a follower for the desk and the folder that a config names. It runs until `stopping` becomes true.
     pub fn open(config: &Config, security: &Security, stopping: watch::Receiver<bool>) -> std::io::Result<Self> {
         let desk = Cluster::new(Dialer::new(security.clone()), config.copy_of.clone(), PATIENCE);
         let (key, mirror) = (config.customer_key(), Mirror::open(&config.data_dir)?);
@@ -109,7 +109,7 @@ impl Follower {
     /// Follows until it is told to stop. Must run on a thread that may block.
     ///
     /// # Errors
-    /// Of the copy's own disk.
+    /// The copy's own disk failed.
     pub fn run(mut self, shared: &Shared) -> std::io::Result<()> {
         while !*self.stopping.borrow() {
             let since = now_ms();
@@ -145,7 +145,7 @@ impl Follower {
         Ok(())
     }
 
-    /// Waits for an answer, or for the end.
+    /// Waits for an answer, or for shutdown.
     fn wait<T>(&self, answer: impl Future<Output = Result<T, Status>>) -> Result<T, Trouble> {
         let mut stopping = self.stopping.clone();
         self.runtime.block_on(async {
@@ -198,7 +198,7 @@ impl Follower {
         Ok(run)
     }
 
-    /// Gets every block that differs. They may be of different moments: pages that changed since the run began come after them.
+    /// Fetches every block that differs. The blocks may date from different moments, so the pages changed since the run began are applied after them.
     fn compare(&self) -> Result<Round, Trouble> {
         let (mut round, mut first_block) = (self.mirror.begin()?, 0);
         let (mut hashes, mut blocks) = (Vec::new(), 0_u64);

@@ -1,4 +1,4 @@
-//! The desk's side of a copy: blocks that differ, pages that changed, and the shutdown of a desk that hands over.
+//! The desk's side of replication to its copy: serves differing blocks and changed pages, and shuts the desk down when it hands over.
 
 use std::fs::File;
 use std::path::Path;
@@ -33,7 +33,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// The service.
 pub struct Copying {
     desk: Arc<Desk>,
-    /// The desk's file. It is never closed: that would take the locks away that SQLite has on it in this process.
+    /// The desk's file. It is never closed, because that would drop the locks that SQLite holds on it in this process.
     file: OnceLock<&'static File>,
 }
 
@@ -63,7 +63,7 @@ fn compare(file: &File, request: &CompareBlocksRequest) -> std::io::Result<Compa
     Ok(answer)
 }
 
-/// Pieces of pages, and a last one that says that these were all.
+/// Splits pages into pieces, followed by a final piece that marks the end.
 fn pieces(
     Lacking { pages, version, page_count: _ }: Lacking,
     file_bytes: u64,
@@ -162,7 +162,7 @@ impl DeskCopyService for Copying {
     }
 }
 
-/// Takes no further changes, waits until the copy has all of them, and ends the desk. Otherwise the desk goes on.
+/// Stops accepting changes, waits until the copy has them all, and stops the desk. If the hand-over fails, the desk carries on.
 async fn hand_over(desk: Arc<Desk>, mut caller: oneshot::Sender<()>) -> Result<(), Reject> {
     desk.writer.close().await?;
     let is_confirmed = tokio::select! {

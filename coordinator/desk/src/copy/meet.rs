@@ -1,7 +1,7 @@
 //! Resolves two machines serving as the same desk. The machine that took over last continues; the other stops and stays down.
 //!
-//! A machine that was lost may come back with its old file. That file has people's entries that the copy lacks, so it is left unchanged for
-//! a person to inspect.
+//! A lost machine may come back with its old file. That file holds data that people entered and the copy lacks, so it is left unchanged for a person
+//! to inspect.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -15,33 +15,33 @@ use tokio::sync::watch;
 use super::take_overs;
 use crate::capability::Desk;
 
-/// Says in a folder why its desk ended.
+/// File that records why a folder's desk stopped.
 const NOTE: &str = "taken-over";
-/// Between two looks at the other machine.
+/// Interval for checking the other machine.
 const INTERVAL: Duration = Duration::from_secs(10);
-/// How long it may take to answer.
+/// Timeout for the other machine's answer.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// Why the desk of a folder ended for good; `None`: it did not.
+/// Why a folder's desk was retired; `None`: it was not.
 #[must_use]
 pub fn taken_over_note(dir: &Path) -> Option<String> {
     std::fs::read_to_string(dir.join(NOTE)).ok()
 }
 
-/// Ends this desk, because another machine is the desk.
+/// Stops this desk because another machine has taken over.
 pub struct Retiring {
     dir: PathBuf,
     ended: watch::Sender<bool>,
 }
 
 impl Retiring {
-    /// Of the desk in a folder.
+    /// Creates the handle for the desk in a folder.
     #[must_use]
     pub fn new(dir: PathBuf) -> Self {
         Self { dir, ended: watch::Sender::new(false) }
     }
 
-    /// Ends it, and keeps it from being started again.
+    /// Stops the desk, and prevents it from starting again.
     pub fn retire(&self, why: &str) {
         if *self.ended.borrow() {
             return;
@@ -55,14 +55,14 @@ impl Retiring {
         self.ended.send_replace(true);
     }
 
-    /// Waits until it ends.
+    /// Waits until the desk is retired.
     pub async fn retired(&self) {
         // The sender lives as long as this.
         let _ = self.ended.subscribe().wait_for(|ended| *ended).await;
     }
 }
 
-/// Meets the other machine now and then, until the desk goes down.
+/// Checks the other machine periodically, until the desk shuts down.
 pub async fn meet(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
     let dialer = Dialer::new(desk.security.clone());
     let Ok(own) = desk.readers.read(|connection| Ok(take_overs(connection)?)).await else { return };

@@ -1,7 +1,8 @@
 //! The copy's database file. Pages and blocks are applied atomically, so the file is always consistent, even after a crash.
 //!
-//! A round of changes is written beside the file first (`copy.round`, with a checksum at its end), then into it. Only a copy that has never
-//! been complete is written directly. `copied-until` marks the folder as a copy from the first bytes on, and records its progress.
+//! A round (one batch of changes) is first written to a journal beside the file (`copy.round`, which ends in a checksum), and then into the file.
+//! Only a copy that has never been complete is written directly. `copied-until` marks the folder as a copy from its first bytes on, and records the
+//! copy's progress.
 //! Must not know: the source of changes.
 
 use std::fs::{File, OpenOptions};
@@ -14,24 +15,25 @@ use rusqlite::Connection;
 
 use crate::store::FILE_NAME;
 
-/// Bytes of a block: what copies compare.
+/// Size of a block, the unit of comparison, in bytes.
 pub const BLOCK: usize = 64 * 1024;
 /// Marks the folder of a copy.
 const MARK: &str = "copied-until";
-/// Has the name of the desk's file that the copy is of.
+/// File that holds the name of the desk's file being copied.
 const OF: &str = "copied-file";
-/// A round on its way into the file.
+/// Journal of a round that is being applied.
 const ROUND: &str = "copy.round";
-/// Stands in place of an offset at the end of a round.
+/// Replaces the offset to mark the end of a round.
 const END: u64 = u64::MAX;
 
-/// Whether a folder is that of a copy.
+/// Whether a folder belongs to a copy.
 #[must_use]
 pub fn is_copy(dir: &Path) -> bool {
     dir.join(MARK).exists()
 }
 
-/// Notes a time in a file of its own. Always as many bytes in the same place, and not synced: a power cut leaves this one or an earlier one.
+/// Writes a time to its own file, without syncing. The write always has the same length and position, so a power cut leaves this time or an earlier
+/// time.
 pub fn note_time(path: &Path, time_ms: i64) -> std::io::Result<()> {
     let file = OpenOptions::new().create(true).truncate(false).write(true).open(path)?;
     file.write_all_at(format!("{time_ms:020}\n").as_bytes(), 0)
@@ -42,7 +44,7 @@ pub fn noted_time(path: &Path) -> std::io::Result<i64> {
     std::fs::read_to_string(path)?.trim().parse().map_err(std::io::Error::other)
 }
 
-/// Makes of a copy's folder that of a desk.
+/// Turns a copy's folder into a desk's folder.
 pub fn set_free(dir: &Path) -> std::io::Result<()> {
     std::fs::remove_file(dir.join(MARK))?;
     if dir.join(OF).exists() {
@@ -57,7 +59,7 @@ pub fn hash(block: &[u8]) -> Vec<u8> {
     digest(&SHA256, block).as_ref().to_vec()
 }
 
-/// Reads a block; shorter at the end of the file, empty behind it.
+/// Reads a block. The last block may be shorter, and blocks past the end are empty.
 pub fn read_block(file: &File, number: u64) -> std::io::Result<Vec<u8>> {
     let (mut block, mut read) = (vec![0; BLOCK], 0);
     loop {
@@ -79,7 +81,7 @@ pub struct Mirror {
 }
 
 impl Mirror {
-    /// Of a folder that is a copy's, or empty. A round that was whole when the process ended is finished.
+    /// Opens a copy's folder, or an empty folder. Applies a round that was fully journalled when the process ended.
     pub fn open(dir: &Path) -> std::io::Result<Self> {
         let (file, round) = (dir.join(FILE_NAME), dir.join(ROUND));
         if is_copy(dir) && dir.join(format!("{FILE_NAME}-wal")).exists() {
@@ -98,7 +100,7 @@ impl Mirror {
         Ok(Self { dir: dir.to_owned(), copied_ms: noted_time(&dir.join(MARK)).unwrap_or(0) })
     }
 
-    /// Time up to which everything is here; 0: the copy never was whole.
+    /// Time up to which the copy has everything; 0: it was never complete.
     pub fn copied_ms(&self) -> i64 {
         self.copied_ms
     }
@@ -115,7 +117,7 @@ impl Mirror {
         Some(known.trim().to_owned()).filter(|known| !known.is_empty())
     }
 
-    /// Whether this is a whole copy of another file than the desk has now.
+    /// Whether this is a complete copy of a file other than the desk's current file.
     pub fn is_of_another(&self, file: &str) -> bool {
         self.copied_ms > 0 && self.file().is_some_and(|known| known != file)
     }
@@ -130,7 +132,7 @@ impl Mirror {
         noted.sync_all()
     }
 
-    /// Hashes of blocks from one on, as far as there are any.
+    /// Hashes of the blocks from `first` on, up to the end of the file.
     pub fn hashes(&self, first: u64, most: usize) -> std::io::Result<Vec<Vec<u8>>> {
         let file = match File::open(self.dir.join(FILE_NAME)) {
             Ok(file) => file,
@@ -148,7 +150,7 @@ impl Mirror {
         Ok(hashes)
     }
 
-    /// Makes a copy's folder of an empty one.
+    /// Marks an empty folder as a copy's folder.
     fn mark(&self) -> std::io::Result<()> {
         // Of a file that was moved away: SQLite would add them to the copy.
         for ending in ["-wal", "-shm"] {
@@ -191,7 +193,7 @@ pub struct Round {
 }
 
 impl Round {
-    /// Adds bytes at a place of the file. A later write to the same place counts.
+    /// Adds a write at an offset. A later write to the same offset wins.
     pub fn write(&mut self, offset: u64, bytes: &[u8]) -> std::io::Result<()> {
         match &mut self.into {
             Target::File(file) => file.write_all_at(bytes, offset),
@@ -205,7 +207,7 @@ impl Round {
         }
     }
 
-    /// Puts all of it into the file, which has `length` bytes then.
+    /// Applies the round to the file, and sets the file's length to `length`.
     pub fn finish(self, length: u64) -> std::io::Result<()> {
         match self.into {
             Target::File(file) => {
@@ -220,7 +222,7 @@ impl Round {
         }
     }
 
-    /// Ends as if the process had gone before the round was put into the file.
+    /// Simulates a crash before the round is applied to the file.
     #[cfg(test)]
     pub fn finish_half(self, length: u64) -> std::io::Result<()> {
         match self.into {
@@ -230,7 +232,7 @@ impl Round {
     }
 }
 
-/// Ends a round: from here on it counts.
+/// Seals a round's journal, which commits the round.
 fn seal(mut log: BufWriter<File>, mut sum: Context, length: u64) -> std::io::Result<()> {
     for part in [END.to_le_bytes(), length.to_le_bytes()] {
         sum.update(&part);
@@ -258,7 +260,7 @@ fn is_whole(round: &Path) -> std::io::Result<bool> {
     Ok(end == expected)
 }
 
-/// Puts a whole round into the file. It may be done twice.
+/// Applies a sealed round to the file. Idempotent.
 fn put(round: &Path, file: &Path) -> std::io::Result<()> {
     let mut round = BufReader::with_capacity(BLOCK, File::open(round)?);
     let file = OpenOptions::new().create(true).truncate(false).write(true).open(file)?;

@@ -5,10 +5,10 @@
 //!   desk.sqlite ── blocks that differ ───┴─ grpc ◀═══ follow ═══┘        standby (status, figures, the command)
 //! ```
 //!
-//! The file's pages are copied, not entries. So the copy has all tables of all capabilities as of one moment, and no capability needs code
-//! for it. A customer who is erased at the desk is erased there too; the answer waits for the copy.
+//! Database pages are copied, not entries. The copy therefore has every capability's tables as of one moment, and no capability needs replication
+//! code. Erasing a customer at the desk erases them in the copy too, and the response waits for the copy.
 //!
-//! Both machines have a certificate of the same desk, and may name each other in `copy_of`: the folder says which of them is the copy.
+//! Both machines have a certificate of the same desk, and may name each other in `copy_of`. The data folder determines which machine is the copy.
 //! Must not know: the contents of tables.
 
 mod changes;
@@ -61,7 +61,7 @@ INSERT INTO file_name (id, name) VALUES (1, lower(hex(randomblob(16))));
 ",
 ];
 
-/// Name of the desk's file: it is another one after a restore.
+/// Name of the desk's file, which changes with each restore.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -69,7 +69,7 @@ pub fn file_name(connection: &Connection) -> Result<String, StoreError> {
     Ok(connection.query_row("SELECT name FROM file_name", [], |row| row.get(0))?)
 }
 
-/// Names this life of the desk's file: it is another one after a restore, and after each take-over.
+/// Name of this incarnation of the desk's file, which changes with each restore and each take-over.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -77,7 +77,7 @@ pub fn life(connection: &Connection) -> Result<String, StoreError> {
     Ok(format!("{} {}", file_name(connection)?, take_overs(connection)?))
 }
 
-/// Names a file that comes from a backup anew: the copy of the desk may have more than the backup, and must not follow it.
+/// Renames a file restored from a backup. The copy may have more data than the backup, and must not follow the restored file.
 ///
 /// # Errors
 /// See [`StoreError`].

@@ -30,9 +30,9 @@ use crate::config::Config;
 use crate::serve::ServeError;
 use crate::store::{StoreError, lock};
 
-/// How long the desk may take to say that it works: a busy one is not lost, and two desks are worse than a wait.
+/// How long the desk may take to confirm that it is running. A busy desk is not a lost desk, and two desks are worse than a wait.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// How long it may take to hand over.
+/// How long the desk may take to hand over.
 const HANDING_OVER: Duration = Duration::from_secs(20);
 
 /// How a copy ended.
@@ -40,13 +40,13 @@ const HANDING_OVER: Duration = Duration::from_secs(20);
 pub enum Ended {
     /// It was told to.
     Down,
-    /// It is the desk now.
+    /// The copy is now the desk.
     TookOver,
     /// By a fault.
     Broken,
 }
 
-/// The thread that follows, and the lock of the folder that it writes in.
+/// The follower thread, and the lock on the folder that it writes to.
 struct Following {
     thread: JoinHandle<std::io::Result<()>>,
     lock: DataFolder,
@@ -156,12 +156,12 @@ impl DeskService for Standby {
     }
 }
 
-/// Seconds since everything was at the copy; `None`: there is none.
+/// Seconds since the copy was last up to date; `None`: there is no copy.
 pub(crate) fn age_seconds(copied_ms: i64) -> Option<u64> {
     (copied_ms > 0).then(|| u64::try_from(now_ms() - copied_ms).unwrap_or(0) / 1_000)
 }
 
-/// Name and meaning of the figure that the desk and its copy tell.
+/// Name and description of the metric that the desk and its copy report.
 pub(crate) const AGE: (&str, &str) =
     ("stockmesh_desk_copy_age_seconds", "Seconds since the copy of the desk had everything; none: no copy follows");
 

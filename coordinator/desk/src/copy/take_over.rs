@@ -13,10 +13,10 @@ use crate::serve::ServeError;
 use crate::store::{Store, StoreError, unsigned};
 use crate::{customers, orders};
 
-/// Orders without a customer that are named.
+/// Maximum listed orders that lack a customer.
 const NAMED: usize = 100;
 
-/// How often a copy took over, up to this file.
+/// Number of take-overs in this file's history.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -24,7 +24,7 @@ pub fn take_overs(connection: &Connection) -> Result<u64, StoreError> {
     Ok(unsigned(connection.query_row("SELECT count(*) FROM take_over", [], |row| row.get(0))?))
 }
 
-/// The last take-over, with the orders whose customer it lost as far as the network has told them since.
+/// The last take-over, with the orders whose customer it lost, as far as the network has since reported those orders.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -52,7 +52,7 @@ pub fn last_take_over(connection: &Connection) -> Result<Option<TakeOver>, Store
     Ok(Some(last))
 }
 
-/// Makes of a copy's folder that of the desk, after a look at all that the desk needs: its file, the key, the list of erased customers.
+/// Turns a copy's folder into the desk's folder, after checking everything that the desk needs: its file, the key, and the list of erased customers.
 pub(super) fn take_over(
     dir: &Path,
     config: &Config,

@@ -1,10 +1,10 @@
-//! Pages that transactions wrote, read from the log that SQLite keeps beside its file (`desk.sqlite-wal`).
+//! Reads the pages that transactions wrote from SQLite's write-ahead log (`desk.sqlite-wal`).
 //!
 //! The format is SQLite's (<https://sqlite.org/fileformat2.html#the_write_ahead_log>). So is the rule for a valid frame: its salts and
 //! checksum continue from the previous frames, and the last frame of its transaction is present. SQLite reads its log in the same way after
 //! a crash.
 //!
-//! Only for the file's one writer, after each commit: SQLite begins the log anew only when a later transaction writes.
+//! Only the file's single writer may use this reader, after each commit. SQLite restarts the log only when a later transaction writes.
 
 use std::fs::File;
 use std::io::{BufReader, ErrorKind, Read, Seek, SeekFrom};
@@ -14,19 +14,19 @@ use std::path::PathBuf;
 const HEADER: usize = 32;
 /// Bytes of a frame before its page.
 const FRAME: usize = 24;
-/// First bytes of a log; one more: its checksums are of big-endian words.
+/// Magic number of a log. This value plus one means that the checksums use big-endian words.
 const MAGIC: u32 = 0x377f_0682;
 
 /// Pages of transactions.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Committed {
-    /// Pages by number, from 1, in the order in which they were written: the last one counts.
+    /// Pages by number, from 1, in write order; the last version of a page wins.
     pub pages: Vec<(u32, Vec<u8>)>,
     /// Pages of the file after the last transaction; 0: there was none.
     pub page_count: u32,
 }
 
-/// A place between two transactions.
+/// A log position between two transactions.
 #[derive(Clone, Debug)]
 struct Place {
     salts: [u8; 8],
@@ -41,7 +41,7 @@ fn number(bytes: &[u8], at: usize) -> u32 {
 }
 
 impl Place {
-    /// Behind the header of a log; `None`: it is none.
+    /// The position just after a log's header; `None`: the header is invalid.
     fn first(header: &[u8; HEADER]) -> Option<Self> {
         let magic = number(header, 0);
         let begun = Self {
@@ -66,7 +66,7 @@ impl Place {
         })
     }
 
-    /// Moves behind a frame, if it goes on from here.
+    /// Advances past a frame, if the frame continues from this position.
     fn pass(&mut self, frame: &[u8]) -> bool {
         let (head, page) = frame.split_at(FRAME);
         if head.get(8..16) != Some(self.salts.as_slice()) || number(head, 0) == 0 {
@@ -79,7 +79,7 @@ impl Place {
     }
 }
 
-/// Whether all of `buffer` was there to be read.
+/// Fills `buffer`, and returns whether there was enough to read.
 fn filled(from: &mut impl Read, buffer: &mut [u8]) -> std::io::Result<bool> {
     match from.read_exact(buffer) {
         Ok(()) => Ok(true),
@@ -88,14 +88,14 @@ fn filled(from: &mut impl Read, buffer: &mut [u8]) -> std::io::Result<bool> {
     }
 }
 
-/// Reads a log on from where it was read last.
+/// Reads a log incrementally.
 pub struct Log {
     path: PathBuf,
     place: Option<Place>,
 }
 
 impl Log {
-    /// From the beginning of what the log holds now.
+    /// Starts at the beginning of the log's current content.
     pub fn new(path: PathBuf) -> Self {
         Self { path, place: None }
     }
@@ -157,7 +157,7 @@ mod tests {
         rows.collect::<Result<_, _>>().unwrap()
     }
 
-    /// The file as it was at the first look, with the pages of every transaction since then, is the file.
+    /// Applying the pages of every later transaction to the initial file reproduces the current file.
     #[test]
     fn pages_of_transactions_give_the_file_whatever_was_rolled_back_or_moved() {
         let dir = tempfile::tempdir().unwrap();

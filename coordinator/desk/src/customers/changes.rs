@@ -1,4 +1,4 @@
-//! Log of changed customers, for sites that keep their names and addresses. Each site asks for the changes after its own position.
+//! Log of changed customers, for sites that cache customers' names and addresses. Each site asks for the changes after its own position.
 //!
 //! A position consists of a change's number and a random mark. A file restored from a backup may have another change under that number: the
 //! mark differs, and the site starts over.
@@ -57,7 +57,7 @@ pub(super) fn erased(connection: &Connection, reference: &str) -> Result<(), Sto
     add(connection, reference)
 }
 
-/// Whether the customer of this reference was erased. They may have come back since.
+/// Whether the customer with this reference was ever erased. They may have come back since.
 ///
 /// # Errors
 /// See [`StoreError`].

@@ -1,6 +1,6 @@
 //! The list of erased customers, kept beside the desk's file. It erases them again when a restored backup brings them back.
 //!
-//! One line each: milliseconds since 1970-01-01T00:00:00Z, a blank, the reference. It is written and synced before anything is deleted.
+//! Each line holds milliseconds since 1970-01-01T00:00:00Z, a blank, and the reference. The line is written and synced before anything is deleted.
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
@@ -64,7 +64,7 @@ fn read(path: &Path) -> Result<Vec<(i64, String)>, ErasedError> {
     (1..).zip(text.lines()).map(line).collect()
 }
 
-/// When each customer was erased for the last time: somebody may have come back, and been erased again.
+/// Each customer's latest erasure. A customer may have come back and been erased again.
 fn latest(erasures: &[(i64, String)]) -> BTreeMap<&str, i64> {
     let mut latest = BTreeMap::new();
     for (time_ms, reference) in erasures {
@@ -74,7 +74,7 @@ fn latest(erasures: &[(i64, String)]) -> BTreeMap<&str, i64> {
     latest
 }
 
-/// Adds everybody whom the log of actions says to be erased: a desk that began as a copy has the log, and a list of its own.
+/// Adds every erasure in the action log to the list. A desk that began as a copy has the log, but keeps a list of its own.
 ///
 /// # Errors
 /// See [`ErasedError`].
@@ -89,8 +89,8 @@ pub fn complete_erased(connection: &Connection, path: &Path) -> Result<(), Erase
     Ok(())
 }
 
-/// Erases everybody on the list who is there again, all or nobody. Erasures that the log of actions lacks are noted there, so that a copy of
-/// this desk completes its own list.
+/// Atomically erases every listed customer who has reappeared. Erasures missing from the action log are added to it, so that a copy of this desk can
+/// complete its own list.
 ///
 /// # Errors
 /// See [`ErasedError`].

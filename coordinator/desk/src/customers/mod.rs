@@ -1,7 +1,7 @@
 //! Customers: the only place for names, addresses, e-mail and phone numbers.
 //!
-//! Details are encrypted with a key of each person, derived from a salt. Search words are kept as keyed hashes. Erasing a customer deletes
-//! salt and words, and adds the reference to a list that is applied again after a restore (`erased`).
+//! Details are encrypted with a per-person key, derived from a salt. Search words are kept as keyed hashes. Erasing a customer deletes the salt and
+//! the words. It also adds the reference to a list that is applied again after a restore (`erased`).
 //! Must not know: orders, except the reference by which they name a customer.
 
 mod changes;
@@ -86,7 +86,7 @@ impl Capability for Customers {
     }
 }
 
-/// Refuses a key that the customers here were not written with, before anything is written with it.
+/// Refuses a key other than the key that encrypted the stored customers, before anything is written with it.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -107,7 +107,7 @@ pub fn is_known(connection: &Connection, reference: &str) -> Result<bool, StoreE
     Ok(known > 0)
 }
 
-/// Every reference under which orders may name the customers that a query means.
+/// Every reference that orders may use for the customers matching a query.
 ///
 /// # Errors
 /// See [`StoreError`].

@@ -1,5 +1,5 @@
-//! One call takes an order together with its customer. The desk keeps the customer, and places the order at the coordinator under the same
-//! id, in the caller's name.
+//! Places an order together with its customer in one call. The desk stores the customer, and places the order at the coordinator under the same id,
+//! in the caller's name.
 //!
 //! The customer is stored first, so that no order exists without its customer. A repeat finds the reference of the first call, and places
 //! the same order again.
@@ -22,19 +22,19 @@ use crate::capability::Desk;
 use crate::keys::{Keys, hex, random};
 use crate::store::{Stop, damaged, note};
 
-/// Notes from before the order was placed.
+/// The record made before the order is placed.
 struct Noted {
-    /// Made by this call: nobody tried to place the order by way of this desk before.
+    /// This call created the record: there was no earlier attempt to place the order through this desk.
     fresh: bool,
     /// Reference that the order names.
     named: String,
     /// The coordinator has the order.
     placed: bool,
-    /// The customer came with it.
+    /// The customer was created with the order.
     new_customer: bool,
 }
 
-/// The reference that the order will name: the given one, that of the e-mail address, or a fresh one.
+/// The customer reference for the order: the given reference, the reference found by e-mail address, or a new reference.
 fn reference(
     connection: &rusqlite::Connection,
     keys: &Keys,
@@ -78,14 +78,14 @@ fn note_order(
     Ok(Noted { fresh: true, named, placed: false, new_customer })
 }
 
-/// Meaning of a failure for the order that was noted.
+/// The meaning of a failure for the recorded order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Outcome {
-    /// It may have been taken all the same: a repeat tells.
+    /// The order may have been placed anyway; a retry will tell.
     Open,
-    /// It was not taken.
+    /// The order was not placed.
     Refused,
-    /// This request was refused; an earlier one, which nobody answered, may have been taken.
+    /// This request was refused, but an earlier, unanswered request may have placed the order.
     Unclear,
 }
 
@@ -114,7 +114,7 @@ async fn is_unknown(desk: &Desk, credentials: &Credentials, order_id: &str, cust
     }
 }
 
-/// Takes the order and its customer.
+/// Stores the customer and places the order.
 ///
 /// # Errors
 /// The refusal of the customer's data, or of the coordinator.

@@ -12,10 +12,10 @@ use super::changes::changed;
 use crate::keys::{KEY_BYTES, Keys, random};
 use crate::store::{Stop, StoreError, damaged, unsigned};
 
-/// Customers that one search gives.
+/// Maximum customers per search.
 const MOST: usize = 100;
 
-/// A customer as they are kept.
+/// A stored customer.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Known {
     pub reference: String,
@@ -23,14 +23,14 @@ pub struct Known {
     pub changed_ms: i64,
 }
 
-/// Kinds of encrypted text, so that none passes for another.
+/// Labels for kinds of ciphertext, so that one kind can't be mistaken for another.
 const DETAILS: &str = "details";
 
 fn of_order(order_id: &str) -> String {
     format!("recipient {order_id}")
 }
 
-/// The reference that details stand under.
+/// The main reference, under which the details are stored.
 pub fn resolve(connection: &Connection, reference: &str) -> Result<String, StoreError> {
     let mut find = connection.prepare_cached("SELECT reference FROM customer_alias WHERE alias = ?1")?;
     let found: Option<String> = find.query_row([reference], |row| row.get(0)).optional()?;
@@ -72,7 +72,7 @@ pub fn get(connection: &Connection, keys: &Keys, reference: &str) -> Result<Opti
     Ok(Some(Known { reference, details, changed_ms }))
 }
 
-/// Writes a customer's details in place of those before; `reference` is no alias. Two changes never have one time: it is the version.
+/// Replaces a customer's details; `reference` must not be an alias. The time serves as the version, so no two changes share a time.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -104,8 +104,8 @@ pub fn put(
     Ok(())
 }
 
-/// The first [`MOST`] customers with all of these hashes of words. Each word leaps to the reference at which another one stands, so the
-/// rarest word sets the cost.
+/// The first [`MOST`] customers that have all these word hashes. Each word's cursor skips ahead to the reference that another has reached, so the
+/// rarest word determines the cost.
 fn with_words(connection: &Connection, words: &[Vec<u8>]) -> Result<Vec<String>, StoreError> {
     let sql = "SELECT reference FROM customer_word WHERE word = ?1 AND reference >= ?2 ORDER BY reference LIMIT 1";
     let mut next = connection.prepare_cached(sql)?;
@@ -129,7 +129,7 @@ fn with_words(connection: &Connection, words: &[Vec<u8>]) -> Result<Vec<String>,
     Ok(found)
 }
 
-/// Customers that a query may mean.
+/// Customers that match a query.
 pub fn find(connection: &Connection, keys: &Keys, query: &str) -> Result<Vec<String>, StoreError> {
     let reference = resolve(connection, query.trim())?;
     let mut found: BTreeSet<String> = salt(connection, &reference)?.map(|_| reference).into_iter().collect();
@@ -140,7 +140,7 @@ pub fn find(connection: &Connection, keys: &Keys, query: &str) -> Result<Vec<Str
     Ok(found.into_iter().take(MOST).collect())
 }
 
-/// As the API says it.
+/// The API view of a customer.
 pub fn message(connection: &Connection, known: Known) -> Result<Customer, StoreError> {
     let Known { reference, details, changed_ms } = known;
     let merged = aliases(connection, &reference)?;
@@ -153,7 +153,7 @@ pub fn message(connection: &Connection, known: Known) -> Result<Customer, StoreE
     })
 }
 
-/// Refuses a change of another version than the one that a customer has now; 0: any.
+/// Refuses a change unless it names the customer's current version; 0 matches any version.
 ///
 /// # Errors
 /// [`Reason::RevisionChanged`].
@@ -169,7 +169,7 @@ pub fn check_version(connection: &Connection, keys: &Keys, reference: &str, expe
     Err(Reject::new(Reason::RevisionChanged, message).field("expected_version").into())
 }
 
-/// Makes of `merged` another name of `reference`. Both are customers, and different ones.
+/// Makes `merged` an alias of `reference`. They must be two different, existing customers.
 pub fn merge(connection: &Connection, keys: &Keys, reference: &str, merged: &str) -> Result<(), StoreError> {
     let (Some(to), Some(from)) = (salt(connection, reference)?, salt(connection, merged)?) else {
         return Err(damaged("a customer who is merged is gone"));
@@ -190,7 +190,7 @@ pub fn merge(connection: &Connection, keys: &Keys, reference: &str, merged: &str
     Ok(())
 }
 
-/// Deletes a customer with everything about them, if they were made by then.
+/// Deletes a customer and all their data, if the customer was created by the given time.
 pub fn erase(connection: &Connection, reference: &str, made_by_ms: i64) -> Result<bool, StoreError> {
     let sql = "DELETE FROM customer WHERE reference = ?1 AND created_ms <= ?2";
     if connection.execute(sql, params![reference, made_by_ms])? == 0 {
@@ -206,19 +206,19 @@ pub fn erase(connection: &Connection, reference: &str, made_by_ms: i64) -> Resul
     Ok(true)
 }
 
-/// The reference that an order names, when it came by way of this desk; whether its customer came with it, and whether the coordinator has it.
+/// For an order placed through this desk: its customer reference, whether the customer was created with it, and whether the coordinator has it.
 pub fn noted(connection: &Connection, order_id: &str) -> Result<Option<(String, bool, bool)>, StoreError> {
     let mut find = connection.prepare_cached("SELECT named, brought, placed FROM recipient WHERE order_id = ?1")?;
     Ok(find.query_row([order_id], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?))).optional()?)
 }
 
-/// The coordinator has an order.
+/// Records that the coordinator has an order.
 pub fn set_placed(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
     connection.execute("UPDATE recipient SET placed = 1 WHERE order_id = ?1", [order_id])?;
     Ok(())
 }
 
-/// Notes an order that is being placed here; `details`: who gets it, when that is not the customer; `brought`: the customer is new.
+/// Records an order that is being placed here. `details`: the recipient, if not the customer. `brought`: the customer is new.
 pub fn put_recipient(
     connection: &Connection,
     keys: &Keys,
@@ -238,7 +238,7 @@ pub fn put_recipient(
     Ok(())
 }
 
-/// Orders that go to their customer keep the address that the customer has now: order `except` is about to change it.
+/// Pins the customer's current address on the orders sent to them, because order `except` is about to change it.
 pub fn keep_addresses(connection: &Connection, keys: &Keys, known: &Known, except: &str) -> Result<(), StoreError> {
     let Some(salt) = salt(connection, &known.reference)? else { return Ok(()) };
     let sql = "SELECT order_id FROM recipient WHERE reference = ?1 AND details IS NULL AND order_id != ?2";
@@ -253,7 +253,7 @@ pub fn keep_addresses(connection: &Connection, keys: &Keys, known: &Known, excep
     Ok(())
 }
 
-/// An order goes to the recipient of another one, as far as that is known.
+/// Copies another order's recipient, if known, to an order.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -285,7 +285,7 @@ pub fn check_addressee(connection: &Connection, keys: &Keys, order_id: &str, cus
     addressee(connection, keys, order_id, customer).map(drop)
 }
 
-/// An order goes to another address. Its recipient stays the same person.
+/// Changes an order's address. The recipient stays the same person.
 ///
 /// # Errors
 /// See [`check_addressee`].
@@ -310,7 +310,7 @@ pub fn readdress(
     Ok(changed(connection, &known.reference)?)
 }
 
-/// Somebody other than the customer who gets an order.
+/// An order's recipient, if not the customer.
 pub fn recipient(connection: &Connection, keys: &Keys, order_id: &str) -> Result<Option<CustomerDetails>, StoreError> {
     let mut find = connection.prepare_cached("SELECT reference, details FROM recipient WHERE order_id = ?1")?;
     let row: Option<(String, Option<Vec<u8>>)> =
@@ -320,8 +320,7 @@ pub fn recipient(connection: &Connection, keys: &Keys, order_id: &str) -> Result
     opened(keys, &salt, &of_order(order_id), &details).map(Some)
 }
 
-/// The order was refused: nothing of it stays, nor of a customer who came with it. A customer with other orders, with changes or with merged
-/// references stays.
+/// Deletes the record of a refused order, and any customer created with it. A customer with other orders, changes or merged references is kept.
 pub fn forget_recipient(connection: &Connection, order_id: &str, new_customer: Option<&str>) -> Result<(), StoreError> {
     connection.execute("DELETE FROM recipient WHERE order_id = ?1", [order_id])?;
     let Some(reference) = new_customer else { return Ok(()) };

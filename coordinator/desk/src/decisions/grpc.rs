@@ -18,7 +18,7 @@ use tonic::{Request, Response, Status};
 use super::{check_reports, counts_at, decide, matters, tables};
 use crate::capability::Desk;
 
-/// Kind of the list's tokens.
+/// Kind of the list's page tokens.
 const LIST: &str = "desk-decisions";
 
 /// The service.

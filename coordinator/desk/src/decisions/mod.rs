@@ -1,12 +1,12 @@
-//! Decisions of office people about matters that wait for a second person at a site: refunds, counts, reported losses.
+//! Decisions that office staff make about matters waiting for a second person at a site: refunds, counts and reported losses.
 //!
 //! ```text
 //!   node ── what waits, outcomes (ReportMatters) ──▶ tables ──▶ lists
 //!   person ── decide ──▶ tables, outbox ══ feed, pulled by the node ══▶ node judges and carries out
 //! ```
 //!
-//! The node judges each decision by its own table of access, with the person's name and roles; this desk only refuses early the decisions
-//! that the node would refuse anyway.
+//! The node checks each decision against its own access table, using the person's name and roles. The desk merely refuses early the decisions that
+//! the node would refuse anyway.
 //! Must not know: how nodes carry decisions out.
 
 mod grpc;
@@ -37,11 +37,11 @@ pub use tables::{all_matters, decision};
 
 /// How long a decision may take to reach its site.
 const LASTS_MS: i64 = 24 * 3_600_000;
-/// Bytes of a decision.
+/// Maximum size of a decision, bytes.
 const MAX_BYTES: usize = 4 * 1_024;
-/// Bytes of opening stock.
+/// Maximum size of opening stock, bytes.
 const MAX_STOCK_BYTES: usize = 64 * 1_024;
-/// Matters and outcomes in one report.
+/// Maximum matters and outcomes per report.
 const MOST_REPORTED: usize = 1_000;
 
 /// The capability.
@@ -61,7 +61,7 @@ impl Capability for Decisions {
     }
 }
 
-/// The method of a node that a decision stands for.
+/// The node method that a decision corresponds to.
 fn method(decision: &SiteDecision) -> Result<&'static str, Reject> {
     Ok(match &decision.about {
         Some(About::Refund(refund)) if refund.approved => "stockmesh.node.v1.ReturnService/ApproveRefund",
@@ -88,7 +88,7 @@ fn check_reports(connection: &Connection, node: &str) -> Result<(), Stop> {
 /// Sends a person's decision to a node. Pages call this as well.
 ///
 /// # Errors
-/// Refusals of the node's table of access; [`Reason::UnknownNode`] for a node that never reported here; [`Reason::RequestIdReused`].
+/// Refusals by the node's access table; [`Reason::UnknownNode`] for a node that never reported here; [`Reason::RequestIdReused`].
 pub async fn decide(desk: &Desk, credentials: &Credentials, request: DecideRequest) -> Result<Decision, Reject> {
     let DecideRequest { node, decision_id, decision } = request;
     let node = NodeId::new(&node).map_err(|reject| reject.field("node"))?;
@@ -148,7 +148,7 @@ pub async fn decide(desk: &Desk, credentials: &Credentials, request: DecideReque
     Ok(made)
 }
 
-/// Lists the matters that wait at nodes where a role of the caller counts, by node. Pages call this as well.
+/// Lists, by node, the matters waiting at nodes where the caller has a role. Pages call this as well.
 ///
 /// # Errors
 /// `SHUTTING_DOWN`.
@@ -162,7 +162,7 @@ fn counts_at(site: &Site, node: &str) -> bool {
     NodeId::new(node).is_ok_and(|node| site.check(&node).is_ok())
 }
 
-/// Takes the report of a node, whose certificate was checked.
+/// Stores the report of a node whose certificate was already checked.
 ///
 /// # Errors
 /// [`Reason::TooManyLines`].

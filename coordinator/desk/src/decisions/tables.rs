@@ -26,7 +26,7 @@ CREATE TABLE site_decision (
 ) STRICT;
 "];
 
-/// How long after its end a decision may still be reported.
+/// How long after a decision expires its outcome may still be reported.
 const LATE_MS: i64 = 600_000;
 
 /// A decision with its number.
@@ -64,7 +64,7 @@ pub fn add(connection: &Connection, decision: &Decision, until_ms: i64) -> Resul
     Ok(())
 }
 
-/// A decision, as it stands.
+/// A decision in its current state.
 ///
 /// # Errors
 /// The file can't be read.
@@ -74,7 +74,7 @@ pub fn decision(connection: &Connection, decision_id: &str, now_ms: i64) -> Resu
     found.map(|found| shown(found, now_ms).map(|numbered| numbered.decision)).transpose()
 }
 
-/// Notes the outcome of a node's decision. The first one stands: a node that lost its disk may report another.
+/// Records the outcome of a decision at a node. The first outcome wins, since a node that lost its disk may report another.
 pub fn answer(connection: &Connection, node: &str, outcome: &DecisionOutcome, now_ms: i64) -> Result<(), StoreError> {
     let sql = "UPDATE site_decision SET outcome = ?3, answered_ms = ?4 \
                WHERE decision_id = ?1 AND node = ?2 AND outcome IS NULL";
@@ -82,7 +82,7 @@ pub fn answer(connection: &Connection, node: &str, outcome: &DecisionOutcome, no
     Ok(())
 }
 
-/// Decisions before a number, the latest first; `None`: from the end. `node`: only of this one.
+/// Decisions before a number, the latest first; `None`: from the end. `node`: only this node's decisions.
 pub fn decisions(
     connection: &Connection,
     node: Option<&str>,
@@ -98,7 +98,7 @@ pub fn decisions(
     rows.map(|row| shown(row?, now_ms).map(briefly)).collect()
 }
 
-/// Without lines of opening stock: a page would be too long.
+/// Drops the lines of opening stock, which would make a page too long.
 fn briefly(mut numbered: Numbered) -> Numbered {
     if let Some(About::Stock(stock)) = numbered.decision.decision.as_mut().and_then(|made| made.about.as_mut()) {
         stock.lines.clear();

@@ -1,4 +1,4 @@
-//! Exchanges: goods of an order are replaced by a new order, or sent again, and the refund of the old goods pays for the new order.
+//! Exchanges: a new order replaces or re-sends an order's goods, and the refund of the old goods pays for the new order.
 //!
 //! ```text
 //!   person ── tables (once for each request) ── steps ──▶ coordinator: new order, return, refund
@@ -6,8 +6,8 @@
 //!                  └── work: goes on after a crash, and when the old goods were inspected
 //! ```
 //!
-//! The new order begins with a hold for payment. The desk lifts the hold as for every order, once refund and payments cover the price. Each
-//! step may be repeated: the coordinator knows orders, authorisations and refunds by ids that follow from the request.
+//! The new order starts on a payment hold. The desk lifts the hold, as for any order, once the refund and payments cover the price. Every step is
+//! idempotent, because the ids of orders, authorisations and refunds at the coordinator are derived from the request.
 //! Must not know: payments, except that a payment of the old order may pay for the new order.
 
 mod grpc;

@@ -23,7 +23,7 @@ use crate::web::request::{Form, Visitor, encoded};
 use crate::web::said::{Answer, SAID, Tone};
 use crate::web::words::{exchanges as say, orders as order_words};
 
-/// The method that the form stands for.
+/// The method that the form calls.
 const METHOD: &str = "stockmesh.desk.v1.ExchangeService/ExchangeGoods";
 
 pub fn routes(desk: &Arc<Desk>) -> Router {
@@ -34,7 +34,7 @@ fn address(order_id: &str) -> String {
     format!("/orders/{}/exchange", encoded(order_id))
 }
 
-/// The form for goods that left; `None`: there are none, or the person may not do it.
+/// The exchange form for shipped goods; `None`: nothing has shipped, or the person lacks permission.
 #[must_use]
 pub fn form(order_id: &str, standing: &Standing, asking: &Asking, name: impl Fn(u32) -> String) -> Option<Markup> {
     let has = |line: u32| standing.kept(line).max(standing.due_for_returns(line).0);
@@ -178,7 +178,7 @@ async fn currency(asking: &Asking, order_id: &str) -> Result<String, Reject> {
     order.map(|order| order.currency_code).ok_or_else(|| Reject::new(Reason::UnknownOrder, "no such order"))
 }
 
-/// Shows the effects of an exchange first, and arranges it when the person is sure.
+/// Previews an exchange, and arranges it once the person confirms.
 async fn take(
     State(desk): State<Arc<Desk>>,
     visitor: Visitor,
@@ -229,7 +229,7 @@ fn refusal(reject: &Reject) -> Answer {
     Answer::refused(order_words::done::NOT_DONE, reject)
 }
 
-/// Back to the order, which shows the answer.
+/// Redirects to the order's page, which shows the answer.
 fn told(desk: &Desk, visitor: &Visitor, id: &str, request: &str, answer: Answer) -> Response {
     desk.said.keep(request, visitor, answer);
     redirect(&format!("/orders/{}?{SAID}={request}", encoded(id)))

@@ -28,12 +28,12 @@ use crate::store::note;
 use crate::web::asking::{Asking, ask};
 use crate::{customers, payments, prices};
 
-/// A step that nobody answers is left to the desk's own work after this long, milliseconds.
+/// Delay before the background task takes over an unanswered step, milliseconds.
 const LEFT_MS: i64 = 60_000;
-/// The desk repeats such a step after this long, milliseconds.
+/// Interval at which the desk retries such a step, milliseconds.
 const AGAIN_MS: i64 = 15_000;
 
-/// An exchange as somebody wishes it, in an order that exists.
+/// The exchange requested for an existing order.
 fn wish(request: &ExchangeGoodsRequest, currency_code: &str) -> Result<Wish, Reject> {
     if let Some(price) = request.price.as_ref().filter(|price| price.currency_code != currency_code) {
         let message = format!("the order is in {currency_code}, and the price in {}", price.currency_code);
@@ -50,7 +50,7 @@ fn wish(request: &ExchangeGoodsRequest, currency_code: &str) -> Result<Wish, Rej
     })
 }
 
-/// Works an exchange out against its order as it stands.
+/// Works out an exchange against the order's current state.
 async fn arranged(asking: &Asking, request: &ExchangeGoodsRequest, new_order_id: &str) -> Result<Exchange, Reject> {
     let order_id = OrderId::new(&request.order_id).map_err(|reject| reject.field("order_id"))?.to_string();
     let standing = known(asking, &order_id).await?.standing;
@@ -65,7 +65,7 @@ async fn arranged(asking: &Asking, request: &ExchangeGoodsRequest, new_order_id:
     Exchange::of(&standing, &wish, new_order_id)
 }
 
-/// Goods of another price are not exchanged without saying so: another size costs the same, a teapot for a mug does not.
+/// Requires an explicit price when the new goods cost a different amount: another size costs the same, but a teapot for a mug does not.
 async fn costs_as_before(
     asking: &Asking,
     channel: String,
@@ -128,13 +128,13 @@ pub async fn preview(asking: &Asking, request: &ExchangeGoodsRequest) -> Result<
     })
 }
 
-/// Content of a request, by which a repeat is known.
+/// A request's content, used to recognise a retry.
 fn content(request: &ExchangeGoodsRequest) -> Vec<u8> {
     let (item, request_id) = (request.item.trim().to_owned(), String::new());
     ExchangeGoodsRequest { request_id, item, ..request.clone() }.encode_to_vec()
 }
 
-/// Goes on with an exchange that stopped, in the name of the person who says so.
+/// Resumes a stopped exchange on behalf of the caller.
 ///
 /// # Errors
 /// `REQUEST_ID_REUSED` for a request that began no exchange of the order; see [`exchange`].
@@ -149,11 +149,11 @@ pub async fn resume(asking: &Asking, order_id: &str, request_id: &str) -> Result
     go_on(asking, kept).await.map(|kept| kept.view())
 }
 
-/// Arranges an exchange. A request that comes again goes on with the exchange that it began.
+/// Arranges an exchange. A repeated request resumes the exchange that it began.
 ///
 /// # Errors
-/// The coordinator's refusal: then nothing is left of the exchange. `NO_ANSWER`: the desk goes on by itself. `REQUEST_ID_REUSED`: the request
-/// began another exchange.
+/// The coordinator's refusal, which leaves nothing of the exchange. `NO_ANSWER`: the desk continues in the background. `REQUEST_ID_REUSED`: the
+/// request began another exchange.
 pub async fn exchange(asking: &Asking, request: &ExchangeGoodsRequest) -> Result<api::Exchange, Reject> {
     let request_id = RequestId::new(&request.request_id).map_err(|reject| reject.field("request_id"))?.to_string();
     let (asked, id) = (request_id.clone(), request.order_id.clone());
@@ -172,7 +172,7 @@ pub async fn exchange(asking: &Asking, request: &ExchangeGoodsRequest) -> Result
     go_on(asking, kept).await.map(|kept| kept.view())
 }
 
-/// Writes an exchange down before anything is asked for. The same request may have done so meanwhile: then it is that one.
+/// Stores an exchange before any call is made. If the same request has stored an exchange meanwhile, that exchange is used.
 async fn begin(
     asking: &Asking,
     request: &ExchangeGoodsRequest,
@@ -217,10 +217,10 @@ async fn save(asking: &Asking, kept: &Kept) -> Result<(), Reject> {
     asking.desk.writer.run(move |connection| Ok(tables::put(connection, &kept)?)).await
 }
 
-/// Takes one step after the other, until the exchange is done, or has to wait.
+/// Runs steps until the exchange is done or has to wait.
 ///
 /// # Errors
-/// The refusal that ended it; a service that does not answer.
+/// The refusal that ended the exchange, or a service that does not answer.
 pub async fn go_on(asking: &Asking, mut kept: Kept) -> Result<Kept, Reject> {
     let mut refusal = None;
     loop {
@@ -278,7 +278,7 @@ pub async fn go_on(asking: &Asking, mut kept: Kept) -> Result<Kept, Reject> {
     }
 }
 
-/// The old goods came back since the exchange was arranged: the new ones stay promised, whatever is refused.
+/// Whether the old goods came back after the exchange was arranged. If so, the new goods stay promised despite any refusal.
 fn is_later(kept: &Kept) -> bool {
     kept.basis == Basis::Awaited && matches!(kept.step, Step::Credit | Step::Pay)
 }
@@ -287,7 +287,7 @@ fn is_prepaid(kept: &Kept) -> bool {
     kept.order.payment_terms() == PaymentTerms::Prepaid
 }
 
-/// Orders the new goods. Nothing leaves before the old ones, and a payment where it takes one, cover the price.
+/// Orders the new goods. Nothing ships until the old goods, plus a payment if needed, cover the price.
 async fn place(asking: &Asking, kept: &Kept) -> Result<Step, Reject> {
     let holds = if is_prepaid(kept) { vec![HoldReason::Payment.into()] } else { Vec::new() };
     let message = PlaceOrderRequest { order: Some(kept.order.clone()), holds, ..PlaceOrderRequest::default() };
@@ -301,7 +301,7 @@ async fn place(asking: &Asking, kept: &Kept) -> Result<Step, Reject> {
     Ok(if kept.basis.expects_return() { Step::Expect } else { Step::Credit })
 }
 
-/// An answer that says that it was done before counts as done.
+/// Treats an "already done" answer as success.
 fn once<T>(answer: Result<T, Reject>, also: &[Reason]) -> Result<(), Reject> {
     match answer {
         Err(reject) if reject.reason != Reason::DocumentIdReused && !also.contains(&reject.reason) => Err(reject),
@@ -384,7 +384,7 @@ async fn credit(asking: &Asking, kept: &mut Kept) -> Result<Step, Reject> {
     Ok(Step::Pay)
 }
 
-/// Takes the difference from the card that paid for the old goods, where there is one. Otherwise the customer owes it, and the new order waits.
+/// Charges the difference to the card that paid for the old goods. Without such a card, the customer owes the difference and the new order waits.
 async fn pay(asking: &Asking, kept: &Kept) -> Result<Step, Reject> {
     let (due_minor, old, new) = (kept.due_minor(), kept.order_id.clone(), kept.order.order_id.clone());
     if due_minor > 0 && is_prepaid(kept) {
@@ -395,7 +395,7 @@ async fn pay(asking: &Asking, kept: &Kept) -> Result<Step, Reject> {
     Ok(Step::Done)
 }
 
-/// Takes back what was ordered and expected.
+/// Cancels the new order and the expected return.
 async fn undo(asking: &Asking, kept: &Kept) -> Result<Step, Reject> {
     let order_id = kept.order.order_id.clone();
     let message = CancelOrderRequest { request_id: new_request_id(), order_id, lines: Vec::new() };

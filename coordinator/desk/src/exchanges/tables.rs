@@ -39,27 +39,27 @@ ALTER TABLE exchange ADD COLUMN asked BLOB NOT NULL DEFAULT x'';
 ",
 ];
 
-/// Time at which nothing is due.
+/// Due time that means "never".
 pub const NEVER: i64 = i64::MAX;
 
 /// The next step of an exchange.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// The new goods are ordered.
+    /// Order the new goods.
     Place,
-    /// The old goods are expected back.
+    /// Authorise the return of the old goods.
     Expect,
-    /// They come back, and are inspected.
+    /// Wait until the old goods are back and inspected.
     Return,
-    /// Their refund pays for the new ones.
+    /// Pay for the new goods with the refund of the old goods.
     Credit,
-    /// The difference is paid.
+    /// Pay the difference.
     Pay,
-    /// It was refused: the new goods are cancelled.
+    /// Cancel the new goods after a refusal.
     Undo,
     /// Everything is done.
     Done,
-    /// Nothing came of it.
+    /// The exchange was refused, and had no effect.
     Refused,
 }
 
@@ -84,7 +84,7 @@ impl Step {
     }
 }
 
-/// An exchange as it is kept.
+/// A stored exchange.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Kept {
     pub request: String,
@@ -113,7 +113,7 @@ impl Kept {
         difference(self.credit_minor, order_total_minor(&self.order)).0
     }
 
-    /// As the API says it.
+    /// The API view of the exchange.
     pub fn view(&self) -> api::Exchange {
         let price_minor = order_total_minor(&self.order);
         let (due_minor, back_minor) = difference(self.credit_minor, price_minor);
@@ -185,7 +185,7 @@ pub fn of_request(connection: &Connection, request: &str) -> Result<Option<Kept>
     Ok(select(connection, "request = ?1", [request])?.pop())
 }
 
-/// Exchanges whose old or new goods are those of an order, the earliest first.
+/// Exchanges that have this order as their old or new order, the earliest first.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -194,7 +194,7 @@ pub fn of_order(connection: &Connection, order_id: &str) -> Result<Vec<api::Exch
     Ok(found.iter().map(Kept::view).collect())
 }
 
-/// Exchanges that the desk goes on with now.
+/// Exchanges that are due to be resumed.
 pub fn due(connection: &Connection, now_ms: i64, most: u32) -> Result<Vec<Kept>, StoreError> {
     let condition = "next_ms <= ?1 AND step NOT IN ('done', 'refused') ORDER BY next_ms LIMIT ?2";
     select(connection, condition, params![now_ms, most])
@@ -221,7 +221,7 @@ pub fn next_id(connection: &Connection, order_id: &str, request: &str) -> Result
     }
 }
 
-/// Adds an exchange, with an id of its own for the new order. `false`: the same request began one before, which is given as it is.
+/// Adds an exchange, with a fresh id for the new order. `false`: the same request already began an exchange, which is returned unchanged.
 pub fn begin(connection: &Connection, mut exchange: Kept) -> Result<(Kept, bool), StoreError> {
     if let Some(known) = of_request(connection, &exchange.request)? {
         return Ok((known, false));
@@ -231,7 +231,7 @@ pub fn begin(connection: &Connection, mut exchange: Kept) -> Result<(Kept, bool)
     Ok((exchange, true))
 }
 
-/// Writes an exchange, in place of the one with its new order.
+/// Writes an exchange, replacing any row with the same new order.
 pub fn put(connection: &Connection, exchange: &Kept) -> Result<(), StoreError> {
     let Kept {
         request,
@@ -276,20 +276,20 @@ pub fn put(connection: &Connection, exchange: &Kept) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Nothing came of an exchange, at the coordinator neither.
+/// Deletes an exchange that had no effect, here or at the coordinator.
 pub fn remove(connection: &Connection, request: &str) -> Result<(), StoreError> {
     connection.prepare_cached("DELETE FROM exchange WHERE request = ?1")?.execute([request])?;
     Ok(())
 }
 
-/// A site looked at goods that came back of an order.
+/// Records that a site inspected an order's returned goods.
 pub fn goods_inspected(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
     let sql = "UPDATE exchange SET next_ms = 0 WHERE order_id = ?1 AND step = 'return'";
     connection.prepare_cached(sql)?.execute([order_id])?;
     Ok(())
 }
 
-/// A refund pays for an order.
+/// Records that the refund paying for a new order was approved.
 pub fn refund_approved(connection: &Connection, new_order: &str) -> Result<(), StoreError> {
     if !new_order.is_empty() {
         let sql = "UPDATE exchange SET approving = 0 WHERE new_order = ?1";

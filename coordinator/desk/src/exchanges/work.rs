@@ -13,9 +13,9 @@ use crate::capability::Desk;
 use crate::people::present;
 use crate::web::asking::Asking;
 
-/// Between two looks.
+/// Polling interval.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Exchanges of one look.
+/// Maximum exchanges per poll.
 const MOST: u32 = 50;
 
 async fn look(desk: &Arc<Desk>) -> Result<(), Reject> {
@@ -31,7 +31,7 @@ async fn look(desk: &Arc<Desk>) -> Result<(), Reject> {
     Ok(())
 }
 
-/// Works until the desk goes down.
+/// Runs until the desk shuts down.
 pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
     loop {
         let round = async {

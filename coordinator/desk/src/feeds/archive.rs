@@ -1,5 +1,5 @@
-//! Reads nodes' facts from finance's archive, feed by feed, from the desk's own cursors. It also reads the coordinator's feed to finance up
-//! to the start of this desk's own feed, so that earlier orders are found too.
+//! Reads nodes' facts from finance's archive, feed by feed, starting at the desk's own cursors. It also reads the coordinator's feed to finance, up
+//! to the point where this desk's own feed starts, so that earlier orders are found too.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,9 +22,9 @@ use super::{Following, Sink, Standing};
 use crate::config::Config;
 use crate::store::{ALL, cursors, limit_feed, open_feeds, trust};
 
-/// Between two looks at the archive.
+/// Interval for polling the archive.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// How long a question may take.
+/// Timeout of a request.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Reads until the desk goes down.
@@ -66,7 +66,7 @@ fn client(channel: Channel) -> FeedArchiveServiceClient<Channel> {
 }
 
 impl Reading {
-    /// Reads every feed that has grown to its end.
+    /// Catches up on every feed that has new entries.
     async fn round(&self) -> Result<(), String> {
         let told = |reject: Reject| reject.to_string();
         let read = |connection: &rusqlite::Connection| Ok((cursors(connection)?, open_feeds(connection)?));
@@ -114,7 +114,7 @@ impl Reading {
         }
     }
 
-    /// Reads a feed to its end; `Some`: an entry of it was refused, and it stands there.
+    /// Reads a feed to its end; `Some`: an entry was refused, and reading stopped there.
     async fn read(
         &self,
         feed: &FeedId,

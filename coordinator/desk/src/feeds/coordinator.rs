@@ -1,4 +1,4 @@
-//! The coordinator's feed to this desk, through every incarnation of its group.
+//! Follows the coordinator's feed to this desk, across every epoch of the coordinator group.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use super::{Following, Sink};
 use crate::config::Config;
 use crate::store::cursors;
 
-/// Between two lives of a group.
+/// Pause between two epochs of a group.
 const REST: Duration = Duration::from_millis(500);
 
 /// Pulls until the desk goes down.
@@ -59,7 +59,7 @@ pub async fn follow_coordinator(
     }
 }
 
-/// The life that was followed last.
+/// The epoch that was followed last.
 async fn last_epoch(sink: &Sink, participant: &str, destination: &str) -> Result<u64, Reject> {
     let (participant, destination) = (participant.to_owned(), destination.to_owned());
     let own = move |feed: &&FeedId| feed.participant == participant && feed.destination == destination;

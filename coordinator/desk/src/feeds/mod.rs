@@ -22,7 +22,7 @@ use crate::writer::Writer;
 pub use archive::follow_archive;
 pub use coordinator::follow_coordinator;
 
-/// How the desk follows the network, for status, figures and pages.
+/// State of the incoming feeds, for status, metrics and pages.
 #[derive(Debug, Default)]
 pub struct Following {
     /// The link to the coordinator.
@@ -30,7 +30,7 @@ pub struct Following {
     archive: Mutex<Standing>,
 }
 
-/// How reading the archive went last.
+/// Result of the last read of the archive.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Standing {
     /// Finance answered.
@@ -40,13 +40,13 @@ pub struct Standing {
 }
 
 impl Following {
-    /// How reading the archive went last.
+    /// Result of the last read of the archive.
     #[must_use]
     pub fn archive(&self) -> Standing {
         self.archive.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Notes it; gives whether that is news.
+    /// Records the result, and returns whether it changed.
     fn note(&self, standing: Standing) -> bool {
         let mut known = self.archive.lock().unwrap_or_else(PoisonError::into_inner);
         let news = *known != standing;
@@ -55,7 +55,7 @@ impl Following {
     }
 }
 
-/// Takes entries into the desk's file.
+/// Writes entries into the desk's file.
 #[derive(Clone)]
 pub struct Sink(pub Writer);
 

@@ -1,4 +1,4 @@
-//! A trend as an inline drawing: the site is solid with a dot at its end, all sites are dashed.
+//! An inline trend chart. The site's line is solid and ends in a dot; the line for all sites is dashed.
 
 use std::fmt::Write as _;
 
@@ -9,7 +9,7 @@ const SIZE: (f64, f64) = (360.0, 56.0);
 /// Room for the dot.
 const MARGIN: f64 = 6.0;
 
-/// Places of values in the drawing; a value that is not known has none.
+/// Coordinates of the values in the chart. An unknown value has none.
 fn places(values: &[Option<f64>], (low, high): (f64, f64)) -> Vec<(f64, f64)> {
     let steps = f64::from(u32::try_from(values.len().max(2) - 1).unwrap_or(u32::MAX));
     let range = if high > low { high - low } else { 1.0 };
@@ -31,7 +31,7 @@ fn points(places: &[(f64, f64)]) -> String {
     })
 }
 
-/// The drawing, with words for those who don't see it.
+/// The chart, with a text alternative.
 pub fn chart(mine: &[Option<f64>], others: &[Option<f64>], label: &str) -> Markup {
     let known = || mine.iter().chain(others).flatten().copied();
     let bounds = (known().fold(f64::INFINITY, f64::min), known().fold(f64::NEG_INFINITY, f64::max));

@@ -1,7 +1,7 @@
 //! Figures of sites, for the people responsible for them: finance's metrics by site, each with its definition and its trend.
 //!
 //! Managers see their own sites, beside the figures for all sites. Finance enforces that access.
-//! Must not know: how a metric is made.
+//! Must not know: how a metric is computed.
 
 mod chart;
 mod pages;
@@ -17,7 +17,7 @@ use crate::capability::{Capability, Desk};
 /// The capability.
 pub struct Figures;
 
-/// Method that the page stands for: whoever may call it may see the page.
+/// Anyone who may call this method may see the page.
 pub const SHOW: &str = "stockmesh.finance.v1.MetricService/GetMetrics";
 
 impl Capability for Figures {

@@ -28,7 +28,7 @@ use crate::web::problem::refuse;
 use crate::web::request::{Form, Visitor};
 use crate::web::words::figures as say;
 
-/// Times that the page offers, in weeks; the first is the usual one.
+/// Periods that the page offers, in weeks; the first is the default.
 const WEEKS: [u32; 2] = [13, 52];
 const NODES: &str = "stockmesh.coordinator.v1.NetworkService/ListNodes";
 
@@ -53,7 +53,7 @@ async fn metrics(asking: &Asking, message: GetMetricsRequest) -> Result<GetMetri
     ask!(asking, books, MetricServiceClient::get_metrics, message).await
 }
 
-/// Sites that the person may see: their own, or all that there are.
+/// Sites that the person may see: their own, or all sites.
 async fn sites(asking: &Asking, today: &str) -> Result<Vec<String>, Reject> {
     if let Some(own) = asking.sites(SHOW) {
         return Ok(own);
@@ -93,7 +93,7 @@ async fn look(asking: &Asking, wanted: &str, weeks: u32, today: &str) -> Result<
 }
 
 impl Pages {
-    /// The figure that is worst beside all sites, as a headline.
+    /// A headline about the figure that compares worst with all sites.
     fn headline(&self, figures: &Figures) -> String {
         let worse = figures.rows.iter().filter_map(|row| {
             let compared = row.compared().filter(|compared| compared.better == Some(false) && compared.with_sites)?;

@@ -11,16 +11,16 @@ use crate::web::words::figures as say;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Row {
     pub definition: MetricDefinition,
-    /// ISO 4217 code, of money.
+    /// ISO 4217 code, for a money metric.
     pub currency: String,
     /// Values by step, as finance writes them; empty: not known.
     pub here: Vec<String>,
     pub all: Vec<String>,
-    /// Why there is none; empty: there is.
+    /// Why there is no value; empty: there is a value.
     pub missing: String,
 }
 
-/// How the last value compares: the difference, whether that is good, and whether with all sites or with the weeks before.
+/// How the last value compares: the difference, whether it is good, and whether the baseline is all sites or the earlier weeks.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Compared {
     pub difference: f64,
@@ -51,7 +51,7 @@ impl Row {
         say::unit(&locale.decimal(value), &self.definition.unit)
     }
 
-    /// The size of a difference, with its unit, to the digits of the figure.
+    /// Formats the size of a difference with its unit, at the figure's precision.
     pub fn shown_difference(&self, locale: &Locale, difference: f64) -> String {
         let digits =
             Self::last(&self.here).and_then(|value| value.split_once('.')).map_or(0, |(_, digits)| digits.len());
@@ -85,7 +85,7 @@ impl Row {
     }
 }
 
-/// Rows of an answer about one site, in the order of its definitions; a metric of money has one for each currency.
+/// Rows for one site, in the order of the response's definitions. A money metric has one row per currency.
 pub fn rows(answer: &GetMetricsResponse, node: &str) -> Vec<Row> {
     let steps: BTreeSet<&str> =
         answer.values.iter().map(|value| value.from_date.as_str()).filter(|date| !date.is_empty()).collect();

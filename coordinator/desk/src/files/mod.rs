@@ -22,9 +22,9 @@ use tonic::{Request, Response, Status};
 
 use crate::capability::{Capability, Desk};
 
-/// Orders, and items, that one question names at most.
+/// Maximum orders, and maximum items, per request.
 pub const AT_ONCE: usize = 200;
-/// Questions to the coordinator at a time.
+/// Concurrent requests to the coordinator.
 const TOGETHER: usize = 16;
 
 /// The capability.
@@ -47,7 +47,7 @@ impl Capability for Files {
 /// The service.
 struct Handler(Arc<Desk>);
 
-/// The answer to a question that a refusal with one of these reasons answers with no.
+/// Turns a lookup's result into yes or no. A refusal with one of these reasons means no.
 fn is_there<T>(answer: Result<T, Status>, no: [Reason; 2]) -> Result<bool, Status> {
     match answer {
         Ok(_) => Ok(true),

@@ -43,7 +43,7 @@ impl Seen {
 /// An order with its customer, as the desk takes it.
 ///
 /// # Errors
-/// For people: the network could not hold it as the shop has it.
+/// A human-readable reason why the network can't represent the order as the shop has it.
 pub fn request(order: &ShopOrder, channel: &str) -> Result<PlaceOrderForCustomerRequest, String> {
     OrderId::check(&order.id).map_err(|reject| reject.message)?;
     for line in &order.lines {
@@ -108,7 +108,7 @@ pub fn request(order: &ShopOrder, channel: &str) -> Result<PlaceOrderForCustomer
     })
 }
 
-/// A person as the desk keeps them. Words in the place of a phone number are left out.
+/// Converts a person to the desk's customer details. Words in place of a phone number are dropped.
 pub fn details(person: &Person) -> CustomerDetails {
     let Person { name, email, phone, lines, city, postal_code, region, country } = person.clone();
     let address = PostalAddress { lines, city, postal_code, region, country_code: country };
@@ -116,10 +116,10 @@ pub fn details(person: &Person) -> CustomerDetails {
     CustomerDetails { name, email, phone: phone_in(&phone).to_owned(), address }
 }
 
-/// The price of a line or charge of which the shop states the taxes, as the customer paid it: with them in it.
+/// The tax-inclusive price of a line or charge whose taxes the shop states.
 ///
 /// # Errors
-/// For people: the taxes do not fit the price.
+/// A human-readable reason why the taxes do not fit the price.
 pub fn price_of(
     recipient: &Person,
     price_minor: i64,
@@ -130,7 +130,7 @@ pub fn price_of(
     priced(recipient, (taxes, true), &[seen], true).map(|mut prices| prices.remove(0))
 }
 
-/// Prices with their part of each tax. `taxes`: those of the shop, and whether its prices have them in them.
+/// Prices with their share of each tax. `taxes`: the shop's taxes, and whether its prices include them.
 fn priced(
     recipient: &Person,
     (all, taxes_inside): (&[ShopTax], bool),
@@ -184,7 +184,7 @@ fn priced(
     Ok(prices)
 }
 
-/// The amount that a tax is on: all of the line, or the part of it that has this rate.
+/// A tax's base: the whole line, or the part of the line that has this rate.
 fn taxable(net_minor: i64, tax_minor: i64, rate_ppm: u32, inside: bool) -> i64 {
     let off = |taxable| tax_of(taxable, rate_ppm).map_or(u64::MAX, |due| due.abs_diff(tax_minor));
     if off(net_minor) <= u64::from(inside) || rate_ppm == 0 {

@@ -48,14 +48,14 @@ impl Capability for GiftCards {
     }
 }
 
-/// The number of a card as it is kept.
+/// The keyed hash under which a card is stored.
 #[must_use]
 pub fn hash(keys: &Keys, number: &str) -> Vec<u8> {
     let plain = number.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase);
     keys.word(&format!("gift card {}", plain.collect::<String>()))
 }
 
-/// The end of a number, by which its owner tells the card: four characters, and never more than half of them.
+/// The end of a card number, by which the owner recognises the card: four characters, but never more than half the number.
 #[must_use]
 pub fn shown(number: &str) -> String {
     let plain: Vec<char> = number.chars().filter(|letter| letter.is_alphanumeric()).collect();
@@ -63,7 +63,7 @@ pub fn shown(number: &str) -> String {
     if end.is_empty() { String::new() } else { ['…'].iter().chain(end).collect() }
 }
 
-/// Adds cards. One that is there already keeps its balance.
+/// Adds cards. An existing card keeps its balance.
 ///
 /// # Errors
 /// A fault.
@@ -77,7 +77,7 @@ pub fn add(connection: &Connection, keys: &Keys, cards: &[GiftCard]) -> Result<(
     Ok(())
 }
 
-/// A card without its number, by the hash of that.
+/// Finds a card by the hash of its number. The result does not include the number.
 pub(crate) fn find(connection: &Connection, card: &[u8]) -> Result<Option<GiftCard>, StoreError> {
     let sql = "SELECT program, currency, balance_minor FROM gift_card WHERE number = ?1";
     let read = |row: &rusqlite::Row<'_>| {

@@ -1,6 +1,7 @@
 //! HTTP client of the desk, for identity providers, payment providers and webhooks: HTTPS, one connection for each request, no redirects.
 //!
-//! A client reaches only what its [`Reach`] names. Names are resolved here, and the address that was checked is the one that is dialled.
+//! A client reaches only the hosts that its [`Reach`] allows. Names are resolved here, so the IP address that was checked is the address that is
+//! dialled.
 //! Must not know: the meaning of requests.
 
 mod reach;
@@ -21,16 +22,16 @@ use tokio_rustls::rustls::pki_types::ServerName;
 pub use reach::{Reach, is_public};
 pub use stockmesh_service::access::provider::http::{TrustError, is_secured};
 
-/// Longest wait for an answer, unless the client has another.
+/// Default timeout of a request.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Failure of a request.
 #[derive(Debug, thiserror::Error)]
 pub enum FetchError {
-    /// The address is not within reach.
+    /// The client's reach does not allow the URL.
     #[error("{0} is not dialled: the settings name no such host, or it has no https")]
     OutOfReach(String),
-    /// The host's name leads into a private network.
+    /// The host name resolves to a private address.
     #[error("{0} has a private address: it is dialled only when the settings name it")]
     Private(String),
     /// No connection, or it broke off.
@@ -54,7 +55,7 @@ pub struct Answer {
     pub body: Vec<u8>,
 }
 
-/// A request with a body in JSON, to a server that takes a key as the name of a user without a password.
+/// Builds a JSON request for a server that takes its API key as a user name with no password.
 ///
 /// # Errors
 /// The address can't be written in a request.
@@ -74,13 +75,13 @@ pub fn json_request(
         .body(body.into_bytes())
 }
 
-/// A text of an answer in JSON; empty: none.
+/// A string in a JSON response; empty: none.
 #[must_use]
 pub fn text<'a>(value: &'a Value, pointer: &str) -> &'a str {
     value.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// A list of an answer in JSON; empty: none.
+/// A list in a JSON response; empty: none.
 #[must_use]
 pub fn list<'a>(value: &'a Value, name: &str) -> &'a [Value] {
     value.get(name).and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default()
@@ -91,18 +92,18 @@ pub fn list<'a>(value: &'a Value, name: &str) -> &'a [Value] {
 pub struct Client {
     reach: Reach,
     patience: Duration,
-    /// An error shows when HTTPS is needed.
+    /// An error here is reported only when HTTPS is needed.
     tls: Result<TlsConnector, TrustError>,
 }
 
 impl Client {
-    /// Creates a client. `ca`: file of accepted CAs; `None`: those of the system.
+    /// Creates a client. `ca`: file of accepted CAs; `None`: the system's CAs.
     #[must_use]
     pub fn new(reach: Reach, ca: Option<&Path>) -> Self {
         Self { reach, patience: PATIENCE, tls: connector(ca) }
     }
 
-    /// A client of the server at `url` and of other hosts, with the address to put before paths.
+    /// Creates a client for the server at `url` and for other hosts. Also returns the base URL for paths.
     ///
     /// # Errors
     /// See [`TrustError`].
@@ -117,7 +118,7 @@ impl Client {
         Ok((url, client))
     }
 
-    /// With another limit to the time that a request takes in all.
+    /// Sets the total timeout of a request.
     #[must_use]
     pub fn with_patience(self, patience: Duration) -> Self {
         Self { patience, ..self }
@@ -157,7 +158,7 @@ impl Client {
         self.call(request, true).await
     }
 
-    /// Sends a request to its absolute address, and gives the answer without its body, which nobody waits for.
+    /// Sends a request to its absolute address, and returns the response without waiting for its body.
     ///
     /// # Errors
     /// See [`FetchError`].
@@ -199,7 +200,7 @@ impl Client {
         Ok(Answer { status: parts.status, headers: parts.headers, body })
     }
 
-    /// Dials the first address of a host that is within reach and answers.
+    /// Connects to the first of a host's addresses that is allowed and answers.
     async fn connect(&self, address: &Uri, host: &str) -> Result<TcpStream, FetchError> {
         let broken = |error: std::io::Error| FetchError::Connection { host: host.to_owned(), error: error.to_string() };
         let port = address.port_u16().unwrap_or(if address.scheme_str() == Some("https") { 443 } else { 80 });

@@ -9,7 +9,7 @@ use stockmesh_service::access::provider::http::is_secured;
 /// Hosts that a client may reach.
 #[derive(Clone, Debug)]
 pub enum Reach {
-    /// These alone, by HTTPS, or by HTTP on this machine.
+    /// Only these hosts: by HTTPS, or by HTTP on this machine.
     Hosts(BTreeSet<String>),
     /// Every host with a public address, by HTTPS. Hosts of this list may have private addresses, and speak HTTP.
     Public(BTreeSet<String>),
@@ -25,7 +25,7 @@ fn is_this_machine(host: &str) -> bool {
 }
 
 impl Reach {
-    /// Whether a request to this address is within reach, as far as the address alone tells.
+    /// Whether a URL is allowed, judging by the URL alone.
     #[must_use]
     pub fn takes(&self, address: &Uri) -> bool {
         let host = host_of(address);
@@ -41,7 +41,7 @@ impl Reach {
         }
     }
 
-    /// Whether a host may have this address. Names lead anywhere, and elsewhere the next time.
+    /// Whether a host may resolve to this IP address. A name can resolve to anything, and differently each time.
     pub(super) fn takes_ip(&self, host: &str, ip: IpAddr) -> bool {
         match self {
             Self::Hosts(_) => true,
@@ -50,7 +50,7 @@ impl Reach {
     }
 }
 
-/// Whether an address belongs to the internet, and not to a network of somebody.
+/// Whether an address is on the public internet rather than in a private network.
 #[must_use]
 pub fn is_public(ip: IpAddr) -> bool {
     match ip {
@@ -59,7 +59,7 @@ pub fn is_public(ip: IpAddr) -> bool {
     }
 }
 
-/// By the registry of special purposes (RFC 6890).
+/// Follows the special-purpose address registry (RFC 6890).
 fn is_public_v4(ip: Ipv4Addr) -> bool {
     let [a, b, c, _] = ip.octets();
     let is_special = ip.is_private()

@@ -1,4 +1,4 @@
-//! Content of a message: values for the placeholders of its text, from the story of the order as it is when the message is sent.
+//! Fills a message's placeholders from the order's story, as of the time of sending.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ pub struct Addressed {
     pub letter: Letter,
 }
 
-/// Where a subject of the form `node id` happened.
+/// Splits a subject of the form `node id`.
 fn place(about: &str) -> (&str, &str) {
     about.split_once(' ').unwrap_or((about, ""))
 }
@@ -60,7 +60,7 @@ impl Filling<'_> {
         self.text(name, day);
     }
 
-    /// The order whose goods are replaced, and the money between the two.
+    /// Fills in the order whose goods are replaced, and the money moved between the two orders.
     fn replaced(&mut self, exchange: &Exchange) {
         let Exchange { order_id, due_minor, back_minor, currency_code, .. } = exchange;
         self.text("replaced", order_id.clone());
@@ -70,7 +70,7 @@ impl Filling<'_> {
         }
     }
 
-    /// Lines that are still to come, with the days that the message tells.
+    /// Fills in the outstanding lines, with the delivery days that the message states.
     fn lines(&mut self, story: &OrderStory, told: &str) {
         let days = days_of(told);
         let (mut items, mut last) = (Vec::new(), Some(""));
@@ -175,7 +175,7 @@ fn fill(of: &mut Filling<'_>, desk: &Desk, mail: &Mail, row: &Row, story: &Order
     }
 }
 
-/// Values of an invented customer, for previews.
+/// Values for a sample customer, for previews.
 pub fn invented(locale: &Locale, mail: Option<&Mail>, now_ms: i64) -> Values {
     let day = locale.day(&locale.date(now_ms + 2 * 86_400_000));
     let text = |text: &str| Value::Text(text.to_owned());

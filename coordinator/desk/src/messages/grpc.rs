@@ -27,7 +27,7 @@ use crate::store::{Stop, note};
 use crate::web::locale::Locale;
 use crate::{orders, own_order};
 
-/// Kind of the list's tokens.
+/// Kind of the list's page tokens.
 const LIST: &str = "desk-messages";
 
 /// The service.
@@ -73,7 +73,7 @@ fn text_of(connection: &Connection, kind: Kind) -> Result<Text, Stop> {
     Ok(found.unwrap_or_else(|| Text::usual(kind)))
 }
 
-/// Writes the text of a kind; both empty: the usual one.
+/// Stores the template of a kind. An empty subject and text restore the default.
 pub async fn set_text(desk: &Desk, by: Principal, kind: Kind, subject: String, text: String) -> Result<Text, Reject> {
     let is_usual = subject.trim().is_empty() && text.trim().is_empty();
     if !is_usual {
@@ -90,7 +90,7 @@ pub async fn set_text(desk: &Desk, by: Principal, kind: Kind, subject: String, t
     desk.writer.run(change).await
 }
 
-/// Has messages of a kind sent, or not.
+/// Switches messages of a kind on or off.
 pub async fn switch(desk: &Desk, by: Principal, kind: Kind, is_on: bool) -> Result<Text, Reject> {
     let change = move |connection: &Connection| {
         let known = text_of(connection, kind)?;
@@ -105,13 +105,13 @@ pub async fn switch(desk: &Desk, by: Principal, kind: Kind, is_on: bool) -> Resu
     desk.writer.run(change).await
 }
 
-/// The letter that an invented customer gets.
+/// Renders the letter for a sample customer.
 pub fn preview(desk: &Desk, kind: Kind, subject: &str, text: &str) -> Result<Letter, Reject> {
     let values = content::invented(&Locale::new(&desk.config), desk.mail.as_ref(), now_ms());
     write(kind, subject, text, &values)
 }
 
-/// Has a message sent again. The link in it works as long as that of a new one.
+/// Queues a message for resending. Its link stays valid as long as a new message's link.
 pub async fn repeat(desk: &Arc<Desk>, by: Principal, number: u64) -> Result<Row, Reject> {
     let with = Arc::clone(desk);
     let change = move |connection: &Connection| {
@@ -127,7 +127,7 @@ pub async fn repeat(desk: &Arc<Desk>, by: Principal, number: u64) -> Result<Row,
     desk.writer.run(change).await
 }
 
-/// Ends the link of an order, which others have, and writes a message with a new one; `None`: such messages are switched off.
+/// Revokes an order's leaked link, and writes a message with a new link; `None`: such messages are switched off.
 pub async fn replace_link(desk: &Arc<Desk>, by: Principal, order_id: &str) -> Result<Option<Row>, Reject> {
     let order_id = OrderId::new(order_id).map_err(|reject| reject.field("order_id"))?.to_string();
     let (with, days) = (Arc::clone(desk), mail_of(desk)?.settings.link_days);
@@ -145,7 +145,7 @@ pub async fn replace_link(desk: &Arc<Desk>, by: Principal, order_id: &str) -> Re
     desk.writer.run(change).await
 }
 
-/// The way out, where the settings name one.
+/// Outgoing mail, if configured.
 pub fn mail_of(desk: &Desk) -> Result<&Mail, Reject> {
     let none = || Reject::new(Reason::NoMailServer, "the settings of the desk name no mail server: see [mail]");
     desk.mail.as_ref().ok_or_else(none)

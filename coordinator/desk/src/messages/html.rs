@@ -8,7 +8,7 @@ const SHEET: &str = "max-width:34em;margin:auto;padding:24px;background:#fff;bor
 const CODE: &str = "display:inline-block;padding:4px 12px;border-radius:3px;background:#12202b;color:#fff;font-size:28px;font-weight:bold";
 const BUTTON: &str = "display:inline-block;padding:12px 20px;border-radius:4px;background:#005a94;color:#fff;font-weight:bold;text-decoration:none";
 
-/// Whether elements have styles of their own: pages of the desk have a stylesheet.
+/// Whether elements get inline styles. The desk's pages use a stylesheet instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Look {
     Mail,
@@ -61,7 +61,7 @@ pub fn part(letter: &Letter) -> String {
     page.into_string()
 }
 
-/// The same within a page of the desk.
+/// The letter's HTML for a preview in a desk page.
 pub fn preview(letter: &Letter) -> Markup {
     blocks(letter, Look::Page)
 }

@@ -1,7 +1,7 @@
 //! Writes the messages that are due for orders with new facts, in the transaction that moves the cursor.
 //!
-//! Facts are read in the order in which the desk keeps them. Facts from before mail was set up get no message. After a restore, neither do
-//! facts for which the lost file may already have had a message.
+//! Facts are read in the order in which the desk stored them. Facts from before mail was set up get no message. After a restore, facts also get no
+//! message if the lost file may already have sent one for them.
 
 use std::collections::BTreeSet;
 
@@ -24,18 +24,18 @@ use crate::orders::{facts, order_of};
 use crate::store::{StoreError, facts_after};
 use crate::{customers, exchanges, own_order, payments};
 
-/// Facts of one look.
+/// Maximum facts per pass.
 const FACTS: usize = 500;
-/// Orders of one look whose time has come.
+/// Maximum due orders per pass.
 const ORDERS: usize = 100;
-/// Messages that may wait. No further one is written while there are more, and facts wait where they are.
+/// Maximum queued messages. Above this number no message is written, and the facts stay unread.
 pub const MOST_WAITING: u64 = 10_000;
 
-/// Outcome of a look, not written yet.
+/// Result of a pass, not stored yet.
 struct Found {
     head: Head,
     orders: Vec<(String, Due)>,
-    /// There may be more at once.
+    /// More work may be waiting.
     more: bool,
 }
 
@@ -58,7 +58,7 @@ fn placed(facts: &[Told]) -> Option<&Order> {
     })
 }
 
-/// Whether the customer of an order gets messages: the channel leaves it to us, and their address is known.
+/// Whether an order's customer gets messages: the channel does not send its own, and the customer's address is known.
 pub fn is_told(
     connection: &Connection,
     keys: &Keys,
@@ -130,7 +130,7 @@ fn find(connection: &Connection, keys: &Keys, settings: &Settings) -> Result<Opt
     Ok(Some(Found { head, orders, more: last.is_some() }))
 }
 
-/// Looks once; gives whether there may be more at once.
+/// Runs one pass. Returns whether more work may be waiting.
 pub async fn look(desk: &std::sync::Arc<Desk>, mail: &Mail) -> Result<bool, Reject> {
     let (with, settings) = (std::sync::Arc::clone(desk), mail.settings.clone());
     let found = desk.readers.read(move |connection| Ok(find(connection, &with.keys, &settings)?)).await?;

@@ -6,9 +6,8 @@
 //!                              └───────── what became of it ◀─────────────┘
 //! ```
 //!
-//! The rules of due messages and of their texts are in `stockmesh_desk_core::messages`. A message is written once, and retried until a
-//! server accepts it. Names, addresses and texts are put together when it is sent: nothing of them is kept, and erased customers get
-//! nothing.
+//! The rules for due messages and their texts are in `stockmesh_desk_core::messages`. A message is written once, and retried until a server accepts
+//! it. Names, addresses and texts are assembled at sending time. None of them is stored, so erased customers get nothing.
 //! Must not know: how customers are kept.
 
 mod content;
@@ -47,10 +46,10 @@ pub use settings::{Settings, Tls};
 /// The capability.
 pub struct Messages;
 
-/// Method that the page of texts stands for.
+/// Anyone who may call this method may see the page of templates.
 pub const SHOW: &str = "stockmesh.desk.v1.MessageService/SetMessageText";
 
-/// Messages that wait.
+/// Number of queued messages.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -58,7 +57,7 @@ pub fn waiting(connection: &Connection) -> Result<u64, StoreError> {
     tables::waiting(connection)
 }
 
-/// Whether a customer gets the code of a pickup by a message. The people of the site give one otherwise.
+/// Whether a customer gets a pickup code by message. Otherwise the site's staff issue the code.
 ///
 /// # Errors
 /// See [`StoreError`].

@@ -24,11 +24,11 @@ use stockmesh_types::{Reason, Reject};
 
 use super::settings::{Settings, Tls, mailbox};
 
-/// Longest wait for a connection with its log-in.
+/// Timeout for connecting and logging in.
 const CONNECTING: Duration = Duration::from_secs(30);
-/// Longest wait until a mail is taken.
+/// Timeout for the server to accept a mail.
 const SENDING: Duration = Duration::from_secs(60);
-/// First pause after the server took nothing, milliseconds; it doubles.
+/// First pause after the server accepted no mail, milliseconds; it doubles each time.
 const FIRST_PAUSE_MS: i64 = 5_000;
 const LONGEST_PAUSE_MS: i64 = 5 * 60_000;
 
@@ -54,7 +54,7 @@ pub enum MailError {
     Tls(SmtpError),
 }
 
-/// A mail before it has a form.
+/// A mail before it is encoded.
 #[derive(Clone, Debug)]
 pub struct Draft<'a> {
     /// Name of the receiver; may be empty.
@@ -76,15 +76,15 @@ pub struct Draft<'a> {
 /// Fate of a mail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The server has it.
+    /// The server accepted the mail.
     Taken,
-    /// It takes none for this address.
+    /// The server accepts no mail for this address.
     Refused(String),
     /// Not now.
     Later(String),
-    /// It may have it: nobody knows.
+    /// The server may or may not have the mail.
     Unclear(String),
-    /// The server takes no mail at all now.
+    /// The server currently accepts no mail at all.
     Silent(String),
 }
 
@@ -102,7 +102,7 @@ enum Way {
     Folder(PathBuf),
 }
 
-/// Since when the server takes nothing.
+/// An outage of the mail server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Trouble {
     /// Cause.
@@ -123,7 +123,7 @@ pub struct Mail {
     trouble: Mutex<Option<Trouble>>,
 }
 
-/// A connection, for one mail after the other.
+/// A connection that sends mails one after another.
 pub enum Session {
     /// To a server.
     Server(Box<AsyncSmtpConnection>),
@@ -155,8 +155,8 @@ fn told(error: &SmtpError) -> String {
     code(error).map_or_else(|| error.to_string(), |code| format!("the mail server answers {code}"))
 }
 
-/// Meaning of a refusal of one mail. Only an address that does not exist, or takes nothing, is refused for good: other causes lie in the
-/// settings of either server, and go away.
+/// Classifies the refusal of one mail. Only an address that does not exist or accepts no mail is a permanent failure. Other causes lie in either
+/// server's settings, and are temporary.
 fn verdict(error: &SmtpError) -> Outcome {
     let Some(code) = code(error) else { return Outcome::Silent(error.to_string()) };
     let is_address = match code.split_once(' ') {
@@ -168,7 +168,7 @@ fn verdict(error: &SmtpError) -> Outcome {
 }
 
 impl Mail {
-    /// Prepares the way out that the settings name; `None`: they name none.
+    /// Prepares the configured server or folder; `None`: neither is configured.
     ///
     /// # Errors
     /// See [`MailError`].
@@ -204,7 +204,7 @@ impl Mail {
         self.from.name.clone().unwrap_or_else(|| self.from.email.domain().to_owned())
     }
 
-    /// Trouble with the server; `None`: it takes mails, as far as is known.
+    /// The server's current outage; `None`: none is known.
     #[must_use]
     pub fn trouble(&self) -> Option<Trouble> {
         self.trouble.lock().unwrap_or_else(PoisonError::into_inner).clone()
@@ -238,10 +238,10 @@ impl Mail {
         *known = Some(Trouble { why: why.to_owned(), since_ms, pause_ms, until_ms: now_ms + pause_ms });
     }
 
-    /// Gives a mail its form: headers and two parts, in ASCII.
+    /// Encodes a mail: headers and two parts, in ASCII.
     ///
     /// # Errors
-    /// `INVALID_VALUE`: the address is none.
+    /// `INVALID_VALUE`: the address is invalid.
     pub fn form(&self, draft: &Draft<'_>) -> Result<Message, Reject> {
         let no_address = |_| Reject::new(Reason::InvalidValue, "this is no address that mails go to").field("address");
         let address = draft.address.trim().parse::<lettre::Address>().map_err(no_address)?;
@@ -272,7 +272,7 @@ impl Mail {
         format!("<{id}@{}>", self.from.email.domain())
     }
 
-    /// Opens a connection. `Err`: the server takes none.
+    /// Opens a connection. `Err`: the server accepts no connection.
     pub async fn connect(&self) -> Result<Session, String> {
         let server = match &self.way {
             Way::Folder(folder) => return Ok(Session::Folder(folder.clone())),
@@ -321,7 +321,7 @@ impl Mail {
 }
 
 impl Session {
-    /// Sends a mail. After any other outcome than [`Outcome::Taken`] the connection is of no more use.
+    /// Sends a mail. After any outcome other than [`Outcome::Taken`], the connection is unusable.
     pub async fn send(&mut self, message: &Message) -> Outcome {
         match self {
             Self::Server(connection) => deliver(connection, message).await,
@@ -348,7 +348,7 @@ impl Session {
     }
 }
 
-/// Writes a mail as a file of its own; it has its name when it is whole.
+/// Writes a mail to its own file, which gets its final name only when complete.
 fn write(folder: &Path, name: &str, bytes: &[u8]) -> std::io::Result<()> {
     std::fs::create_dir_all(folder)?;
     let (partial, whole) = (folder.join(format!("{name}.partial")), folder.join(format!("{name}.eml")));

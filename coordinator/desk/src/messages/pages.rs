@@ -25,7 +25,7 @@ use crate::web::request::{Form, Visitor, encoded};
 use crate::web::said::{Answer, SAID};
 use crate::web::words::messages as say;
 
-/// Method behind the button that ends a link.
+/// Method behind the button that revokes a link.
 const REPLACE_LINK: &str = "stockmesh.desk.v1.MessageService/ReplaceOrderLink";
 /// Messages of the list.
 const LISTED: usize = 50;
@@ -119,7 +119,7 @@ async fn again(State(desk): State<Arc<Desk>>, visitor: Visitor, form: Form) -> R
     Ok(told(&desk, &visitor, "/messages", &request, answer))
 }
 
-/// The button that ends the link to the customer's page of an order; `None`: there is none, or the person may not end it.
+/// The button that revokes the link to the customer's order page; `None`: there is no link, or the person lacks permission.
 #[must_use]
 pub fn link_form(order_id: &str, asking: &Asking) -> Option<Markup> {
     let has_link = asking.desk.mail.as_ref().is_some_and(|mail| mail.settings.url.is_some());
@@ -139,7 +139,7 @@ pub fn link_form(order_id: &str, asking: &Asking) -> Option<Markup> {
     })
 }
 
-/// Ends the link of an order, and sends a new one.
+/// Revokes an order's link, and sends a new link.
 async fn new_link(
     State(desk): State<Arc<Desk>>,
     visitor: Visitor,
@@ -174,7 +174,7 @@ async fn show(
     Ok(page(&visitor, say::kind(text.kind), "/messages", "", editor(&desk, &text, &strip)))
 }
 
-/// The text, and how it looks.
+/// The template editor with its preview.
 fn editor(desk: &Desk, text: &Text, strip: &Markup) -> Markup {
     let shown = preview(desk, text.kind, &text.subject, &text.text);
     html! {
@@ -208,7 +208,7 @@ fn editor(desk: &Desk, text: &Text, strip: &Markup) -> Markup {
     }
 }
 
-/// Keeps a text, or shows it as it would look.
+/// Stores a template, or previews it.
 async fn change(
     State(desk): State<Arc<Desk>>,
     visitor: Visitor,

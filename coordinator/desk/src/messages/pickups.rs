@@ -16,7 +16,7 @@ pub fn code(keys: &Keys, order_id: &str, node: &str) -> String {
     format!("{:06}", number % 1_000_000)
 }
 
-/// The same as the site checks it.
+/// The hashed code, which the site checks against.
 pub fn hashed(keys: &Keys, order_id: &str, node: &str) -> PickupCode {
     let salt = keys.secret(&format!("pickup salt {node} {order_id}"))[..SALT].to_vec();
     let hash = pickup_code_hash(&salt, &code(keys, order_id, node));

@@ -15,10 +15,10 @@ use crate::http::is_secured;
 pub struct Settings {
     /// Sender, as customers see it: `Example Shop <orders@shop.example>`.
     pub from: String,
-    /// Address for answers. None: the sender's.
+    /// Reply-to address. None: the sender's.
     #[serde(default)]
     pub reply_to: Option<String>,
-    /// Mail server that takes mails for everybody. None: they are written to `folder`.
+    /// Mail server that relays to any recipient. None: mails are written to `folder`.
     #[serde(default)]
     pub server: Option<String>,
     /// Its port. None: 465, with `starttls` 587, without TLS 25.
@@ -27,7 +27,7 @@ pub struct Settings {
     /// Encryption of the connection.
     #[serde(default)]
     pub tls: Tls,
-    /// Name to log in with. None: the server wants none.
+    /// Login name. None: the server requires no login.
     #[serde(default)]
     pub user: Option<String>,
     /// File with the password.
@@ -36,28 +36,28 @@ pub struct Settings {
     /// Accepted CAs of the server's certificate (PEM). None: the CAs that this machine trusts.
     #[serde(default)]
     pub ca: Option<PathBuf>,
-    /// Folder that mails are written to in place of a server, each as a file: to try things out.
+    /// Folder to write mails to instead of a server, one file each, for trials.
     #[serde(default)]
     pub folder: Option<PathBuf>,
-    /// Address of the desk's pages for customers: messages lead to the page of their order. None: they have no link.
+    /// Public URL of the desk's customer pages, for linking messages to their order's page. None: messages have no link.
     #[serde(default)]
     pub url: Option<String>,
-    /// Sales channels whose customers get messages. Marketplaces write to theirs by themselves. None: all.
+    /// Sales channels whose customers get messages. Marketplaces write to their own customers. None: all.
     #[serde(default)]
     pub channels: BTreeSet<String>,
-    /// How long a later day must stand before the customer hears of it.
+    /// How long a later delivery day must stay unchanged before the customer is told.
     #[serde(default = "usual_settling")]
     pub late_after_minutes: u32,
     /// Names and addresses of sites, as customers read them.
     #[serde(default)]
     pub sites: BTreeMap<String, String>,
-    /// Days for which the link of an order works, from its last message on.
+    /// Days for which an order's link stays valid after its last message.
     #[serde(default = "usual_link")]
     pub link_days: u32,
-    /// Days after a parcel left in which customers start a return by themselves; 0: they can't.
+    /// Days after shipping in which customers may start a return themselves; 0: they can't.
     #[serde(default = "usual_return")]
     pub return_days: u32,
-    /// Address that customers send goods back to. None: they bring them to a store.
+    /// Address for returns by post. None: customers bring goods to a store.
     #[serde(default)]
     pub return_address: Option<String>,
 }

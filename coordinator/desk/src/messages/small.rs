@@ -1,4 +1,4 @@
-//! A small mail server on this machine, for tests. The first part of an address says what becomes of mails to it:
+//! A small local mail server for tests. The local part of an address determines how mails to it are treated:
 //!
 //! | address | answer |
 //! |---|---|
@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
-/// A mail that came: its receiver, and all of it.
+/// A received mail: its recipient and its full text.
 pub type Mail = (String, String);
 
 /// The server.
@@ -36,7 +36,7 @@ fn lock<T>(of: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 }
 
 impl SmallServer {
-    /// Starts on a free port of 127.0.0.1, or on one that it had.
+    /// Starts on a free port of 127.0.0.1, or on the port that it had before.
     pub async fn start(port: u16) -> Self {
         let listener = TcpListener::bind(("127.0.0.1", port)).await.expect("a port");
         let port = listener.local_addr().expect("an address").port();

@@ -58,7 +58,7 @@ pub const REFUSED: &str = "refused";
 pub const LATE: &str = "late";
 pub const NOBODY: &str = "nobody";
 
-/// A kind of messages, as people want it.
+/// People's settings for a kind of message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Text {
     pub kind: Kind,
@@ -165,7 +165,7 @@ pub fn written(connection: &Connection, order_id: &str) -> Result<Vec<Written>, 
     Ok(found.into_iter().map(of).collect())
 }
 
-/// Adds a message; `false`: there is one like it.
+/// Adds a message; `false`: it is a duplicate.
 pub fn add(connection: &Connection, order_id: &str, of: &Written, now_ms: i64) -> Result<bool, StoreError> {
     let sql = "INSERT OR IGNORE INTO message (order_id, kind, about, days, state, tries, created_ms, next_ms, ended_ms, trouble) \
                VALUES (?1, ?2, ?3, ?4, 'waiting', 0, ?5, ?5, 0, '')";
@@ -198,7 +198,7 @@ pub fn list(
     rows(connection, &rest, params![order_id, before.map_or(i64::MAX, signed), signed(size as u64)])
 }
 
-/// Writes what became of a message, unless people wanted it anew meanwhile.
+/// Stores a message's outcome, unless someone asked to resend the message meanwhile.
 pub fn note(connection: &Connection, before: &Row, after: &Row) -> Result<(), StoreError> {
     let Row { state, tries, next_ms, ended_ms, trouble, .. } = after;
     let sql = "UPDATE message SET state = ?3, tries = ?4, next_ms = ?5, ended_ms = ?6, trouble = ?7 \
@@ -208,7 +208,7 @@ pub fn note(connection: &Connection, before: &Row, after: &Row) -> Result<(), St
     Ok(())
 }
 
-/// Has a message sent again. It is another one to mail programs, which would hide a second one.
+/// Queues a message for resending under a new identity, because mail programs would hide a duplicate.
 pub fn repeat(connection: &Connection, number: u64, now_ms: i64) -> Result<Option<Row>, StoreError> {
     let sql = "UPDATE message SET state = 'waiting', tries = 0, created_ms = max(?2, created_ms + 1), next_ms = ?2, \
                ended_ms = 0, trouble = '' WHERE number = ?1";
@@ -216,13 +216,13 @@ pub fn repeat(connection: &Connection, number: u64, now_ms: i64) -> Result<Optio
     find(connection, number)
 }
 
-/// Messages that wait.
+/// Number of queued messages.
 pub fn waiting(connection: &Connection) -> Result<u64, StoreError> {
     let sql = "SELECT count(*) FROM message WHERE state = 'waiting'";
     Ok(unsigned(connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?))
 }
 
-/// Deletes messages that ended by then.
+/// Deletes messages that finished before the given time.
 pub fn tidy(connection: &Connection, before_ms: i64) -> Result<(), StoreError> {
     connection.prepare_cached("DELETE FROM message WHERE ended_ms > 0 AND ended_ms < ?1")?.execute([before_ms])?;
     Ok(())
@@ -242,12 +242,12 @@ pub fn put_head(connection: &Connection, head: &Head) -> Result<(), StoreError> 
     Ok(())
 }
 
-/// Last fact that is kept.
+/// Number of the last stored fact.
 pub fn last_fact(connection: &Connection) -> Result<i64, StoreError> {
     Ok(connection.prepare_cached("SELECT coalesce(max(id), 0) FROM fact")?.query_row([], |row| row.get(0))?)
 }
 
-/// Has an order looked at again at a time; `None`: not before there is news.
+/// Schedules the next check of an order; `None`: not until it has new facts.
 pub fn put_look(connection: &Connection, order_id: &str, look_ms: Option<i64>) -> Result<(), StoreError> {
     match look_ms {
         Some(look_ms) => connection
@@ -258,7 +258,7 @@ pub fn put_look(connection: &Connection, order_id: &str, look_ms: Option<i64>) -
     Ok(())
 }
 
-/// Orders whose time has come.
+/// Orders that are due for a check.
 pub fn looks(connection: &Connection, now_ms: i64, size: usize) -> Result<Vec<String>, StoreError> {
     let sql = "SELECT order_id FROM message_look WHERE look_ms <= ?1 ORDER BY look_ms LIMIT ?2";
     let mut statement = connection.prepare_cached(sql)?;

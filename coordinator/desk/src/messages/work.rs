@@ -17,22 +17,22 @@ use super::{content, html, look};
 use crate::capability::Desk;
 use crate::orders::Stories;
 
-/// Interval at which news and messages that are due are looked for.
+/// Interval for polling new facts and due messages.
 const INTERVAL: Duration = Duration::from_millis(500);
 /// Connections at a time.
 const LANES: usize = 4;
 /// Messages of one turn.
 const TURN: usize = 40;
-/// Age at which a message that no server took is given up.
+/// Age at which an undelivered message is given up.
 const GIVEN_UP_MS: i64 = 5 * 24 * 3_600_000;
-/// First delay of a mail that may have arrived: servers that are slow have delivered it by then.
+/// First retry delay of a mail that may have arrived. Slow servers will have delivered it by then.
 const UNCLEAR_MS: i64 = 5 * 60_000;
 /// For how long messages are listed.
 const KEPT_MS: i64 = 182 * 24 * 3_600_000;
-/// Interval at which older ones are deleted.
+/// Interval for deleting older messages.
 const TIDYING_MS: i64 = 3_600_000;
 
-/// Works until the desk goes down. A mail that is under way is finished first.
+/// Runs until the desk shuts down. A mail in flight is finished first.
 pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
     if desk.mail.is_none() {
         return;
@@ -51,7 +51,7 @@ pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
     }
 }
 
-/// Looks for news, and sends what is due; gives whether there may be more at once.
+/// Checks for new facts and sends due messages. Returns whether more work may be waiting.
 async fn turn(stories: &Stories, stopping: &watch::Receiver<bool>, tidied_ms: &mut i64) -> Result<bool, Reject> {
     let desk = &stories.desk;
     let Some(mail) = &desk.mail else { return Ok(false) };
@@ -126,7 +126,7 @@ fn ended(row: &Row, state: &str, trouble: String, now_ms: i64) -> Row {
     Row { state: state.to_owned(), trouble, ended_ms: now_ms, next_ms: 0, ..row.clone() }
 }
 
-/// The message after a try.
+/// The message's state after a try.
 fn after(row: &Row, outcome: Outcome, now_ms: i64) -> Row {
     let tries = row.tries + 1;
     let later = |trouble: String, least_ms: i64| {

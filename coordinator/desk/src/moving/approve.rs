@@ -11,10 +11,10 @@ use stockmesh_types::Reject;
 
 use super::calls::Calls;
 
-/// Approves a document that waits. `request_id` is that of the call that made it.
+/// Approves a pending document. `request_id`: the id of the call that created it.
 ///
 /// # Errors
-/// `SAME_PERSON`, and all else that its service refuses.
+/// `SAME_PERSON`, and any other refusal by the document's service.
 pub async fn approve(calls: Calls<'_>, request_id: &str, content: Content) -> Result<(), Reject> {
     let (person, note) = (calls.person(), String::new());
     let request = new_request_id();

@@ -1,4 +1,4 @@
-//! Calls of any service by the path of a method, on behalf of the person who runs the migration.
+//! Calls any service's method by its path, on behalf of the person who runs the migration.
 //!
 //! Must not know: the meaning of a call.
 
@@ -10,7 +10,7 @@ use stockmesh_types::{Reason, Reject};
 use crate::api::Services;
 use crate::web::asking::refusal;
 
-/// Somebody's way to every service.
+/// A person's client for all services.
 #[derive(Clone, Copy)]
 pub struct Calls<'a> {
     pub services: &'a Services,
@@ -18,7 +18,7 @@ pub struct Calls<'a> {
 }
 
 impl Calls<'_> {
-    /// Name of the person, where a service runs without certificates and believes it.
+    /// The person's name, for services that run without certificates and trust it.
     pub fn person(&self) -> String {
         self.credentials.caller.principal().id.clone()
     }
@@ -34,7 +34,7 @@ impl Calls<'_> {
         A::decode(answer).map_err(|_| Reject::new(Reason::NoAnswer, "the answer can't be read: update the desk"))
     }
 
-    /// The same; `None` for something that there is not.
+    /// Like `ask`, but returns `None` for something that does not exist.
     ///
     /// # Errors
     /// See [`Self::ask`].

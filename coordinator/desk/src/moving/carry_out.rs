@@ -33,18 +33,18 @@ use crate::gift_cards;
 
 /// Items that are looked up at a time.
 const TOGETHER: usize = 16;
-/// Longest time that a site is waited for to learn of its items, and between two looks.
+/// How long to wait for a site to learn of its items, and the polling interval.
 const PATIENCE: (Duration, Duration) = (Duration::from_secs(2), Duration::from_millis(100));
 
 /// Outcome of a document that was not refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Done {
     pub state: MoveState,
-    /// The thing that is waited for.
+    /// What the document is waiting for.
     pub message: String,
-    /// Things that were there already.
+    /// Records that already existed.
     pub kept: Vec<String>,
-    /// The id under which it is asked for from now on, where that is another one.
+    /// The request id to use from now on, if it changed.
     pub request_id: Option<String>,
 }
 
@@ -60,7 +60,7 @@ impl Done {
     }
 }
 
-/// Names of items that the catalog lacks. One question tells it of all: what an update of them would miss.
+/// Names of the items that the catalog lacks. One request finds them all, by asking which items an update would miss.
 async fn missing_items(calls: Calls<'_>, items: &[Item]) -> Result<BTreeSet<String>, Reject> {
     let stub = |item: &Item| Item { item: item.item.clone(), weight_grams: 1, ..Item::default() };
     let items = items.iter().map(stub).collect();
@@ -70,7 +70,7 @@ async fn missing_items(calls: Calls<'_>, items: &[Item]) -> Result<BTreeSet<Stri
     Ok(missing.map(|problem| problem.item).collect())
 }
 
-/// Items of the catalog among some.
+/// The given items that exist in the catalog.
 pub async fn known_items(calls: Calls<'_>, items: &[Item]) -> Result<BTreeMap<String, Item>, Reject> {
     let missing = missing_items(calls, items).await?;
     let there: Vec<&Item> = items.iter().filter(|item| !missing.contains(&item.item)).collect();
@@ -110,7 +110,7 @@ async fn items(calls: Calls<'_>, request_id: String, mut items: Vec<Item>) -> Re
     Ok(Done { kept, ..Done::default() })
 }
 
-/// Ranges items at a site, and waits until it knows them: it refuses stock of others.
+/// Adds items to a site's range, and waits until the site knows them. A site refuses stock of unknown items.
 async fn range(calls: Calls<'_>, range: MoveRange) -> Result<Done, Reject> {
     let MoveRange { node, items } = range;
     let message = RangeItemsRequest { request_id: new_request_id(), node: node.clone(), items };
@@ -132,7 +132,7 @@ async fn range(calls: Calls<'_>, range: MoveRange) -> Result<Done, Reject> {
     }
 }
 
-/// Prices for which the list has no other yet, and words about the rest.
+/// The prices that conflict with no price in the list, and notes about the rest.
 pub async fn new_prices(calls: Calls<'_>, prices: Vec<Price>) -> Result<(Vec<Price>, Vec<String>), Reject> {
     let message = ChangePricesRequest { prices: prices.clone(), check_only: true, ..ChangePricesRequest::default() };
     let looked: ChangePricesResponse = calls.ask("stockmesh.desk.v1.PriceService/ChangePrices", &message).await?;
@@ -244,7 +244,7 @@ async fn voucher(calls: Calls<'_>, request_id: String, voucher: VoucherRecorded)
     }
 }
 
-/// Finance first: what it refuses, or a second person rejects, leaves no card.
+/// Adds gift cards. Finance goes first, so that no card remains if finance refuses or a second person rejects.
 async fn cards(desk: &Arc<Desk>, calls: Calls<'_>, request_id: String, cards: MoveGiftCards) -> Result<Done, Reject> {
     let MoveGiftCards { cards, voucher: sum } = cards;
     let done = voucher(calls, request_id, sum.unwrap_or_default()).await?;

@@ -19,7 +19,7 @@ use super::carry_out::{differing, known_customer, known_items, new_prices};
 use crate::capability::Desk;
 use crate::{decisions, prices};
 
-/// Refusals for what earlier documents bring.
+/// Refusals about records that earlier documents create.
 const BROUGHT: [Reason; 2] = [Reason::UnknownItem, Reason::NotRanged];
 
 fn refused(document: &MoveDocument, row: String, reason: &str, message: String) -> MoveOutcome {
@@ -103,7 +103,7 @@ async fn order(calls: Calls<'_>, document: &MoveDocument, order_id: String) -> R
     Ok(kept(document, known.map(|_| told).into_iter().collect()))
 }
 
-/// Sites that pull what this desk has for them.
+/// Sites that pull their feed from this desk.
 async fn reached(desk: &Desk) -> Result<BTreeSet<String>, Reject> {
     let known = desk.readers.read(|connection| Ok(decisions::all_matters(connection)?)).await?;
     Ok(known.into_iter().map(|of| of.node).collect())
@@ -112,7 +112,7 @@ async fn reached(desk: &Desk) -> Result<BTreeSet<String>, Reject> {
 /// Findings of services about a document.
 ///
 /// # Errors
-/// `NO_ANSWER`, and refusals of the question itself.
+/// `NO_ANSWER`, and refusals of the check request itself.
 pub async fn check(desk: &Arc<Desk>, calls: Calls<'_>, document: &MoveDocument) -> Result<Vec<MoveOutcome>, Reject> {
     match ask(desk, calls, document).await {
         // The move names the methods that its person may not call.

@@ -28,21 +28,21 @@ use super::{approve, check};
 use crate::api::Services;
 use crate::capability::Desk;
 
-/// Documents of one request, and begun ones that one request goes on with.
+/// Maximum documents that one request submits, and maximum begun documents that it resumes.
 const MOST_DOCUMENTS: usize = 200;
 const MOST_BEGUN: usize = 500;
-/// Rows of one request, and of one document.
+/// Maximum rows per request, and per document.
 const MOST_ROWS: (usize, usize) = (5_000, 1_000);
 /// Documents that are carried out at a time.
 const TOGETHER: usize = 8;
-/// Time after which a request is answered, whatever is left of it: its caller would ask again beside it.
+/// Time after which a request is answered even if work remains. Otherwise the caller would retry while the request still runs.
 const BUDGET: Duration = Duration::from_secs(2);
-/// Open documents, and things that stay as they are, in one answer.
+/// Maximum open documents, and maximum unchanged records, in one response.
 const SHOWN: (i64, usize) = (1_000, 100);
 /// Longest name of a move.
 const MAX_NAME: usize = 24;
 
-/// Refusals of an approval for what was decided before.
+/// Refusals of an approval that mean that the document was already decided.
 const DECIDED: [Reason; 4] =
     [Reason::JournalDecided, Reason::InvoiceDecided, Reason::VoucherDecided, Reason::PriceChangeDecided];
 
@@ -64,7 +64,7 @@ const CALLED: [&str; 11] = [
 /// The service.
 pub struct Handlers {
     desk: Arc<Desk>,
-    /// Made when somebody first moves in: the desk's own methods are among them.
+    /// Created on first use, because they include the desk's own methods.
     services: OnceLock<Services>,
 }
 
@@ -122,7 +122,7 @@ impl Handlers {
         Ok(outcome)
     }
 
-    /// Carries out a document that is kept, and notes what became of it.
+    /// Carries out a stored document, and records its outcome.
     async fn go_on(&self, calls: Calls<'_>, move_id: &str, kept: Kept) -> Result<MoveOutcome, Reject> {
         let Kept { document, request_id, state } = kept;
         let MoveDocument { document_id, content, .. } = document;

@@ -14,7 +14,7 @@ use super::carry_out::Done;
 use crate::capability::Desk;
 use crate::decisions::{decide, decision};
 
-/// Sends a receipt to its site, or says what became of it there.
+/// Sends a receipt to its site, or returns its outcome there.
 ///
 /// # Errors
 /// The refusal of the site, or of this desk.

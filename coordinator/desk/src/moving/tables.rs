@@ -38,7 +38,7 @@ CREATE TABLE move_row (
 CREATE INDEX move_row_of ON move_row (move_id, document_id);
 "];
 
-/// Salt of documents that are not done.
+/// Salt for encrypting unfinished documents.
 const SALT: &[u8] = b"documents of moves";
 
 /// A document that is kept.
@@ -57,7 +57,7 @@ fn state(number: i64) -> MoveState {
     i32::try_from(number).ok().and_then(|number| MoveState::try_from(number).ok()).unwrap_or_default()
 }
 
-/// Whether a row is booked, and with these values.
+/// Whether a row is booked, and whether with the same values.
 pub fn row_state(
     connection: &Connection,
     keys: &Keys,
@@ -87,7 +87,7 @@ pub fn count(connection: &Connection, move_id: &str, state: MoveState) -> Result
     Ok(connection.prepare_cached(sql)?.query_row(params![move_id, state as i32], |row| row.get(0))?)
 }
 
-/// Keeps a document that is to be carried out. One that is there already stays as it is.
+/// Stores a document to be carried out. An existing document stays unchanged.
 pub fn begin(
     connection: &Connection,
     keys: &Keys,
@@ -152,7 +152,7 @@ fn find(connection: &Connection, keys: &Keys, move_id: &str, document_id: &str) 
     found.map(|found| kept(keys, found)).transpose()
 }
 
-/// Documents of a state: those that were tried longest ago first, and else the earliest.
+/// Documents in a state, least recently tried first, then earliest first.
 pub fn open(
     connection: &Connection,
     keys: &Keys,
@@ -168,7 +168,7 @@ pub fn open(
     rows.map(|row| kept(keys, row?)).collect()
 }
 
-/// The same for people, without their content.
+/// The documents' outcomes for people, without their content.
 pub fn outcomes(connection: &Connection, move_id: &str, size: i64) -> Result<Vec<MoveOutcome>, StoreError> {
     let sql = "SELECT document_id, state, message FROM move_document WHERE move_id = ?1 AND state <> ?2 \
                ORDER BY number LIMIT ?3";
@@ -180,7 +180,7 @@ pub fn outcomes(connection: &Connection, move_id: &str, size: i64) -> Result<Vec
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// Notes what became of a document. The rows of a refused one are free again.
+/// Records a document's outcome. The rows of a refused document become free again.
 pub fn settle(
     connection: &Connection,
     move_id: &str,

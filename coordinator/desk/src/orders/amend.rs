@@ -28,7 +28,7 @@ use crate::web::words::{amendments as say, orders as order_words};
 
 const AMEND: &str = "stockmesh.coordinator.v1.AmendmentService/AmendOrder";
 
-/// A change that somebody wants.
+/// A requested change.
 #[derive(Clone, Debug, PartialEq)]
 enum Change {
     /// A further line.
@@ -48,7 +48,7 @@ fn next_line(order: &Order) -> u32 {
     order.lines.iter().map(|line| line.line).max().unwrap_or(0) + 1
 }
 
-/// A further line at the taxes of the order's first one. `seen_minor`: price of all units, taxes included.
+/// An additional line, at the tax rates of the order's first line. `seen_minor`: price of all units, taxes included.
 fn further_line(order: &Order, line: u32, item: &str, units: i64, seen_minor: i64) -> Result<OrderLine, Reject> {
     let first = order.lines.first().and_then(|line| line.price.as_ref());
     let rates: Vec<TaxLine> = first.map(|price| price.taxes.clone()).unwrap_or_default();
@@ -95,13 +95,13 @@ impl Change {
         })
     }
 
-    /// Destination of an address, as the coordinator has it: where, and not whose.
+    /// An address as the coordinator stores it: the location, without the person.
     fn place(address: &PostalAddress) -> Place {
         let PostalAddress { country_code, postal_code, .. } = address.clone();
         Place { country_code, postal_code, ..Place::default() }
     }
 
-    /// The part of the order that it changes, as a question: from where, and when.
+    /// The changed part of the order, for a quote of where it ships from and when.
     fn question(&self, standing: &Standing, order: &Order) -> Order {
         let open = |line: &OrderLine| {
             let status = standing.status.lines.iter().find(|status| status.line == line.line)?;
@@ -123,7 +123,7 @@ impl Change {
         asked
     }
 
-    /// Refuses a change before anybody confirms it, where a site has the work already: the coordinator would refuse it then.
+    /// Refuses a change before confirmation if a site already has the work, since the coordinator would refuse it anyway.
     fn check_work(&self, standing: &Standing, order: &Order) -> Result<(), Reject> {
         let (site, field) = match self {
             Self::Add(_) => return Ok(()),
@@ -185,7 +185,7 @@ fn address(order_id: &str) -> String {
     format!("/orders/{}/amend", encoded(order_id))
 }
 
-/// The forms for an order with open units; `None`: there are none, or the person may not do it. `sent_to`: its address today.
+/// The change forms for an order with open units; `None`: there are no open units, or the person lacks permission. `sent_to`: the current address.
 pub fn forms(order_id: &str, standing: &Standing, sent_to: Option<&PostalAddress>, asking: &Asking) -> Option<Markup> {
     let is_open = standing.status.lines.iter().any(|line| standing.cancellable(line) > 0);
     if !is_open || !asking.may(AMEND) {
@@ -237,7 +237,7 @@ pub fn forms(order_id: &str, standing: &Standing, sent_to: Option<&PostalAddress
     })
 }
 
-/// Shows the effects of a change first, and carries it out when the person is sure.
+/// Previews a change, and carries it out once the person confirms.
 pub async fn take(
     State(stories): State<Stories>,
     visitor: Visitor,
@@ -266,7 +266,7 @@ pub async fn take(
     Ok(redirect(&format!("/orders/{}?{SAID}={request}", encoded(&id))))
 }
 
-/// Effects of a change that nobody confirmed yet; `None`: it is done.
+/// The effects of an unconfirmed change; `None`: the change was carried out.
 async fn changed(
     stories: &Stories,
     asking: &Asking,

@@ -1,6 +1,6 @@
-//! People's actions on an order. Each is read from a form, previewed with its effect, and carried out by the coordinator's own methods.
+//! People's actions on an order ("deeds"). Each is read from a form, previewed with its effect, and carried out by the coordinator's own methods.
 //!
-//! Each form has an id. Sent twice, it takes effect once: the coordinator gives its first answer again.
+//! Each form has an id, so a form submitted twice takes effect once: the coordinator repeats its first answer.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +40,7 @@ const APPROVE_PRICES: &str = "stockmesh.coordinator.v1.OrderHoldService/ApproveP
 /// Something that a person does with an order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Deed {
-    /// Cancels units of lines; none: everything that is left.
+    /// Cancels units of lines. An empty list cancels everything that is left.
     Cancel(Vec<(u32, i64)>),
     /// Refunds what was paid for cancelled units.
     RefundCancelled,
@@ -48,25 +48,25 @@ pub enum Deed {
     RefundReturned { line: u32, units: i64 },
     /// Gives money back for units that the customer keeps.
     Allow { line: u32, units: i64, minor: i64 },
-    /// Gives money back of a charge.
+    /// Refunds all or part of a charge.
     RefundCharge { charge: u32, minor: i64 },
-    /// Pays back what was paid beyond the price.
+    /// Refunds an overpayment.
     PayBack,
     /// Confirms a refund that waits for a person, by the number of its command.
     Confirm(u64),
-    /// Books what the till of a site took for it.
+    /// Books a payment that a site's till took for the order.
     TakeAtTill { site: String, by_card: bool, minor: i64 },
     /// Asks to waive an amount that is owed.
     Waive { minor: i64, why: String },
-    /// Waives it, as the second person.
+    /// Approves a waiver, as the second person.
     ApproveWaiver(String),
-    /// Keeps its work from sites.
+    /// Holds the order, which keeps its work from sites.
     Hold { reason: HoldReason, note: String },
     /// Ends a hold.
     Release(HoldReason),
-    /// Agrees to a refund, as the second person.
+    /// Approves a refund, as the second person.
     Approve(String),
-    /// Ends a refund that waits.
+    /// Rejects a pending refund.
     Reject(String),
 }
 
@@ -75,14 +75,14 @@ pub enum Deed {
 pub struct Preview {
     /// Effects on stock and money, a sentence each.
     pub effects: Vec<String>,
-    /// Words on the button; empty: there is nothing to be done.
+    /// The button's label; empty: there is nothing to do.
     pub button: String,
 }
 
 /// An order as these deeds see it.
 pub struct Subject<'a> {
     pub standing: &'a Standing,
-    /// Refunds of it that wait for a second person.
+    /// The order's refunds that wait for a second person.
     pub pending: &'a [PendingRefund],
     /// Descriptions of items, by line.
     pub goods: &'a BTreeMap<u32, String>,
@@ -90,11 +90,11 @@ pub struct Subject<'a> {
     pub customer: &'a str,
     /// The customer paid more than the order costs.
     pub is_overpaid: bool,
-    /// The desk keeps its payments: a refund is granted first, and paid after that.
+    /// The desk tracks the order's payments, so a refund is granted first and paid afterwards.
     pub is_paid_here: bool,
     /// Amounts that somebody asked to waive.
     pub waivers: &'a [Payment],
-    /// Goods that paid for it, and the way of its refunds.
+    /// The goods that paid for the order, and the path that its refunds take.
     pub trail: &'a Trail,
     pub locale: &'a Locale,
 }
@@ -182,7 +182,7 @@ impl Deed {
         })
     }
 
-    /// Fields of the form that does it.
+    /// Fields of the form that carries out the deed.
     pub fn fields(&self, subject: &Subject<'_>) -> Vec<(String, String)> {
         let field = |name: &str, value: &dyn ToString| (name.to_owned(), value.to_string());
         // An amount is written as it is read.
@@ -218,7 +218,8 @@ impl Deed {
         fields
     }
 
-    /// Whether the table of access lets the person do it. Whether a payment is right, and an order honest, no site knows.
+    /// Whether the access table lets the person carry out the deed. Lifting a payment or fraud hold needs a network-wide role, because no site can
+    /// judge either.
     pub fn is_allowed(&self, asking: &Asking) -> bool {
         match self {
             Self::Cancel(_) => asking.may(CANCEL),
@@ -241,7 +242,7 @@ impl Deed {
         }
     }
 
-    /// Effect that it would have now.
+    /// The effect that the deed would have now.
     pub fn preview(&self, subject: &Subject<'_>) -> Preview {
         let Subject { standing, pending, customer, .. } = subject;
         let refund = |minor: i64, stock: String| {
@@ -324,7 +325,7 @@ impl Deed {
         }
     }
 
-    /// Does it, once for each request id.
+    /// Carries out the deed, once per request id.
     ///
     /// # Errors
     /// The coordinator's refusal.

@@ -22,30 +22,30 @@ use crate::customers;
 use crate::web::kept::Kept;
 use crate::web::locale::Locale;
 
-/// Kind of the list's tokens.
+/// Kind of the list's page tokens.
 const LIST: &str = "desk-orders";
 
 /// The service. Cheap to clone.
 #[derive(Clone)]
 pub struct Stories {
-    /// Tools of the desk.
+    /// The desk's shared resources.
     pub desk: Arc<Desk>,
     names: Arc<Names>,
-    /// Of pages and of days in a story.
+    /// Locale for pages and for days in a story.
     pub locale: Locale,
-    /// Accounts that pages showed last.
+    /// Cache of the accounts that pages last showed.
     pub kept: Arc<Kept<Known>>,
 }
 
 impl Stories {
-    /// Without descriptions of items: they are asked for when they are needed.
+    /// Starts without item descriptions, which are fetched on demand.
     #[must_use]
     pub fn new(desk: &Arc<Desk>) -> Self {
         let locale = Locale::new(&desk.config);
         Self { desk: Arc::clone(desk), names: Arc::default(), locale, kept: Arc::default() }
     }
 
-    /// Tells a story as of now.
+    /// Builds a story as of now.
     fn tell(&self, facts: Vec<Told>, tracks: &[Track], items: &BTreeMap<String, String>) -> Option<OrderStory> {
         let words = Words { items, day_of: &|time_ms| self.locale.date(time_ms) };
         let mut told = story(facts, &words)?;
@@ -53,7 +53,7 @@ impl Stories {
         Some(told)
     }
 
-    /// The story of an order, with what the coordinator says now.
+    /// An order's story, with live data from the coordinator.
     ///
     /// # Errors
     /// `UNKNOWN_ORDER`.
@@ -71,7 +71,7 @@ impl Stories {
         Ok(told)
     }
 
-    /// Orders that a query may mean, the latest first.
+    /// Orders that match a query, the latest first.
     ///
     /// # Errors
     /// `INVALID_PAGE_TOKEN`.

@@ -11,16 +11,16 @@ use stockmesh_proto::coordinator::v1::{GetItemRequest, GetOrderRequest};
 use stockmesh_proto::desk::v1::OrderStory;
 use stockmesh_service::Cluster;
 
-/// How long a look may wait for all of it.
+/// Total timeout of the queries for one view.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// After this long a description is asked for again.
+/// How long a description is cached.
 const FRESH: Duration = Duration::from_secs(3_600);
-/// Descriptions that are remembered; when there are more, all are asked for anew.
+/// Maximum cached descriptions. Beyond that, the cache is cleared.
 const MOST: usize = 50_000;
-/// Items that one look asks for.
+/// Maximum items fetched for one view.
 const ASKED: usize = 50;
 
-/// Descriptions of items, as the catalog had them lately.
+/// Cache of item descriptions from the catalog.
 #[derive(Default)]
 pub struct Names(Mutex<BTreeMap<String, (String, Instant)>>);
 
@@ -39,7 +39,7 @@ impl Names {
         names.insert(item.to_owned(), (description.to_owned(), Instant::now()));
     }
 
-    /// Descriptions of these items, as far as they are known in time.
+    /// Descriptions of these items, as far as they arrive in time.
     pub async fn of(&self, coordinator: &Cluster, items: BTreeSet<String>) -> BTreeMap<String, String> {
         let known = self.known(&items);
         let unknown: Vec<_> = items.iter().filter(|item| !known.contains_key(*item)).take(ASKED).cloned().collect();
@@ -57,7 +57,7 @@ impl Names {
     }
 }
 
-/// Says when waiting goods are expected, as the coordinator knows it now.
+/// Fills in the coordinator's current expected dates for backordered goods.
 pub async fn expect(coordinator: &Cluster, story: &mut OrderStory) {
     if story.lines.iter().all(|line| line.waiting == 0) {
         return;

@@ -1,6 +1,6 @@
-//! Orders: the story of each, found by number, customer or tracking number; its account, and what people do with it.
+//! Orders: each order's story and account, and people's actions on it. Orders are found by number, customer or tracking number.
 //!
-//! Only the facts are kept, by order; `stockmesh_desk_core::story` tells the story anew for each request.
+//! Only the facts are stored, by order. `stockmesh_desk_core::story` rebuilds the story for each request.
 //! Must not know: sign-in; customers' tables (it asks [`crate::customers`]).
 
 mod amend;
@@ -36,9 +36,9 @@ pub use tables::{any_of_customer, check_known, counts, customer_and_channel, cus
 /// The capability.
 pub struct Orders;
 
-/// Method that lists stand for: whoever may call it may see them.
+/// Anyone who may call this method may see the order lists.
 pub const FIND: &str = "stockmesh.desk.v1.OrderStoryService/FindOrders";
-/// The same for one order.
+/// Anyone who may call this method may see a single order.
 const GET: &str = "stockmesh.desk.v1.OrderStoryService/GetOrderStory";
 
 const TABLES: &[&str] = &["
@@ -73,12 +73,12 @@ CREATE TABLE order_tracking (
 ) STRICT, WITHOUT ROWID;
 "];
 
-/// A tracking number, however somebody writes it.
+/// Normalises a tracking number.
 fn tracking(text: &str) -> String {
     text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase).collect()
 }
 
-/// The order of a fact that arrived; `None`: it is about none.
+/// The order that an incoming fact belongs to; `None`: no order.
 ///
 /// # Errors
 /// See [`StoreError`].

@@ -1,4 +1,4 @@
-//! The account of an order on its page: what was charged, given back and paid, and what is open.
+//! The account section of an order's page: the charged, refunded, paid and open amounts.
 
 use maud::{Markup, html};
 use stockmesh_desk_core::payments::{Step, named_refund, unpaid_minor};
@@ -41,7 +41,7 @@ fn how(subject: &Subject<'_>, refund: &Refund) -> String {
     }
 }
 
-/// Place that a part of a refund goes back to, in words.
+/// Describes where a part of a refund is paid to.
 pub(super) fn place(leg: &Leg) -> String {
     match &leg.to {
         To::Payment(payment) => say::back::payment(payment.kind.word(), &payment.site, &payment.order_id),
@@ -80,7 +80,7 @@ fn going_back(subject: &Subject<'_>, order_id: &str) -> Markup {
     }
 }
 
-/// Sums that the headline tells: due, paid, and open.
+/// The headline's sums: due, paid and open.
 fn sums(account: &OrderAccount, money: Option<&OrderMoney>) -> (i64, i64, i64) {
     // The desk knows what was really paid, where payments were added to the order.
     if let Some(money) = money.filter(|money| !money.by_terms) {

@@ -1,4 +1,4 @@
-//! The page of an order: its story, its money, and what may be done with it, each with a preview of its effect.
+//! An order's page: its story, its money, and the available actions, each with a preview of its effect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -40,18 +40,18 @@ struct Looked {
     /// Name of the customer; may be empty.
     name: String,
     recipient: Option<CustomerDetails>,
-    /// Lines and account at the coordinator; refused: it can't say now.
+    /// Lines and account at the coordinator; `Err`: the coordinator can't answer now.
     known: Result<Shown<Known>, Reject>,
     goods: BTreeMap<u32, String>,
-    /// Its payments, which stand at this desk.
+    /// The order's payments, which this desk stores.
     money: Option<OrderMoney>,
-    /// Goods that paid for it, and the way of its refunds.
+    /// The goods that paid for the order, and the path that its refunds take.
     trail: Trail,
-    /// Amounts that somebody asked to waive, and nobody decided about.
+    /// Waivers that await a decision.
     waivers: Vec<Payment>,
     /// Exchanges of its goods.
     exchanges: Vec<stockmesh_proto::desk::v1::Exchange>,
-    /// Returns that are still to come; none while the coordinator can't say.
+    /// Expected returns; empty while the coordinator can't answer.
     announced: Vec<ReturnAuthorisation>,
 }
 
@@ -85,7 +85,7 @@ impl Looked {
         Ok(Self { story, name, recipient, known, goods, money, trail, waivers, exchanges, announced })
     }
 
-    /// Subject of deeds; `None` while the coordinator says nothing.
+    /// The order as deeds see it; `None` while the coordinator does not answer.
     fn subject<'a>(&'a self, locale: &'a Locale) -> Option<Subject<'a>> {
         let Known { standing, pending } = &*self.known.as_ref().ok()?.content;
         let mut problems = self.money.iter().flat_map(|money| &money.problems);
@@ -96,7 +96,7 @@ impl Looked {
         Some(Subject { standing, pending, goods, customer, is_overpaid, is_paid_here, waivers, trail, locale })
     }
 
-    /// Things may be changed now.
+    /// Whether the data is fresh enough to allow changes.
     fn is_fresh(&self) -> bool {
         self.known.as_ref().is_ok_and(|shown| shown.as_of_ms.is_none())
     }
@@ -117,7 +117,7 @@ pub async fn show(
     Ok(page(&visitor, &say::title(&looked.story.order_id), "/orders", "", main))
 }
 
-/// Says what a deed would do, and asks for a last word.
+/// Previews a deed, and asks for confirmation.
 pub async fn preview(
     State(stories): State<Stories>,
     visitor: Visitor,
@@ -178,7 +178,7 @@ fn still(looked: &Looked) -> Reject {
     reject.unwrap_or_else(|| Reject::new(Reason::NoAnswer, say::NO_AMOUNTS))
 }
 
-/// Back to the order, which shows the answer.
+/// Redirects to the order's page, which shows the answer.
 fn told(stories: &Stories, visitor: &Visitor, id: &str, request: &str, answer: Answer) -> Response {
     stories.desk.said.keep(request, visitor, answer);
     redirect(&format!("/orders/{}?{SAID}={request}", encoded(id)))
@@ -218,7 +218,7 @@ fn last_word(looked: &Looked, deed: &Deed, subject: &Subject<'_>, request: &str,
     }
 }
 
-/// Deeds that need no further word: shown open, with their effect.
+/// Deeds that need no further input. They are shown expanded, with their effect.
 fn ready_deeds(subject: &Subject<'_>, asking: &Asking) -> Vec<(String, Deed)> {
     let Standing { status, refunds } = subject.standing;
     let mut deeds = Vec::new();
@@ -371,7 +371,7 @@ fn goods(units: &[StoryUnits]) -> Markup {
     }
 }
 
-/// Exceptions and holds of the order. A refund that waits for a person is told in short: its form says the rest.
+/// The order's exceptions and holds. A refund that waits for a person is only summarised, because its form has the details.
 fn warnings(looked: &Looked, subject: Option<&Subject<'_>>) -> Vec<String> {
     let story = &looked.story;
     let holds = story.holds.iter().filter(|_| story.state != "cancelled");
@@ -519,7 +519,7 @@ fn where_it_is(locale: &Locale, parcel: &StoryParcel) -> Markup {
     }
 }
 
-/// Goods that the customer said they would send, by the number that they were given.
+/// Returns that the customer announced, by their return number.
 fn announced(looked: &Looked, locale: &Locale) -> Markup {
     html! {
         section {

@@ -18,7 +18,7 @@ pub struct Known {
     pub pending: Vec<PendingRefund>,
 }
 
-/// Asks for all of it at once.
+/// Fetches all parts concurrently.
 pub async fn known(asking: &Asking, order_id: &str) -> Result<Known, Reject> {
     let order_id = order_id.to_owned();
     let order = GetOrderRequest { order_id: order_id.clone() };

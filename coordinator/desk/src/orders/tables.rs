@@ -1,4 +1,4 @@
-//! Reads of orders: their facts, and how they are found.
+//! Queries on orders: their facts, and search.
 
 use std::collections::BTreeSet;
 
@@ -12,10 +12,10 @@ use crate::keys::Keys;
 use crate::store::{Stop, StoreError, body_of, signed, unsigned};
 use crate::{customers, shipping};
 
-/// Orders that one search looks at, of all customers that it may mean.
+/// Maximum matching customers whose orders one search looks at.
 const MOST_CUSTOMERS: usize = 100;
 
-/// An order in a list, and its place there.
+/// An order in a list, with its position.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
     pub order_id: String,
@@ -43,7 +43,7 @@ pub fn facts(connection: &Connection, order_id: &str) -> Result<Vec<Told>, Store
     Ok(told)
 }
 
-/// The story of an order as its facts and carriers tell it; `None`: none of them says that it was placed.
+/// An order's story, from its facts and tracking data; `None`: no fact says that it was placed.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -74,7 +74,7 @@ fn rows(
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// Orders that a query may mean, placed before a place in the list, the latest first. An empty query means all.
+/// Orders that match a query and were placed before a list position, the latest first. An empty query matches all.
 pub fn find(
     connection: &Connection,
     keys: &Keys,
@@ -115,13 +115,13 @@ pub fn customer_of(connection: &Connection, order_id: &str) -> Result<Option<Str
     Ok(connection.prepare_cached(sql)?.query_row([order_id], |row| row.get(0)).optional()?)
 }
 
-/// A refusal that names an order of which the desk has not heard.
+/// The refusal for an order unknown to the desk.
 #[must_use]
 pub fn unknown(order_id: &OrderId) -> Reject {
     Reject::new(Reason::UnknownOrder, format!("no order {order_id} is known here")).field("order_id")
 }
 
-/// Refuses an order of which the desk has not heard. For lists that have nothing of an order; an empty id means all orders.
+/// Refuses an order unknown to the desk. Used when a list has no rows for an order. An empty id means all orders.
 ///
 /// # Errors
 /// [`Reason::UnknownOrder`], [`Reason::InvalidId`].
@@ -134,7 +134,7 @@ pub fn check_known(connection: &Connection, order_id: &str) -> Result<(), Stop> 
     Ok(known.map(drop).ok_or_else(|| unknown(&order_id))?)
 }
 
-/// The same with the sales channel.
+/// An order's customer reference and sales channel.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -143,7 +143,7 @@ pub fn customer_and_channel(connection: &Connection, order_id: &str) -> Result<O
     Ok(connection.prepare_cached(sql)?.query_row([order_id], |row| Ok((row.get(0)?, row.get(1)?))).optional()?)
 }
 
-/// Whether an order that names this customer is as wanted. The latest is looked at first.
+/// Whether any order of this customer satisfies a predicate. The latest order is checked first.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -163,7 +163,7 @@ pub fn any_of_customer(
     Ok(false)
 }
 
-/// Orders with a customer that were placed in a time, and that customer.
+/// Orders placed in a time range that name a customer, each with its customer.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -176,7 +176,7 @@ pub fn placed_between(connection: &Connection, from_ms: i64, to_ms: i64) -> Resu
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// Orders, and facts that are kept.
+/// Numbers of stored orders and facts.
 ///
 /// # Errors
 /// See [`StoreError`].

@@ -21,7 +21,7 @@ fn refused(reason: Reason, message: String) -> Reject {
     Reject::new(reason, message).field("hello.feed")
 }
 
-/// The feed that a caller asks for, if it is theirs.
+/// The requested feed, if it belongs to the caller.
 fn open(desk: &Arc<Desk>, caller: &Caller, feed: &FeedId) -> Result<Arc<Source>, Reject> {
     let is_theirs = feed
         .destination

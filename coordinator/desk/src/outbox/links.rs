@@ -28,7 +28,7 @@ pub(super) struct Known {
 pub struct Links(Mutex<BTreeMap<String, Arc<Known>>>);
 
 impl Links {
-    /// Wakes the link of a feed that has moved. To be called once that is durable.
+    /// Wakes the link of a feed that has new entries. Call it once the entries are durable.
     pub fn tell(&self, sent: &Sent) {
         let Sent { feed, head, had } = sent;
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,12 +1,11 @@
-//! Feeds of this desk: one chain for each destination, which dials the desk and pulls it.
+//! The desk's outgoing feeds, one chain of entries per destination. Each destination dials the desk and pulls its feed.
 //!
 //! ```text
 //!   capability ── append, in its own transaction ──▶ tables ── tell, after the commit ──▶ links ── grpc ══▶ consumer
 //! ```
 //!
-//! An entry is deleted once its consumer has it. Entries for finance stay, because its books may be restored from a backup. A desk that is
-//! restored from a backup, or takes over as the copy of a lost desk, begins its feeds anew. Entries may then come twice: a consumer knows
-//! each by its id.
+//! An entry is deleted once its consumer has it. Entries for finance stay, because its books may be restored from a backup. The desk restarts its
+//! feeds after a restore from a backup, and after taking over from a lost desk. Entries may then arrive twice, so consumers deduplicate them by id.
 //! Must not know: the meaning of entries.
 
 mod grpc;

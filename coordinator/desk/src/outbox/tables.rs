@@ -56,7 +56,7 @@ fn life(connection: &Connection) -> Result<Option<u64>, StoreError> {
     Ok(epoch.map(unsigned))
 }
 
-/// The epoch of this file's feeds. Epochs grow with the clock, so that no life repeats one of a life that this file does not know.
+/// The epoch of this file's feeds. Epochs grow with the clock, so a new incarnation never reuses the epoch of an incarnation unknown to this file.
 fn epoch(connection: &Connection) -> Result<u64, StoreError> {
     if let Some(epoch) = life(connection)? {
         return Ok(epoch);
@@ -111,7 +111,7 @@ fn add(connection: &Connection, sent: &mut Sent, body: Bytes) -> Result<(), Stor
     Ok(())
 }
 
-/// Destinations that have a feed, by the beginning of their name.
+/// Destinations that have a feed, filtered by name prefix.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -131,7 +131,7 @@ pub fn standing(connection: &Connection, desk: &str, destination: &str) -> Resul
     Ok(find(connection, desk, destination)?.filter(|sent| sent.feed.epoch == epoch))
 }
 
-/// The feed to a destination. In a new life of this file it begins anew, with the entries that were not confirmed.
+/// The feed to a destination. In a new incarnation of this file, the feed restarts with its unconfirmed entries.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -163,7 +163,7 @@ pub fn append(connection: &Connection, desk: &str, destination: &str, body: &Ent
     Ok(sent)
 }
 
-/// Entries after a number, about `max_bytes` together.
+/// Entries after a number, up to about `max_bytes` in total.
 pub(super) fn read(
     connection: &Connection,
     destination: &str,
@@ -188,7 +188,7 @@ pub(super) fn read(
     Ok(entries)
 }
 
-/// The destination has everything up to `cursor`: these entries are deleted.
+/// Deletes the entries up to `cursor`, which the destination has confirmed.
 ///
 /// # Errors
 /// [`Reason::FeedForked`] for a cursor of another history.

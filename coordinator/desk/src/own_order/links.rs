@@ -31,7 +31,7 @@ fn known(connection: &Connection, order_id: &str) -> Result<Option<(u64, i64)>, 
     Ok(find.query_row([order_id], |row| Ok((unsigned(row.get(0)?), row.get(1)?))).optional()?)
 }
 
-/// Has the link of an order work for some days from now on. One that ended is replaced.
+/// Keeps an order's link valid for some days from now. An expired link is replaced.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -50,7 +50,7 @@ pub fn open_link(
     put(connection, keys, order_id, number, now_ms + i64::from(days) * DAY_MS)
 }
 
-/// Ends the link of an order, and opens another one; gives its number.
+/// Revokes an order's link and opens a new link. Returns the new link's number.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -73,7 +73,7 @@ fn put(connection: &Connection, keys: &Keys, order_id: &str, number: u64, ends_m
     Ok(())
 }
 
-/// The token of an order; `None`: it has none that works.
+/// An order's token; `None`: it has no valid token.
 pub fn token_of(
     connection: &Connection,
     keys: &Keys,

@@ -24,9 +24,9 @@ use crate::web::words::own_order as say;
 pub struct Own {
     pub story: OrderStory,
     money: Option<OrderMoney>,
-    /// `Err`: the coordinator can't say now.
+    /// `Err`: the coordinator can't answer now.
     pub returns: Result<Vec<ReturnAuthorisation>, Reject>,
-    /// Codes by site, of goods that wait there.
+    /// Pickup codes, by the site where the goods wait.
     codes: BTreeMap<String, String>,
     /// Part of the refunds that paid for other orders, minor units.
     moved_minor: i64,
@@ -36,7 +36,7 @@ fn name<'a>(description: &'a str, item: &'a str) -> &'a str {
     if description.is_empty() { item } else { description }
 }
 
-/// Each on a line of its own: names have commas.
+/// Lists goods one per line, because names may contain commas.
 fn goods(all: &[StoryUnits]) -> Markup {
     html! {
         @for (n, of) in all.iter().enumerate() {
@@ -123,7 +123,7 @@ impl Own {
         }
     }
 
-    /// Parcels, and goods that are in none.
+    /// Parcels, and goods that are not in a parcel.
     pub fn parcels(&self, stories: &Stories, mail: &Mail) -> Markup {
         html! {
             section {

@@ -27,7 +27,7 @@ pub use returns::{number as return_number, of_order as returns_of};
 /// The capability.
 pub struct OwnOrder;
 
-/// Address of the page of an order; `None`: it has no link that works, or the settings say no address of pages for customers.
+/// URL of an order's page; `None`: the order has no valid link, or no URL for customer pages is configured.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -37,10 +37,10 @@ pub fn link(connection: &Connection, desk: &Desk, order_id: &str) -> Result<Opti
     Ok(token.map(|token| format!("{}/my/{token}", url.trim_end_matches('/'))))
 }
 
-/// The same, for a customer who is told of it now: it works as long as that of a new message.
+/// Like `link`, for a link given to the customer now: it stays valid as long as a new message's link.
 ///
 /// # Errors
-/// `NO_MAIL_SERVER` where the settings say no address of pages for customers.
+/// `NO_MAIL_SERVER` if no URL for customer pages is configured.
 pub async fn fresh_link(desk: &Arc<Desk>, order_id: &str) -> Result<String, Reject> {
     let none = || {
         let message = "the settings of the desk name no address of pages for customers: see url in [mail]";

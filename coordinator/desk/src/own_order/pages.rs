@@ -30,9 +30,9 @@ use crate::web::words::messages::units;
 use crate::web::words::own_order as say;
 use crate::{customers, payments, web};
 
-/// Addresses whose wrong links are remembered; when there are more, those of an hour ago are forgotten.
+/// Maximum client addresses whose wrong links are remembered. Beyond that, entries older than an hour are dropped.
 const MOST: usize = 100_000;
-/// Reason of goods that never reached the customer.
+/// Return reason for goods that never reached the customer.
 const OF_CARRIERS: &str = "undeliverable";
 
 /// State of the pages. Cheap to clone.
@@ -55,7 +55,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .with_state(doors)
 }
 
-/// The order of a link whose customer was not erased.
+/// The order that a link opens, unless its customer was erased.
 fn open_order(connection: &Connection, desk: &Desk, token: &str) -> Result<Option<String>, StoreError> {
     let Some(order_id) = order_of(connection, token, now_ms())? else { return Ok(None) };
     let customer = customer_of(connection, &order_id)?.unwrap_or_default();
@@ -79,7 +79,7 @@ impl Doors {
         (status, for_customer(&shop, title, html! { h1 { (title) } p { (text) } })).into_response()
     }
 
-    /// The order of a link. Wrong ones take ever longer, and those that work are never kept waiting.
+    /// The order that a link opens. Wrong links are delayed more each time; valid links are never delayed.
     async fn order(&self, token: &str, from: IpAddr) -> Result<String, Response> {
         let (desk, wanted) = (Arc::clone(&self.stories.desk), token.to_owned());
         let read = move |connection: &Connection| Ok(open_order(connection, &desk, &wanted)?);
@@ -128,7 +128,7 @@ async fn show(State(doors): State<Doors>, Path(token): Path<String>, From(from):
     Ok(for_customer(&mail.shop(), &title, main))
 }
 
-/// Leads to the provider's page, on which the customer pays what they owe.
+/// Redirects to the provider's page, where the customer pays the amount owed.
 async fn pay(State(doors): State<Doors>, Path(token): Path<String>, From(from): From) -> Result<Response, Response> {
     let (order_id, mail) = (doors.order(&token, from).await?, doors.mail()?);
     let back = format!("{}{}", mail.settings.url.as_deref().unwrap_or_default().trim_end_matches('/'), address(&token));
@@ -191,7 +191,7 @@ async fn ask(State(doors): State<Doors>, Path(token): Path<String>, From(from): 
     Ok(for_customer(&mail.shop(), say::START, main))
 }
 
-/// Goods that a form names, as far as they may come back, each with a reason of the list.
+/// The returnable goods that a form selects, each with a reason from the list.
 fn wanted(form: &Form, returnable: &BTreeMap<u32, i64>, reasons: &[ReturnReason]) -> Wanted {
     let mut wanted = Wanted::new();
     for (line, most) in returnable {
@@ -204,7 +204,7 @@ fn wanted(form: &Form, returnable: &BTreeMap<u32, i64>, reasons: &[ReturnReason]
     wanted
 }
 
-/// Starts a return. A form that is sent twice makes one.
+/// Starts a return. A form submitted twice creates only one return.
 async fn start(
     State(doors): State<Doors>,
     Path(token): Path<String>,

@@ -1,4 +1,4 @@
-//! Returns that customers start by themselves: an authorisation at the coordinator, and beside it the reasons that they gave.
+//! Self-service returns: a return authorisation at the coordinator, plus the reasons that the customer gave.
 
 use std::collections::BTreeMap;
 
@@ -27,15 +27,15 @@ CREATE TABLE customer_return (
 ) STRICT, WITHOUT ROWID;
 ";
 
-/// Characters of a number: none is taken for another one.
+/// Alphabet of return numbers, without look-alike characters.
 const LETTERS: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
-/// Days for which goods may come.
+/// Days for which a return authorisation is valid.
 const VALID_DAYS: i64 = 30;
 
 /// Goods that a customer wants to send back, with their reason, by line.
 pub type Wanted = BTreeMap<u32, (i64, String)>;
 
-/// Number of a return, for paper: it follows from the form, so that one that is sent twice makes one return.
+/// A return's printable number. It is derived from the form, so a form submitted twice creates only one return.
 pub fn number(request: &str) -> String {
     let letters = hash_random(request).into_iter().take(8).map(|byte| char::from(LETTERS[usize::from(byte % 32)]));
     format!("R-{}", letters.collect::<String>())
@@ -125,7 +125,7 @@ pub async fn start(
     Ok(authorisation_id)
 }
 
-/// Last moment at which goods of a return that begins now may come, milliseconds since 1970-01-01T00:00:00Z.
+/// Deadline for the goods of a return that starts now, milliseconds since 1970-01-01T00:00:00Z.
 pub fn valid_until_ms() -> i64 {
     now_ms() + VALID_DAYS * 24 * 3_600_000
 }

@@ -24,7 +24,7 @@ impl Booked {
     }
 }
 
-/// Keeps the documents of a file; gives its outcome.
+/// Stores a file's documents, and returns the file's outcome.
 ///
 /// # Errors
 /// `SHUTTING_DOWN`.

@@ -18,7 +18,7 @@ use super::tables::{orders, stock};
 use crate::web::asking::Asking;
 
 impl Partner {
-    /// Compares, where there is a report.
+    /// Compares the stock, if there is a report.
     ///
     /// # Errors
     /// The node does not answer.
@@ -56,7 +56,7 @@ impl Partner {
         Ok(units)
     }
 
-    /// Makes a count of a difference: asked for by a person, counted by the warehouse.
+    /// Turns a difference into a count, requested by a person and counted by the warehouse.
     ///
     /// # Errors
     /// [`Reason::NoStockDifference`], the refusal of the node.

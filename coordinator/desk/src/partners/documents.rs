@@ -1,4 +1,4 @@
-//! Files that `import` takes by hand: orders, payouts, bank statements, suppliers' invoices.
+//! Books the kinds of files that `import` also takes by hand: orders, payouts, bank statements and supplier invoices.
 //!
 //! Valid documents are booked. A document that can't be booked, or that differs from the books, waits for a person. So does a file of
 //! unknown format. After review, the person has the file booked in their own name, differences included.
@@ -29,7 +29,7 @@ fn kind_of(content: &Content) -> Kind {
     }
 }
 
-/// Choices that people keep; a fault in their file is the partner's trouble, and no file's.
+/// Reads the saved choices. A fault in their file counts against the partner, not against any received file.
 pub async fn kept(partner: &Partner) -> Result<Kept, Reject> {
     let Some(path) = partner.settings.kept.clone() else { return Ok(Kept::default()) };
     let wrong = |why: String| Reject::new(Reason::NoAnswer, format!("{}: {why}", path.display()));

@@ -28,12 +28,12 @@ use crate::orders::check_known;
 use crate::people::words;
 use crate::store::{Stop, note, signed};
 
-/// Kinds of the lists' tokens.
+/// Kinds of the lists' page tokens.
 const FILES: &str = "partner-files";
 const ORDERS: &str = "shipping-orders";
 /// Longest note.
 const MAX_NOTE: usize = 500;
-/// How long a caller waits for a file that they have booked.
+/// How long a caller waits for a file to be booked at their request.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The service.
@@ -73,7 +73,7 @@ impl Handlers {
         Partner::of(&self.0, name).ok_or_else(unknown)
     }
 
-    /// Refuses an empty list of a partner that there is not. One that left the settings still has its files.
+    /// Refuses an empty list if the partner is unknown. A partner removed from the settings still has its files.
     fn check_listed<T>(&self, name: &str, found: &[T]) -> Result<(), Status> {
         if name.is_empty() || !found.is_empty() { Ok(()) } else { self.partner(name).map(drop) }
     }
@@ -86,7 +86,7 @@ impl Handlers {
         self.0.readers.read(read).await.map_err(refused)
     }
 
-    /// Waits until a file is dealt with, as long as callers do.
+    /// Waits until a file is processed, up to the callers' time limit.
     async fn done(&self, number: u64) -> Result<PartnerFile, Status> {
         let end = tokio::time::Instant::now() + PATIENCE;
         loop {

@@ -7,8 +7,8 @@
 //!   open work of that node ── send ──▶ 940, and 997 for what came ──▶ folder
 //! ```
 //!
-//! The node of a warehouse is an ordinary node, whose process runs with the other nodes. The desk calls it in the name of the partner's
-//! system. Each file is taken once ([`watch`]); a part that needs a person is an exception until somebody has settled it.
+//! A warehouse is represented by an ordinary node, whose process runs alongside the other nodes. The desk calls that node on behalf of the partner's
+//! system. Each file is ingested once ([`watch`]). A part that needs a person is an exception until someone settles it.
 //!
 //! Must not know: rules of formats, posting rules, what a node does with a command.
 
@@ -47,11 +47,11 @@ use tables::files::File;
 pub use problems::{exceptions, problems};
 pub use settings::{Partners as Config, check};
 
-/// Method that exceptions of partners stand for: they are shown to its callers.
+/// Partners' exceptions are shown to anyone who may call this method.
 pub const LIST: &str = "stockmesh.desk.v1.PartnerService/ListPartnerFiles";
 /// How long a call to a node may take.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Reason of a folder that can't be used.
+/// Refusal reason for an unusable folder.
 const SILENT: Reason = Reason::PartnerSilent;
 
 /// The capability.
@@ -64,7 +64,7 @@ struct Partner {
     desk: Arc<Desk>,
     locale: Locale,
     names: Names,
-    /// Process of the node that stands for their warehouse.
+    /// Connection to the node that represents the partner's warehouse.
     node: Option<Cluster>,
 }
 
@@ -73,7 +73,7 @@ fn silent(trouble: Trouble) -> Reject {
 }
 
 impl Partner {
-    /// A partner of the settings.
+    /// Looks up a configured partner.
     fn of(desk: &Arc<Desk>, name: &str) -> Option<Self> {
         let settings = desk.config.partners.get(name)?.clone();
         let dial = |warehouse: &Warehouse| {

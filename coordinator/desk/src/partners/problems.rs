@@ -10,7 +10,7 @@ use super::tables::orders::{self, Order, State};
 use super::tables::{files, standing, stock};
 use crate::store::{StoreError, signed};
 
-/// How long a folder can't be reached, or an order can't be written, before it is an exception, milliseconds.
+/// How long a folder must stay unreachable, or an order unwritten, to raise an exception, milliseconds.
 const LONG_MS: i64 = 15 * 60_000;
 /// Files and orders that are listed.
 const MOST: usize = 500;
@@ -18,7 +18,7 @@ const MOST: usize = 500;
 /// Something that needs a person.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// Name, the same as long as it lasts.
+    /// An id that is stable while the problem lasts.
     pub id: String,
     pub code: ExceptionCode,
     /// Site; empty: none.
@@ -99,7 +99,7 @@ pub fn problems(connection: &Connection, partners: &Partners, now_ms: i64) -> Re
     Ok(all)
 }
 
-/// The same as exceptions of the coordinator, without its number: they close by themselves, or by `partner settle`.
+/// The problems in the form of coordinator exceptions, without a coordinator number. They close by themselves, or by `partner settle`.
 ///
 /// # Errors
 /// See [`StoreError`].

@@ -1,7 +1,7 @@
 //! Files for partners: shipping orders (940) for new work of their node, and acknowledgements (997) of their files.
 //!
-//! Each is numbered and kept before it is written. A file that was written before a crash is written once more under its name and number, and the partner takes
-//! it once.
+//! Each file is numbered and stored before it is written. After a crash, a file may be written again under the same name and number; the partner
+//! processes it only once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,10 +23,10 @@ use super::tables::orders::{self, Order, State};
 use crate::customers;
 use crate::orders::customer_of;
 
-/// Shipping orders that are written in one look.
+/// Maximum shipping orders written per poll.
 const MOST: usize = 200;
 
-/// Work that the last look found, by order: one that is taken on in parts becomes one shipping order.
+/// Work found by the last poll, by order, so that an order accepted in parts becomes one shipping order.
 pub type Settling = BTreeMap<String, BTreeSet<String>>;
 
 impl Partner {
@@ -35,7 +35,7 @@ impl Partner {
         (self.locale.date(now_ms).replace('-', ""), self.locale.clock_24(now_ms).replace(':', ""))
     }
 
-    /// Answers the documents of a file, where the partner gets files; a second time nothing. `is_taken`: those that can be read are taken.
+    /// Acknowledges a file's documents, if the partner receives files. A second call does nothing. `is_taken`: the readable documents are accepted.
     ///
     /// # Errors
     /// `SHUTTING_DOWN`.
@@ -65,7 +65,7 @@ impl Partner {
         Ok(())
     }
 
-    /// Makes shipping orders of new work, and changes those of which the network cancelled something.
+    /// Creates shipping orders for new work, and changes shipping orders from which the network cancelled units.
     ///
     /// # Errors
     /// The node does not answer.
@@ -110,7 +110,7 @@ impl Partner {
         self.desk.writer.run(keep).await
     }
 
-    /// Orders of which some work is gone, or less than the warehouse knows.
+    /// Changes shipping orders whose work is gone, or is less than the warehouse was told.
     async fn change_orders(&self, site: &Site<'_>, open: &[Task]) -> Result<(), Reject> {
         let partner = self.name.clone();
         let read = move |connection: &Connection| {
@@ -151,7 +151,7 @@ impl Partner {
         Ok(())
     }
 
-    /// Writes what is to be written.
+    /// Writes the pending files.
     ///
     /// # Errors
     /// The folder or the node can't be reached: the rest is written later.
@@ -236,7 +236,7 @@ impl Partner {
         Ok(Ok(written(&envelope, &[document.document()])))
     }
 
-    /// The recipient of goods: a customer, or another site. `None`: nobody knows.
+    /// The recipient of goods: a customer or another site. `None`: unknown.
     async fn recipient(&self, task: &Task, order: &Order) -> Result<Option<Person>, Reject> {
         if !task.transfer_id.is_empty() {
             let place = task.ship_to.clone().unwrap_or_default();

@@ -15,7 +15,7 @@ use stockmesh_types::{Currency, NodeId, Principal, PrincipalKind, Reason, Reject
 /// Partners by name.
 pub type Partners = BTreeMap<String, Settings>;
 
-/// Longest interval between two looks, seconds.
+/// Longest polling interval, seconds.
 const MAX_EVERY: u32 = 3_600;
 
 /// Documents that a folder may bring.
@@ -61,19 +61,19 @@ impl Kind {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Settings {
-    /// Folder with files that they bring. Taken files go to `taken` below it, refused ones to `refused`.
+    /// Folder for the partner's incoming files. Ingested files move to its subfolder `taken`, refused files to `refused`.
     pub folder: String,
-    /// Folder for files to them. None: they get none.
+    /// Folder for files to the partner. None: the partner gets no files.
     #[serde(default)]
     pub out: Option<String>,
-    /// Documents that they may bring.
+    /// Kinds of documents that the partner may send.
     pub kinds: BTreeSet<Kind>,
     /// System in whose name documents are booked. None: the partner's name.
     #[serde(default)]
     pub principal: Option<String>,
     /// Roles of that system: `associate@dc-np`, `order-router`, `controller`.
     pub roles: Vec<String>,
-    /// Interval between two looks, seconds.
+    /// Polling interval, seconds.
     #[serde(default = "half_a_minute")]
     pub every_seconds: u32,
     /// File of choices, as `import --kept` takes it.
@@ -82,10 +82,10 @@ pub struct Settings {
     /// Sales channel of orders.
     #[serde(default = "web")]
     pub channel: String,
-    /// Currency of files that name none.
+    /// Default currency of files.
     #[serde(default)]
     pub currency: Option<String>,
-    /// Their warehouse, which a node stands for.
+    /// The partner's warehouse, represented by a node.
     #[serde(default)]
     pub warehouse: Option<Warehouse>,
     /// Machine that has the folders. None: this one.
@@ -114,11 +114,11 @@ pub struct Sftp {
     pub password: Option<PathBuf>,
 }
 
-/// A warehouse that exchanges X12 alone.
+/// A warehouse that communicates only by X12.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Warehouse {
-    /// Node that stands for it.
+    /// Node that represents the warehouse.
     pub node: String,
     /// Addresses of the node's process.
     pub address: Vec<String>,
@@ -126,10 +126,10 @@ pub struct Warehouse {
     pub us: String,
     /// Theirs.
     pub them: String,
-    /// Files are marked as trials, on both sides.
+    /// Files are marked as test files, in both directions.
     #[serde(default)]
     pub test: bool,
-    /// Time in which they acknowledge a shipping order, minutes; 0: they never do.
+    /// Time that the warehouse has to acknowledge a shipping order, minutes; 0: it never acknowledges.
     #[serde(default = "two_hours")]
     pub acknowledge_minutes: u32,
     /// Their stock reports list some items only.
@@ -258,13 +258,13 @@ impl Settings {
         Credentials { caller: Arc::new(Caller { principals }), roles }
     }
 
-    /// Interval between two looks.
+    /// Polling interval.
     pub fn every(&self) -> Duration {
         Duration::from_secs(self.every_seconds.into())
     }
 }
 
-/// Refuses settings that can't be.
+/// Refuses invalid settings.
 ///
 /// # Errors
 /// The field at fault.

@@ -55,7 +55,7 @@ impl Site<'_> {
         self.node.to_owned()
     }
 
-    /// Work of an order, or of all; open only, or all that the node knows.
+    /// Tasks of one order or of all orders: only the open tasks, or all that the node knows.
     ///
     /// # Errors
     /// The refusal of the node; `NO_ANSWER`.
@@ -114,7 +114,7 @@ impl Site<'_> {
         }
     }
 
-    /// The item with a barcode that is on single pieces; `None`: the node knows none.
+    /// The item whose single units carry this barcode; `None`: the node knows none.
     ///
     /// # Errors
     /// `NO_ANSWER`.
@@ -127,7 +127,7 @@ impl Site<'_> {
         }
     }
 
-    /// Sends a command; gives the work of which units were missing.
+    /// Sends a command. Returns the task if its units were short.
     ///
     /// # Errors
     /// The refusal of the node; `NO_ANSWER`.
@@ -158,7 +158,7 @@ impl Site<'_> {
         Ok(answer.count.unwrap_or_default().count_id)
     }
 
-    /// Enters the figure of a count with one line, and ends it; gives its state.
+    /// Enters the figure of a one-line count, and finishes the count. Returns its state.
     ///
     /// # Errors
     /// The refusal of the node; `NO_ANSWER`.

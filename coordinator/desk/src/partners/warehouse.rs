@@ -24,7 +24,7 @@ use super::tables::steps::{self, Kept, Outcome, renewed};
 use super::tables::stock;
 use crate::web::asking::Asking;
 
-/// One document, and its surroundings.
+/// One document with its context.
 struct Part<'a> {
     partner: &'a Partner,
     site: &'a Site<'a>,
@@ -61,7 +61,7 @@ fn format(all: &[Interchange]) -> String {
     format!("X12 {}", kinds.into_iter().collect::<Vec<_>>().join(", "))
 }
 
-/// Barcodes of goods of which no other number tells the item.
+/// Barcodes of goods that no other code identifies.
 fn barcodes(goods: &[&[Code]], known: &BTreeMap<String, String>, items: &BTreeSet<String>) -> Vec<String> {
     let is_told =
         |code: &Code| items.contains(&code.number) || known.get(&code.number).is_some_and(|item| items.contains(item));
@@ -105,7 +105,7 @@ impl Part<'_> {
         self.partner.desk.writer.run(move |connection| Ok(work(connection)?)).await
     }
 
-    /// Ends the document with lines that need no command.
+    /// Finishes the document with lines that need no command.
     async fn end(&self, lines: Vec<Line>) -> Result<(), Reject> {
         let (file, part) = (self.file.number, self.part);
         self.keep(move |connection| {
@@ -165,12 +165,12 @@ impl Part<'_> {
         self.run().await
     }
 
-    /// Text that makes numbers of documents unique, and the same after a crash.
+    /// Text that makes document numbers unique, and that is stable across crashes.
     fn id(&self) -> String {
         format!("{}.{}.{}", self.file.hash.get(..8).unwrap_or_default(), self.file.attempt, self.part)
     }
 
-    /// Items by other numbers: as people keep them, and by barcodes that the node knows.
+    /// Items by other codes: from mappings that people maintain, and from barcodes that the node knows.
     async fn known(&self, goods: Vec<&[Code]>, items: &BTreeSet<String>) -> Result<BTreeMap<String, String>, Reject> {
         let mut known = kept(self.partner).await?.items;
         for barcode in barcodes(&goods, &known, items) {
@@ -221,7 +221,7 @@ impl Part<'_> {
         Ok(core::received(&of, &received, &inbounds))
     }
 
-    /// Sends what is left of the commands, and keeps their outcome.
+    /// Sends the remaining commands, and stores their outcomes.
     async fn run(&self) -> Result<(), Reject> {
         let (file, part) = (self.file.number, self.part);
         let read = move |connection: &Connection| Ok(steps::steps(connection, file, part)?);
@@ -249,8 +249,8 @@ impl Part<'_> {
         self.finish(all).await
     }
 
-    /// Sends one command; gives the work of which units were missing. A request that the node has forgotten may have taken effect: then its document is
-    /// there.
+    /// Sends one command, and returns the task if its units were short. A request that the node has forgotten may have taken effect; if so, its
+    /// document exists.
     async fn send(&self, kept: &mut Kept) -> Result<Option<Task>, Reject> {
         loop {
             let reject = match self.site.send(kept.step.command.clone()).await {

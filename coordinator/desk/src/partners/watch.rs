@@ -28,23 +28,23 @@ use super::tables::looked;
 use super::{Partner, documents, silent, warehouse};
 use crate::keys::hex;
 
-/// Files that are booked in one look.
+/// Maximum files booked per poll.
 const MOST: usize = 100;
 /// Longest wait after a failure.
 const LONGEST: Duration = Duration::from_secs(600);
-/// Interval at which a person's wish is looked for.
+/// Interval for checking whether a person asked to book a file.
 const WISHES: Duration = Duration::from_secs(1);
 /// Interval at which stock is compared while no files come.
 const COMPARE: Duration = Duration::from_secs(300);
 
-/// Memory between two looks. It may be lost.
+/// State kept between polls. Losing it is harmless.
 #[derive(Default)]
 struct Memory {
     files: BTreeMap<String, Mark>,
     settling: Settling,
     /// When stock was compared last.
     compared: Option<Instant>,
-    /// Looks that failed since the last that did not.
+    /// Consecutive failed polls.
     failures: u32,
 }
 
@@ -57,7 +57,7 @@ fn has_orders_alone(all: &[Interchange]) -> bool {
     all.iter().flat_map(|of| &of.groups).flat_map(|group| &group.sets).all(|set| set.kind == "850")
 }
 
-/// Outcome of a file that a service refused: repeating it would change nothing, and a person has to look.
+/// Outcome of a file that a service refused. A retry would change nothing, so a person has to look.
 fn refused(reject: Reject) -> Result<Booked, Reject> {
     if is_later(&reject) { Err(reject) } else { Ok(Booked::new(State::Waiting, "", reject.message)) }
 }
@@ -71,7 +71,7 @@ fn told(file: &File, lines: &[stockmesh_proto::desk::v1::PartnerFileLine]) -> St
     text.trim_end().to_owned() + "\n"
 }
 
-/// Watches until the desk goes down.
+/// Watches until the desk shuts down.
 pub async fn watch(partner: Partner, mut stopping: watch::Receiver<bool>) {
     let mut memory = Memory::default();
     let work = async {
@@ -103,13 +103,13 @@ pub async fn watch(partner: Partner, mut stopping: watch::Receiver<bool>) {
     }
 }
 
-/// Time until the next look: longer after each failure.
+/// Time until the next poll, which grows with each failure.
 fn wait(every: Duration, failures: u32) -> Duration {
     every.saturating_mul(1 << failures.min(10)).min(LONGEST.max(every))
 }
 
 impl Partner {
-    /// Waits for the next look, or until a person has a file booked; after a failure, to the end.
+    /// Waits for the next poll. A person's request to book a file ends the wait early, except after a failure.
     async fn rest(&self, time: Duration, has_failed: bool) {
         let end = Instant::now() + time;
         if has_failed {
@@ -125,7 +125,7 @@ impl Partner {
         }
     }
 
-    /// One look. Failures of other services leave their part for the next.
+    /// Polls once. Work that fails at another service is left for the next poll.
     async fn look(&self, memory: &mut Memory) -> Result<(), Trouble> {
         let visit = visit(&self.settings).await?;
         let name = self.name.clone();
@@ -155,13 +155,13 @@ impl Partner {
         Ok(())
     }
 
-    /// Moves a file that was found before a crash: its name may belong to another since.
+    /// Moves a file that was found before a crash. Another file may have taken its name since.
     async fn put_away(&self, visit: &Visit, file: &mut File) -> Result<(), Reject> {
         self.settle(visit, file).await?;
         self.keep(file, true).await
     }
 
-    /// Has the next look repeat what another service did not answer. Trouble with the folder ends the look.
+    /// Leaves work that another service did not answer to the next poll. Trouble with the folder ends the poll.
     fn later(&self, done: Result<(), Reject>) -> Result<(), Trouble> {
         match done {
             Err(reject) if reject.reason == super::SILENT => Err(Trouble(reject.message)),
@@ -173,7 +173,7 @@ impl Partner {
         }
     }
 
-    /// Takes a complete file up: from now on it is known.
+    /// Registers a complete file.
     async fn take(&self, visit: &Visit, name: &str, size: u64) -> Result<(), Reject> {
         let Some(bytes) = visit.read(name).await.map_err(silent)? else { return Ok(()) };
         let hash = if size > MAX_BYTES {
@@ -221,7 +221,7 @@ impl Partner {
         Ok(is_there)
     }
 
-    /// Goes on with a file, from where it is.
+    /// Resumes a file from its current state.
     async fn go_on(&self, visit: &Visit, mut file: File) -> Result<(), Reject> {
         let is_there = self.settle(visit, &mut file).await?;
         if file.state != State::Taken {

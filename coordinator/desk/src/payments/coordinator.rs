@@ -1,4 +1,4 @@
-//! The coordinator's part in payments: holds of orders whose payment is missing, and prices that are lowered by waived amounts.
+//! Payment commands to the coordinator: holds on orders whose payment is missing, and price reductions for waived amounts.
 
 use std::sync::Arc;
 
@@ -29,7 +29,7 @@ fn refused(status: &Status) -> Result<Outcome, String> {
     }
 }
 
-/// Carries a command out. All of them may be repeated.
+/// Carries out a command. Every command is idempotent.
 pub async fn tell(desk: &Arc<Desk>, task: &Task) -> Result<Outcome, String> {
     let Task { command, payment, .. } = task;
     match (command.verb, payment) {
@@ -69,7 +69,7 @@ async fn hold(coordinator: &Cluster, command: &Command) -> Result<Outcome, Strin
     }
 }
 
-/// Gives a waived amount back for goods that the customer keeps, in the name of the second person who waived it.
+/// Refunds a waived amount for goods that the customer keeps, in the name of the person who approved the waiver.
 async fn lower_price(desk: &Arc<Desk>, command: &Command, payment: &Payment) -> Result<Outcome, String> {
     let told = |reject: Reject| reject.to_string();
     let refuse = |why: String| Ok(Outcome::Refused { why });

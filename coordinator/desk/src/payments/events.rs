@@ -1,4 +1,4 @@
-//! Events of the payment provider. They only say that there is news: the desk asks the provider for the state of its commands.
+//! Events of the payment provider. An event only signals a change; the desk then asks the provider for the state of its commands.
 
 use rusqlite::Connection;
 use stockmesh_desk_core::payments::{Refund, Step, Verb};
@@ -9,7 +9,7 @@ use super::send::hurry;
 use super::tables::{New, add_command, by_reference, commands, find, note_news, update_command};
 use crate::store::StoreError;
 
-/// Takes an event. One that comes again, or late, changes nothing.
+/// Applies an event. A duplicate or late event changes nothing.
 pub fn hear(connection: &Connection, provider: &str, news: &News, now_ms: i64) -> Result<(), StoreError> {
     let News { reference, disputed_minor, has_ended, failed_refund } = news;
     let Some(mut payment) = by_reference(connection, provider, reference)? else { return Ok(()) };
@@ -49,7 +49,7 @@ pub fn hear(connection: &Connection, provider: &str, news: &News, now_ms: i64) -
     note_news(connection, order_id)
 }
 
-/// A refund that was confirmed failed after all: the provider is asked about it again.
+/// Asks the provider again about a confirmed refund that failed after all.
 fn doubt_refund(connection: &Connection, reference: &str, now_ms: i64) -> Result<(), StoreError> {
     for mut command in commands(connection, "reference = ?1 AND verb = 'refund' AND step = 'done'", [reference])? {
         if let Some(mut payment) = find(connection, &command.payment_id)? {

@@ -11,13 +11,13 @@ use super::{grpc, tables};
 use crate::gift_cards;
 use crate::store::{Stop, StoreError};
 
-/// The hash of the card of a payment; `None`: the payment named none.
+/// The hash of a payment's gift card; `None`: the payment named no card.
 fn card_of(connection: &Connection, payment_id: &str) -> Result<Option<Vec<u8>>, StoreError> {
     let mut statement = connection.prepare_cached("SELECT card FROM payment_gift_card WHERE payment_id = ?1")?;
     Ok(statement.query_row([payment_id], |row| row.get(0)).optional()?)
 }
 
-/// Adds a payment whose reference is the number of a card, and `card` its hash. A repeat takes nothing off again.
+/// Adds a payment whose reference is a gift card's number; `card` is that number's hash. A repeat does not debit the card again.
 pub(super) fn add(connection: &Connection, payment: Payment, card: &[u8], by: &Principal) -> Result<Payment, Stop> {
     let is_new = !tables::exists(connection, &payment.payment_id)?;
     let reference = gift_cards::shown(&payment.reference);
@@ -33,7 +33,7 @@ pub(super) fn add(connection: &Connection, payment: Payment, card: &[u8], by: &P
     Ok(payment)
 }
 
-/// Puts a refund onto the card that paid. False: the payment is of no card that the desk keeps, and nothing changed.
+/// Credits a refund to the card that paid. False: the desk does not keep the payment's card, and nothing changed.
 pub(super) fn refund(connection: &Connection, payment_id: &str, minor: i64) -> Result<bool, StoreError> {
     let (Some(card), Some(payment)) = (card_of(connection, payment_id)?, tables::find(connection, payment_id)?) else {
         return Ok(false);

@@ -32,7 +32,7 @@ use crate::capability::Desk;
 use crate::store::{Stop, StoreError, note, signed};
 use crate::{gift_cards, own_order};
 
-/// Kinds of the lists' tokens.
+/// Kinds of the lists' page tokens.
 const PAYMENTS: &str = "payments";
 const COMMANDS: &str = "payment-commands";
 const PROBLEMS: &str = "payment-problems";
@@ -135,7 +135,7 @@ fn check_order(payment: &Payment, claims: &Claims) -> Result<(), Reject> {
     Ok(())
 }
 
-/// Adds a payment; one that is there already stays as it is.
+/// Adds a payment. An existing payment stays unchanged.
 pub(super) fn add(connection: &Connection, payment: Payment, by: &Principal) -> Result<Payment, Stop> {
     if let Some(known) = tables::find(connection, &payment.payment_id)? {
         let content = |of: &Payment| (of.order_id.clone(), of.kind, of.currency_code.clone(), of.amounts.asked_minor);

@@ -1,4 +1,4 @@
-//! Processes orders with news: derives commands and exceptions from their claims and payments, in one transaction.
+//! Processes changed orders: derives commands and exceptions from their claims and payments, in one transaction.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ use super::{gift_card, moves};
 use crate::orders;
 use crate::store::{StoreError, signed};
 
-/// Commands that may wait. Orders are looked at later while there are more.
+/// Maximum pending commands. Above this number, orders are processed later.
 pub const MOST_WAITING: u64 = 10_000;
 /// Orders of one transaction.
 const AT_ONCE: usize = 50;
@@ -41,13 +41,13 @@ pub fn claims_of(connection: &Connection, order_id: &str) -> Result<Option<Claim
     Ok(Some(claims))
 }
 
-/// Whether an order waits for a look.
+/// Whether any order is due for processing.
 pub fn is_due(connection: &Connection, now_ms: i64) -> Result<bool, StoreError> {
     let sql = "SELECT EXISTS (SELECT 1 FROM payment_order WHERE look_ms <= ?1)";
     Ok(connection.prepare_cached(sql)?.query_row([now_ms], |row| row.get(0))?)
 }
 
-/// Looks at some orders whose time has come.
+/// Processes a batch of due orders.
 pub fn look(connection: &Connection, now_ms: i64) -> Result<(), StoreError> {
     if tables::unanswered(connection)? >= MOST_WAITING {
         return Ok(());
@@ -59,7 +59,8 @@ pub fn look(connection: &Connection, now_ms: i64) -> Result<(), StoreError> {
     due.iter().try_for_each(|order_id| look_at(connection, order_id, now_ms))
 }
 
-/// Payments that count for an order: one in another currency pays nothing of it, and a card is released. The order became known after them.
+/// The payments that count for an order. A payment in another currency pays nothing, and its card is released. Such payments were added before the
+/// order became known.
 fn payments_for(connection: &Connection, order_id: &str, claims: Option<&Claims>) -> Result<Vec<Payment>, StoreError> {
     let mut payments = of_order(connection, order_id)?;
     let Some(claims) = claims else { return Ok(payments) };
@@ -98,7 +99,7 @@ fn look_at(connection: &Connection, order_id: &str, now_ms: i64) -> Result<(), S
     Ok(())
 }
 
-/// Stores a wanted command.
+/// Stores a planned command.
 fn add(connection: &Connection, order_id: &str, wanted: &Wanted, cause: &str, now_ms: i64) -> Result<(), StoreError> {
     let new = New {
         order_id,
@@ -148,7 +149,7 @@ fn add(connection: &Connection, order_id: &str, wanted: &Wanted, cause: &str, no
     add_command(connection, &new)
 }
 
-/// Tells finance, and the order that pays it, of a forward that is done.
+/// Reports a completed forward to finance and to the order that pays it.
 pub fn forward(connection: &Connection, command: &Command) -> Result<(), StoreError> {
     let currency_code = currency_of(connection, &command.order_id)?;
     moves::begin(connection, &command.order_id)?;
@@ -170,7 +171,7 @@ fn refund_at_once(connection: &Connection, new: New<'_>) -> Result<(), StoreErro
     moves::put(connection, &payment, Refund { reference: "", cause: new.cause })
 }
 
-/// Pays back what a customer paid beyond the price of an order; gives the amount, minor units.
+/// Refunds an order's overpayment, and returns the amount, minor units.
 pub fn pay_back_overpaid(connection: &Connection, order_id: &str, now_ms: i64) -> Result<i64, StoreError> {
     let Some(claims) = claims_of(connection, order_id)? else { return Ok(0) };
     let payments = payments_for(connection, order_id, Some(&claims))?;
@@ -184,7 +185,7 @@ pub fn pay_back_overpaid(connection: &Connection, order_id: &str, now_ms: i64) -
     Ok(wanted.iter().map(minor_of).sum())
 }
 
-/// Adds a payment that continues another one with the same card.
+/// Adds a payment that renews another payment with the same card.
 fn renew(connection: &Connection, payment_id: &str, minor: i64, now_ms: i64) -> Result<(), StoreError> {
     let Some(old) = find(connection, payment_id)? else { return Ok(()) };
     let (mut number, mut renewal_id) = (2, format!("{payment_id}-2"));
@@ -223,7 +224,7 @@ pub fn authorise(connection: &Connection, payment: &Payment) -> Result<(), Store
     add_under(connection, &new, &authorisation_key(payment)?)
 }
 
-/// Keeps the exceptions of an order as they stand now.
+/// Stores an order's current exceptions.
 fn keep_problems(connection: &Connection, order_id: &str, problems: &[Problem], now_ms: i64) -> Result<(), StoreError> {
     let stands: BTreeSet<(&str, &str)> =
         problems.iter().map(|problem| (problem.code.code(), problem.about.as_str())).collect();

@@ -7,8 +7,8 @@
 //!              └─ moves ══ feed, pulled by finance ══▶ books
 //! ```
 //!
-//! The rules are in `stockmesh_desk_core::payments`. A command is stored before it is sent, with an idempotency key, and repeated until it
-//! is answered; the provider is asked first whether an earlier attempt took effect. Orders without payments cost one look-up for each fact.
+//! The rules are in `stockmesh_desk_core::payments`. A command is stored with an idempotency key before it is sent, and is retried until it is
+//! answered. Each attempt first asks the provider whether an earlier attempt took effect. Orders without payments cost one look-up per fact.
 //! Must not know: customers.
 
 mod coordinator;
@@ -55,13 +55,13 @@ pub use online::pay_online;
 pub use reuse::{expect_credit, has_card, take_over};
 pub use trail::{Leg, To, Trail, trail};
 
-/// Method that exceptions of payments stand for: they are shown to its callers.
+/// Payment exceptions are shown to anyone who may call this method.
 pub const LIST: &str = "stockmesh.desk.v1.PaymentService/ListPaymentProblems";
 
 /// The capability.
 pub struct Payments;
 
-/// Figures of an order's money: charged, authorised, captured, refunded, owed. An order without payments has those that its terms say.
+/// An order's charged, authorised, captured, refunded and owed amounts. For an order without payments, they follow from its terms.
 ///
 /// # Errors
 /// `UNKNOWN_ORDER`.
@@ -75,7 +75,7 @@ pub async fn money_of(desk: &Desk, order: &str) -> Result<OrderMoney, Reject> {
     })
 }
 
-/// Pays back what a customer paid beyond the price of an order; gives the amount, minor units. A repeat finds nothing left of it.
+/// Refunds an order's overpayment, and returns the amount, minor units. A repeat finds nothing left to refund.
 ///
 /// # Errors
 /// `SHUTTING_DOWN`.
@@ -124,7 +124,7 @@ pub async fn waive(desk: &Desk, request: WaivePaymentRequest, by: &Principal) ->
     desk.writer.run(move |connection| waive::ask(connection, &request, &by)).await
 }
 
-/// Waives it, as the second person.
+/// Approves a waiver, as the second person.
 ///
 /// # Errors
 /// Refusals of `ApproveWaiver`.
@@ -133,8 +133,8 @@ pub async fn approve_waiver(desk: &Desk, payment_id: &str, credentials: &Credent
     desk.writer.run(move |connection| waive::approve(connection, &payment_id, &credentials)).await
 }
 
-/// Providers that don't carry payments out: name, cause, and since when, milliseconds since 1970-01-01T00:00:00Z. Customers who have still to
-/// confirm a payment, and refunds that a provider has begun, are none.
+/// Providers that are failing to carry out payments: name, cause, and since when, milliseconds since 1970-01-01T00:00:00Z. Payments that await the
+/// customer's confirmation do not count, nor do refunds that a provider has begun.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -147,7 +147,7 @@ pub fn troubles(connection: &Connection) -> Result<Vec<(String, String, i64)>, S
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// Commands that wait for the provider or for a person.
+/// Number of commands that wait for the provider or for a person.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -239,7 +239,7 @@ impl Capability for Payments {
         order_of(arrived.fact).map_or(Ok(()), |order_id| tables::note_news(connection, order_id))
     }
 
-    /// Payments and commands do not follow from facts: they stay, and every order with payments is looked at again.
+    /// Payments and commands are not derived from facts, so they stay. Every order with payments is processed again.
     fn forget(&self, connection: &Connection) -> Result<(), StoreError> {
         Ok(connection.execute_batch("DELETE FROM payment_credit; UPDATE payment_order SET look_ms = 0;")?)
     }

@@ -1,7 +1,7 @@
 //! Movements of payments for finance: stored in the transaction that changes the payment, and handed over in order.
 //!
-//! Finance pulls a feed of this desk. The feed keeps every entry, so that books restored from a backup can read them again. Finance hears
-//! nothing of orders that the desk does not know: customers pay for some that are never placed.
+//! Finance pulls a feed from this desk. The feed keeps every entry, so that books restored from a backup can read them again. Payments of orders
+//! unknown to the desk are not reported, because customers pay for some orders that are never placed.
 
 use prost::Message;
 use rusqlite::{Connection, params};
@@ -20,7 +20,7 @@ use crate::store::{StoreError, damaged, signed};
 /// Movements that are handed over in one transaction.
 const AT_ONCE: usize = 500;
 
-/// Keeps a movement for finance.
+/// Stores a movement for finance.
 pub fn keep(connection: &Connection, moved: PaymentMoved) -> Result<(), StoreError> {
     let time_ms = now_ms();
     let fact = Fact::PaymentMoved(PaymentMoved { move_id: new_request_id(), ..moved });
@@ -31,13 +31,13 @@ pub fn keep(connection: &Connection, moved: PaymentMoved) -> Result<(), StoreErr
     Ok(())
 }
 
-/// Finance hears of an order's payments.
+/// Whether an order's payments are reported to finance.
 fn is_told(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
     let sql = "SELECT EXISTS (SELECT 1 FROM payment_order WHERE order_id = ?1 AND told = 1)";
     Ok(connection.prepare_cached(sql)?.query_row([order_id], |row| row.get(0))?)
 }
 
-/// Writes a payment, with the movements of its money since it was written last. `refund`: the one that changed it.
+/// Writes a payment, with its money movements since the last write. `refund`: the refund that changed it.
 pub fn put(connection: &Connection, payment: &Payment, refund: Refund<'_>) -> Result<(), StoreError> {
     let before = tables::find(connection, &payment.payment_id)?.map(|known| known.amounts).unwrap_or_default();
     tables::put(connection, payment)?;
@@ -47,7 +47,7 @@ pub fn put(connection: &Connection, payment: &Payment, refund: Refund<'_>) -> Re
     moves(&before, payment, refund).into_iter().try_for_each(|moved| keep(connection, moved))
 }
 
-/// Notes that the desk keeps the payments of an order that is known from now on, with those that it has.
+/// Records that the desk tracks the payments of a newly known order, and reports the payments that it already has.
 pub fn begin(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
     let sql = "UPDATE payment_order SET told = 1 WHERE order_id = ?1 AND told = 0";
     if connection.prepare_cached(sql)?.execute([order_id])? == 0 {
@@ -59,7 +59,7 @@ pub fn begin(connection: &Connection, order_id: &str) -> Result<(), StoreError> 
     moved.try_for_each(|moved| keep(connection, moved))
 }
 
-/// Hands movements to the finance services that follow them; gives the feeds that moved.
+/// Hands movements to the subscribed finance services. Returns the feeds that got new entries.
 pub fn hand_over(connection: &Connection, desk: &str) -> Result<Vec<Sent>, StoreError> {
     let destinations = outbox::destinations(connection, "finance/")?;
     if destinations.is_empty() {
@@ -82,20 +82,20 @@ pub fn hand_over(connection: &Connection, desk: &str) -> Result<Vec<Sent>, Store
     Ok(moved)
 }
 
-/// Whether movements wait for a finance service that follows them.
+/// Whether movements are waiting for a subscribed finance service.
 pub fn is_due(connection: &Connection) -> Result<bool, StoreError> {
     let sql = "SELECT EXISTS (SELECT 1 FROM payment_move)";
     let waits: bool = connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?;
     Ok(waits && !outbox::destinations(connection, "finance/")?.is_empty())
 }
 
-/// Feeds of the finance services that follow, so that they find them after a start of the desk.
+/// Opens the feeds of the subscribed finance services, so that they find their feeds after the desk starts.
 pub fn open(connection: &Connection, desk: &str) -> Result<Vec<Sent>, StoreError> {
     let destinations = outbox::destinations(connection, "finance/")?;
     destinations.iter().map(|destination| outbox::open(connection, desk, destination)).collect()
 }
 
-/// The feed for a finance service, which follows the payments from now on.
+/// Subscribes a finance service to the payments, and returns its feed.
 pub async fn follow(desk: &Desk, finance: &str) -> Result<Sent, Reject> {
     let (id, destination) = (desk.config.id.clone(), format!("finance/{finance}"));
     let sent = desk.writer.run(move |connection| Ok(outbox::open(connection, &id, &destination)?)).await?;

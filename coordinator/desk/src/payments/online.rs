@@ -1,4 +1,4 @@
-//! Customers pay what they owe on a page of the payment provider, which takes their card.
+//! Online payment: customers pay the amount owed by card, on a page hosted by the payment provider.
 
 use rusqlite::Connection;
 use stockmesh_desk_core::payments::{Amounts, Payment, unpaid_minor};
@@ -40,7 +40,7 @@ fn wanted(connection: &Connection, order_id: &str) -> Result<Option<Payment>, St
     })))
 }
 
-/// The provider's page on which a customer pays what they owe for an order. `back`: address that they come back to.
+/// The provider's page on which a customer pays the amount owed for an order. `back`: the return URL.
 ///
 /// # Errors
 /// `NO_PAYMENT_PROVIDER`, `PAYMENT_NOT_TAKEN` if nothing is owed, `NO_ANSWER`.

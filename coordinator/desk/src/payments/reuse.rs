@@ -9,7 +9,7 @@ use super::grpc::add;
 use super::tables::{note_news, of_order};
 use crate::store::{Stop, StoreError};
 
-/// The latest card of an order that the provider takes again without the customer.
+/// An order's latest card that the provider can charge again without the customer.
 fn card(connection: &Connection, order_id: &str) -> Result<Option<Payment>, StoreError> {
     let payments = of_order(connection, order_id)?.into_iter().rev();
     let is_good = |payment: &Payment| {
@@ -51,7 +51,7 @@ pub fn take_over(
     add(connection, payment, by).map(drop)
 }
 
-/// Has the payments of an order looked at, though none was added: a refund of another order may pay for it.
+/// Schedules an order for payment processing although it has no payment, because another order's refund may pay for it.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -61,7 +61,7 @@ pub fn follow(connection: &Connection, order_id: &str) -> Result<(), StoreError>
     note_news(connection, order_id)
 }
 
-/// The same for an order whose goods replace others: their refund will pay so much of it, minor units.
+/// Like `follow`, for a replacement order. Also records the amount that the old goods' refund will pay, minor units.
 ///
 /// # Errors
 /// See [`StoreError`].

@@ -1,4 +1,4 @@
-//! Sends commands. One transaction counts a command before it is sent, and another applies its answer.
+//! Sends commands. One transaction counts the attempt before the command is sent, and another applies the answer.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use super::provider::Task;
 use super::tables::{command_numbered, commands, commands_of, find, note_news, update_command};
 use crate::store::{StoreError, signed};
 
-/// A command that is under way is not sent again for this long, milliseconds: longer than an attempt takes.
+/// How long a command in flight is not resent, milliseconds. This is longer than an attempt takes.
 const UNDER_WAY_MS: i64 = 60_000;
 /// A customer has this long to confirm a payment, milliseconds.
 const CONFIRMING_MS: i64 = 24 * 3_600_000;
@@ -30,14 +30,14 @@ pub fn is_due(connection: &Connection, now_ms: i64) -> Result<bool, StoreError> 
     Ok(connection.prepare_cached(sql)?.query_row([now_ms], |row| row.get(0))?)
 }
 
-/// Commands of an earlier life of the desk are sent again at once: nobody waits for their answers any more.
+/// Makes commands from before a restart due at once, since nothing waits for their answers any more.
 pub fn resume(connection: &Connection, now_ms: i64) -> Result<(), StoreError> {
     let sql = "UPDATE payment_command SET next_ms = ?1 WHERE step = 'waiting' AND next_ms > ?1";
     connection.execute(sql, [now_ms])?;
     Ok(())
 }
 
-/// Takes commands whose time has come, at most one for each payment, and counts the attempt.
+/// Takes due commands, at most one per payment, and counts the attempt.
 pub fn begin(connection: &Connection, to: Receiver, room: usize, now_ms: i64) -> Result<Vec<Task>, StoreError> {
     // Waived amounts are the coordinator's as well.
     let of_receiver = match to {
@@ -67,7 +67,7 @@ pub fn begin(connection: &Connection, to: Receiver, room: usize, now_ms: i64) ->
     Ok(tasks)
 }
 
-/// The provider's references of other refunds of the order, and their keys: one may have been made whose answer is still to come.
+/// The provider's references and the keys of the order's other refunds. A refund may have been made although its answer has not arrived.
 fn known_refunds(connection: &Connection, command: &Command) -> Result<Vec<String>, StoreError> {
     if command.verb != Verb::Refund {
         return Ok(Vec::new());
@@ -77,7 +77,7 @@ fn known_refunds(connection: &Connection, command: &Command) -> Result<Vec<Strin
     Ok(others.flat_map(|other| [other.reference, other.key]).filter(|known| !known.is_empty()).collect())
 }
 
-/// Takes the answer to a command; `Err`: there is none, and the command is repeated.
+/// Applies the answer to a command; `Err`: there is no answer, and the command is retried.
 pub fn finish(
     connection: &Connection,
     number: u64,
@@ -106,7 +106,7 @@ pub fn finish(
     note_news(connection, &command.order_id)
 }
 
-/// Notes all fees of a payment, as the provider says them after a capture.
+/// Records a payment's total fees, as the provider reports them after a capture.
 pub fn note_fee(connection: &Connection, payment_id: &str, fee_minor: i64) -> Result<(), StoreError> {
     let Some(mut payment) = find(connection, payment_id)? else { return Ok(()) };
     payment.amounts.fee_minor = fee_minor.max(payment.amounts.fee_minor);

@@ -221,7 +221,7 @@ pub fn find(connection: &Connection, payment_id: &str) -> Result<Option<Payment>
     Ok(payments(connection, "payment_id = ?1", [payment_id])?.pop())
 }
 
-/// Writes a payment, in place of one with its id. Money that moved is told by [`super::moves::put`].
+/// Writes a payment, replacing any row with its id. [`super::moves::put`] also reports the money that moved.
 pub fn put(connection: &Connection, payment: &Payment) -> Result<(), StoreError> {
     let Payment {
         payment_id,
@@ -294,7 +294,7 @@ pub fn put(connection: &Connection, payment: &Payment) -> Result<(), StoreError>
     Ok(())
 }
 
-/// The desk keeps the payments of an order: the refund that is expected to pay for it, minor units. `None`: it does not.
+/// For an order whose payments the desk tracks: the refund expected to pay for it, minor units. `None`: the order is not tracked.
 pub fn followed(connection: &Connection, order_id: &str) -> Result<Option<i64>, StoreError> {
     let sql = "SELECT credit_minor FROM payment_order WHERE order_id = ?1";
     Ok(connection.prepare_cached(sql)?.query_row([order_id], |row| row.get(0)).optional()?)
@@ -304,7 +304,7 @@ pub fn followed(connection: &Connection, order_id: &str) -> Result<Option<i64>, 
 #[derive(Clone, Debug)]
 pub struct New<'a> {
     pub order_id: &'a str,
-    /// Empty: it is of the order.
+    /// Empty: the command concerns the whole order.
     pub payment_id: &'a str,
     pub verb: Verb,
     pub amount_minor: i64,
@@ -314,13 +314,13 @@ pub struct New<'a> {
     pub now_ms: i64,
 }
 
-/// A random key by which the provider knows a repeat.
+/// A random idempotency key.
 pub fn fresh_key() -> Result<String, StoreError> {
     random::<16>().map(|key| hex(&key)).map_err(|error| damaged(&error.to_string()))
 }
 
-/// Key of an authorisation. The desk takes some cards again by itself; when it goes on from a backup, it may do so a second time. The key is the
-/// same then, and the provider knows the payment.
+/// Idempotency key of an authorisation. The desk re-authorises some cards on its own, and may do so a second time after a restore from a backup. The
+/// key is then the same, so the provider recognises the payment.
 pub fn authorisation_key(payment: &Payment) -> Result<String, StoreError> {
     if !payment.is_reusable() {
         return fresh_key();
@@ -335,7 +335,7 @@ pub fn add_command(connection: &Connection, new: &New<'_>) -> Result<(), StoreEr
     add_under(connection, new, &fresh_key()?)
 }
 
-/// The same, under a key that the provider may know.
+/// Stores a command under a given key, which the provider may already know.
 pub fn add_under(connection: &Connection, new: &New<'_>, key: &str) -> Result<(), StoreError> {
     let New { order_id, payment_id, verb, amount_minor, last, cause, step, now_ms } = new;
     let sql = "INSERT INTO payment_command (order_id, payment_id, verb, amount_minor, last, cause, step, key, reference, \
@@ -360,19 +360,20 @@ pub fn command_numbered(connection: &Connection, number: u64) -> Result<Option<C
     Ok(commands(connection, "number = ?1", [signed(number)])?.pop())
 }
 
-/// Commands that wait for the provider or for a person.
+/// Number of commands that wait for the provider or for a person.
 pub fn waiting(connection: &Connection) -> Result<u64, StoreError> {
     let sql = "SELECT count(*) FROM payment_command WHERE step IN ('waiting', 'by-hand')";
     Ok(unsigned(connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?))
 }
 
-/// Commands that wait for an answer. People may leave theirs for long: those keep no order from being paid.
+/// Number of commands that wait for an answer. Commands that wait for a person are excluded: they may wait for long, and must not block other orders'
+/// payments.
 pub fn unanswered(connection: &Connection) -> Result<u64, StoreError> {
     let sql = "SELECT count(*) FROM payment_command WHERE step = 'waiting'";
     Ok(unsigned(connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?))
 }
 
-/// There is news of an order: its payments are looked at.
+/// Schedules a changed order for payment processing.
 pub fn note_news(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
     connection
         .prepare_cached("UPDATE payment_order SET look_ms = 0 WHERE order_id = ?1 AND look_ms != 0")?
@@ -386,7 +387,7 @@ pub fn by_reference(connection: &Connection, provider: &str, reference: &str) ->
     Ok(payments(connection, condition, [provider, reference])?.pop())
 }
 
-/// Parts of an order's price that refunds of others pay, in their order.
+/// The parts of an order's price that other orders' refunds pay, in refund order.
 pub fn credits(connection: &Connection, paid_order: &str, price_minor: i64) -> Result<Vec<Credit>, StoreError> {
     let sql = "SELECT order_id, cause, amount_minor FROM payment_credit WHERE paid_order = ?1 ORDER BY fact";
     let mut statement = connection.prepare_cached(sql)?;

@@ -1,4 +1,4 @@
-//! Orders and their payments over the tables, with providers that are there, slow or down.
+//! Tests of orders and their payments against the tables, with providers that work, are slow or are down.
 
 use std::sync::Arc;
 
@@ -394,8 +394,8 @@ async fn a_customer_pays_after_a_refusal() {
     assert_eq!((shop.figures("o-1"), shop.money("o-1").problems.len()), ([5_000, 0, 5_000, 0, 0], 0));
 }
 
-/// Goods for 50.00 leave in two parcels. Stripe releases the rest after the first one, and the desk takes the card again. It loses that, and goes on
-/// from a backup.
+/// Goods for 50.00 ship in two parcels. Stripe releases the rest after the first parcel, and the desk re-authorises the card. The desk then loses
+/// that record, and is restored from a backup.
 #[tokio::test]
 async fn a_restored_desk_finds_the_payment_that_it_forgot() {
     let (mut shop, (small, stripe, _stop)) = (Shop::new(), open().await);

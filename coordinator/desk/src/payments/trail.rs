@@ -9,12 +9,12 @@ use super::look::claims_of;
 use super::tables::{commands_of, find};
 use crate::store::StoreError;
 
-/// Place that money goes back to.
+/// Destination of a refund.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum To {
-    /// A payment of this order, or of one whose goods paid for it.
+    /// A payment of this order, or of an order whose goods paid for it.
     Payment(Box<Payment>),
-    /// An order whose goods paid for this one: none of its payments has the refund yet, or a shop keeps them.
+    /// An order whose goods paid for this order. Either none of its payments has received the refund yet, or a shop holds its payments.
     Order(Source),
 }
 
@@ -28,7 +28,7 @@ pub struct Leg {
 }
 
 impl Leg {
-    /// It waits until a person confirms it.
+    /// Whether the leg waits for a person's confirmation.
     pub fn is_by_hand(&self) -> bool {
         matches!(self.command.step, Step::ByHand | Step::Refused)
     }
@@ -46,7 +46,7 @@ pub struct Trail {
     pub sources: Vec<Source>,
     /// Part of each refund that paid for another order, by its cause, minor units.
     pub credited: BTreeMap<String, i64>,
-    /// Parts of its refunds, and of refunds that it pays for other orders; the earliest first.
+    /// Parts of the order's refunds, and of refunds that it pays for other orders; the earliest first.
     pub legs: Vec<Leg>,
 }
 

@@ -1,4 +1,4 @@
-//! Background work: processes orders with news, and carries out their commands.
+//! Background work: processes changed orders, and carries out their commands.
 //!
 //! A slow or silent provider blocks only its own slots. The rest of the desk, and commands to the coordinator, continue.
 
@@ -19,21 +19,21 @@ use super::send::{self, Receiver, begin, finish, note_fee, resume};
 use super::{coordinator, moves};
 use crate::capability::Desk;
 
-/// Between two looks for news.
+/// Interval for polling changed orders.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// Longest attempt to carry out a command.
+/// Timeout of one attempt at a command.
 const PATIENCE: Duration = Duration::from_secs(45);
-/// Longest wait of a refund for the copy of the desk. With [`PATIENCE`] it ends before the command is sent again.
+/// How long a refund waits for the desk's copy. Together with [`PATIENCE`], this ends before the command is resent.
 const COPYING: Duration = Duration::from_secs(10);
 /// Commands to the provider at a time.
 const TO_PROVIDER: usize = 16;
 /// Commands to the coordinator at a time.
 const TO_COORDINATOR: usize = 4;
 
-/// A command under way; then its answer, and all fees of its payment where the provider says them.
+/// A command in flight. Resolves to its answer, and to its payment's total fees if the provider states them.
 type Answered = BoxFuture<'static, (u64, Result<Outcome, String>, Option<(String, i64)>)>;
 
-/// Works until the desk goes down. Commands that are under way then are repeated after its next start.
+/// Runs until the desk shuts down. Commands then in flight are retried after the next start.
 pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
     let mut worker = Worker { desk, to_provider: FuturesUnordered::new(), to_coordinator: FuturesUnordered::new() };
     let working = async {
@@ -144,7 +144,7 @@ impl Worker {
     }
 }
 
-/// Fees of a payment after a capture. Without an answer, the payout says them.
+/// A payment's fees after a capture. If the provider does not answer, the payout will state them.
 async fn fee_after(
     provider: &dyn PaymentProvider,
     task: &Task,

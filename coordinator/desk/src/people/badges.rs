@@ -1,6 +1,6 @@
 //! Badges: people of a site sign in at its devices by badge and PIN. Each node fetches the badges of its own people as hashes.
 //!
-//! Only roles of a site come with a badge: a PIN is short, and must not open the books.
+//! A badge carries only site roles, because a PIN is short and must not open the books.
 //! Must not know: how nodes keep them.
 
 use std::collections::BTreeSet;
@@ -33,10 +33,10 @@ CREATE TABLE badge_version (
 INSERT INTO badge_version (id, version) VALUES (1, lower(hex(randomblob(8))));
 ";
 
-/// Characters of a code that is drawn here: none is taken for another one.
+/// Alphabet of generated codes, without look-alike characters.
 const LETTERS: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 
-/// Draws a code that can't be guessed: `7KQ2-M9XF-3ABD`.
+/// Generates an unguessable code: `7KQ2-M9XF-3ABD`.
 ///
 /// # Errors
 /// [`KeyError::Random`].
@@ -55,7 +55,7 @@ pub struct HashedPin {
     pub costs: Costs,
 }
 
-/// Has nodes fetch their badges again.
+/// Makes nodes fetch their badges again.
 pub fn changed(connection: &Connection) -> Result<(), StoreError> {
     connection.execute("UPDATE badge_version SET version = lower(hex(randomblob(8)))", [])?;
     Ok(())
@@ -74,7 +74,7 @@ pub fn holders(connection: &Connection) -> Result<BTreeSet<String>, StoreError> 
     Ok(names.collect::<Result<_, _>>()?)
 }
 
-/// Gives a person a badge in place of the one before. `code`: its keyed hash.
+/// Gives a person a badge, replacing any earlier badge. `code`: the keyed hash of its code.
 ///
 /// # Errors
 /// [`Reason::BadgeTaken`].
@@ -112,7 +112,7 @@ pub fn take_back(connection: &Connection, name: &str) -> Result<bool, StoreError
     Ok(taken)
 }
 
-/// Roles that count at a node, as they stand on a badge.
+/// The roles that apply at a node, as written on a badge.
 fn roles_at(node: &NodeId, grants: Vec<RoleGrant>) -> Vec<String> {
     let here = grants.into_iter().filter(|grant| grant.node.as_ref().is_none_or(|of| of == node));
     let mut roles: Vec<_> = here

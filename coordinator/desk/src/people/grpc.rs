@@ -25,7 +25,7 @@ use crate::capability::Desk;
 use crate::keys::{hex, random};
 use crate::store::{Action, actions, note};
 
-/// Kind of the list's tokens.
+/// Kind of the list's page tokens.
 const ACTIONS: &str = "desk-actions";
 
 /// The service.

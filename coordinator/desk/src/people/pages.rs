@@ -19,7 +19,7 @@ use crate::web::request::{Form, From, SESSION, cookie, encoded, query, token};
 
 /// Cookie of a sign-in that is under way at the provider.
 const FLOW: &str = "desk_sign_in";
-/// Longest address to go on to that such a cookie holds.
+/// Maximum length of the redirect target that this cookie holds.
 const MAX_THEN: usize = 1_000;
 
 pub fn routes(desk: &Arc<Desk>) -> Router {
@@ -31,7 +31,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .with_state(Arc::clone(desk))
 }
 
-/// A refusal, the name and where to go on, as they stand on the page.
+/// The refusal, name and redirect target shown on the page.
 #[derive(Default)]
 struct Shown<'a> {
     wrong: Option<&'a Reject>,
@@ -65,13 +65,13 @@ fn refused(desk: &Desk, shown: &Shown<'_>) -> Response {
     (StatusCode::FORBIDDEN, bare("Sign in", form(desk.provider.as_ref(), shown))).into_response()
 }
 
-/// Where to go on: a path of this desk, never another host. Browsers leave tabs and line ends out of an address.
+/// Validates the redirect target: a path on this desk, never another host. Browsers strip tabs and line breaks from a URL.
 fn path(then: &str) -> &str {
     let is_other = then.starts_with("//") || then.contains(|letter: char| letter == '\\' || letter.is_control());
     if then.starts_with('/') && !is_other { then } else { "/" }
 }
 
-/// Beyond loopback pages are HTTPS only, and so are cookies.
+/// Builds a cookie. Beyond loopback, pages are HTTPS only, and so are cookies.
 fn kept(desk: &Desk, name: &str, value: &str, path: &str, seconds: i64) -> (&'static str, String) {
     let secure = if desk.config.pages.as_ref().is_some_and(|pages| pages.cert.is_some()) { "; Secure" } else { "" };
     ("set-cookie", format!("{name}={value}; Path={path}; HttpOnly; SameSite=Lax; Max-Age={seconds}{secure}"))
@@ -118,7 +118,7 @@ async fn come_back(State(desk): State<Arc<Desk>>, From(from): From, request: Req
     }
 }
 
-/// The form is one of this desk: no other site signs people out.
+/// Signs out. The form must come from this desk, so that no other site can sign people out.
 async fn leave(State(desk): State<Arc<Desk>>, headers: HeaderMap, _: Form) -> Response {
     if let Some(token) = token(&headers) {
         // It ends by itself when the desk is going down.

@@ -11,16 +11,16 @@ use super::tables;
 use crate::capability::Desk;
 use crate::store::StoreError;
 
-/// Roles as work that waits keeps them.
+/// Roles in the form that deferred work stores.
 #[must_use]
 pub fn words(credentials: &Credentials) -> String {
     credentials.roles.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }
 
-/// A person or system who asked for something before. `by`: `kind/id`; `roles`: those that they had then.
+/// Credentials of a person or system that made an earlier request. `by`: `kind/id`; `roles`: their roles at the time.
 ///
-/// An account has its present roles, and a closed one has none. Of people without an account, the last sign-in counts. Roles of a certificate are
-/// known with a call only: there those of then stay.
+/// An account has its current roles, and a closed account has none. People without an account have the roles of their last sign-in. A certificate's
+/// roles are known only during a call, so the earlier roles are kept.
 ///
 /// # Errors
 /// `SHUTTING_DOWN`.

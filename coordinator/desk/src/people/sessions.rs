@@ -25,23 +25,23 @@ use crate::store::note;
 pub const SESSION_MS: i64 = 12 * 3_600_000;
 /// Passwords that are hashed at a time: each takes some 19 MiB.
 const AT_ONCE: usize = 4;
-/// Names and addresses whose attempts are remembered; when there are more, those of an hour ago are forgotten.
+/// Maximum names and addresses whose attempts are remembered. Beyond that, entries older than an hour are dropped.
 const MOST: usize = 100_000;
 
 /// Subject of a sealed token.
 const VOUCHED: &str = "vouched";
 
-/// Hashes something random: it can't be guessed, so that this may be fast.
+/// Hashes a random secret. It can't be guessed, so a fast hash is enough.
 #[must_use]
 pub fn hash_random(secret: &str) -> Vec<u8> {
     digest(&SHA256, secret.as_bytes()).as_ref().to_vec()
 }
 
-/// Attempts to sign in, and the signed tokens of people who did.
+/// Sign-in attempts, and the signed tokens of signed-in people.
 pub struct Gate {
     attempts: Mutex<BTreeMap<String, Attempts>>,
     hashing: Arc<Semaphore>,
-    /// Tokens of the identity provider by name, with their ends. Sessions have them too, encrypted.
+    /// The identity provider's tokens by name, with their expiry. Sessions also store them, encrypted.
     tokens: Mutex<BTreeMap<String, (Arc<str>, i64)>>,
 }
 
@@ -62,7 +62,7 @@ impl Gate {
         Err(Reject::new(Reason::TooManyAttempts, message))
     }
 
-    /// Token of the identity provider that goes along with calls for a person; `None`: they signed in without one, or it is over.
+    /// The identity provider's token that accompanies a person's calls; `None`: they signed in without a token, or it has expired.
     #[must_use]
     pub fn token_of(&self, person: &Principal, now_ms: i64) -> Option<Arc<str>> {
         let tokens = self.tokens.lock().unwrap_or_else(PoisonError::into_inner);
@@ -103,8 +103,8 @@ fn credentials(proven: Proven) -> Credentials {
     Credentials { caller: Arc::new(Caller { principals: vec![Principal { kind, id: name }] }), roles }
 }
 
-/// Begins a session; gives the token that the browser keeps. `roles`: of a person without an account; `vouched`: token of the identity
-/// provider that goes along with calls, and its end.
+/// Begins a session, and returns the browser's token. `roles`: for a person without an account. `vouched`: the identity provider's token that
+/// accompanies calls, and its expiry.
 async fn begin(
     desk: &Desk,
     name: String,
@@ -132,7 +132,7 @@ async fn begin(
     Ok(token)
 }
 
-/// Signs a person in who is back from the identity provider at `uri`; gives the token that their browser keeps, and where they go on.
+/// Signs in a person who came back from the identity provider at `uri`. Returns the browser's token and the redirect target.
 ///
 /// # Errors
 /// `SIGN_IN_REFUSED`, `TOO_MANY_ATTEMPTS`.
@@ -201,7 +201,7 @@ pub async fn sign_out(desk: &Desk, token: &str) -> Result<(), Reject> {
     desk.writer.run(move |connection| Ok(tables::end_session(connection, &hashed)?)).await
 }
 
-/// The owner of a session; `None`: it is over.
+/// The owner of a session; `None`: the session has ended.
 ///
 /// # Errors
 /// `SHUTTING_DOWN`.

@@ -5,7 +5,7 @@ use stockmesh_types::RoleGrant;
 
 use crate::store::StoreError;
 
-/// An account as it is kept.
+/// A stored account.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Kept {
     pub name: String,
@@ -38,7 +38,7 @@ pub fn account(connection: &Connection, name: &str) -> Result<Option<Kept>, Stor
     Ok(connection.prepare_cached(&sql)?.query_row([name], kept).optional()?)
 }
 
-/// The open system with a key.
+/// The open system account that has this key.
 pub fn system(connection: &Connection, secret: &[u8]) -> Result<Option<Kept>, StoreError> {
     let sql = format!("SELECT {COLUMNS} FROM account WHERE system = 1 AND secret = ?1 AND closed = 0");
     Ok(connection.prepare_cached(&sql)?.query_row([secret], kept).optional()?)
@@ -63,7 +63,7 @@ pub fn put(connection: &Connection, account: &Kept) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// A person or system that proved who they are.
+/// An authenticated person or system.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proven {
     pub name: String,
@@ -86,14 +86,14 @@ pub struct Session {
     /// Hash of the token that the browser has.
     pub token: Vec<u8>,
     pub name: String,
-    /// Of a person without an account.
+    /// Roles of a person without an account.
     pub roles: Option<Vec<RoleGrant>>,
     /// Encrypted token of the identity provider.
     pub vouched: Option<Vec<u8>>,
     pub until_ms: i64,
 }
 
-/// Begins a session, and forgets those that are over.
+/// Begins a session, and deletes expired sessions.
 pub fn begin_session(connection: &Connection, session: &Session, now_ms: i64) -> Result<(), StoreError> {
     let Session { token, name, roles, vouched, until_ms } = session;
     connection.execute("DELETE FROM session WHERE until_ms < ?1", [now_ms])?;
@@ -109,7 +109,7 @@ pub fn vouched(connection: &Connection, token: &[u8]) -> Result<Option<(Vec<u8>,
     Ok(found.optional()?)
 }
 
-/// The person of a session that is not over. A closed account keeps its name out, whoever vouches for it.
+/// The person of a live session. A closed account blocks its name, even if the identity provider vouches for it.
 pub fn signed_in(connection: &Connection, token: &[u8], now_ms: i64) -> Result<Option<Proven>, StoreError> {
     let sql = "SELECT name, roles FROM session WHERE token = ?1 AND until_ms >= ?2";
     let found: Option<(String, Option<String>)> = connection
@@ -127,7 +127,7 @@ pub fn signed_in(connection: &Connection, token: &[u8], now_ms: i64) -> Result<O
     })
 }
 
-/// Roles with which a person signed in last, of those whom the identity provider vouches for; `None`: no session of theirs is open.
+/// The roles of a person's last sign-in through the identity provider; `None`: they have no open session.
 pub fn vouched_roles(connection: &Connection, name: &str, now_ms: i64) -> Result<Option<Vec<RoleGrant>>, StoreError> {
     let sql = "SELECT roles FROM session WHERE name = ?1 AND until_ms >= ?2 AND roles IS NOT NULL ORDER BY until_ms DESC LIMIT 1";
     let found: Option<String> =

@@ -14,9 +14,9 @@ use tonic::Status;
 
 use crate::capability::Desk;
 
-/// Up to so many items are asked for one by one. For more, the catalog is read.
+/// Maximum items looked up one by one. For more, the whole catalog is read.
 const ONE_BY_ONE: usize = 200;
-/// Questions at a time.
+/// Concurrent requests.
 const TOGETHER: usize = 16;
 /// Items on a page of the catalog.
 const PAGE: i32 = 1_000;

@@ -13,9 +13,9 @@ use super::{catalog, holds, tables, today};
 use crate::capability::Desk;
 use crate::store::{Stop, StoreError, note};
 
-/// Differences that an answer has.
+/// Maximum differences in a response.
 pub const SHOWN: usize = 200;
-/// Characters of a reason.
+/// Maximum length of a reason, in characters.
 const MAX_REASON: usize = 200;
 
 fn check(request: &ChangePricesRequest) -> Result<(), Reject> {
@@ -37,7 +37,7 @@ fn check(request: &ChangePricesRequest) -> Result<(), Reject> {
     }
 }
 
-/// The field of a price by its place among all of a request.
+/// The request field of a price, given its index among all the request's prices.
 fn field(request: &ChangePricesRequest, at: usize) -> String {
     match at.checked_sub(request.prices.len()) {
         None => format!("prices[{at}]"),
@@ -45,7 +45,7 @@ fn field(request: &ChangePricesRequest, at: usize) -> String {
     }
 }
 
-/// The change as answers tell it.
+/// The API view of a change.
 fn told(request: &ChangePricesRequest, by: &Principal, state: PriceChangeState, changed: &[Changed]) -> PriceChange {
     let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
     PriceChange {
@@ -66,7 +66,7 @@ fn look(connection: &Connection, wanted: &Wanted) -> Result<Vec<Changed>, StoreE
     Ok(put_into(&mut tables::list_of(connection, wanted.items())?, wanted))
 }
 
-/// Place of a withdrawn price that the list does not have.
+/// Index of a withdrawn price that is not in the list.
 fn gone(connection: &Connection, wanted: &Wanted) -> Result<Option<usize>, StoreError> {
     let list = tables::list_of(connection, wanted.withdrawn.iter().map(|price| price.item.as_str()))?;
     let is_gone =
@@ -74,7 +74,7 @@ fn gone(connection: &Connection, wanted: &Wanted) -> Result<Option<usize>, Store
     Ok(wanted.withdrawn.iter().position(is_gone))
 }
 
-/// Refuses to withdraw a price that there is not.
+/// Refuses to withdraw a price that does not exist.
 fn check_withdrawn(connection: &Connection, wanted: &Wanted) -> Result<(), Stop> {
     match gone(connection, wanted)? {
         None => Ok(()),
@@ -133,7 +133,7 @@ fn whole(connection: &Connection, number: i64, change: PriceChange) -> Result<Pr
 /// Changes the list, or says what a change would do.
 ///
 /// # Errors
-/// The first fault of a request that is more than a look; [`Reason::NoAnswer`] while the catalog can't be asked.
+/// The request's first fault, unless the request is only a check; [`Reason::NoAnswer`] while the catalog is unreachable.
 pub async fn change(
     desk: &Arc<Desk>,
     credentials: &Credentials,
@@ -172,7 +172,7 @@ pub async fn change(
     Ok(ChangePricesResponse { change: Some(desk.writer.run(take).await?), faults: Vec::new() })
 }
 
-/// Reads a change that waited. Prices without a first day begin today.
+/// Re-reads a pending change. Prices without a first day begin today.
 ///
 /// # Errors
 /// [`Reason::PriceChangeOutdated`]: a part of it would be lost.
@@ -199,7 +199,7 @@ fn read_again(connection: &Connection, kept: &[u8], today: BusinessDate) -> Resu
     }
 }
 
-/// Decides about a change that waits, as the second person.
+/// Approves or rejects a pending change, as the second person.
 pub(super) fn decide(
     connection: &Connection,
     change_id: &str,

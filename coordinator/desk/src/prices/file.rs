@@ -1,4 +1,4 @@
-//! Price lists as people save them: one row for each price, or one for each price by quantity.
+//! Reads price lists as people save them: one row per price, or one row per quantity break.
 //!
 //! Must not know: the list.
 
@@ -25,14 +25,14 @@ pub const HELP: &str = "Columns: item, price; and where they are needed:
   tax_included    no: taxes are added to the price
   tax_percent     tax that counters take; empty: that of the price before";
 
-/// Values for columns that a file leaves out.
+/// Defaults for columns that a file leaves out.
 #[derive(Clone, Debug)]
 pub struct Usual {
     /// Currency.
     pub currency: Option<Currency>,
     /// Sales channel; empty: every one.
     pub channel: String,
-    /// Prices have their taxes in them.
+    /// Prices include tax.
     pub taxes_inside: bool,
 }
 

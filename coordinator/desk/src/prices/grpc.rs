@@ -24,11 +24,11 @@ use crate::capability::Desk;
 use crate::store::Stop;
 use crate::web::asking::soon;
 
-/// Kinds of the lists' tokens.
+/// Kinds of the lists' page tokens.
 const ITEMS: &str = "prices";
 const CHANGES: &str = "price-changes";
 const OVERRIDES: &str = "price-overrides";
-/// Changes of an item that one answer has.
+/// Maximum changes of an item in one response.
 const HISTORY: usize = 200;
 
 /// The service.
@@ -38,10 +38,10 @@ fn refused(reject: Reject) -> Status {
     to_status(&reject)
 }
 
-/// Prices that count on a day, by item. Pages call this as well.
+/// Prices in force on a day, by item. Pages call this as well.
 ///
 /// # Errors
-/// A field that can't be.
+/// An invalid field.
 pub async fn list(desk: &Desk, request: ListPricesRequest) -> Result<ListPricesResponse, Reject> {
     let ListPricesRequest { query, channel, currency_code, date, page_size: size, page_token } = request;
     check_channel(&channel)?;
@@ -97,7 +97,7 @@ pub async fn waiting(desk: &Desk, size: usize) -> Result<Vec<PriceChange>, Rejec
 /// Decides about a change, as the second person. Pages call this as well.
 ///
 /// # Errors
-/// The change does not wait, or the person asked for it.
+/// The change is not pending, or the caller requested it.
 pub async fn decide(
     desk: &Desk,
     credentials: &Credentials,

@@ -1,4 +1,4 @@
-//! Orders on hold for their prices: the desk compares them with the list, and either lifts the hold or writes the reason on it.
+//! Orders on a price hold. The desk compares each order with the price list, and either lifts the hold or notes the reason on it.
 //!
 //! Orders that are left to a person are compared again when the list changes.
 
@@ -25,15 +25,15 @@ use crate::capability::Desk;
 use crate::orders;
 use crate::store::{StoreError, signed};
 
-/// Between two looks for orders.
+/// Interval for polling orders.
 const INTERVAL: Duration = Duration::from_millis(500);
 /// An order whose verdict did not reach the coordinator is looked at again after this long, milliseconds.
 const AGAIN_MS: i64 = 15_000;
-/// Orders of one look.
+/// Maximum orders per poll.
 const AT_ONCE: usize = 200;
 /// Calls at a time.
 const TOGETHER: usize = 16;
-/// Time of a look that comes with the next change of the list only.
+/// Due time that means "not until the list changes".
 const NOT_YET: i64 = i64::MAX;
 
 pub fn uses(fact: &Fact) -> bool {
@@ -73,7 +73,7 @@ pub fn forget(connection: &Connection) -> Result<(), StoreError> {
     Ok(connection.execute_batch("DELETE FROM price_hold")?)
 }
 
-/// The list changed: orders that wait for a person may go now.
+/// Rechecks the orders that wait for a person, since the changed list may now release them.
 pub fn look_again(connection: &Connection) -> Result<(), StoreError> {
     connection.execute("UPDATE price_hold SET look_ms = 0", [])?;
     Ok(())
@@ -83,9 +83,9 @@ pub fn look_again(connection: &Connection) -> Result<(), StoreError> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Due {
     pub order_id: String,
-    /// The last word to the coordinator.
+    /// The last note sent to the coordinator.
     pub note: String,
-    /// Until then nobody else looks at it. Another value means that it changed meanwhile.
+    /// End of the lease on this order. A different stored value means that the order changed meanwhile.
     pub until_ms: i64,
 }
 
@@ -94,7 +94,7 @@ fn is_due(connection: &Connection, now_ms: i64) -> Result<bool, StoreError> {
     Ok(connection.prepare_cached(sql)?.query_row([now_ms], |row| row.get(0))?)
 }
 
-/// Takes orders whose time has come.
+/// Takes the orders that are due.
 pub fn begin(connection: &Connection, now_ms: i64) -> Result<Vec<Due>, StoreError> {
     let until_ms = now_ms + AGAIN_MS;
     let sql = "SELECT order_id, note FROM price_hold WHERE look_ms <= ?1 ORDER BY look_ms, order_id LIMIT ?2";
@@ -123,15 +123,15 @@ pub fn judge(desk: &Desk, connection: &Connection, order_id: &str) -> Result<Ver
 /// Outcome of a verdict.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Told {
-    /// The order goes, or is on hold no more.
+    /// The order was released, or is no longer on hold.
     Gone,
-    /// A person decides. The note stands on the hold.
+    /// A person must decide. The note is attached to the hold.
     Left(String),
     /// The coordinator did not answer.
     Later,
 }
 
-/// Notes what became of an order, unless it changed meanwhile.
+/// Records an order's outcome, unless the order changed meanwhile.
 pub fn finish(connection: &Connection, due: &Due, told: &Told) -> Result<(), StoreError> {
     let Due { order_id, until_ms, .. } = due;
     match told {
@@ -156,7 +156,7 @@ async fn is_held(coordinator: &Cluster, order_id: &str) -> bool {
     answer.status.is_some_and(|status| status.holds.iter().any(|hold| hold.reason() == HoldReason::Price))
 }
 
-/// Tells the coordinator. Both calls may be repeated.
+/// Sends a verdict to the coordinator. Both calls are idempotent.
 async fn tell(coordinator: &Cluster, due: &Due, verdict: Verdict) -> Told {
     let (request_id, order_id) = (new_request_id(), due.order_id.clone());
     let (answer, told) = match verdict {
@@ -191,7 +191,7 @@ async fn tell(coordinator: &Cluster, due: &Due, verdict: Verdict) -> Told {
     }
 }
 
-/// Compares orders until the desk goes down.
+/// Compares orders until the desk shuts down.
 pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
     let working = async {
         loop {

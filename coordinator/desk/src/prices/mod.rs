@@ -1,4 +1,4 @@
-//! The price list: prices by item, channel, currency and days, with the history of each; baskets priced and signed by it.
+//! The price list: prices by item, channel, currency and period, each with its history. The list also prices baskets and signs the quotes.
 //!
 //! ```text
 //!   people, files ──▶ change ──▶ tables ──▶ quote ──▶ signature ──▶ shops ──▶ orders ──▶ coordinator (checks it alone)
@@ -50,9 +50,9 @@ pub use settings::Settings;
 /// The capability.
 pub struct Prices;
 
-/// Method that the pages stand for: whoever may call it may see them.
+/// Anyone who may call this method may see the pages.
 pub const SHOW: &str = "stockmesh.desk.v1.PriceService/ListPrices";
-/// Bytes of a change: a list of 100,000 prices.
+/// Maximum size of a change, enough for a list of 100,000 prices.
 pub const MAX_CHANGE_BYTES: usize = 4 * MAX_MESSAGE_BYTES;
 
 /// The day of a moment, by the time zone of the pages.
@@ -65,7 +65,7 @@ pub fn today(desk: &Desk) -> BusinessDate {
     day_of(desk, now_ms())
 }
 
-/// Whether the list asks the same for two items on a day, or knows neither.
+/// Whether the list has the same price for two items on a day, or has a price for neither.
 ///
 /// # Errors
 /// Of the store.

@@ -29,22 +29,22 @@ use crate::web::problem::refuse;
 use crate::web::request::{Form, Visitor, encoded};
 use crate::web::said::{Answer, SAID, Tone};
 
-/// Method that forms stand for.
+/// Method that the forms call.
 const CHANGE: &str = "stockmesh.desk.v1.PriceService/ChangePrices";
 /// Items on a page.
 const SHOWN: i32 = 50;
 /// Items that an export reads at a time.
 const EXPORTED: i32 = 1_000;
-/// Changes that wait, at most.
+/// Maximum pending changes shown.
 const WAITING: usize = 20;
 /// Differences of a change that the page shows.
 const DIFFERENCES: usize = 8;
-/// Files that were looked at and may be booked; the oldest goes first.
+/// Maximum previewed files kept for booking; the oldest is dropped first.
 const DRAFTS: usize = 8;
-/// Prices at counters that the page shows.
+/// Maximum counter overrides shown.
 const OVERRIDES: usize = 10;
 
-/// Files that were looked at: by the id of their change, with the person who sent them.
+/// Previewed files, by the id of their change, with the person who sent them.
 type Drafts = Mutex<VecDeque<(String, ChangePricesRequest)>>;
 
 #[derive(Clone)]
@@ -158,7 +158,7 @@ impl Pages {
         }
     }
 
-    /// Currency that forms begin with: that of the list, or of the country while there is none.
+    /// Default currency of forms: the list's currency, or the country's while the list is empty.
     async fn currency(&self) -> Result<String, Reject> {
         let last = self.desk.readers.read(|connection| Ok(tables::last_currency(connection)?)).await?;
         Ok(last.unwrap_or_else(|| self.locale.currency().to_owned()))
@@ -290,7 +290,7 @@ fn answer(change: &PriceChange) -> Answer {
     }
 }
 
-/// A table that `price import` takes again.
+/// An export table that `price import` can read back.
 fn table(prices: &[ListedPrice]) -> Table {
     let mut table = Table::new(&say::EXPORT);
     for price in prices.iter().filter_map(|listed| listed.price.as_ref()) {
@@ -471,7 +471,7 @@ async fn take(State(pages): State<Pages>, visitor: Visitor, form: Form) -> Resul
     Ok(redirect(&format!("{place}{SAID}={request}")))
 }
 
-/// Shows what a file would change, and keeps it for the button that does it.
+/// Previews a file's changes, and keeps the file for the button that applies them.
 async fn take_file(State(pages): State<Pages>, visitor: Visitor, upload: Upload) -> Result<Response, Response> {
     visitor.may(CHANGE)?;
     let refused = |reject: Reject| refuse(visitor.wants, &reject);

@@ -17,7 +17,7 @@ use super::{tables, today};
 use crate::capability::Desk;
 use crate::keys::{Keys, hex};
 
-/// Lines of a basket: as many as an order has.
+/// Maximum lines of a basket, the same as for an order.
 const MAX_LINES: usize = 2_000;
 
 fn pair(keys: &Keys) -> Result<Ed25519KeyPair, Reject> {
@@ -26,7 +26,7 @@ fn pair(keys: &Keys) -> Result<Ed25519KeyPair, Reject> {
         .map_err(|error| Reject::new(Reason::ShuttingDown, format!("the desk has no key for prices: {error}")))
 }
 
-/// The public key, as settings of replicas have it.
+/// The public key, in the form used in replicas' settings.
 ///
 /// # Errors
 /// There is no key.

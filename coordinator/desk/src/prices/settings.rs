@@ -12,13 +12,13 @@ const MOST_MINUTES: u32 = 10_080;
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Settings {
-    /// Prices that change by more percent wait for a second person. None: nobody waits.
+    /// A price change above this percentage waits for a second person. None: no change waits.
     pub second_person_percent: Option<u32>,
-    /// Counters need a reason for other prices than those of the list.
+    /// Counters must give a reason for any price that differs from the list.
     pub governed: bool,
-    /// Orders may cost so many percent less than the list, and go without a person: shops give discounts.
+    /// Orders up to this percentage below the list price are released without a person, because shops give discounts.
     pub discount_percent: u32,
-    /// A signed quote counts for so many minutes.
+    /// Minutes for which a signed quote is valid.
     pub quote_minutes: u32,
 }
 
@@ -29,7 +29,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Checks what the types don't.
+    /// Checks the rules that the types can't express.
     ///
     /// # Errors
     /// [`Reason::InvalidValue`].

@@ -23,10 +23,10 @@ use crate::store::{StoreError, signed};
 const AT_ONCE: usize = 2_000;
 /// Overrides in one report.
 const MOST_REPORTED: usize = 500;
-/// Characters of an id of an override: a till document, and the number of a line.
+/// Maximum length of an override's id, which consists of a till document and a line number.
 const MAX_OVERRIDE_ID: usize = 80;
 
-/// Place of a position among the changes of prices; `None`: this file does not know it.
+/// Finds a position among the price changes; `None`: this file does not know it.
 fn place(connection: &Connection, position: &str) -> Result<Option<i64>, StoreError> {
     let Some((number, change_id)) = position.split_once(' ') else { return Ok(None) };
     let Ok(number) = number.parse::<i64>() else { return Ok(None) };
@@ -116,7 +116,7 @@ pub fn overrides(
 pub struct Road(pub Arc<Desk>);
 
 impl Road {
-    /// The node that asks. Its certificate proves it.
+    /// Identifies the calling node by its certificate.
     fn check(&self, request: &Request<FetchPricesRequest>) -> Result<NodeId, Reject> {
         let caller = Caller::of(request, &self.0.security)?;
         let FetchPricesRequest { node, channel, position: _, overrides } = request.get_ref();

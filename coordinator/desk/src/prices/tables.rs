@@ -1,6 +1,6 @@
 //! Tables of the price list.
 //!
-//! The list itself has one row for each price, and the number of its last change: sites fetch what changed since a number.
+//! The list has one row per price, with the number of the price's last change. Sites fetch the prices that changed since a number.
 
 use prost::Message;
 use ring::digest::{SHA256, digest};
@@ -63,7 +63,7 @@ CREATE TABLE price_override (
 ) STRICT;
 "];
 
-/// Days on which a price without an end stops.
+/// End day stored for an open-ended price.
 const NO_END: i64 = i64::MAX;
 
 pub fn read<M: Message + Default>(bytes: &[u8]) -> Result<M, StoreError> {
@@ -89,7 +89,7 @@ pub fn list_of<'a>(connection: &Connection, items: impl IntoIterator<Item = &'a 
     Ok(list)
 }
 
-/// Items after one in the list, whose number has a text in it.
+/// Items after `after` whose number contains a text.
 pub fn items(connection: &Connection, query: &str, after: &str, size: usize) -> Result<Vec<String>, StoreError> {
     let sql = "SELECT DISTINCT item FROM price WHERE item > ?1 AND withdrawn = 0 AND instr(lower(item), lower(?2)) > 0 \
                ORDER BY item LIMIT ?3";
@@ -130,7 +130,7 @@ pub fn put(connection: &Connection, change: i64, changed: &[Changed]) -> Result<
     Ok(())
 }
 
-/// A change with its place, and the request that it was made of.
+/// A change with its number, and the request that it came from.
 pub struct Kept {
     pub number: i64,
     pub change: wire::PriceChange,
@@ -159,7 +159,7 @@ pub fn find(connection: &Connection, change_id: &str) -> Result<Option<Kept>, St
     connection.prepare_cached(sql)?.query_row([change_id], kept).optional()?.map(known).transpose()
 }
 
-/// Adds a change with the digest of its request; `waiting`: the request, while a second person has to decide. Gives its place.
+/// Adds a change with its request's digest, and returns the change's number. `waiting`: the request, while a second person has to decide.
 pub fn add(
     connection: &Connection,
     change: &wire::PriceChange,
@@ -185,7 +185,7 @@ pub fn decide(connection: &Connection, change: &wire::PriceChange) -> Result<(),
     Ok(())
 }
 
-/// Changes before a place, the latest first, each with its place; state 0: any.
+/// Changes before a number, the latest first, each with its number; state 0: any.
 pub fn changes(
     connection: &Connection,
     state: i32,

@@ -1,4 +1,4 @@
-//! The price list over its tables: changes, second persons, holds of orders, sites.
+//! Tests of the price list against its tables: changes, second-person approval, order holds and sites.
 
 use rusqlite::Connection;
 use stockmesh_proto::common::v1::{HoldReason, LinePrice, Order, OrderHold, OrderLine, StockKey};

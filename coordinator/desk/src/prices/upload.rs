@@ -1,4 +1,4 @@
-//! A file that a form of these pages sends, with the form's other fields (`multipart/form-data`, RFC 7578).
+//! Parses a form that uploads a file, with its other fields (`multipart/form-data`, RFC 7578).
 //!
 //! Must not know: the content of the file.
 
@@ -10,7 +10,7 @@ use stockmesh_types::{Reason, Reject};
 use crate::web::problem::{Wants, refuse};
 use crate::web::request::is_ours;
 
-/// Bytes of a form with its file.
+/// Maximum size of a form with its file, bytes.
 const MAX_BYTES: usize = 32 * 1024 * 1024;
 
 /// The form.
@@ -28,7 +28,7 @@ impl Upload {
         self.fields.iter().rev().find(|(known, _)| known == name).map_or("", |(_, value)| value)
     }
 
-    /// Reads a body. `None`: it is no such form, or broke off.
+    /// Reads a body. `None`: it is not a multipart form, or is truncated.
     fn read(body: &[u8], boundary: &str) -> Option<Self> {
         let (first, between) = (format!("--{boundary}"), format!("\r\n--{boundary}"));
         let mut rest = body.strip_prefix(first.as_bytes())?;

@@ -20,7 +20,7 @@ use crate::capability::Desk;
 use crate::orders;
 use crate::store::{Stop, note, signed};
 
-/// Kind of the list's tokens.
+/// Kind of the list's page tokens.
 const PARCELS: &str = "parcels";
 
 /// The service.
@@ -58,7 +58,7 @@ impl Handlers {
         Ok(credentials.caller.principal().clone())
     }
 
-    /// Notes an action about a parcel, and gives the parcel after it.
+    /// Logs an action on a parcel, and returns the updated parcel.
     async fn done(&self, by: Principal, action: &'static str, number: u64) -> Result<Parcel, Status> {
         let work = move |connection: &Connection| {
             note(connection, &by, action, &number.to_string())?;

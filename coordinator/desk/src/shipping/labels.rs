@@ -18,7 +18,7 @@ use crate::keys::random;
 use crate::store::{Stop, StoreError, damaged};
 use crate::writer::Writer;
 
-/// A question of a node, with what the desk knows of the order.
+/// A node's label request, with the desk's data about the order.
 #[derive(Clone, Debug)]
 pub struct Question {
     /// Node.
@@ -77,7 +77,7 @@ fn new_sscc(connection: &Connection, prefix: &str) -> Result<String, StoreError>
     }
 }
 
-/// The parcel of a question, which is new the first time. One that was refused or voided is tried again, as a shipment of its own.
+/// Finds or creates the parcel for a request. A refused or voided parcel is retried as a new shipment.
 fn open(
     connection: &Connection,
     question: &Question,
@@ -122,7 +122,7 @@ fn open(
     Ok(parcel)
 }
 
-/// Changes a parcel as it stands now, and gives it.
+/// Updates a parcel's current row, and returns the parcel.
 async fn change(
     writer: &Writer,
     number: i64,
@@ -138,7 +138,7 @@ async fn change(
     writer.run(work).await
 }
 
-/// Outcome of a question to a carrier, with a refusal of the desk itself.
+/// Failure of a request to a carrier, or a refusal by the desk itself.
 enum Failure {
     Carrier(Trouble),
     Desk(Reject),
@@ -156,7 +156,7 @@ impl From<Reject> for Failure {
     }
 }
 
-/// Has a label bought, and gives the parcel with its files.
+/// Buys a label, and returns the parcel with its files.
 async fn buy(
     writer: &Writer,
     carrier: &dyn Carrier,

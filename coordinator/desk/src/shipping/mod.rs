@@ -6,9 +6,9 @@
 //!                              └──▶ stories, events for other systems, exceptions
 //! ```
 //!
-//! Only the desk talks to the carrier: sites stand behind NAT, the key of the carrier's account belongs in one place, and the desk has the
-//! address. A node asks when goods are packed, not when its work arrives: a label costs money, and only then weight and contents are known.
-//! The node keeps the label for its printer. With its link cut it prints a label of its own, and gets the carrier's later
+//! Only the desk talks to the carrier: sites are behind NAT, the carrier account's key belongs in one place, and the desk has the address. A node
+//! asks for a label when goods are packed, not when its work arrives, because a label costs money and weight and contents are known only then. The
+//! node keeps the label for its printer. While its link is cut, the node prints its own label and gets the carrier's later
 //! (`node/src/recipients/labels.rs`).
 //!
 //! The rules are in `stockmesh_desk_core::shipping`. Tables hold no names: labels are fetched from the carrier when they are wanted.
@@ -50,10 +50,10 @@ pub use tables::{orders_with, waiting};
 /// The capability.
 pub struct Shipping;
 
-/// Method that exceptions of parcels stand for: they are shown to its callers.
+/// Parcel exceptions are shown to anyone who may call this method.
 pub const LIST: &str = "stockmesh.desk.v1.ParcelService/ListParcels";
 
-/// Carriers' words about the parcels of an order, for its story.
+/// Tracking data of an order's parcels, for its story.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -61,7 +61,7 @@ pub fn tracks(connection: &Connection, order_id: &str) -> Result<Vec<Track>, Sto
     tables::tracks(connection, order_id)
 }
 
-/// Exceptions of parcels as those of the coordinator, without its number: they close by themselves, or by `parcel close`.
+/// Parcel exceptions in the form of coordinator exceptions, without a coordinator number. They close by themselves, or by `parcel close`.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -81,7 +81,7 @@ pub fn problems(connection: &Connection, size: usize) -> Result<Vec<NetworkExcep
     Ok(tables::in_trouble(connection, "", i64::MAX, size)?.iter().filter_map(problem).collect())
 }
 
-/// The label of a parcel, for its node. The order concerns the node.
+/// A parcel's label, for its node. The order must concern that node.
 ///
 /// # Errors
 /// [`stockmesh_types::Reason::CarrierRefuses`], with the carrier's words.
@@ -125,7 +125,7 @@ impl Capability for Shipping {
         }
     }
 
-    /// Parcels and carriers' words do not follow from facts: they stay.
+    /// Parcels and tracking data are not derived from facts, so they stay.
     fn forget(&self, connection: &Connection) -> Result<(), StoreError> {
         Ok(connection.execute_batch("DELETE FROM parcel_back")?)
     }

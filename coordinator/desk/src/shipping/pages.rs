@@ -15,14 +15,14 @@ use super::{tables, track};
 use crate::capability::Desk;
 use crate::web::problem::{Wants, refuse};
 
-/// Bytes of an event.
+/// Maximum size of an event, bytes.
 const MAX_EVENT: usize = 1024 * 1024;
 
 pub fn routes(desk: &Arc<Desk>) -> Router {
     Router::new().route("/shipping/events", post(take)).with_state(Arc::clone(desk))
 }
 
-/// Events prove by their signature where they come from. An answer other than 200 has the carrier send them again.
+/// Receives an event, authenticated by its signature. Any status other than 200 makes the carrier resend it.
 async fn take(State(desk): State<Arc<Desk>>, request: Request) -> Response {
     let taken = take_event(&desk, request).await;
     taken.map_or_else(|reject| refuse(Wants::Json, &reject), |()| StatusCode::OK.into_response())

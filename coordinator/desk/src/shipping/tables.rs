@@ -60,7 +60,7 @@ CREATE TABLE parcel_back (
 ) STRICT, WITHOUT ROWID;
 "];
 
-/// Fate of a label.
+/// State of a label.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum State {
     /// The carrier has not answered yet.
@@ -77,7 +77,7 @@ pub enum State {
 impl State {
     const ALL: [Self; 4] = [Self::Waiting, Self::Labelled, Self::Refused, Self::Voided];
 
-    /// Its word in tables and in the API.
+    /// The state's name in tables and in the API.
     pub fn word(self) -> &'static str {
         match self {
             Self::Waiting => "waiting",
@@ -97,7 +97,7 @@ pub struct Parcel {
     pub order_id: String,
     pub weight_grams: i64,
     pub state: State,
-    /// Carrier of the settings that it was given to.
+    /// The configured carrier that the parcel was given to.
     pub provider: String,
     pub reference: String,
     pub carrier: String,
@@ -119,13 +119,14 @@ pub struct Parcel {
 const COLUMNS: &str = "number, node, shipment_id, order_id, weight_grams, state, provider, reference, carrier, service, \
     tracking, url, coalesce(sscc, ''), delivery, delivery_ms, expected_date, updated_ms, trouble, closed, look_ms, created_ms";
 
-/// Parcels that wait for a person. Goods that came back since settle a returned one, and a refused one is packed again under another number.
+/// SQL condition for parcels that wait for a person. A returned parcel is settled once goods have come back, and a refused parcel is packed again
+/// under another number.
 const IN_TROUBLE: &str = "closed = 0 AND (state = 'refused' OR delivery IN ('returning', 'lost')) AND NOT (delivery = 'returning' \
     AND EXISTS (SELECT 1 FROM parcel_back AS back WHERE back.order_id = parcel.order_id AND back.time_ms > parcel.created_ms)) \
     AND NOT (state = 'refused' AND EXISTS (SELECT 1 FROM parcel AS later WHERE later.order_id = parcel.order_id \
     AND later.node = parcel.node AND later.number > parcel.number))";
 
-/// A tracking number, however somebody writes it.
+/// Normalises a tracking number.
 pub fn tracking_key(text: &str) -> String {
     text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase).collect()
 }
@@ -200,7 +201,7 @@ pub fn has_sscc(connection: &Connection, sscc: &str) -> Result<bool, StoreError>
     Ok(connection.prepare_cached(sql)?.query_row([sscc], |row| row.get(0))?)
 }
 
-/// Writes everything of a parcel that changes.
+/// Writes a parcel's mutable fields.
 pub fn update(connection: &Connection, parcel: &Parcel) -> Result<(), StoreError> {
     let Parcel {
         number,
@@ -250,7 +251,7 @@ pub fn update(connection: &Connection, parcel: &Parcel) -> Result<(), StoreError
     Ok(())
 }
 
-/// Scans of a parcel, in the order in which they were told.
+/// A parcel's scans, in the order in which they were reported.
 pub fn scans(connection: &Connection, number: i64) -> Result<Vec<Scan>, StoreError> {
     let sql = "SELECT time_ms, delivery, text FROM parcel_scan WHERE parcel = ?1 ORDER BY place";
     let mut statement = connection.prepare_cached(sql)?;
@@ -264,7 +265,7 @@ pub fn scans(connection: &Connection, number: i64) -> Result<Vec<Scan>, StoreErr
     Ok(scans)
 }
 
-/// Writes the scans of a parcel in place of those before: carriers tell all of them each time.
+/// Replaces a parcel's scans, since carriers report all scans each time.
 pub fn set_scans(connection: &Connection, number: i64, scans: &[Scan]) -> Result<(), StoreError> {
     connection.prepare_cached("DELETE FROM parcel_scan WHERE parcel = ?1")?.execute([number])?;
     let sql = "INSERT INTO parcel_scan (parcel, place, time_ms, delivery, text) VALUES (?1, ?2, ?3, ?4, ?5)";
@@ -275,7 +276,7 @@ pub fn set_scans(connection: &Connection, number: i64, scans: &[Scan]) -> Result
     Ok(())
 }
 
-/// Goods of an order came back to a site.
+/// Records that goods of an order came back to a site.
 pub fn came_back(connection: &Connection, order_id: &str, time_ms: i64) -> Result<(), StoreError> {
     let sql = "INSERT INTO parcel_back (order_id, time_ms) VALUES (?1, ?2) \
                ON CONFLICT (order_id) DO UPDATE SET time_ms = max(time_ms, excluded.time_ms)";
@@ -283,7 +284,7 @@ pub fn came_back(connection: &Connection, order_id: &str, time_ms: i64) -> Resul
     Ok(())
 }
 
-/// Code and description of the exception that a parcel is, whether a person closed it or not.
+/// Code and description of a parcel's exception, even if a person closed it.
 pub fn problem(parcel: &Parcel) -> Option<(ExceptionCode, String)> {
     let Parcel { shipment_id, carrier, tracking, node, trouble, .. } = parcel;
     if parcel.state == State::Refused {
@@ -316,7 +317,7 @@ fn is_in_trouble(connection: &Connection, number: i64) -> Result<bool, StoreErro
     Ok(connection.prepare_cached(&sql)?.query_row([number], |row| row.get(0))?)
 }
 
-/// Carriers' words about the parcels of an order, for its story.
+/// Tracking data of an order's parcels, for its story.
 pub fn tracks(connection: &Connection, order_id: &str) -> Result<Vec<Track>, StoreError> {
     let mut tracks = Vec::new();
     for parcel in parcels(connection, "order_id = ?1 AND state != 'voided' ORDER BY number", [order_id])? {
@@ -348,13 +349,13 @@ pub fn orders_with(connection: &Connection, tracking: &str) -> Result<Vec<String
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// Parcels that nodes asked about, and the carrier has not answered.
+/// Number of parcels whose label request the carrier has not answered.
 pub fn waiting(connection: &Connection) -> Result<u64, StoreError> {
     let sql = "SELECT count(*) FROM parcel WHERE state = 'waiting'";
     Ok(unsigned(connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?))
 }
 
-/// As the API says it.
+/// The API view of a parcel.
 pub fn view(connection: &Connection, parcel: Parcel) -> Result<api::Parcel, StoreError> {
     let code = problem(&parcel).map(|(code, _)| code);
     let is_open = code.is_some() && is_in_trouble(connection, parcel.number)?;
@@ -385,7 +386,7 @@ pub fn by_reference(connection: &Connection, provider: &str, reference: &str) ->
     Ok(parcels(connection, condition, [provider, reference])?.pop())
 }
 
-/// Parcels whose carrier is to be asked where they are.
+/// Parcels that are due for a tracking poll.
 pub fn due(connection: &Connection, now_ms: i64, size: usize) -> Result<Vec<Parcel>, StoreError> {
     parcels(connection, "look_ms <= ?1 ORDER BY look_ms LIMIT ?2", params![now_ms, signed(size as u64)])
 }

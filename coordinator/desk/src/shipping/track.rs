@@ -22,19 +22,19 @@ use crate::orders;
 use crate::store::StoreError;
 use crate::webhooks;
 
-/// Interval at which parcels that are due are looked for.
+/// Interval for finding parcels that are due.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Parcels of one look, and questions at a time.
+/// Parcels per poll, and concurrent requests.
 const AT_ONCE: usize = 4;
-/// Delay after a question without an answer, milliseconds.
+/// Delay after an unanswered request, milliseconds.
 const LATER_MS: i64 = 5 * 60_000;
 const DAY_MS: i64 = 24 * 3_600_000;
 /// A label that its carrier has not seen after this time was not used.
 const UNUSED_MS: i64 = 14 * DAY_MS;
-/// Nobody is asked about a parcel after this time.
+/// Polling of a parcel stops after this time.
 const FORGOTTEN_MS: i64 = 90 * DAY_MS;
 
-/// Takes what a carrier says of a parcel; `look_ms`: when it is asked again.
+/// Applies a carrier's tracking data to a parcel. `look_ms`: time of the next poll.
 pub fn hear(connection: &Connection, parcel: &Parcel, told: &Tracked, look_ms: i64) -> Result<(), StoreError> {
     let Tracked { updated_ms, delivery, expected_date, url, scans } = told;
     let is_over = delivery.is_over() || look_ms - parcel.created_ms > FORGOTTEN_MS;
@@ -171,7 +171,7 @@ async fn turn(desk: &Arc<Desk>, carrier: &dyn Carrier) -> Result<(), Reject> {
     answers.into_iter().collect()
 }
 
-/// Asks carriers where parcels are, until the desk goes down.
+/// Polls carriers for tracking data until the desk shuts down.
 pub async fn follow(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
     let Some(carrier) = desk.shipping.carrier() else { return };
     let following = async {

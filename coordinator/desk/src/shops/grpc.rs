@@ -20,7 +20,7 @@ use super::tables::{self, Kept, NEVER};
 use crate::capability::Desk;
 use crate::store::{Stop, note};
 
-/// Kind of the list's tokens.
+/// Kind of the list's page tokens.
 const ORDERS: &str = "shop-orders";
 
 /// The service.

@@ -1,4 +1,4 @@
-//! Connected shops: their orders come in, and they hear of stock, parcels, cancellations and refunds.
+//! Connected shops: imports their orders, and sends them stock levels, parcels, cancellations and refunds.
 //!
 //! ```text
 //!   shop ── reserves while a customer pays ──▶ JSON of the desk (`ReservationService`)
@@ -37,22 +37,22 @@ use crate::capability::{Capability, Desk, Work};
 use crate::store::{Arrived, StoreError};
 use port::{Settings, Shop, ShopError};
 
-/// How long a shop does not answer before that is an exception, milliseconds.
+/// How long a shop must be unreachable to raise an exception, milliseconds.
 const LONG_MS: i64 = 15 * 60_000;
-/// Exceptions of orders that are listed of each shop.
+/// Maximum order exceptions listed per shop.
 const MOST: usize = 500;
 
 /// The capability.
 pub struct Shops;
 
-/// A shop of the settings.
+/// A configured shop.
 pub struct Door {
     name: String,
     settings: Settings,
     shop: Arc<dyn Shop>,
     /// The shop as other services see it: a system that takes orders.
     credentials: Credentials,
-    /// Items whose stock at the shop changed by what it was told.
+    /// Items whose stock at the shop changed because of an update sent to it.
     touched: Mutex<BTreeSet<String>>,
 }
 
@@ -78,10 +78,10 @@ impl Door {
     }
 }
 
-/// Shops of the settings, by name.
+/// Configured shops, by name.
 pub type Doors = BTreeMap<String, Arc<Door>>;
 
-/// Sets the shops of the settings up.
+/// Sets up the configured shops.
 ///
 /// # Errors
 /// See [`ShopError`].
@@ -92,7 +92,7 @@ pub fn open(settings: &BTreeMap<String, Settings>) -> Result<Doors, ShopError> {
     settings.iter().map(door).collect()
 }
 
-/// Exceptions of shops: those that do not answer, and orders that wait for a person. Name, cause, and since when.
+/// Exceptions for unreachable shops and for orders that wait for a person: name, cause, and since when.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -138,7 +138,7 @@ impl Capability for Shops {
         }
     }
 
-    /// Orders of shops do not follow from facts: they stay, and are looked at again.
+    /// Shops' orders are not derived from facts, so they stay and are checked again.
     fn forget(&self, connection: &Connection) -> Result<(), StoreError> {
         tables::look_at_all(connection)
     }

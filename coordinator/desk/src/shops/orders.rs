@@ -1,7 +1,7 @@
 //! Orders of a shop: reads the shop's changes, and reconciles each order that changed on either side until both agree.
 //!
-//! If a shop does not answer, all of its orders pause. They resume within a minute of its return. While the shop is down, reservations that
-//! it made are kept: some of them are orders that the desk has not heard of.
+//! If a shop does not answer, all of its orders pause. They resume within a minute of its return. While the shop is down, its reservations are kept
+//! alive, because some belong to orders that the desk has not seen yet.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,36 +37,36 @@ use crate::store::StoreError;
 
 /// Interval at which a shop is asked for changes.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Changes are read again for this long: one may show later than one that was made after it.
+/// How far back changes are re-read. A change may become visible after a later change.
 pub(super) const OVERLAP_MS: i64 = 60_000;
-/// Orders that are looked at at a time, and of one turn.
+/// Orders checked concurrently, and per turn.
 const AT_ONCE: usize = 8;
 const PAGE: usize = 64;
-/// Longest interval at which a shop that does not answer is tried.
+/// Longest retry interval for an unreachable shop.
 const LONGEST: Duration = Duration::from_secs(15);
-/// Steps of one look. An order that takes more goes on in the next one.
+/// Maximum steps per check. An order that needs more continues in the next check.
 const STEPS: usize = 20;
-/// Time until an order is looked at again whose facts are on their way.
+/// Delay before rechecking an order whose facts have not arrived yet.
 const SOON_MS: i64 = 3_000;
-/// Delays after the first failed look and those that follow.
+/// Delays after each failed check.
 const DELAYS_MS: [i64; 5] = [5_000, MINUTE_MS, 10 * MINUTE_MS, HOUR_MS, 6 * HOUR_MS];
-/// Pauses between looks at an order that is not paid yet, by its age.
+/// Pauses between checks of an unpaid order, by its age.
 const PAUSES_MS: [(i64, i64); 4] =
     [(2 * MINUTE_MS, 2_000), (LONG_MS, MINUTE_MS / 2), (24 * HOUR_MS, LONG_MS), (30 * 24 * HOUR_MS, 2 * HOUR_MS)];
-/// Age from which on the units of an order that is not paid yet are kept longer.
+/// Age from which an unpaid order's units are reserved for longer.
 const LONG_MS: i64 = 10 * MINUTE_MS;
 const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 60 * MINUTE_MS;
-/// Time for which reservations are kept at once, seconds.
+/// Length of one extension of a reservation, seconds.
 const KEPT_SECONDS: u32 = 3_600;
-/// Interval at which reservations of a shop that is away are looked through.
+/// Interval for going through the reservations of an unreachable shop.
 const KEEPING: Duration = Duration::from_secs(5 * 60);
 
-/// Trouble of an order that goes to another address than the shop has.
+/// Problem text for an order whose address differs from the shop's.
 const ELSEWHERE: &str =
     "the shop changed the address after the order was taken: change it on the order's page here too";
 
-/// Failure of a look.
+/// Failure of a check.
 #[derive(Debug)]
 enum Failure {
     /// Of this order.
@@ -156,7 +156,7 @@ pub async fn follow(desk: &Arc<Desk>, door: &Door) {
     }
 }
 
-/// Reads changes, and looks at orders whose time has come; gives whether there are more.
+/// Reads changes, and checks the orders that are due. Returns whether there are more.
 async fn turn(desk: &Arc<Desk>, door: &Door) -> Result<bool, Failure> {
     read_changes(desk, door).await?;
     let name = door.name.clone();
@@ -193,8 +193,8 @@ async fn read_changes(desk: &Arc<Desk>, door: &Door) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Where the next page of changes begins: a time, and the changes of that time that are known. Pages are told by time,
-/// because an order that changes meanwhile moves to the end, and those behind it move up.
+/// Start of the next page of changes: a time, and the number of known changes with that time. Paging is by time, because an order that changes
+/// meanwhile moves to the end and shifts the later orders up.
 pub(super) fn onward((since_ms, skip): (i64, usize), changed: &[Changed]) -> (i64, usize) {
     match changed.last() {
         Some(last) if last.changed_ms > since_ms => (last.changed_ms, 0),
@@ -202,7 +202,7 @@ pub(super) fn onward((since_ms, skip): (i64, usize), changed: &[Changed]) -> (i6
     }
 }
 
-/// Looks at an order, and notes when that is done again; gives whether the shop answered.
+/// Checks an order, and schedules its next check. Returns whether the shop answered.
 async fn look(desk: &Arc<Desk>, door: &Door, mut order: Kept) -> Result<bool, Failure> {
     let looked = steps(desk, door, &mut order).await;
     let (now, answers) = (now_ms(), !matches!(looked, Err(Failure::Shop(_))));
@@ -231,8 +231,8 @@ async fn look(desk: &Arc<Desk>, door: &Door, mut order: Kept) -> Result<bool, Fa
     Ok(answers)
 }
 
-/// Pause after a failed look, by the failures before it. Silence says nothing of the order: a shop in a rush is slow for minutes, and the
-/// reservation of its order runs out meanwhile.
+/// Delay after a failed check, given the number of earlier failures. A shop's silence is not the order's fault: a busy shop is slow for minutes, and
+/// the order's reservation expires meanwhile.
 pub(super) fn delay_ms(tries: u32, shop_answered: bool) -> i64 {
     if shop_answered {
         DELAYS_MS[(tries as usize).min(DELAYS_MS.len() - 1)]
@@ -246,7 +246,7 @@ async fn keep(desk: &Desk, order: &Kept) -> Result<(), Reject> {
     desk.writer.run(move |connection| Ok(tables::update(connection, &order)?)).await
 }
 
-/// Takes steps until shop and network agree. Gives the time of the next look; `None`: the shop has no such order.
+/// Takes steps until the shop and the network agree. Returns the time of the next check; `None`: the shop has no such order.
 async fn steps(desk: &Arc<Desk>, door: &Door, order: &mut Kept) -> Result<Option<i64>, Failure> {
     for _ in 0..STEPS {
         if order.state == tables::State::Taken && !is_told(desk, order).await? {
@@ -274,7 +274,7 @@ async fn is_told(desk: &Desk, order: &Kept) -> Result<bool, Reject> {
     desk.readers.read(move |connection| Ok(crate::orders::customer_of(connection, &id)?.is_some())).await
 }
 
-/// Places an order that the network does not have, when it is work for it; gives the time of the next look.
+/// Places an order that the network lacks, if the network should ship it. Returns the time of the next check.
 async fn begin(desk: &Arc<Desk>, door: &Door, order: &mut Kept, placed: &Placed) -> Result<i64, Failure> {
     order.state = tables::State::New;
     match &placed.state {
@@ -324,7 +324,7 @@ async fn place(desk: &Arc<Desk>, door: &Door, order: &mut Kept, placed: &Placed)
     answer.map(drop).map_err(Failure::from)
 }
 
-/// The reservation is over, or of another channel: the order takes units as any other.
+/// Whether the reservation has expired or belongs to another channel. The order then takes units like any other order.
 fn is_about_reservation(status: &Status) -> bool {
     let reasons = [Reason::UnknownReservation, Reason::ReservationEnded, Reason::ReservationDiffers];
     known_reason(status).is_some_and(|reason| reasons.contains(&reason))
@@ -342,7 +342,7 @@ async fn is_placed(desk: &Desk, door: &Door, order: &Kept, placed: &Placed) -> R
     }
 }
 
-/// Takes the next step of an order that both have; gives the time of the next look when there is none.
+/// Takes the next step for an order that both sides have. If there is no step, returns the time of the next check.
 async fn step(
     desk: &Arc<Desk>,
     door: &Door,
@@ -381,7 +381,7 @@ async fn step(
     }
 }
 
-/// The next step by the facts of an order. Refunds that pay for another order are no money for the customer.
+/// The next step according to an order's facts. Refunds that pay for another order are not paid to the customer.
 pub(super) fn next_of(
     connection: &Connection,
     keys: &Keys,
@@ -403,12 +403,12 @@ pub(super) fn next_of(
     Ok(step)
 }
 
-/// Goods of it have yet to leave.
+/// Whether some of the order's goods have yet to ship.
 fn is_open(story: &OrderStory) -> bool {
     story.lines.iter().any(|line| line.left + line.cancelled < line.ordered)
 }
 
-/// Cancels units in the network. Where that is refused for good, the goods leave, and a person hears of it then.
+/// Cancels units in the network. If that is refused for good, the goods ship, and a person is told then.
 async fn cancel(desk: &Desk, door: &Door, order: &mut Kept, cancelling: Cancelling) -> Result<(), Failure> {
     let Cancelling { request_id, units, in_all } = cancelling;
     let lines = units.into_iter().map(|(line, quantity)| CancelLine { line, quantity }).collect();
@@ -465,7 +465,7 @@ async fn release(desk: &Desk, door: &Door, reservation_id: &str) -> Result<(), S
     ask!(desk, door, ReservationServiceClient, release_reservation, request).map(drop)
 }
 
-/// Keeps the reservations of a shop that does not answer.
+/// Extends the reservations of an unreachable shop.
 async fn keep_all(desk: &Desk, door: &Door) {
     let kept = async {
         for one in reservations(desk, door).await? {

@@ -1,4 +1,4 @@
-//! An order of a shop as a request of the network. Each line and the delivery cost what the customer paid, with the shop's taxes.
+//! Converts a shop's order to a request of the network. Each line and the delivery cost exactly what the customer paid, with the shop's taxes.
 
 use prost::Message;
 use rusqlite::Connection;
@@ -16,13 +16,13 @@ use crate::store::StoreError;
 
 /// Longest postal code.
 const MAX_POSTAL_CODE: usize = 16;
-/// Bytes of a checksum: enough to notice a change, and too few to tell a person by.
+/// Bytes of a checksum: enough to notice a change, but too few to identify a person.
 const CHECKSUM_BYTES: usize = 4;
 
 /// Id of an order in the network.
 ///
 /// # Errors
-/// For people: the shop's number can't be part of one.
+/// A human-readable reason why the shop's number can't be part of an order id.
 pub fn order_id(placed: &Placed, name: &str, settings: &Settings) -> Result<String, String> {
     let id = format!("{}{}", settings.prefix(name), placed.number);
     OrderId::new(&id).map(|id| id.to_string()).map_err(|reject| reject.message)
@@ -31,7 +31,7 @@ pub fn order_id(placed: &Placed, name: &str, settings: &Settings) -> Result<Stri
 /// The order with its customer, as the desk takes it.
 ///
 /// # Errors
-/// For people: the network could not hold it as the shop has it.
+/// A human-readable reason why the network can't represent the order as the shop has it.
 pub fn request(placed: &Placed, name: &str, settings: &Settings) -> Result<PlaceOrderForCustomerRequest, String> {
     let recipient = &placed.recipient;
     let price = |Amount { full_minor, paid_minor, taxes }: &Amount| {
@@ -91,13 +91,13 @@ pub fn request(placed: &Placed, name: &str, settings: &Settings) -> Result<Place
     })
 }
 
-/// Checksum of a recipient, by which a change in the shop shows.
+/// Checksum of a recipient, used to detect a change in the shop.
 pub fn checksum(recipient: &Person, keys: &Keys) -> String {
     let text = format!("recipient {}", hex(&details(recipient).encode_to_vec()));
     hex(&keys.word(&text)[..CHECKSUM_BYTES])
 }
 
-/// Whether the shop changed the recipient of an order since the network took it, and nobody did so here.
+/// Whether an order's recipient was changed in the shop, but not here, after the network took the order.
 ///
 /// # Errors
 /// See [`StoreError`].

@@ -1,10 +1,9 @@
-//! Stock at a shop: the units of each item that can be promised, as they change.
+//! Keeps a shop's stock levels in step with the units of each item that can be promised.
 //!
-//! A shop subtracts the units of its open orders from the level that it is given. So the level is the sum of units that
-//! can be promised, units reserved for customers who are paying, and units of the shop's open orders. They are read in
-//! this order: an order that is placed meanwhile counts twice rather than never, and the shop's module refuses units
-//! that are gone. A reservation that an order of the shop names counts as that order, also while the desk has not taken
-//! it. The coordinator only says which items changed: nothing is queued but their numbers.
+//! A shop subtracts the units of its open orders from the level that it is given. The level is therefore the sum of the units that can be promised,
+//! the units reserved for customers who are paying, and the units of the shop's open orders. They are read in that order, so an order placed
+//! meanwhile counts twice rather than not at all; the shop's module refuses units that are gone. A reservation that a shop order names counts as that
+//! order, even before the desk has taken the order. The coordinator only reports which items changed, so only item numbers are queued.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -30,20 +29,20 @@ use crate::capability::Desk;
 const GATHERED_MS: u32 = 500;
 /// Items that are set at a time.
 const AT_ONCE: usize = 200;
-/// Changed items that are remembered; beyond them all items are looked at.
+/// Maximum changed items remembered. Beyond that, all items are checked.
 const MOST: usize = 10_000;
-/// Interval at which all items are looked at, in case somebody changed them in the shop.
+/// Interval for checking all items, in case someone changed them in the shop.
 const ALL: Duration = Duration::from_secs(3_600);
-/// Pause before items are looked at again that customers are paying for, and after a failure.
+/// Pause before rechecking items that customers are paying for, and after a failure.
 const REST: Duration = Duration::from_secs(3);
 /// Longest pause after failures.
 const LONGEST: Duration = Duration::from_secs(15);
 
-/// Items whose stock has to be looked at.
+/// Items whose stock must be checked.
 #[derive(Debug, Default)]
 struct Wanted {
     items: BTreeSet<String>,
-    /// All items from this place on; `None`: only those that changed.
+    /// Check all items from this offset on; `None`: only the changed items.
     from: Option<usize>,
 }
 
@@ -145,7 +144,7 @@ async fn hear(desk: &Desk, door: &Door, trouble: &str) {
     let _ = desk.writer.run(move |connection| Ok(tables::hear_stock(connection, &name, &trouble, now_ms())?)).await;
 }
 
-/// Sets what changed, from the stock of all items on.
+/// Sets the stock of all items, and then of each item that changes.
 async fn watch(desk: &Arc<Desk>, door: &Door) -> Result<(), Failure> {
     let request =
         WatchAvailabilityRequest { interval_ms: GATHERED_MS, channel: door.channel().to_owned(), ..Default::default() };
@@ -191,12 +190,12 @@ async fn watch(desk: &Arc<Desk>, door: &Door) -> Result<(), Failure> {
     }
 }
 
-/// Goods as orders of a shop have them.
+/// Whether a stock key is of the plain kind that shop orders use.
 fn is_plain(key: &StockKey) -> bool {
     key.grade() != Grade::Refurbished && key.owner.is_empty() && key.shelf_life_class.is_empty()
 }
 
-/// Sets the stock of items; gives those that customers are paying for.
+/// Sets the stock of items. Returns the items that customers are paying for.
 async fn set(desk: &Desk, door: &Door, items: &[String], ordered: &mut Ordered) -> Result<BTreeSet<String>, Failure> {
     let items: Vec<String> = items.iter().filter(|item| ItemId::check(item).is_ok()).cloned().collect();
     let key = |item: &String| StockKey { item: item.clone(), ..StockKey::default() };
@@ -242,7 +241,7 @@ async fn is_item(desk: &Desk, door: &Door, item: &str) -> Result<bool, Status> {
     }
 }
 
-/// The units that a shop has to count, where that is another number than it has.
+/// The level that a shop should have, if it differs from the current level.
 fn change(level: Level, units: &BTreeMap<String, i64>) -> Option<(Level, i64)> {
     let wanted = units.get(&level.item)? + level.reserved;
     (level.stocked != Some(wanted)).then_some((level, wanted))

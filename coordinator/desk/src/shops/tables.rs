@@ -7,7 +7,7 @@ use rusqlite::{Connection, OptionalExtension, Row, params};
 use super::port::Changed;
 use crate::store::{StoreError, damaged, signed, unsigned};
 
-/// Time of a look that nothing but news brings about.
+/// Due time that means "not until the order changes".
 pub const NEVER: i64 = i64::MAX;
 
 pub const TABLES: &[&str] = &["
@@ -52,12 +52,12 @@ pub enum State {
     New,
     /// The network has it.
     Taken,
-    /// It is no work for the network.
+    /// The network has nothing to ship for it.
     Over,
 }
 
 impl State {
-    /// As tables and interfaces write it.
+    /// The state's name in tables and APIs.
     pub fn word(self) -> &'static str {
         match self {
             Self::New => "new",
@@ -71,7 +71,7 @@ impl State {
     }
 }
 
-/// A cancellation in the network for a shop: its request, and what the shop had cancelled in all then.
+/// A cancellation made in the network for a shop: its request, and the shop's total of cancelled units at the time.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Cancelling {
     pub request_id: String,
@@ -139,7 +139,7 @@ fn orders(connection: &Connection, condition: &str, values: impl rusqlite::Param
     Ok(found)
 }
 
-/// Orders whose time has come, the earliest first.
+/// Orders that are due, the earliest first.
 pub fn due(connection: &Connection, shop: &str, now_ms: i64, size: usize) -> Result<Vec<Kept>, StoreError> {
     orders(
         connection,
@@ -153,7 +153,7 @@ pub fn find(connection: &Connection, shop: &str, id: &str) -> Result<Option<Kept
     Ok(orders(connection, "shop = ?1 AND (id = ?2 OR order_id = ?2)", [shop, id])?.pop())
 }
 
-/// Orders after one of their list. `problems`: only those that a person has to look at.
+/// A page of a shop's orders, after a given order. `problems`: only orders that a person has to look at.
 pub fn list(
     connection: &Connection,
     shop: &str,
@@ -201,19 +201,19 @@ pub fn unknown(connection: &Connection, shop: &str, changed: Vec<Changed>) -> Re
     Ok(unknown)
 }
 
-/// There is news of an order in the network.
+/// Records that an order changed in the network.
 pub fn note_news(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
     let sql = "UPDATE shop_order SET news = news + 1, due_ms = 0 WHERE order_id = ?1 AND order_id != ''";
     connection.prepare_cached(sql)?.execute([order_id])?;
     Ok(())
 }
 
-/// Every order is looked at again.
+/// Schedules every order for another check.
 pub fn look_at_all(connection: &Connection) -> Result<(), StoreError> {
     Ok(connection.execute_batch("UPDATE shop_order SET news = news + 1, due_ms = 0")?)
 }
 
-/// Writes an order back after a look. News since then bring about another one.
+/// Writes an order back after a check. A change since then triggers another check.
 pub fn update(connection: &Connection, order: &Kept) -> Result<(), StoreError> {
     let Kept {
         shop,
@@ -262,7 +262,7 @@ pub fn delete(connection: &Connection, order: &Kept) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// How a shop stands.
+/// A shop's status.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Standing {
     pub cursor_ms: i64,
@@ -279,7 +279,7 @@ pub fn names(connection: &Connection) -> Result<Vec<String>, StoreError> {
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// Begins with the shops of the settings that are new, from `now_ms` on, and forgets how far the others were read.
+/// Starts following newly configured shops from `now_ms`, and drops the cursors of shops that are no longer configured.
 pub fn follow(connection: &Connection, names: &[String], now_ms: i64) -> Result<(), StoreError> {
     let sql = "DELETE FROM shop WHERE name NOT IN (SELECT value FROM json_each(?1))";
     connection.prepare_cached(sql)?.execute([text(&names)?])?;
@@ -290,7 +290,7 @@ pub fn follow(connection: &Connection, names: &[String], now_ms: i64) -> Result<
     Ok(())
 }
 
-/// How a shop stands; `None`: it is new.
+/// A shop's status; `None`: the shop is new.
 pub fn standing(connection: &Connection, shop: &str) -> Result<Option<Standing>, StoreError> {
     let sql = "SELECT cursor_ms, heard_ms, trouble, stock_ms, stock_trouble FROM shop WHERE name = ?1";
     let read = |row: &Row<'_>| {
@@ -305,14 +305,14 @@ pub fn standing(connection: &Connection, shop: &str) -> Result<Option<Standing>,
     Ok(connection.prepare_cached(sql)?.query_row([shop], read).optional()?)
 }
 
-/// Notes an answer of a shop, or why there is none.
+/// Records that a shop answered, or why it did not.
 pub fn hear(connection: &Connection, shop: &str, trouble: &str, now_ms: i64) -> Result<(), StoreError> {
     let sql = "UPDATE shop SET trouble = ?2, heard_ms = CASE ?2 WHEN '' THEN ?3 ELSE heard_ms END WHERE name = ?1";
     connection.prepare_cached(sql)?.execute(params![shop, trouble, now_ms])?;
     Ok(())
 }
 
-/// The same for its stock.
+/// Like `hear`, for the shop's stock.
 pub fn hear_stock(connection: &Connection, shop: &str, trouble: &str, now_ms: i64) -> Result<(), StoreError> {
     let sql =
         "UPDATE shop SET stock_trouble = ?2, stock_ms = CASE ?2 WHEN '' THEN ?3 ELSE stock_ms END WHERE name = ?1";
@@ -320,7 +320,7 @@ pub fn hear_stock(connection: &Connection, shop: &str, trouble: &str, now_ms: i6
     Ok(())
 }
 
-/// Orders of a shop: those in the network, those that wait for a look, those that a person has to look at.
+/// Counts a shop's orders that are in the network, that await a check, and that need a person.
 pub fn counts(connection: &Connection, shop: &str, now_ms: i64) -> Result<[u64; 3], StoreError> {
     let count = |condition: &str| -> Result<u64, StoreError> {
         let sql = format!("SELECT count(*) FROM shop_order WHERE shop = ?1 AND ?2 = ?2 AND {condition}");

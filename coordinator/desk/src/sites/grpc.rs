@@ -22,7 +22,7 @@ use crate::people::badges;
 use crate::store::StoreError;
 use crate::{decisions, orders, shipping};
 
-/// Orders in one question, and changes in one answer.
+/// Maximum orders per request, and changes per response.
 const AT_ONCE: usize = 500;
 
 /// The service.
@@ -72,7 +72,7 @@ fn answer(
 }
 
 impl Road {
-    /// The node that asks. Its certificate proves it.
+    /// Identifies the calling node by its certificate.
     fn node<T>(&self, request: &Request<T>, name: &str) -> Result<NodeId, Reject> {
         let caller = Caller::of(request, &self.0.security)?;
         let node = NodeId::new(name).map_err(|reject| reject.field("node"))?;

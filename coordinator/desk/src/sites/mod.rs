@@ -1,8 +1,8 @@
-//! Service for sites: nodes dial the desk, fetch the names and addresses of their own orders and the badges of their people, and report
+//! The desk's service for sites. Nodes dial the desk to fetch their own orders' names and addresses and their people's badges. They also report the
 //! matters that wait there for a second person.
 //!
-//! An order concerns a node once it was promised there, or the node took it on. Names and addresses stay out of feeds, which never forget:
-//! a node deletes them in time, and at once when the desk reports that a customer was erased.
+//! An order concerns a node once it was promised there, or the node accepted it. Names and addresses stay out of feeds, because feeds are permanent.
+//! A node deletes them in due course, and at once when the desk reports that a customer was erased.
 //! Must not know: tables of customers, orders, people and decisions (it asks [`crate::customers`] and the others).
 
 mod grpc;

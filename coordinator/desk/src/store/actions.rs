@@ -21,7 +21,7 @@ pub struct Action {
     pub subject: String,
 }
 
-/// Notes an action. `subject` is a reference, never a name.
+/// Logs an action. `subject` is a reference, never a name.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -32,7 +32,7 @@ pub fn note(connection: &Connection, by: &Principal, action: &str, subject: &str
     Ok(())
 }
 
-/// Notes an action of before that a restored file has lost, under the name of the desk: who did it is not known any more.
+/// Logs an earlier action that a restored file has lost. The actor is no longer known, so the desk's name is used.
 ///
 /// # Errors
 /// See [`StoreError`].

@@ -1,4 +1,4 @@
-//! Facts and cursors: an entry takes effect in the transaction that moves its feed's cursor, once, however often it is sent.
+//! Facts and cursors. An entry is applied in the transaction that moves its feed's cursor, so it takes effect once however often it is sent.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use stockmesh_types::{ChainHash, FeedId, Reason, Reject};
 use super::{Stop, StoreError, damaged, signed, unsigned};
 use crate::capability::CAPABILITIES;
 
-/// Last entry of a feed that ended, and nobody here knows where.
+/// Limit for a feed that has ended at an unknown entry.
 pub const ALL: u64 = i64::MAX as u64;
 
 /// A fact that some capability uses.
@@ -32,7 +32,7 @@ fn head_of(seq: i64, hash: &[u8]) -> Result<Head, StoreError> {
     Ok(Head { seq: unsigned(seq), hash })
 }
 
-/// How far a feed took effect.
+/// The last applied entry of a feed.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -78,7 +78,7 @@ fn move_cursor(connection: &Connection, feed: i64, head: Head) -> Result<(), Sto
     Ok(())
 }
 
-/// Takes entries of a feed in order, passes over those that took effect, and gives the cursor.
+/// Applies a feed's entries in order, skipping entries already applied. Returns the cursor.
 ///
 /// # Errors
 /// A gap, a fork, a fact that this build does not know; see [`StoreError`].
@@ -102,7 +102,7 @@ pub fn take_entries(connection: &Connection, feed: &FeedId, entries: &[FeedEntry
     Ok(head)
 }
 
-/// A feed begins behind an entry that nobody has any more: the next one is believed.
+/// Starts a feed after an entry that no longer exists anywhere, and trusts the next entry.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -111,7 +111,7 @@ pub fn trust(connection: &Connection, feed: &FeedId, head: Head) -> Result<(), S
     move_cursor(connection, row, head)
 }
 
-/// A group that goes on from a backup sends again what its consumers may lack, under the numbers of the life before.
+/// Detects a duplicate. A group restored from a backup resends entries that its consumers may lack, under the numbers of the previous epoch.
 fn is_known_already(connection: &Connection, feed: &FeedId, body: &EntryBody) -> Result<bool, StoreError> {
     if body.carried_seq == 0 || feed.epoch < 2 {
         return Ok(false);
@@ -150,7 +150,7 @@ fn take(
     users.iter().try_for_each(|capability| capability.take(connection, &arrived))
 }
 
-/// Of a feed only entries up to `until` are read; with 0, none.
+/// Limits a feed to the entries up to `until`; with 0, no entry is read.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -162,7 +162,7 @@ pub fn limit_feed(connection: &Connection, feed: &FeedId, until: u64) -> Result<
     Ok(())
 }
 
-/// Feeds that end somewhere for this desk, with their last entry, where it was not reached yet.
+/// Limited feeds whose limit is not reached yet, each with its last entry.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -176,7 +176,7 @@ pub fn open_feeds(connection: &Connection) -> Result<Vec<(FeedId, u64)>, StoreEr
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// Hands facts that are kept to `each`, in the order of arrival, after a row; gives the last row, or `None` at the end.
+/// Passes the stored facts after a row to `each`, in order of arrival. Returns the last row, or `None` at the end.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -202,7 +202,7 @@ pub fn facts_after(
     Ok(last)
 }
 
-/// An entry as it is kept.
+/// Decodes a stored entry.
 ///
 /// # Errors
 /// [`StoreError::Damaged`].

@@ -12,19 +12,19 @@ use crate::copy::{is_copy, name_anew};
 /// Facts that are read at a time.
 const PAGE: usize = 1_000;
 
-/// Why a copy is not made, or not put in place.
+/// Why a backup or a restore failed.
 #[derive(Debug, thiserror::Error)]
 pub enum LocalError {
     /// The file, or its copy.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// Something is there already.
+    /// The target already exists.
     #[error("{0} is there already, and is not replaced: give another place, or move it away")]
     Exists(PathBuf),
-    /// The folder's file changes page by page.
+    /// The folder belongs to a copy, whose file changes page by page.
     #[error("{0} is the folder of a copy: use the desk that it follows")]
     IsCopy(PathBuf),
-    /// The copy is not whole.
+    /// The backup is incomplete or damaged.
     #[error("{path} is not whole: {what}. Use another backup")]
     NotWhole {
         /// File.
@@ -54,7 +54,7 @@ fn sync(path: &Path) -> Result<(), LocalError> {
     File::open(folder).and_then(|folder| folder.sync_all()).map_err(io(folder))
 }
 
-/// Writes the file as it is at one moment, while the desk goes on; it has its name when it is whole and durable.
+/// Writes a snapshot of the file while the desk keeps running. The snapshot gets its name only when it is complete and durable.
 ///
 /// # Errors
 /// See [`LocalError`].
@@ -77,14 +77,14 @@ pub fn backup(data: &Path, file: &Path) -> Result<u64, LocalError> {
     Ok(std::fs::metadata(file).map_err(io(file))?.len())
 }
 
-/// Gives a restored file a name of its own, with nothing left beside it.
+/// Gives a restored file a new identity, leaving no side files.
 fn name(path: &Path) -> Result<(), StoreError> {
     let connection = Connection::open(path)?;
     connection.pragma_update(None, "journal_mode", "DELETE")?;
     name_anew(&connection)
 }
 
-/// Puts a backup in place, in a folder without one. Later facts of the network come again; later entries of people are lost.
+/// Restores a backup into a folder that has no desk file. The network's later facts are fetched again; data that people entered later is lost.
 ///
 /// # Errors
 /// See [`LocalError`].
@@ -113,7 +113,7 @@ pub fn restore(file: &Path, dir: &Path) -> Result<(), LocalError> {
     sync(&target)
 }
 
-/// Makes everything anew that follows from facts, all or nothing; gives how many facts that were. The desk must not run.
+/// Atomically rebuilds everything derived from facts, and returns the number of facts. The desk must not be running.
 ///
 /// # Errors
 /// See [`LocalError`].
@@ -132,7 +132,7 @@ pub fn rebuild(dir: &Path) -> Result<u64, LocalError> {
     Ok(facts)
 }
 
-/// Hands all kept facts to some capabilities anew; gives how many there are.
+/// Replays all stored facts to the given capabilities, and returns the number of facts.
 pub(super) fn take_all(connection: &Connection, capabilities: &[&dyn Capability]) -> Result<u64, StoreError> {
     capabilities.iter().try_for_each(|capability| capability.forget(connection))?;
     let (mut after, mut facts) = (0, 0);

@@ -43,7 +43,7 @@ pub enum StoreError {
         /// The system's error.
         error: std::io::Error,
     },
-    /// Another process.
+    /// Another process is using the folder.
     #[error("{0} is in use by another process: one desk keeps one folder")]
     InUse(PathBuf),
     /// Another program's file, or another version's.
@@ -104,7 +104,7 @@ pub fn lock(dir: &Path) -> Result<DataFolder, StoreError> {
 }
 
 impl Store {
-    /// Opens the file in `dir`, or begins it, and takes the steps that capabilities brought since.
+    /// Opens or creates the file in `dir`, and applies the capabilities' new migration steps.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -118,7 +118,7 @@ impl Store {
         Ok(store)
     }
 
-    /// Opens the file in `dir`, whichever desk's it is; where there is none, it is begun for `desk_id`.
+    /// Opens the file in `dir`, whichever desk it belongs to. A missing file is created for `desk_id`.
     fn open_any(dir: &Path, desk_id: Option<&str>) -> Result<Self, StoreError> {
         let lock = lock(dir)?;
         let path = dir.join(FILE_NAME);
@@ -166,7 +166,7 @@ fn check(connection: &Connection, path: &Path) -> Result<(), StoreError> {
     Err(StoreError::Format { path: path.to_owned(), what })
 }
 
-/// All steps that are new, or none.
+/// Applies all new migration steps atomically.
 fn take_steps(connection: &Connection, path: &Path) -> Result<(), StoreError> {
     let transaction = connection.unchecked_transaction()?;
     for capability in CAPABILITIES {
@@ -179,7 +179,7 @@ fn take_steps(connection: &Connection, path: &Path) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Takes the steps of a capability that are new; gives whether it had none before.
+/// Applies a capability's new migration steps. Returns whether it had none before.
 fn take_steps_of(connection: &Connection, capability: &dyn Capability, path: &Path) -> Result<bool, StoreError> {
     let name = capability.name();
     let sql = "SELECT count(*) FROM step WHERE capability = ?1";
@@ -198,7 +198,7 @@ fn take_steps_of(connection: &Connection, capability: &dyn Capability, path: &Pa
     Ok(taken == 0 && !steps.is_empty())
 }
 
-/// Opens a file for reading: that of a folder, or the file itself.
+/// Opens a file for reading. `path` is the data folder or the file itself.
 ///
 /// # Errors
 /// See [`StoreError`]; also when there is none.
@@ -212,7 +212,8 @@ pub fn open_reader(path: &Path) -> Result<Connection, StoreError> {
     Ok(connection)
 }
 
-/// Keeps so many statements compiled. Without stable plans SQLite compiles a statement anew whenever a value of its `LIMIT` or its ranges is bound.
+/// Caches `count` compiled statements. Without stable query plans, SQLite recompiles a statement whenever a value of its `LIMIT` or its ranges is
+/// bound.
 fn keep_statements(connection: &Connection, count: usize) -> Result<(), StoreError> {
     connection.set_prepared_statement_cache_capacity(count);
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
@@ -231,7 +232,7 @@ pub fn unsigned(number: i64) -> u64 {
     u64::try_from(number).unwrap_or(0)
 }
 
-/// Refuses with what SQLite says when a table of ours holds something that can't be.
+/// The error for a table of ours that holds an impossible value.
 #[must_use]
 pub fn damaged(what: &str) -> StoreError {
     StoreError::Damaged(what.to_owned())

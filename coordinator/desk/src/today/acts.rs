@@ -22,14 +22,14 @@ use crate::web::request::Form;
 use crate::web::said::{Answer, Tone, Undo};
 use crate::web::words::today as say;
 
-/// Things that one form takes.
+/// Maximum subjects per form.
 pub const MOST: usize = 200;
 /// Calls at a time.
 pub const AT_ONCE: usize = 8;
 /// Address of the forms.
 pub const ADDRESS: &str = "/today/act";
 
-/// A thing of a case as a form has it: order, line, units, exception. Ids have no blanks.
+/// Encodes a case's subject as a form value: order, line, units, exception. Ids contain no blanks.
 pub fn written(subject: &Subject) -> String {
     let Subject { order_id, line, units, exception, .. } = subject;
     format!("{order_id} {line} {units} {exception}")
@@ -42,7 +42,7 @@ fn read(text: &str) -> Option<Subject> {
     Some(Subject { order_id, line, units, exception, ..Subject::default() })
 }
 
-/// Wish of a form for each thing.
+/// The action that a form requests for each subject.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Act {
     Release(HoldReason),
@@ -50,7 +50,7 @@ enum Act {
         from: String,
     },
     Cancel,
-    /// Pays back what was paid beyond the price.
+    /// Refunds an overpayment.
     PayBack,
     /// Closes the exception with these words.
     Close(String),
@@ -130,10 +130,10 @@ impl Act {
     }
 }
 
-/// Takes a way out of what was ticked, and says how it went.
+/// Applies a resolution to the ticked subjects, and reports the result.
 ///
 /// # Errors
-/// The form says nothing that can be done.
+/// The form requests no valid action.
 pub async fn act(asking: &Asking, request: &str, form: &Form) -> Result<Answer, Reject> {
     let act = &Act::read(form)?;
     let subjects: Vec<Subject> = form.all("of").filter_map(read).take(MOST).collect();
@@ -148,7 +148,7 @@ pub async fn act(asking: &Asking, request: &str, form: &Form) -> Result<Answer, 
     Ok(Answer { undo: can_undo.then(|| undo(request, &subjects)), ..answer })
 }
 
-/// The ends of several calls, together. `done`: words for so many that took effect.
+/// Summarises the results of several calls. `done`: the text for a given number of successes.
 pub fn ended(answers: &[Result<(), Reject>], done: impl Fn(usize) -> String) -> Answer {
     let count = answers.iter().filter(|end| end.is_ok()).count();
     match answers.iter().find_map(|end| end.as_ref().err()) {
@@ -161,7 +161,7 @@ pub fn ended(answers: &[Result<(), Reject>], done: impl Fn(usize) -> String) -> 
     }
 }
 
-/// The way back from closed exceptions.
+/// The form that undoes the closing of exceptions.
 fn undo(request: &str, done: &[Subject]) -> Undo {
     // Far enough from the ids of the calls before.
     let request = nth_request(request, 2 * MOST);

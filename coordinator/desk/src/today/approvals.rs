@@ -30,7 +30,7 @@ pub struct Approval {
     /// The person who asked.
     pub by: String,
     pub since_ms: i64,
-    /// This person asked: another one decides.
+    /// The viewer made the request, so someone else must decide.
     pub is_own: bool,
     /// Page that opens it.
     pub page: String,
@@ -112,7 +112,7 @@ async fn payments(asking: &Asking) -> Result<Vec<Approval>, Reject> {
         .collect())
 }
 
-/// All of them, the oldest first; what a service does not say is left out.
+/// All pending approvals, the oldest first. Approvals of a service that does not answer are left out.
 pub async fn approvals(asking: &Asking) -> Vec<Approval> {
     let (refunds, journals, payments, at_sites, transfers) =
         tokio::join!(refunds(asking), journals(asking), payments(asking), matters(asking), transfers::waiting(asking));

@@ -28,27 +28,27 @@ use crate::payments::problems;
 use crate::store::StoreError;
 use crate::web::asking::{Asking, ask, soon};
 
-/// Orders of a silent site that are looked at.
+/// Maximum orders examined per silent site.
 const OF_SITE: usize = 40;
-/// Orders that wait for stock which are looked at.
+/// Maximum backordered orders examined.
 const WAITING: usize = 100;
 /// Items and departures that are shown.
 const SHOWN: usize = 8;
-/// How long proposals may take together; cases without one open without.
+/// Total timeout for proposals. A case whose proposal is late is shown without one.
 const PATIENCE: Duration = Duration::from_secs(3);
 /// Cases that are worked on at a time.
 const AT_ONCE: usize = 4;
-/// Cases whose way out is worked out; further ones open without.
+/// Maximum cases that get a proposal; the rest are shown without one.
 const PROPOSED: usize = 30;
 
-/// A case with the way out that is proposed.
+/// A case with its proposed resolution.
 #[derive(Clone, Debug)]
 pub struct Open {
     pub case: Case,
     pub way: Way,
-    /// The person may take it.
+    /// The viewer may apply the resolution.
     pub is_allowed: bool,
-    /// It is the person's to work off.
+    /// The case is the viewer's to resolve.
     pub is_theirs: bool,
 }
 
@@ -67,7 +67,7 @@ pub struct Silent {
     /// Since when; 0: not known.
     pub since_ms: i64,
     pub standing: NodeStanding,
-    /// Known facts about it, for people.
+    /// Human-readable details.
     pub text: String,
 }
 
@@ -93,7 +93,7 @@ impl Board {
 
 /// Reads of the desk's own file.
 struct Own {
-    /// Exceptions of payments and deliveries, which stand at this desk.
+    /// Exceptions of payments and deliveries, which this desk stores.
     here: Vec<NetworkException>,
     /// Orders with something open at each silent site.
     at_sites: BTreeMap<String, Vec<String>>,
@@ -122,7 +122,7 @@ fn short(connection: &Connection) -> Result<Vec<Short>, StoreError> {
     Ok(items)
 }
 
-/// Exceptions of payments as those of the coordinator, without its number: they close by themselves.
+/// Payment exceptions in the form of coordinator exceptions, without a coordinator number. They close by themselves.
 fn payments(connection: &Connection) -> Result<Vec<NetworkException>, StoreError> {
     let found = problems(connection, &Default::default(), MAX_PAGE_SIZE)?;
     let code =
@@ -141,7 +141,7 @@ fn payments(connection: &Connection) -> Result<Vec<NetworkException>, StoreError
         .collect())
 }
 
-/// Deliveries that keep failing, likewise.
+/// Deliveries that keep failing, in the same form.
 fn deliveries(connection: &Connection, ways: Vec<Failing>) -> Result<Vec<NetworkException>, StoreError> {
     let found = failing(connection, ways, now_ms())?.into_iter();
     Ok(found
@@ -189,7 +189,7 @@ async fn sites(asking: &Asking) -> Result<Vec<stockmesh_proto::coordinator::v1::
     Ok(ask!(asking, coordinator, NetworkServiceClient::list_nodes, message).await?.nodes)
 }
 
-/// Whether a case is this person's: it names their role, or they may do at once what is proposed for customers.
+/// Whether a case is this person's: it names their role, or they may apply its proposal for customers right away.
 fn is_theirs(asking: &Asking, case: &Case, way: &Way, is_allowed: bool) -> bool {
     let owner = Role::named(&case.owner);
     let of_role = asking.credentials().roles.iter().any(|grant| {
@@ -199,17 +199,17 @@ fn is_theirs(asking: &Asking, case: &Case, way: &Way, is_allowed: bool) -> bool 
     of_role || (is_allowed && !matches!(way, Way::Settle | Way::Wait(_)))
 }
 
-/// The orders of a silent site are what waits, not the site.
+/// Makes a silent site's orders the subjects of its case, since the orders are waiting, not the site.
 fn with_orders(case: &mut Case, orders: &[String]) {
     let Some(of) = case.subjects.first().filter(|_| !orders.is_empty()).cloned() else { return };
     let order = |order_id: &String| Subject { order_id: order_id.clone(), units: 0, ..of.clone() };
     case.subjects = orders.iter().map(order).collect();
 }
 
-/// Looks at all of it.
+/// Collects the whole board.
 ///
 /// # Errors
-/// The coordinator's refusal, or its silence. Figures that finance does not give are left out.
+/// The coordinator refuses, or does not answer. Figures that finance does not supply are left out.
 pub async fn look(asking: &Asking) -> Result<Board, Reject> {
     let network = soon(async { tokio::try_join!(held(asking), raised(asking), sites(asking)) });
     let second = soon(async { Ok(approvals(asking).await) });

@@ -21,7 +21,7 @@ CREATE TABLE due_part (
 CREATE INDEX due_part_open ON due_part (node, ship_date, order_id) WHERE promised > gone;
 "];
 
-/// How an order ships was said anew.
+/// Applies a new promise of how an order ships.
 pub fn promised(connection: &Connection, promised: &OrderPromised) -> Result<(), StoreError> {
     let order_id = &promised.order_id;
     connection.prepare_cached("UPDATE due_part SET promised = 0 WHERE order_id = ?1")?.execute([order_id])?;
@@ -40,7 +40,7 @@ pub fn promised(connection: &Connection, promised: &OrderPromised) -> Result<(),
     Ok(())
 }
 
-/// Units left a site.
+/// Records that units shipped from a site.
 pub fn left(connection: &Connection, node: &str, shipment: &ShipmentDispatched) -> Result<(), StoreError> {
     let units: i64 = shipment.lines.iter().map(|line| line.quantity).sum();
     let mut put = connection.prepare_cached(
@@ -51,7 +51,7 @@ pub fn left(connection: &Connection, node: &str, shipment: &ShipmentDispatched) 
     Ok(())
 }
 
-/// Orders with something open at a site, those that leave first in front; of an empty one: orders that wait for stock.
+/// Orders with open work at a site, earliest departure first. With an empty site: the orders that wait for stock.
 pub fn orders_at(connection: &Connection, node: &str, most: usize) -> Result<Vec<String>, StoreError> {
     let mut statement = connection.prepare_cached(
         "SELECT order_id FROM due_part WHERE node = ?1 AND promised > gone ORDER BY ship_date, order_id LIMIT ?2",
@@ -69,7 +69,7 @@ pub struct Departure {
     pub orders: i64,
 }
 
-/// The next departures with what is still open, by day.
+/// The next departures with their open work, by day.
 pub fn departures(connection: &Connection, most: usize) -> Result<Vec<Departure>, StoreError> {
     let mut statement = connection.prepare_cached(
         "SELECT ship_date, node, count(*) FROM due_part WHERE promised > gone AND node <> '' AND ship_date <> '' \

@@ -1,5 +1,5 @@
-//! Matters that wait for a second person at a site: refunds of tills, counts, reported losses. The site judges and carries out each decision, also when
-//! its link is cut now.
+//! Matters that wait for a second person at a site: till refunds, counts and reported losses. The site checks and carries out each decision, even if
+//! its link is cut when the decision is made.
 
 use maud::{Markup, html};
 use stockmesh_proto::convert::{principal, principal_text};
@@ -20,7 +20,7 @@ use crate::web::words::{orders as order_words, today as say};
 /// Address of the page.
 pub const ADDRESS: &str = "/today/matter";
 
-/// Method of the node that a decision stands for.
+/// The node method that a decision corresponds to.
 fn method(kind: MatterKind) -> &'static str {
     match kind {
         MatterKind::Refund => "stockmesh.node.v1.ReturnService/ApproveRefund",
@@ -56,7 +56,7 @@ fn approval(asking: &Asking, node: &str, matter: &SiteMatter) -> Approval {
     }
 }
 
-/// As the list of approvals has them.
+/// The matters as entries of the approvals list.
 pub async fn matters(asking: &Asking) -> Result<Vec<Approval>, Reject> {
     Ok(open(asking).await?.iter().map(|(node, matter)| approval(asking, node, matter)).collect())
 }
@@ -71,7 +71,7 @@ async fn named(asking: &Asking, form: &Form) -> Result<(String, SiteMatter), Rej
 /// The page of one matter.
 ///
 /// # Errors
-/// It is decided, or not this person's.
+/// The matter is already decided, or is not this person's to decide.
 pub async fn page(asking: &Asking, locale: &Locale, form: &Form) -> Result<Markup, Reject> {
     let (node, matter) = named(asking, form).await?;
     let Approval { what, minor, currency, by, since_ms, is_own, page: _ } = approval(asking, &node, &matter);

@@ -27,7 +27,7 @@ use crate::store::{Arrived, StoreError};
 /// The capability.
 pub struct Today;
 
-/// Method that the page stands for: whoever may call it may see the page.
+/// Anyone who may call this method may see the page.
 pub const SHOW: &str = "stockmesh.coordinator.v1.ExceptionService/ListExceptions";
 
 impl Capability for Today {

@@ -33,7 +33,7 @@ use crate::web::request::{Form, Visitor, encoded};
 use crate::web::said::{Answer, SAID};
 use crate::web::words::{orders as order_words, today as say};
 
-/// Within so much time a cut-off is marked.
+/// A cut-off this close is highlighted.
 const SOON_MS: i64 = 3_600_000;
 
 type Pages = crate::web::state::Pages<Board>;
@@ -82,7 +82,7 @@ async fn decide_drafts(State(pages): State<Pages>, visitor: Visitor, form: Form)
     Ok(redirect(&format!("/today?{SAID}={request}")))
 }
 
-/// Choice in the address.
+/// The selection in the URL.
 struct Filter {
     site: String,
     everybodys: bool,
@@ -159,7 +159,7 @@ impl Pages {
         table
     }
 
-    /// Hidden fields that take the proposed way for some things of a case.
+    /// Hidden fields that apply the proposed resolution to some subjects of a case.
     fn way_fields(&self, open: &Open, filter: &Filter) -> Markup {
         let reason = match open.case.cause {
             Cause::Held(reason) => reason,
@@ -219,7 +219,7 @@ impl Pages {
         }
     }
 
-    /// Cases with a cut-off below the filters, the others apart.
+    /// Renders the cases with a cut-off below the filters, and the other cases separately.
     fn cases(&self, open: &[&Open], filter: &Filter, filters: &Markup, now: i64) -> Markup {
         let (by_cut_off, others): (Vec<&Open>, Vec<&Open>) =
             open.iter().copied().partition(|one| one.case.until_ms.is_some());

@@ -44,7 +44,7 @@ fn goods(transfer: &Transfer) -> Vec<(i64, &str)> {
     lines.filter_map(|line| Some((line.quantity - line.cancelled, line.stock_key.as_ref()?.item.as_str()))).collect()
 }
 
-/// As the list of approvals has them: together, for a plan has many.
+/// The transfers as one entry of the approvals list, because a plan has many.
 pub async fn waiting(asking: &Asking) -> Result<Vec<Approval>, Reject> {
     let drafts = drafts(asking).await?;
     let oldest = drafts.iter().min_by_key(|draft| draft.created_time_ms);
@@ -60,10 +60,10 @@ pub async fn waiting(asking: &Asking) -> Result<Vec<Approval>, Reject> {
     Ok(oldest.map(approval).into_iter().collect())
 }
 
-/// The page: all of them, ticked.
+/// The page that lists all requested transfers, each ticked.
 ///
 /// # Errors
-/// The coordinator's refusal, or its silence.
+/// The coordinator refuses, or does not answer.
 pub async fn page(asking: &Asking, locale: &Locale, now_ms: i64) -> Result<Markup, Reject> {
     let drafts = drafts(asking).await?;
     if drafts.is_empty() {
@@ -105,7 +105,7 @@ async fn one(asking: &Asking, releases: bool, request_id: String, transfer_id: S
     ask!(asking, coordinator, TransferServiceClient::cancel_transfer, message).await.map(drop)
 }
 
-/// Lets those that were ticked go, or cancels them.
+/// Releases or cancels the ticked transfers.
 ///
 /// # Errors
 /// Nothing was ticked.

@@ -22,15 +22,15 @@ const CANCEL: &str = "stockmesh.coordinator.v1.OrderService/CancelOrder";
 pub const PAY_BACK: &str = "stockmesh.desk.v1.PaymentService/PayBackOverpayment";
 const RESOLVE: &str = "stockmesh.coordinator.v1.ExceptionService/ResolveException";
 
-/// Orders that one look asks the coordinator about; cases with more are shown without what it would say.
+/// Maximum orders that one view asks the coordinator about. Cases with more are shown without the coordinator's data.
 const ASKED: usize = 40;
-/// Questions at a time.
+/// Concurrent requests.
 const AT_ONCE: usize = 8;
 
-/// A way out of a case.
+/// A resolution of a case.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Way {
-    /// The orders may go: ends their hold for this reason.
+    /// Release the orders' hold with this reason.
     Release(HoldReason),
     /// The orders ship from elsewhere.
     Move(OtherWay),
@@ -38,18 +38,18 @@ pub enum Way {
     Wait(String),
     /// Nobody has the goods: they are cancelled.
     Cancel,
-    /// Money that was paid beyond the price goes back.
+    /// Refund an overpayment.
     PayBack,
-    /// It is settled, says the person.
+    /// The person declares the case settled.
     Settle,
-    /// It ends at its site, by what the exception says.
+    /// The case is resolved at its site, as the exception describes.
     AtSite,
     /// Somebody has to look.
     Look,
 }
 
 impl Way {
-    /// Its word in forms.
+    /// The resolution's name in forms.
     pub fn word(&self) -> &'static str {
         match self {
             Self::Release(_) => "release",
@@ -62,7 +62,7 @@ impl Way {
         }
     }
 
-    /// Whether the person may take it, by the table of access.
+    /// Whether the access table lets the person apply the resolution.
     pub fn is_allowed(&self, asking: &Asking, case: &Case) -> bool {
         match self {
             Self::Release(HoldReason::Credit) => asking.may(CREDIT),
@@ -82,7 +82,7 @@ impl Way {
     }
 }
 
-/// Orders as the coordinator has them now, as far as it says so in time.
+/// The orders' current state, as far as the coordinator answers in time.
 async fn orders(asking: &Asking, ids: BTreeSet<String>) -> Vec<OrderStatus> {
     let ask_one = |order_id: String| async move {
         let answer = ask!(asking, coordinator, OrderServiceClient::get_order, GetOrderRequest { order_id }).await;
@@ -93,7 +93,7 @@ async fn orders(asking: &Asking, ids: BTreeSet<String>) -> Vec<OrderStatus> {
     found.into_iter().flatten().collect()
 }
 
-/// Another way for each order that does without a site; orders that have none are left out.
+/// For each order, a way to ship that avoids a site. Orders without such a way are left out.
 async fn other_ways(asking: &Asking, ids: &[String], node: &str) -> Vec<(String, OtherWay)> {
     let ask_one = |order_id: String| async move {
         let message = ExplainOrderRequest { subject: Some(Explained::OrderId(order_id.clone())) };
@@ -118,11 +118,11 @@ fn together(ways: &[(String, OtherWay)]) -> OtherWay {
 /// Fate of units whose promise was broken.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Fate {
-    /// Others were found for them.
+    /// Other units were found.
     Replaced,
-    /// All that wait are expected by a day.
+    /// All waiting units are expected by this day.
     Expected(String),
-    /// So many wait, and not all are expected.
+    /// This many units wait, and not all are expected.
     Missing(i64),
 }
 
@@ -141,7 +141,7 @@ fn fate(subject: &Subject, orders: &[OrderStatus]) -> Option<Fate> {
     })
 }
 
-/// The way out for broken promises. One way does not fit all: those that it does not fit are left out, and come next.
+/// The resolution for broken promises. Subjects that it does not fit are left out, and come next.
 fn repair(case: &mut Case, orders: &[OrderStatus]) -> Way {
     let fates: Vec<(Subject, Fate)> =
         case.subjects.iter().filter_map(|subject| Some((subject.clone(), fate(subject, orders)?))).collect();
@@ -170,7 +170,7 @@ fn repair(case: &mut Case, orders: &[OrderStatus]) -> Way {
     Way::Cancel
 }
 
-/// Proposes a way out of a case. Orders that it is about give it their cut-off; orders that the way does not help are left out.
+/// Proposes a resolution of a case. The case takes its cut-off from its orders. Orders that the resolution does not help are left out.
 pub async fn propose(asking: &Asking, case: &mut Case) -> Way {
     let reason = match case.cause {
         Cause::Held(reason) => return Way::Release(HoldReason::try_from(reason).unwrap_or_default()),
@@ -225,7 +225,7 @@ mod tests {
         }
     }
 
-    /// The way that is proposed for these orders, with the units of each that it is about.
+    /// The resolution proposed for these orders, with the affected units of each.
     fn repaired(ids: &[&str]) -> (Way, Vec<(String, i64)>) {
         let orders = [
             order("early", 2, &[(1, "2026-12-11"), (1, "2026-12-14")]),

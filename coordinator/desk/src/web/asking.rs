@@ -16,10 +16,10 @@ use tonic::{Request, Response, Status};
 use super::request::Visitor;
 use crate::capability::Desk;
 
-/// How long a page waits for another service: then it shows what it knows.
+/// How long a page waits for another service before it shows the data it has.
 const PATIENCE: Duration = Duration::from_secs(4);
 
-/// Somebody's way to other services. Cheap to clone.
+/// A person's client for other services. Cheap to clone.
 #[derive(Clone)]
 pub struct Asking {
     /// The desk.
@@ -57,7 +57,7 @@ impl Asking {
         Self { desk: Arc::clone(desk), credentials: visitor.credentials.clone() }
     }
 
-    /// For somebody who asked before, or by gRPC.
+    /// Creates a client for someone who made an earlier request, or who calls by gRPC.
     #[must_use]
     pub fn of(desk: &Arc<Desk>, credentials: Credentials) -> Self {
         Self { desk: Arc::clone(desk), credentials }
@@ -69,7 +69,7 @@ impl Asking {
         judge(method, &self.credentials).is_ok()
     }
 
-    /// Whether the person may call a method for a node; with an empty one: everywhere.
+    /// Whether the person may call a method for a node. An empty node means everywhere.
     #[must_use]
     pub fn may_at(&self, method: &str, node: &str) -> bool {
         match (judge(method, &self.credentials), NodeId::new(node)) {
@@ -79,7 +79,7 @@ impl Asking {
         }
     }
 
-    /// Nodes at which the person may call a method; `None`: at all.
+    /// Nodes at which the person may call a method; `None`: all nodes.
     #[must_use]
     pub fn sites(&self, method: &str) -> Option<Vec<String>> {
         match judge(method, &self.credentials) {
@@ -95,13 +95,13 @@ impl Asking {
         &self.credentials
     }
 
-    /// Whether the person may decide as the second one about what somebody did. Nobody approves what they asked for.
+    /// Whether the person may act as the second person for `first`. Nobody approves their own request.
     #[must_use]
     pub fn is_second_to(&self, first: &Principal) -> bool {
         is_second_person(first, self.credentials.caller.principal())
     }
 
-    /// The same, of somebody whom finance names: `dana`, `system/erp`.
+    /// Like `is_second_to`, for a name as finance writes it: `dana`, `system/erp`.
     #[must_use]
     pub fn is_second_to_named(&self, first: &str) -> bool {
         let (kind, id) = match first.strip_prefix("system/") {
@@ -111,7 +111,7 @@ impl Asking {
         self.is_second_to(&Principal { kind, id: id.to_owned() })
     }
 
-    /// Name of the person, where a service runs without certificates and believes it.
+    /// The person's name, for services that run without certificates and trust it.
     #[must_use]
     pub fn person(&self) -> String {
         self.credentials.caller.principal().id.clone()

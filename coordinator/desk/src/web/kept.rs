@@ -1,5 +1,4 @@
-//! Last content of a page, shown with its age while another service does not answer. People can read it, and change
-//! nothing.
+//! Caches a page's last content, to show with its age while another service does not answer. Cached content is read-only.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,10 +10,10 @@ use stockmesh_types::Reject;
 use super::asking::is_down;
 use super::locale::{Locale, length};
 
-/// Pages that are kept; when there are more, the oldest goes.
+/// Maximum cached pages. Beyond that, the oldest is dropped.
 const MOST: usize = 500;
 
-/// Content of pages, by who may see it.
+/// Cached content of pages, keyed by who may see it.
 pub struct Kept<T>(Mutex<BTreeMap<String, (i64, Arc<T>)>>);
 
 impl<T> Default for Kept<T> {
@@ -27,12 +26,12 @@ impl<T> Default for Kept<T> {
 pub struct Shown<T> {
     /// Content.
     pub content: Arc<T>,
-    /// Since when nobody answers; `None`: it is as things are now.
+    /// Time of the cached content shown while services do not answer; `None`: the content is current.
     pub as_of_ms: Option<i64>,
 }
 
 impl<T> Kept<T> {
-    /// Keeps fresh content. Where the services are down, the last one is shown again.
+    /// Caches fresh content. If the services are down, returns the last content instead.
     ///
     /// # Errors
     /// The refusal; also when nothing was kept.
@@ -57,7 +56,7 @@ impl<T> Kept<T> {
 }
 
 impl<T> Shown<T> {
-    /// The strip that tells the age of late content.
+    /// The banner that shows the age of stale content.
     #[must_use]
     pub fn strip(&self, locale: &Locale, who: &str) -> Markup {
         html! {

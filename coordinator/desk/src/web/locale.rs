@@ -8,24 +8,24 @@ use stockmesh_types::{Currency, Money, Reason, Reject};
 
 use crate::config::Config;
 
-/// How a country writes.
+/// A country's formatting conventions.
 #[derive(Debug, PartialEq, Eq)]
 struct Terms {
     /// As browsers name it.
     tag: &'static str,
-    /// Between thousands.
+    /// Thousands separator.
     group: char,
-    /// Before the fraction.
+    /// Decimal separator.
     point: char,
     /// `Dec 7` in place of `7 Dec`.
     month_first: bool,
     /// `5:00 pm` in place of `17:00`.
     half_days: bool,
-    /// Signs of currencies, the country's own first; all others stand with their code.
+    /// Currency symbols, the country's own first. All other currencies are shown with their code.
     signs: &'static [(&'static str, &'static str)],
 }
 
-/// Known locales, the usual one first.
+/// Known locales, the default first.
 const LOCALES: &[Terms] = &[
     Terms {
         tag: "en-GB",
@@ -53,7 +53,7 @@ const LOCALES: &[Terms] = &[
     },
 ];
 
-/// The usual locale.
+/// The default locale.
 pub const USUAL: &str = LOCALES[0].tag;
 
 /// A locale and a time zone. Cheap to clone.
@@ -66,7 +66,7 @@ pub struct Locale {
 /// Refuses a locale that is not known here.
 ///
 /// # Errors
-/// `INVALID_VALUE`, with those that are.
+/// `INVALID_VALUE`, listing the known locales.
 pub fn check(tag: &str) -> Result<(), Reject> {
     if LOCALES.iter().any(|known| known.tag == tag) {
         return Ok(());
@@ -87,7 +87,7 @@ fn grouped(digits: &str, group: char) -> String {
 }
 
 impl Locale {
-    /// Of the settings, which were checked when the desk started.
+    /// Builds the locale from the settings, which were checked when the desk started.
     #[must_use]
     pub fn new(config: &Config) -> Self {
         let (zone, tag) =
@@ -102,7 +102,7 @@ impl Locale {
         self.terms.signs.first().map_or("", |(code, _)| code)
     }
 
-    /// A decimal number as people read it; text that is none stays as it is.
+    /// Formats a decimal number for people. Other text stays unchanged.
     #[must_use]
     pub fn decimal(&self, text: &str) -> String {
         let (sign, digits) = text.strip_prefix('-').map_or(("", text), |digits| ("−", digits));
@@ -253,13 +253,13 @@ impl Locale {
         then.until(now).map_or(i32::MAX, |span| span.get_days())
     }
 
-    /// The same in a narrow column, as people say it now.
+    /// A moment for a narrow column, relative to now.
     #[must_use]
     pub fn brief(&self, time_ms: i64, now_ms: i64) -> Markup {
         self.marked(time_ms, &self.near(time_ms, now_ms, "Today"))
     }
 
-    /// The same within a sentence: `since today 10:46`.
+    /// A moment for use in a sentence: `since today 10:46`.
     #[must_use]
     pub fn since(&self, time_ms: i64, now_ms: i64) -> Markup {
         self.marked(time_ms, &self.near(time_ms, now_ms, "today"))
@@ -276,21 +276,21 @@ impl Locale {
         self.at(time_ms, &form)
     }
 
-    /// A moment to come: the time alone today, else the day before it.
+    /// A future moment: only the time if it is today, otherwise the day and the time.
     #[must_use]
     pub fn until_text(&self, time_ms: i64, now_ms: i64) -> String {
         let clock = self.clock(time_ms);
         if self.days_since(time_ms, now_ms) == 0 { clock } else { self.at(time_ms, "%a ") + &clock }
     }
 
-    /// The same for a page.
+    /// Like `until_text`, as markup.
     #[must_use]
     pub fn until(&self, time_ms: i64, now_ms: i64) -> Markup {
         self.marked(time_ms, &self.until_text(time_ms, now_ms))
     }
 }
 
-/// A length of time in its largest unit, and the next one where it is short: `49 min`, `2 h 14 min`, `3 days`.
+/// A duration in its largest unit, plus the next unit if it is short: `49 min`, `2 h 14 min`, `3 days`.
 #[must_use]
 pub fn length(ms: i64) -> String {
     let minutes = ms.max(0) / 60_000;

@@ -1,6 +1,6 @@
 //! Pages for people and JSON for their systems: HTTP/1.1 on a port of its own, with a certificate that browsers trust.
 //!
-//! Routers of capabilities make every answer. A page stands for a method of the contract, and has the same callers.
+//! The capabilities' routers produce every response. Each page corresponds to a method of the contract, and is open to the same callers.
 //! Must not know: the content of pages.
 
 pub mod asking;
@@ -24,7 +24,7 @@ use tokio::sync::watch;
 use crate::capability::{CAPABILITIES, Desk};
 use crate::config::Pages;
 
-/// Headers of every answer: nothing of others is loaded, shown in frames or kept, and no address is told to others.
+/// Headers of every response. They forbid third-party content, framing and caching, and keep URLs from leaking to other sites.
 const HEADERS: Headers = &[
     (
         "content-security-policy",
@@ -54,7 +54,7 @@ pub fn router(desk: &Arc<Desk>) -> Router {
 /// Binds the address of pages.
 ///
 /// # Errors
-/// When another process is there.
+/// Another process has the address.
 pub async fn bind(pages: &Pages) -> std::io::Result<TcpListener> {
     TcpListener::bind(pages.listen).await
 }
@@ -68,7 +68,7 @@ pub fn tls(pages: &Pages) -> Result<Option<PageTls>, PageTlsError> {
     files.map(|(cert, key)| PageTls::open(cert, key)).transpose()
 }
 
-/// Serves until the desk goes down.
+/// Serves until the desk shuts down.
 pub async fn serve(router: Router, listener: TcpListener, tls: Option<PageTls>, stopping: watch::Receiver<bool>) {
     stockmesh_service::web::serve(router, HEADERS, listener, tls, stopping).await;
 }

@@ -1,4 +1,4 @@
-//! The frame of a page: one stylesheet, one bar, and the capability's part between them. User text is escaped by maud.
+//! The page layout: one stylesheet, one navigation bar, and the capability's content. User text is escaped by maud.
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
@@ -20,7 +20,7 @@ const PAGES: &[(&str, &str)] = &[
     ("/prices", "Prices"),
 ];
 
-/// Method that a page stands for: it is in the bar of those who may call it. Pages without one are in every bar.
+/// The method behind each page. The bar shows a page only to people who may call its method. Pages without a method are shown to everyone.
 const METHODS: &[(&str, &str)] = &[
     ("/today", crate::today::SHOW),
     ("/orders", crate::orders::FIND),
@@ -65,7 +65,7 @@ fn answer(markup: Markup) -> Response {
     ([("content-type", "text/html; charset=utf-8")], text).into_response()
 }
 
-/// A page for somebody who signed in; `current` is its address in the bar, `query` what they searched for.
+/// A page for a signed-in visitor. `current`: its address in the bar. `query`: the visitor's search text.
 #[must_use]
 pub fn page(visitor: &Visitor, title: &str, current: &str, query: &str, main: Markup) -> Response {
     let body = html! {
@@ -89,7 +89,7 @@ pub fn page(visitor: &Visitor, title: &str, current: &str, query: &str, main: Ma
     answer(document(title, &body))
 }
 
-/// A page for somebody who did not.
+/// A page for a visitor who is not signed in.
 #[must_use]
 pub fn bare(title: &str, main: Markup) -> Response {
     let body = html! {
@@ -99,8 +99,8 @@ pub fn bare(title: &str, main: Markup) -> Response {
     answer(document(title, &body))
 }
 
-/// A page for customers of a shop. Its address is a secret that the usual referrer policy, `same-origin`, tells nobody else. A stricter one would
-/// take the origin from its forms, and they would be refused.
+/// A page for a shop's customers. Its URL is a secret, which the usual referrer policy, `same-origin`, keeps from other sites. A stricter policy
+/// would strip the origin from its forms, and they would be refused.
 #[must_use]
 pub fn for_customer(shop: &str, title: &str, main: Markup) -> Response {
     let body = html! {
@@ -116,7 +116,7 @@ pub fn redirect(path: &str) -> Response {
     (StatusCode::SEE_OTHER, [("location", path.to_owned())]).into_response()
 }
 
-/// A table as a file for spreadsheets. Text that they would compute stays text.
+/// Exports a table for spreadsheets. Text that looks like a formula stays text.
 #[must_use]
 pub fn export(name: &str, table: &Table) -> Response {
     let headers = [

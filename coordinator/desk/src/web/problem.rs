@@ -9,7 +9,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::page::{bare, sentence};
 
-/// Form of an answer.
+/// Format of a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wants {
     /// A page.
@@ -26,7 +26,7 @@ impl Wants {
     }
 }
 
-/// The answer that says no.
+/// The response for a refusal.
 #[must_use]
 pub fn refuse(wants: Wants, reject: &Reject) -> Response {
     let status = status_of(reject.reason);
@@ -42,7 +42,7 @@ pub fn refuse(wants: Wants, reject: &Reject) -> Response {
     }
 }
 
-/// Problem details. A problem that passes by itself says when to ask again.
+/// Problem details. The response to a temporary problem says when to retry.
 #[must_use]
 pub fn problem(status: StatusCode, reason: &str, detail: &str, field: &str) -> Response {
     let text = details(status, reason, detail, field);
@@ -53,7 +53,7 @@ pub fn problem(status: StatusCode, reason: &str, detail: &str, field: &str) -> R
     answer
 }
 
-/// For paths that there are not.
+/// Handles unknown paths.
 pub async fn nothing_there(request: Request) -> Response {
     let path = request.uri().path();
     let message = format!("there is nothing at {path}");

@@ -20,10 +20,10 @@ use crate::people::sessions::{of_key, of_session};
 
 /// Name of the cookie that the browser of a person keeps.
 pub const SESSION: &str = "desk_session";
-/// Bytes of a form.
+/// Maximum size of a form, bytes.
 const MAX_FORM: usize = 64 * 1024;
 
-/// A value behind the question mark.
+/// A query parameter.
 #[must_use]
 pub fn query(uri: &Uri, name: &str) -> Option<String> {
     pairs(uri.query().unwrap_or_default()).find(|(known, _)| known == name).map(|(_, value)| value)
@@ -35,7 +35,7 @@ pub fn token(headers: &HeaderMap) -> Option<String> {
     cookie(headers, SESSION)
 }
 
-/// Address of the other side.
+/// The client's IP address.
 pub struct From(pub IpAddr);
 
 impl<S: Sync> FromRequestParts<S> for From {
@@ -50,7 +50,7 @@ impl<S: Sync> FromRequestParts<S> for From {
 pub struct Form(Vec<(String, String)>);
 
 impl Form {
-    /// Fields that stand in an address.
+    /// Fields of a URL's query.
     #[must_use]
     pub fn of(uri: &Uri) -> Self {
         Self(pairs(uri.query().unwrap_or_default()).collect())
@@ -62,12 +62,12 @@ impl Form {
         self.all(name).last().unwrap_or_default()
     }
 
-    /// All fields of a name: boxes that were ticked.
+    /// All values of a field, such as ticked checkboxes.
     pub fn all<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
         self.0.iter().filter(move |(known, _)| known == name).map(|(_, value)| value.as_str())
     }
 
-    /// The id that was drawn for the form: a repeat has the same one.
+    /// The id generated for the form. A resubmission has the same id.
     ///
     /// # Errors
     /// It is none.
@@ -101,17 +101,17 @@ impl<S: Sync> FromRequest<S> for Form {
     }
 }
 
-/// A person or a system that asks.
+/// The person or system that makes a request.
 #[derive(Clone)]
 pub struct Visitor {
     /// The caller, with roles.
     pub credentials: Credentials,
-    /// Form of answers to it.
+    /// Format of the responses to the visitor.
     pub wants: Wants,
 }
 
 impl Visitor {
-    /// Refuses whoever may not call the method that a page stands for.
+    /// Refuses a visitor who may not call the method behind a page.
     ///
     /// # Errors
     /// The answer.

@@ -10,23 +10,23 @@ use stockmesh_types::Reject;
 use super::page::sentence;
 use super::request::{Visitor, query};
 
-/// Answers that are remembered; the oldest goes first.
+/// Maximum answers remembered; the oldest is dropped first.
 const MOST: usize = 2_000;
-/// Name of the request's id in an address.
+/// Query parameter that holds the request's id.
 pub const SAID: &str = "said";
 
 /// How something ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tone {
-    /// As it was wanted.
+    /// Success.
     Fine,
-    /// In part, or it waits for somebody.
+    /// Partial success, or waiting for someone.
     Care,
     /// Not.
     Stop,
 }
 
-/// A form that takes a step back: where it is sent, and its hidden fields.
+/// An undo form: its target, and its hidden fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Undo {
     /// Address.
@@ -44,7 +44,7 @@ pub struct Answer {
     pub text: String,
     /// More about it; may be empty.
     pub rest: String,
-    /// The way back, where there is one.
+    /// The undo form, if there is one.
     pub undo: Option<Undo>,
 }
 
@@ -61,13 +61,13 @@ impl Answer {
         Self { tone: Tone::Stop, text: text.into(), rest: sentence(&reject.message), undo: None }
     }
 
-    /// With more to be known.
+    /// Adds details.
     #[must_use]
     pub fn with(self, rest: impl Into<String>) -> Self {
         Self { rest: rest.into(), ..self }
     }
 
-    /// The strip at the top of a page.
+    /// The banner at the top of a page.
     #[must_use]
     pub fn strip(&self) -> Markup {
         let Self { tone, text, rest, undo } = self;
@@ -90,7 +90,7 @@ impl Answer {
     }
 }
 
-/// Answers of late, by request and person.
+/// Recent answers, by request and person.
 #[derive(Default)]
 pub struct Said(Mutex<VecDeque<(String, String, Answer)>>);
 
@@ -105,7 +105,7 @@ impl Said {
         said.push_back((request.to_owned(), visitor.name().to_owned(), answer));
     }
 
-    /// The strip that an address asks for, where the answer was this person's.
+    /// The banner that a URL asks for, if the answer belongs to this person.
     #[must_use]
     pub fn strip(&self, uri: &Uri, visitor: &Visitor) -> Markup {
         let request = query(uri, SAID).unwrap_or_default();

@@ -10,7 +10,7 @@ use crate::capability::Desk;
 
 /// State of such pages, with content `T`. Cheap to clone.
 pub struct Pages<T> {
-    /// Tools of the desk.
+    /// The desk's shared resources.
     pub desk: Arc<Desk>,
     /// Form of numbers, money and times.
     pub locale: Locale,

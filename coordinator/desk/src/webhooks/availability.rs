@@ -99,7 +99,7 @@ fn forget(connection: &Connection) -> Result<(), StoreError> {
     Ok(connection.execute_batch("DELETE FROM availability_cursor; DELETE FROM availability")?)
 }
 
-/// Keeps a total; gives whether it is another one than before.
+/// Stores a total, and returns whether it changed.
 fn put(connection: &Connection, subject: &str, available: i64, backordered: i64) -> Result<bool, StoreError> {
     let sql = "INSERT INTO availability (subject, available, backordered) VALUES (?1, ?2, ?3) \
                ON CONFLICT (subject) DO UPDATE SET available = excluded.available, backordered = excluded.backordered \
@@ -114,7 +114,7 @@ fn grade(key: &StockKey) -> &'static str {
     }
 }
 
-/// Notes totals that changed, and the place in the stream after them.
+/// Records changed totals, and the stream position after them.
 fn note(connection: &Connection, message: WatchAvailabilityResponse) -> Result<(), StoreError> {
     let WatchAvailabilityResponse { reset: _, totals, cursor: end, as_of_time_ms, staleness_ms: _ } = message;
     let are_first = cursor(connection)?.is_none();

@@ -99,7 +99,7 @@ pub fn get(connection: &Connection, id: &str) -> Result<Option<Endpoint>, StoreE
     Ok(connection.prepare_cached(&sql)?.query_row([id], endpoint).optional()?)
 }
 
-/// Writes an endpoint as people changed it: its sender begins anew.
+/// Writes an endpoint that people changed, which restarts its sender.
 pub fn put(connection: &Connection, endpoint: &Endpoint) -> Result<(), StoreError> {
     let Endpoint { id, url, types, state, trouble, secret, old_secret, .. } = endpoint;
     let Endpoint { old_until_ms, cursor, delivered_ms, created_ms, revision, .. } = endpoint;
@@ -124,7 +124,8 @@ pub fn put(connection: &Connection, endpoint: &Endpoint) -> Result<(), StoreErro
     Ok(())
 }
 
-/// Replaces the secret of an endpoint; the old one signs as well until then. Its sender goes on: it reads secrets for each event.
+/// Replaces an endpoint's secret. The old secret also signs until the given time. The sender keeps running, since it reads the secrets for each
+/// event.
 pub fn put_secret(connection: &Connection, id: &str, secret: &[u8], old_until_ms: i64) -> Result<(), StoreError> {
     let sql = "UPDATE webhook SET old_secret = secret, secret = ?2, old_until_ms = ?3 WHERE id = ?1";
     connection.prepare_cached(sql)?.execute(params![id, secret, old_until_ms])?;
@@ -158,7 +159,7 @@ pub fn put_lanes(connection: &Connection, id: &str, lanes: &BTreeMap<String, Lan
     Ok(())
 }
 
-/// Keeps how far the sender of an endpoint is; `false`: people changed the endpoint since the sender began.
+/// Stores the progress of an endpoint's sender; `false`: people changed the endpoint after the sender started.
 pub fn keep(
     connection: &Connection,
     endpoint: &Endpoint,

@@ -29,9 +29,9 @@ use crate::capability::Desk;
 use crate::orders;
 use crate::store::{Stop, StoreError, note};
 
-/// Endpoints that there may be.
+/// Maximum number of endpoints.
 const MOST: usize = 100;
-/// Waiting events that are counted.
+/// Maximum pending events counted.
 const COUNTED: usize = 10_000;
 /// How long the old secret signs as well.
 const OLD_MS: i64 = 24 * 3_600_000;
@@ -57,7 +57,7 @@ fn check_types(types: &[String]) -> Result<(), Reject> {
     })
 }
 
-/// Number of the event after which somebody wants to go on; `None`: they don't say.
+/// Number of the event after which the caller wants to continue; `None`: not specified.
 fn start(connection: &Connection, after: &str, since_time_ms: i64) -> Result<Option<u64>, Stop> {
     let cursor = match (after, since_time_ms) {
         ("", 0) => return Ok(None),
@@ -141,7 +141,7 @@ impl Endpoints {
         Ok(Credentials::of(request, &self.desk.security).map_err(refused)?.caller.principal().clone())
     }
 
-    /// A secret, and as it is kept.
+    /// A secret, both as shown and as stored.
     fn secret(&self, id: &str) -> Result<(String, Vec<u8>), Status> {
         let secret = sign::new_secret().map_err(|error| internal(&error))?;
         let sealed = sign::sealed(&self.desk.keys, id, &secret).map_err(|error| internal(&error))?;

@@ -35,9 +35,9 @@ CREATE TABLE item_changes (
 
 /// Type of the events.
 pub const TYPE: &str = "item.changed";
-/// Pause between two looks.
+/// Polling interval.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// Items of an answer, and of a write.
+/// Items per response, and per write.
 const PAGE: i32 = 1_000;
 
 /// Follows the catalog while some endpoint wants it.
@@ -63,7 +63,7 @@ async fn page(desk: &Desk, page_size: i32, page_token: String) -> Result<ListIte
     desk.coordinator.call(ask).await
 }
 
-/// Notes every version if the catalog is not the one that is known.
+/// Records every item's version if the catalog has changed.
 async fn look(desk: &Desk) -> Result<(), Status> {
     let refused = |reject| to_status(&reject);
     let known = desk.readers.read(|connection| Ok(changes(connection)?)).await.map_err(refused)?;
@@ -100,7 +100,7 @@ fn forget(connection: &Connection) -> Result<(), StoreError> {
     Ok(connection.execute_batch("DELETE FROM item_changes; DELETE FROM item_version")?)
 }
 
-/// Notes versions. A version that differs from a noted one makes an event.
+/// Records versions. A version that differs from the recorded version produces an event.
 fn note(connection: &Connection, items: Vec<Item>, tell: bool, now_ms: i64) -> Result<(), StoreError> {
     let sql = "INSERT INTO item_version (item, version) VALUES (?1, ?2) \
                ON CONFLICT (item) DO UPDATE SET version = excluded.version WHERE version <> excluded.version";

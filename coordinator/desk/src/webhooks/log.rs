@@ -43,7 +43,7 @@ pub struct Head {
     fact: i64,
 }
 
-/// A place in the log, as other systems keep it. After a restore its number may mean another event, and its time still says what came later.
+/// A log position, as other systems store it. After a restore its number may mean another event, but its time still identifies the later events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Cursor {
     pub heard_ms: i64,
@@ -56,7 +56,7 @@ impl Cursor {
         Some(Self { heard_ms: heard_ms.parse().ok()?, number: number.parse().ok()? })
     }
 
-    /// Before everything that was heard from this moment on.
+    /// The position just before all events received from this moment on.
     pub fn since(time_ms: i64) -> Self {
         Self { heard_ms: time_ms.saturating_sub(1), number: u64::MAX }
     }
@@ -115,7 +115,7 @@ fn add(
     Ok(())
 }
 
-/// Adds the event that a fact is, if it is one. `order_id`: the order that it is about.
+/// Adds a fact's event, if it yields one. `order_id`: the fact's order.
 pub fn add_fact(connection: &Connection, arrived: &Arrived<'_>, order_id: Option<String>) -> Result<(), StoreError> {
     let head = head(connection)?;
     if arrived.id <= head.fact {
@@ -138,12 +138,12 @@ pub fn add_fact(connection: &Connection, arrived: &Arrived<'_>, order_id: Option
     }
 }
 
-/// The order that a subject is; empty: it is none.
+/// The order that a subject names; empty: the subject is not an order.
 fn order_of(subject: &str) -> &str {
     if subject.contains(' ') { "" } else { subject }
 }
 
-/// The last promise of an order that was an event.
+/// An order's last promise that yielded an event.
 fn last_promise(connection: &Connection, order_id: &str) -> Result<Option<OrderPromised>, StoreError> {
     let mut find = connection.prepare_cached(
         "SELECT body FROM event JOIN fact ON fact.id = event.fact \
@@ -156,7 +156,7 @@ fn last_promise(connection: &Connection, order_id: &str) -> Result<Option<OrderP
     })
 }
 
-/// Adds an event without a fact, in place of the one before it of the same subject: only the latest counts.
+/// Adds an event that has no fact, replacing the subject's previous event. Only the latest event counts.
 pub fn replace(connection: &Connection, subject: &str, time_ms: i64, data: Data) -> Result<(), StoreError> {
     let sql = "SELECT number, data FROM event WHERE subject = ?1 ORDER BY number DESC LIMIT 1";
     let read = |row: &Row<'_>| Ok((row.get(0)?, row.get(1)?));
@@ -179,7 +179,7 @@ pub fn replace(connection: &Connection, subject: &str, time_ms: i64, data: Data)
     add(connection, head, kind, subject, (None, Some(event.encode_to_vec())))
 }
 
-/// Adds an event that no fact tells of. `subject`: its order; anything else has a blank in it. `id`: the same whenever it is told again.
+/// Adds an event that has no fact. `subject`: its order; any other subject contains a blank. `id`: the same each time the event is reported.
 ///
 /// # Errors
 /// See [`StoreError`].
@@ -195,7 +195,7 @@ pub fn tell(connection: &Connection, subject: &str, id: &str, time_ms: i64, data
     add(connection, head, kind, subject, (None, Some(event.encode_to_vec())))
 }
 
-/// Number of an event among those of its subject that somebody with these types gets.
+/// An event's sequence number within its subject, counting only events of these types.
 fn sequence(connection: &Connection, entry: &Entry, types: &[String]) -> Result<u64, StoreError> {
     let sql = "SELECT count(*) FROM event WHERE subject = ?1 AND number <= ?2 \
                AND (?3 = '[]' OR type IN (SELECT value FROM json_each(?3)))";
@@ -227,20 +227,20 @@ pub fn after(
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// One event; `None`: a later one of its subject took its place.
+/// One event; `None`: a later event of its subject replaced it.
 pub fn find(connection: &Connection, number: u64) -> Result<Option<Entry>, StoreError> {
     let sql = format!("SELECT {COLUMNS} FROM event WHERE number = ?1");
     Ok(connection.prepare_cached(&sql)?.query_row([signed(number)], entry).optional()?)
 }
 
-/// The cursor of an event, also of one that is no longer there.
+/// The cursor of an event, even if the event no longer exists.
 pub fn cursor_at(connection: &Connection, number: u64) -> Result<Cursor, StoreError> {
     let sql = "SELECT heard_ms FROM event WHERE number <= ?1 ORDER BY number DESC LIMIT 1";
     let heard_ms = connection.prepare_cached(sql)?.query_row([signed(number)], |row| row.get(0)).optional()?;
     Ok(Cursor { heard_ms: heard_ms.unwrap_or(0), number })
 }
 
-/// Number of the last event that somebody with this cursor knows.
+/// Number of the last event that the holder of this cursor has seen.
 pub fn position(connection: &Connection, cursor: Cursor) -> Result<u64, StoreError> {
     let mut last = connection
         .prepare_cached("SELECT number, heard_ms FROM event WHERE number <= ?1 ORDER BY number DESC LIMIT 1")?;
@@ -257,13 +257,13 @@ pub fn position(connection: &Connection, cursor: Cursor) -> Result<u64, StoreErr
     Ok(known)
 }
 
-/// An event is known by the place of its fact, which a restored desk finds again. A coordinator has a feed for each destination.
+/// Derives an event's id from its fact's feed position, which a restored desk finds again. A coordinator has a feed for each destination.
 fn event_id(participant: &str, destination: &str, epoch: i64, seq: i64) -> String {
     let feed = [participant, destination].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("_");
     format!("evt_{}_{epoch}_{seq}", feed.replace('/', "-"))
 }
 
-/// The event as it is sent to somebody who gets these types.
+/// The event as sent to a subscriber of these types.
 pub fn event(connection: &Connection, entry: &Entry, types: &[String]) -> Result<Event, StoreError> {
     let cursor = Cursor { heard_ms: entry.heard_ms, number: entry.number }.to_string();
     if let Some(data) = &entry.data {

@@ -1,4 +1,4 @@
-//! Events for other systems: a log that they read, and endpoints that they are sent to.
+//! Events for other systems, which either read them from a log or receive them at webhook endpoints.
 //!
 //! ```text
 //!   facts ── take ─────────────┐
@@ -85,7 +85,7 @@ impl Capability for Webhooks {
         may_tell(fact) && about(participant, fact).is_some()
     }
 
-    /// Facts that are taken anew make no further event: what was told stays told.
+    /// Replayed facts produce no new events, and earlier events stay in the log.
     fn take(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
         let Some(about) = about(arrived.participant, arrived.fact).filter(|_| may_tell(arrived.fact)) else {
             return Ok(());

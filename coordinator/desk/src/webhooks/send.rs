@@ -1,6 +1,6 @@
-//! Sends events: one task for each endpoint, so that a slow or failing one costs the others nothing.
+//! Sends events, with one task per endpoint so that a slow or failing endpoint does not affect the others.
 //!
-//! Progress is kept once a second: after a crash, an endpoint gets the events of that second again, under the same ids.
+//! Progress is stored once a second. After a crash, an endpoint gets that second's events again, under the same ids.
 //! Must not know: the order of delivery.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -27,9 +27,9 @@ use crate::keys::random;
 
 /// Longest wait for the answer of an endpoint.
 const PATIENCE: Duration = Duration::from_secs(15);
-/// Interval at which the log and the list of endpoints are looked at.
+/// Interval for polling the log and the list of endpoints.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// Interval at which progress is kept.
+/// Interval for storing progress.
 const KEPT: Duration = Duration::from_secs(1);
 /// Events that are read at a time.
 const PAGE: usize = 100;
@@ -53,15 +53,15 @@ pub struct Sender {
 /// Answer of an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Outcome {
-    /// It took the event.
+    /// The endpoint accepted the event.
     Taken(StatusCode),
-    /// It wants no more events.
+    /// The endpoint wants no more events.
     Gone,
-    /// It did not take the event, and wants no request for a time, milliseconds.
+    /// The endpoint did not accept the event, and asks for a pause, milliseconds.
     Failed { status: u16, trouble: String, wait_ms: i64 },
 }
 
-/// Time without requests that an answer asks for.
+/// The pause that a response asks for.
 fn wait_ms(headers: &HeaderMap, now_ms: i64) -> i64 {
     let text = headers.get(header::RETRY_AFTER).and_then(|value| value.to_str().ok()).unwrap_or_default().trim();
     let until = || jiff::fmt::rfc2822::parse(text).map(|until| until.timestamp().as_millisecond() - now_ms);
@@ -103,7 +103,7 @@ impl Sender {
         }
     }
 
-    /// Sends an event of no meaning at once.
+    /// Sends a test event at once.
     pub async fn test(&self, endpoint: &Endpoint) -> TestWebhookResponse {
         let now_ms = now_ms();
         let event = Event {
@@ -124,7 +124,7 @@ impl Sender {
     }
 }
 
-/// Keeps one sender for each active endpoint, until the desk goes down.
+/// Runs one sender for each active endpoint, until the desk shuts down.
 pub async fn run(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
     let sender = Sender::new(&desk);
     let (told, heard) = watch::channel(0);
@@ -179,7 +179,7 @@ async fn serve(sender: Sender, endpoint: Endpoint, mut heard: watch::Receiver<u6
     let _ = work.run(&mut heard).await;
 }
 
-/// An endpoint that gets its events.
+/// Delivery state of one endpoint.
 struct Serving {
     sender: Sender,
     endpoint: Arc<Endpoint>,
@@ -189,7 +189,7 @@ struct Serving {
     page: VecDeque<log::Entry>,
     /// Number up to which the log was read.
     read_to: u64,
-    /// When progress was kept last; `None`: there is none since.
+    /// When progress was last stored; `None`: there has been no progress since.
     kept: Option<Instant>,
 }
 
@@ -276,7 +276,7 @@ impl Serving {
         }
     }
 
-    /// Takes an outcome; gives whether the endpoint goes on.
+    /// Applies an outcome. Returns whether the endpoint stays active.
     async fn take(&mut self, subject: &str, outcome: Outcome) -> Result<bool, Reject> {
         self.kept.get_or_insert_with(Instant::now);
         match outcome {
@@ -305,7 +305,7 @@ impl Serving {
         }
     }
 
-    /// Finds the next event of a subject whose last one was taken.
+    /// Finds a subject's next event after its previous event was delivered.
     async fn follow(&mut self, subject: &str, after: u64) -> Result<(), Reject> {
         let (of, endpoint, cursor) = (subject.to_owned(), Arc::clone(&self.endpoint), self.line.cursor());
         let read =
@@ -317,7 +317,7 @@ impl Serving {
         Ok(())
     }
 
-    /// Keeps progress; `false`: people changed the endpoint meanwhile.
+    /// Stores progress; `false`: people changed the endpoint meanwhile.
     async fn keep(&mut self, state: &'static str) -> Result<bool, Reject> {
         self.kept = None;
         let (endpoint, line, trouble) = (Arc::clone(&self.endpoint), self.line.clone(), self.trouble.clone());

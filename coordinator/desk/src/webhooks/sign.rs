@@ -33,7 +33,7 @@ pub fn sealed(keys: &Keys, id: &str, secret: &[u8]) -> Result<Vec<u8>, KeyError>
     keys.seal(SALT, id, secret)
 }
 
-/// Secrets that sign now, the newest first; one that was sealed with another key of the desk is left out.
+/// The secrets that currently sign, newest first. A secret sealed with a different desk key is left out.
 pub fn secrets(keys: &Keys, endpoint: &Endpoint, now_ms: i64) -> Vec<Vec<u8>> {
     let old = endpoint.old_secret.as_ref().filter(|_| now_ms < endpoint.old_until_ms);
     let sealed = std::iter::once(&endpoint.secret).chain(old);
@@ -49,7 +49,7 @@ fn signature(secret: &[u8], id: &str, timestamp: i64, body: &str) -> String {
 /// The request that brings an event.
 ///
 /// # Errors
-/// The address is none.
+/// The URL is invalid.
 pub fn request(url: &str, secrets: &[Vec<u8>], id: &str, now_ms: i64, body: String) -> Result<Request<Vec<u8>>, Error> {
     let timestamp = now_ms / 1_000;
     let signatures: Vec<_> = secrets.iter().map(|secret| signature(secret, id, timestamp, &body)).collect();

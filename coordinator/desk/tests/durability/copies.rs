@@ -36,7 +36,7 @@ fn wait_for_trouble(copy: &Desk, words: &str) {
     }
 }
 
-/// Waits until a copy that takes over serves as the desk. Nobody answers at its address for a moment, and before that it is still the copy.
+/// Waits until a copy that takes over serves as the desk. It first still answers as the copy, and then briefly does not answer at all.
 pub fn wait_until_desk(copy: &Desk) {
     let end = Instant::now() + PATIENCE;
     loop {
@@ -50,7 +50,7 @@ pub fn wait_until_desk(copy: &Desk) {
     }
 }
 
-/// Erases a customer, and does it again until the copy has erased them too, as the manual says: a busy copy takes its time.
+/// Erases a customer, and repeats that until the copy has erased them too, as the manual advises: a busy copy is slow.
 fn erase_at_both(desk: &Desk, id: &str) {
     let end = Instant::now() + PATIENCE;
     while desk.json(&["customer", "erase", id])["unconfirmed"] != false {

@@ -21,7 +21,7 @@ pub fn feed(participant: &str, destination: &str) -> FeedId {
     FeedId { participant: participant.to_owned(), destination: destination.to_owned(), epoch: 1 }
 }
 
-/// Where the coordinator tells this desk.
+/// The coordinator's feed to this desk.
 pub fn to_desk() -> FeedId {
     feed("coordinator/1", "desk/main")
 }
@@ -71,7 +71,7 @@ pub fn placed(n: u64) -> Fact {
     Fact::OrderPlaced(OrderPlaced { order: Some(order), adds: false })
 }
 
-/// Everything that is told of order `n`, by writer, in the order in which it happened.
+/// All facts of order `n`, with their feeds, in chronological order.
 pub fn life(n: u64) -> Vec<(FeedId, EntryBody)> {
     let node = |n: u64| format!("node/dc-{}", n % 3);
     let (first, second) = (node(n), node(n + 1));

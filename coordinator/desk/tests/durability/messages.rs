@@ -17,7 +17,7 @@ fn now_ms() -> i64 {
     i64::try_from(since.as_millis()).unwrap()
 }
 
-/// An order of a customer who is called as the order is.
+/// An order whose customer has the same name as the order.
 fn order(network: &Network, id: &str) {
     let key = StockKey { item: "MUG".into(), ..StockKey::default() };
     let order = Order {

@@ -25,7 +25,7 @@ fn count() -> u64 {
     std::env::var("STOCKMESH_ORDERS").ok().and_then(|text| text.parse().ok()).unwrap_or(1_000_000)
 }
 
-/// Spreads numbers that follow each other.
+/// Scatters consecutive numbers.
 fn spread(n: u64) -> u64 {
     n.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 20
 }

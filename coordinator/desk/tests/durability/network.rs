@@ -1,4 +1,4 @@
-//! A coordinator that tells the desk its facts, and finance's archive with those of the nodes: both in memory, at one address.
+//! In-memory stand-ins at one address: a coordinator that sends the desk its facts, and finance's archive with the nodes' facts.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -142,7 +142,7 @@ impl Network {
         network
     }
 
-    /// Orders from before there was a desk, and the first entry of its feed, which says where they are.
+    /// Adds the orders from before there was a desk, and the first entry of the desk's feed, which points to them.
     fn begin(&mut self) {
         let to_finance = feed("coordinator/1", "finance/main");
         for n in 0..BEFORE {
@@ -167,12 +167,12 @@ impl Network {
         Arc::clone(feeds.entry(id.clone()).or_insert_with(new))
     }
 
-    /// Tells one more fact.
+    /// Appends one fact.
     pub fn append(&self, feed: &FeedId, body: &EntryBody) {
         self.feed(feed).append(body);
     }
 
-    /// So many more orders, from the first to the last fact of each.
+    /// Adds `count` orders, each with all its facts.
     pub fn order(&mut self, count: u64) {
         for n in self.orders..self.orders + count {
             for (of, body) in life(n) {
@@ -200,7 +200,7 @@ impl Network {
         followed.collect()
     }
 
-    /// Waits until a desk has taken everything that was told.
+    /// Waits until a desk has applied every fact.
     pub async fn settled(&self, desk: &Desk) {
         let end = Instant::now() + PATIENCE;
         loop {

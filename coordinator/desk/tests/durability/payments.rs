@@ -40,7 +40,7 @@ fn refund(n: u64) -> EntryBody {
     EntryBody { time_ms: 9_000_000_000_000, fact: Some(Fact::RefundCommitted(refund)), ..EntryBody::default() }
 }
 
-/// Gives a desk the provider at an address, and pages that take its events.
+/// Configures a desk with the provider at a URL, and with pages that receive its events.
 fn settle_on(machine: &Machine, url: &str, pages: &str) {
     let file = |name: &str| machine.dir.join(name);
     std::fs::write(file("stripe.key"), "sk_test_1\n").unwrap();

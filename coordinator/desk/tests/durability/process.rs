@@ -10,7 +10,7 @@ use crate::ports;
 
 const BINARY: &str = env!("CARGO_BIN_EXE_stockmesh-desk");
 
-/// An address that stays this test's while its desk is down.
+/// An address that stays reserved for this test while its desk is down.
 pub fn kept_address() -> String {
     format!("127.0.0.1:{}", ports::free(1).unwrap()[0])
 }
@@ -61,7 +61,7 @@ impl Machine {
         (output.status.code(), text)
     }
 
-    /// Starts what the folder is, and waits until it says so.
+    /// Starts the folder's desk or copy, and waits until it announces itself.
     pub fn start(&self) -> Desk {
         let mut child = self
             .command()
@@ -86,7 +86,7 @@ impl Machine {
         Desk { child, machine: Self { dir: self.dir.clone(), address: self.address.clone() } }
     }
 
-    /// Starts a desk that must not run, and gives what it says.
+    /// Starts a desk that must refuse to run, and returns its message.
     pub fn refused(&self) -> String {
         let mut child = self
             .command()
@@ -136,12 +136,12 @@ impl Desk {
         serde_json::from_str(&text).unwrap()
     }
 
-    /// Keeps a customer, as somebody at the desk would.
+    /// Stores a customer, as someone at the desk would.
     pub fn set_customer(&self, id: &str, name: &str) {
         self.json(&["customer", "set", id, "--name", name, "--email", &format!("{id}@example.com")]);
     }
 
-    /// Name of a customer; `None`: nobody knows them.
+    /// A customer's name; `None`: the customer is unknown.
     pub fn name_of(&self, id: &str) -> Option<String> {
         let (code, text) = self.run(&["customer", "show", id]);
         if code != Some(0) {

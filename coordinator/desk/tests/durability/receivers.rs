@@ -1,4 +1,5 @@
-//! Thousands of events for 20 receivers, of which one is slow and one fails: how fast the others get theirs, and how much memory the desk needs.
+//! Sends thousands of events to 20 receivers, of which one is slow and one fails. Measures how fast the others get their events, and how much memory
+//! the desk needs.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -55,7 +56,7 @@ async fn receiver((status, takes): Habit) -> (String, Arc<AtomicU64>) {
     (url, answered)
 }
 
-/// Brings the same events to good receivers beside others, and prints how long that took.
+/// Delivers the same events to the good receivers and to `others`, and prints how long that took.
 async fn deliver(name: &str, others: &[Habit]) {
     let dir = tempfile::tempdir().unwrap();
     let mut network = Network::start().await;

@@ -74,7 +74,7 @@ impl Receiver {
         Self { url, events }
     }
 
-    /// Events in the order in which they came first.
+    /// Events in order of first arrival.
     fn events(&self) -> Vec<Value> {
         let mut known = BTreeSet::new();
         let mut events = self.events.lock().unwrap().clone();

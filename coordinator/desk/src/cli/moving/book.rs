@@ -14,9 +14,9 @@ use stockmesh_service::{Cluster, ask, hint};
 use super::super::client::Failure;
 use super::rehearse::Rehearsed;
 
-/// Documents of one request.
+/// Documents per request.
 const AT_ONCE: usize = 25;
-/// How long sites and services are waited for, and between two looks.
+/// How long to wait for sites and services, and the polling interval.
 const PATIENCE: (Duration, Duration) = (Duration::from_secs(60), Duration::from_millis(500));
 
 /// Outcomes of documents, by id.
@@ -40,7 +40,7 @@ fn note(all: &mut Outcomes, outcomes: Vec<MoveOutcome>) {
     all.extend(outcomes.into_iter().map(|outcome| (outcome.document_id.clone(), outcome)));
 }
 
-/// Goes on with documents that were begun, until none is under way or nothing moves for too long.
+/// Resumes begun documents until none is in progress, or until progress stalls for too long.
 async fn finish(cluster: &Cluster, move_id: &str, all: &mut Outcomes) -> Result<(), Failure> {
     let (mut end, mut before) = (Instant::now() + PATIENCE.0, u32::MAX);
     loop {
@@ -56,7 +56,7 @@ async fn finish(cluster: &Cluster, move_id: &str, all: &mut Outcomes) -> Result<
     }
 }
 
-/// Books documents. Those without rows leave no trace at the desk, and are sent again until they are through.
+/// Books documents. Documents without rows leave no trace at the desk, so they are resent until they are done.
 async fn book_all(
     cluster: &Cluster,
     move_id: &str,

@@ -1,4 +1,4 @@
-//! `move-in`: a folder of an old system's files, checked as often as it takes, and booked once it is right.
+//! `move-in`: checks a folder of an old system's files as often as needed, and books it once it is right.
 //!
 //! ```text
 //!   folder ── rehearse: files, network, rows that are booked ──▶ Rehearsed ── show ──▶ report
@@ -47,13 +47,13 @@ pub(super) struct MoveInArgs {
     /// With --book: leave out rows that are wrong, and accept totals that differ
     #[arg(long, requires = "book")]
     as_it_is: bool,
-    /// Approve what waits for a second person, as another one than booked it
+    /// Approve documents that wait for a second person; you must not be the person who booked them
     #[arg(long)]
     approve: bool,
-    /// Look at the files alone, without the network
+    /// Check only the files, without contacting the network
     #[arg(long, conflicts_with_all = ["book", "approve"])]
     files_only: bool,
-    /// Currency of amounts that name none, unless move-in.toml has it
+    /// Default currency of amounts, unless move-in.toml sets it
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
     /// Write the whole report to a file: .html to print, .csv for a spreadsheet

@@ -1,4 +1,4 @@
-//! A rehearsal: files are compared with the network, and services check their documents. Nothing is changed.
+//! A rehearsal (dry run): the files are compared with the network, and the services check their documents. Nothing is changed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,11 +21,11 @@ use stockmesh_types::Reason;
 use super::super::client::Failure;
 use crate::files::AT_ONCE;
 
-/// Rows that one question names.
+/// Rows per request.
 const ROWS: usize = 1_000;
-/// Customers that are asked for at a time.
+/// Customers looked up at a time.
 const TOGETHER: usize = 16;
-/// Documents that one question has.
+/// Documents per request.
 const DOCUMENTS: usize = 20;
 
 /// A folder that was rehearsed.
@@ -34,9 +34,9 @@ pub struct Rehearsed {
     pub report: Report,
     /// Documents that are not booked.
     pub steps: Vec<Step>,
-    /// Rows that are booked as they are.
+    /// Rows already booked with the same values.
     pub booked: usize,
-    /// The network; default: it was not asked.
+    /// The network's state; the default value if it was not queried.
     pub network: GetMoveInResponse,
 }
 
@@ -78,7 +78,7 @@ async fn known(cluster: &Cluster, network: &GetMoveInResponse, missing: Missing)
     Ok(known)
 }
 
-/// The legal entity of documents: as the settings name it, or the only one of the network.
+/// The documents' legal entity: the entity in the settings, or else the network's only entity.
 fn entity(settings: &Settings, known: &Known) -> Result<String, Failure> {
     let all: BTreeSet<&String> = known.nodes.values().collect();
     match (settings.entity.as_str(), all.into_iter().collect::<Vec<_>>().as_slice()) {
@@ -94,7 +94,7 @@ fn entity(settings: &Settings, known: &Known) -> Result<String, Failure> {
     }
 }
 
-/// Parts that are not booked, the number of those that are, and rows that changed since.
+/// The unbooked parts, the number of booked parts, and the rows that changed after booking.
 async fn unbooked(
     cluster: &Cluster,
     move_id: &str,
@@ -122,7 +122,7 @@ async fn unbooked(
     Ok((new, booked, changed))
 }
 
-/// Findings of services about documents, at the rows concerned.
+/// The services' findings about documents, attached to the affected rows.
 async fn asked(cluster: &Cluster, steps: &[Step], places: &BTreeMap<String, Place>) -> Result<Vec<Finding>, Failure> {
     let mut found = Vec::new();
     for step in steps {
@@ -151,7 +151,7 @@ fn findings(outcome: &MoveOutcome, documents: &[MoveDocument], places: &BTreeMap
     refused.into_iter().chain(kept).collect()
 }
 
-/// Rehearses a folder; without the network its files alone are looked at.
+/// Rehearses a folder. Without the network, only the files are checked.
 pub async fn rehearse(
     cluster: Option<&Cluster>,
     settings: Settings,

@@ -22,7 +22,7 @@ fn value(section: &Section) -> Value {
     section.rows.iter().map(row).collect()
 }
 
-/// Files that a method books, with the roles that it takes.
+/// Names the files that a method books, and the roles that it requires.
 fn takes(method: &str) -> String {
     let of = match method.rsplit('/').next().unwrap_or_default() {
         "CreateItems" => "items",
@@ -119,7 +119,7 @@ fn word(state: MoveState) -> &'static str {
     }
 }
 
-/// Shows what became of documents: those that are done are counted.
+/// Shows the outcomes of documents. Finished documents are only counted.
 pub fn outcomes(output: OutputFormat, outcomes: &[MoveOutcome]) -> Result<(), Failure> {
     let mut table = Table::new(&["document", "state", "why"]);
     let mut all = Vec::new();

@@ -10,7 +10,7 @@ use stockmesh_desk_core::partners::files::Mark;
 use super::{MAX_BYTES, MAX_FILES, REFUSED, TAKEN, Trouble};
 use crate::partners::settings::Settings;
 
-/// The folder, and that for files to the partner.
+/// The incoming folder, and the folder for files to the partner.
 #[derive(Clone)]
 pub struct Local {
     folder: PathBuf,
@@ -21,7 +21,7 @@ fn failed(path: &Path, error: &std::io::Error) -> Trouble {
     Trouble(format!("{}: {error}", path.display()))
 }
 
-/// Has names in a folder outlast a power cut.
+/// Syncs a folder, so that its file names survive a power cut.
 fn sync(folder: &Path) -> Result<(), Trouble> {
     std::fs::File::open(folder).and_then(|folder| folder.sync_all()).map_err(|error| failed(folder, &error))
 }

@@ -1,7 +1,7 @@
 //! Folders of partners, on this machine or another. Each poll is one visit.
 //!
-//! Files are moved, never deleted: taken ones to `taken`, refused ones to `refused`. A file for a partner is written under a hidden name first, so that
-//! nobody takes half of it.
+//! Files are moved, never deleted: ingested files to `taken`, refused files to `refused`. An outgoing file is first written under a hidden name, so
+//! that nobody reads a partial file.
 //!
 //! Must not know: what files are about.
 
@@ -16,16 +16,16 @@ use super::settings::Settings;
 use local::Local;
 use sftp::Sftp;
 
-/// Largest file that is taken, bytes.
+/// Maximum size of an ingested file, bytes.
 pub const MAX_BYTES: u64 = 64 * 1024 * 1024;
-/// Files of one look; further ones wait for the next.
+/// Maximum files per poll; the rest wait for the next poll.
 pub const MAX_FILES: usize = 1_000;
 /// Folder of taken files.
 pub const TAKEN: &str = "taken";
-/// Folder of refused ones.
+/// Folder of refused files.
 pub const REFUSED: &str = "refused";
 
-/// A folder that can't be used now, for people.
+/// A human-readable reason why a folder can't be used now.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Trouble(pub String);
@@ -49,7 +49,7 @@ pub async fn visit(settings: &Settings) -> Result<Visit, Trouble> {
     }
 }
 
-/// A file for a partner who gets none.
+/// The error for writing to a partner that has no outgoing folder.
 fn nowhere() -> Trouble {
     Trouble("the settings name no folder for files to them: add `out`".to_owned())
 }
@@ -77,7 +77,7 @@ impl Visit {
         }
     }
 
-    /// Moves a file below the folder to a name that no other file gets; `false`: neither of them is there. A file of that name is the one that was moved before.
+    /// Moves a file within the folder to a unique name; `false`: neither name exists. If the target exists, the file was already moved.
     ///
     /// # Errors
     /// See [`Trouble`].
@@ -88,7 +88,7 @@ impl Visit {
         }
     }
 
-    /// Writes a text beside the files below the folder, in place of one of its name.
+    /// Writes a text file beside the files in the folder, replacing any file of that name.
     ///
     /// # Errors
     /// See [`Trouble`].
@@ -99,7 +99,7 @@ impl Visit {
         }
     }
 
-    /// Writes a file for the partner, whole or not at all, in place of one of its name.
+    /// Writes a file for the partner atomically, replacing any file of that name.
     ///
     /// # Errors
     /// See [`Trouble`].

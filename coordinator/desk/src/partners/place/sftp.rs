@@ -21,11 +21,11 @@ use crate::partners::settings::{Settings, Sftp as Server};
 
 /// Time to connect and to sign in.
 const CONNECT: Duration = Duration::from_secs(30);
-/// Time for one file, or for one look at the folder.
+/// Timeout for one file, or for one listing of the folder.
 const PATIENCE: Duration = Duration::from_secs(600);
-/// Bytes of one request: every server takes so many.
+/// Bytes per request; every server accepts this many.
 const CHUNK: u32 = 32 * 1024;
-/// Kinds of keys by which a server may prove itself.
+/// Accepted host key algorithms.
 const KEYS: &[Algorithm] = &[
     Algorithm::Ed25519,
     Algorithm::Ecdsa { curve: EcdsaCurve::NistP256 },
@@ -33,13 +33,13 @@ const KEYS: &[Algorithm] = &[
     Algorithm::Ecdsa { curve: EcdsaCurve::NistP521 },
 ];
 
-/// The folder, and that for files to the partner.
+/// The incoming folder, and the folder for files to the partner.
 pub struct Sftp {
     host: String,
     folder: String,
     out: Option<String>,
     session: RawSftpSession,
-    /// The session ends with it.
+    /// Dropping the connection ends the session.
     _connection: Handle<Known>,
 }
 
@@ -105,7 +105,7 @@ fn is_missing(error: &Error) -> bool {
     matches!(error, Error::Status(status) if status.status_code == StatusCode::NoSuchFile)
 }
 
-/// Whether an entry of a folder is a file. Some servers say so in its line alone.
+/// Whether a folder entry is a file. Some servers reveal that only in the entry's listing line.
 fn is_file(entry: &File) -> bool {
     let is_named = !entry.filename.contains('/') && ![TAKEN, REFUSED].contains(&entry.filename.as_str());
     let is_plain = match entry.attrs.permissions {
@@ -119,7 +119,7 @@ fn mark(attributes: &FileAttributes) -> Mark {
     (attributes.size.unwrap_or(0), i64::from(attributes.mtime.unwrap_or(0)) * 1_000)
 }
 
-/// Ends work that takes too long.
+/// Runs work with a timeout.
 async fn patiently<T>(work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
     tokio::time::timeout(PATIENCE, work).await.unwrap_or(Err(Error::Timeout))
 }

@@ -50,27 +50,27 @@ CREATE TABLE partner_line (
 ) STRICT, WITHOUT ROWID;
 ";
 
-/// Added to the place of a line whose goods are booked, for the rest of it that could not be.
+/// Offset added to a booked line's position, to record the remainder that could not be booked.
 pub const BESIDE: u64 = 1 << 32;
-/// How long a control number is known: senders begin anew some day.
+/// How long a control number is remembered. Senders eventually restart their numbering.
 const KNOWN_MS: i64 = 366 * 86_400_000;
 /// Documents of a file that are shown.
 const SHOWN: usize = 200;
-/// Documents that the cause of a file's state names.
+/// Maximum documents named in the explanation of a file's state.
 const TOLD: usize = 5;
 
 /// State of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
-    /// It is to be booked.
+    /// Waiting to be booked.
     Taken,
     /// Everything in it is booked.
     Booked,
-    /// A part of it waits for a person.
+    /// Part of the file waits for a person.
     Waiting,
     /// Nothing of it is booked.
     Refused,
-    /// Its content was taken before.
+    /// A duplicate of an earlier file.
     Repeated,
 }
 
@@ -109,13 +109,13 @@ pub struct File {
 }
 
 impl File {
-    /// Path at which it belongs.
+    /// The path where the file belongs.
     pub fn place(&self) -> String {
         let folder = if self.state == State::Refused { REFUSED } else { TAKEN };
         format!("{folder}/{}", self.target)
     }
 
-    /// Whether a person has it booked.
+    /// Whether a person asked for the file to be booked.
     pub fn is_asked(&self) -> bool {
         !self.asked_by.is_empty()
     }
@@ -187,7 +187,7 @@ fn file(row: &Row<'_>) -> rusqlite::Result<(File, String)> {
     Ok((file, word))
 }
 
-/// Files on a condition.
+/// Files that match an SQL condition.
 pub fn files(connection: &Connection, condition: &str, with: impl rusqlite::Params) -> Result<Vec<File>, StoreError> {
     let mut statement = connection.prepare_cached(&format!("SELECT {COLUMNS} FROM partner_file WHERE {condition}"))?;
     let rows = statement.query_map(with, file)?;
@@ -213,7 +213,7 @@ fn insert(connection: &Connection, found: &Found, state: State, why: &str) -> Re
     Ok(unsigned(connection.last_insert_rowid()))
 }
 
-/// Takes a file up that was found. Its content may have been taken before, and so may its control numbers; after a crash it is found once more.
+/// Registers a file that was found. Its content or control numbers may duplicate an earlier file's, and after a crash the same file is found again.
 pub fn register(connection: &Connection, found: &Found) -> Result<File, StoreError> {
     let Found { partner, name, hash, controls, found_ms, .. } = found;
     let here = files(connection, "partner = ?1 AND due = 1 AND path = ?2", params![partner, name])?;
@@ -250,7 +250,7 @@ pub fn register(connection: &Connection, found: &Found) -> Result<File, StoreErr
     numbered(connection, number)?.ok_or_else(|| damaged("a partner's file is gone at once"))
 }
 
-/// A control number that a file had which was taken.
+/// Finds a control number that an ingested file already used.
 fn same_control(
     connection: &Connection,
     partner: &str,
@@ -268,7 +268,7 @@ fn same_control(
     Ok(None)
 }
 
-/// Keeps a file as it is now. `due`: there is more to do.
+/// Stores a file's current state. `due`: more work remains.
 pub fn update(connection: &Connection, file: &File, due: bool) -> Result<(), StoreError> {
     let File { number, path, format, state, why, asked_by, roles, attempt, open, .. } = file;
     let sql = "UPDATE partner_file SET path = ?2, format = ?3, state = ?4, why = ?5, asked_by = ?6, roles = ?7, attempt = ?8, open = ?9, \
@@ -283,18 +283,18 @@ pub fn due(connection: &Connection, partner: &str, most: usize) -> Result<Vec<Fi
     files(connection, "partner = ?1 AND due = 1 ORDER BY number LIMIT ?2", params![partner, signed(most as u64)])
 }
 
-/// Files of a partner that still lie where they were found.
+/// A partner's files that have not been moved yet.
 pub fn unmoved(connection: &Connection, partner: &str) -> Result<Vec<File>, StoreError> {
     files(connection, "partner = ?1 AND due = 1 AND path = name ORDER BY number", [partner])
 }
 
-/// Whether a person waits for a file of a partner, and nothing else does.
+/// Whether a person asked to book one of a partner's files, and that file is due with no cause recorded against it.
 pub fn is_asked_for(connection: &Connection, partner: &str) -> Result<bool, StoreError> {
     let sql = "SELECT 1 FROM partner_file WHERE partner = ?1 AND due = 1 AND asked_by != '' AND why = '' LIMIT 1";
     Ok(connection.prepare_cached(sql)?.exists([partner])?)
 }
 
-/// Keeps a document in place of what was known of it. One that is booked stays so.
+/// Stores a document, replacing its earlier record. A booked document stays booked.
 pub fn put_line(connection: &Connection, file: u64, line: &Line) -> Result<(), StoreError> {
     let Line { place, about, fate, why } = line;
     let sql = "INSERT INTO partner_line (file, place, about, state, why) VALUES (?1, ?2, ?3, ?4, ?5) \
@@ -303,7 +303,7 @@ pub fn put_line(connection: &Connection, file: u64, line: &Line) -> Result<(), S
     Ok(())
 }
 
-/// Places of documents that are booked.
+/// Positions of the booked documents.
 pub fn booked(connection: &Connection, file: u64) -> Result<std::collections::BTreeSet<u64>, StoreError> {
     let mut statement =
         connection.prepare_cached("SELECT place FROM partner_line WHERE file = ?1 AND state = 'booked'")?;
@@ -311,7 +311,7 @@ pub fn booked(connection: &Connection, file: u64) -> Result<std::collections::BT
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// Forgets documents of a file that are not booked, before it is booked once more. The rest of a booked line stays: its goods are booked.
+/// Deletes a file's unbooked documents before the file is booked again. The remainder of a booked line is kept, because the line's goods are booked.
 pub fn forget_open(connection: &Connection, file: u64) -> Result<(), StoreError> {
     let sql = "DELETE FROM partner_line WHERE file = ?1 AND state != 'booked' AND place < ?2";
     connection.execute(sql, params![signed(file), signed(BESIDE)])?;
@@ -324,7 +324,7 @@ pub fn has_any(connection: &Connection, file: u64) -> Result<bool, StoreError> {
     Ok(connection.prepare_cached(sql)?.exists([signed(file)])?)
 }
 
-/// State of a file by that of its documents, and the cause where a person has to look.
+/// A file's state, derived from its documents, with the cause if a person must look.
 pub fn verdict(connection: &Connection, file: u64) -> Result<(State, String), StoreError> {
     let sql = "SELECT count(*), count(*) FILTER (WHERE state IN ('waiting', 'refused')), count(*) FILTER (WHERE state = 'refused') \
                FROM partner_line WHERE file = ?1";
@@ -353,7 +353,7 @@ pub fn lines(connection: &Connection, file: u64) -> Result<Vec<api::PartnerFileL
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// A file, as programs see it.
+/// The API view of a file.
 pub fn view(connection: &Connection, file: File) -> Result<api::PartnerFile, StoreError> {
     let lines = lines(connection, file.number)?;
     // It lies in the partner's folder until it is moved.

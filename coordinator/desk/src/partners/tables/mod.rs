@@ -42,7 +42,7 @@ pub fn standing(connection: &Connection, partner: &str) -> Result<Standing, Stor
     Ok(found.unwrap_or_default())
 }
 
-/// Notes a look. Trouble that goes on keeps its beginning.
+/// Records a poll. Ongoing trouble keeps its start time.
 pub fn looked(connection: &Connection, partner: &str, now_ms: i64, trouble: &str) -> Result<(), StoreError> {
     let sql = "INSERT INTO partner (name, looked_ms, trouble, since_ms, control) VALUES (?1, iif(?3 = '', ?2, 0), ?3, iif(?3 = '', 0, ?2), 0) \
                ON CONFLICT (name) DO UPDATE SET looked_ms = iif(?3 = '', ?2, looked_ms), trouble = ?3, \
@@ -51,7 +51,7 @@ pub fn looked(connection: &Connection, partner: &str, now_ms: i64, trouble: &str
     Ok(())
 }
 
-/// Draws the control number of the next file to a partner.
+/// Allocates the control number of the next file to a partner.
 pub fn draw_control(connection: &Connection, partner: &str, now_ms: i64) -> Result<u32, StoreError> {
     let sql = "SELECT control FROM partner WHERE name = ?1";
     let last: Option<u32> = connection.prepare_cached(sql)?.query_row([partner], |row| row.get(0)).optional()?;

@@ -51,7 +51,7 @@ CREATE TABLE partner_answer (
 CREATE INDEX partner_answer_open ON partner_answer (partner) WHERE text != '';
 ";
 
-/// Table of a later version.
+/// A table added in a later schema version.
 pub const EARLIER: &str = "
 -- Files of shipping orders that were written once more since.
 CREATE TABLE partner_order_before (
@@ -66,7 +66,7 @@ CREATE TABLE partner_order_before (
 pub enum State {
     /// Its file is to be written.
     Writing,
-    /// The warehouse can have it.
+    /// The file is available to the warehouse.
     Sent,
     /// The warehouse has read it.
     Acknowledged,
@@ -111,7 +111,7 @@ pub struct Order {
 const PURPOSES: [Purpose; 3] = [Purpose::New, Purpose::Change, Purpose::Cancel];
 const COLUMNS: &str = "partner, number, order_id, control, purpose, state, why, made_ms, sent_ms";
 
-/// Shipping orders on a condition.
+/// Shipping orders that match an SQL condition.
 pub fn orders(connection: &Connection, condition: &str, with: impl rusqlite::Params) -> Result<Vec<Order>, StoreError> {
     let mut statement = connection.prepare_cached(&format!("SELECT {COLUMNS} FROM partner_order WHERE {condition}"))?;
     let order = |row: &Row<'_>| -> rusqlite::Result<Option<Order>> {
@@ -139,7 +139,7 @@ pub fn get(connection: &Connection, partner: &str, number: &str) -> Result<Optio
     Ok(orders(connection, "partner = ?1 AND number = ?2", [partner, number])?.pop())
 }
 
-/// Keeps a shipping order as it is now.
+/// Stores a shipping order's current state.
 pub fn put(connection: &Connection, order: &Order) -> Result<(), StoreError> {
     let Order { partner, number, order_id, control, purpose, state, why, made_ms, sent_ms } = order;
     let sql = "INSERT OR REPLACE INTO partner_order (partner, number, order_id, control, purpose, state, why, made_ms, sent_ms) \
@@ -149,7 +149,7 @@ pub fn put(connection: &Connection, order: &Order) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Has a shipping order written once more, in a file of its own. To a warehouse that never read it, it is still new.
+/// Queues a shipping order for rewriting, in its own file. If the warehouse never read it, it is still sent as new.
 pub fn write_again(connection: &Connection, order: Order, purpose: Purpose, now_ms: i64) -> Result<Order, StoreError> {
     let sql = "INSERT OR IGNORE INTO partner_order_before (partner, control) VALUES (?1, ?2)";
     connection.prepare_cached(sql)?.execute(params![order.partner, order.control])?;
@@ -171,7 +171,7 @@ pub fn put_parts(connection: &Connection, partner: &str, number: &str, parts: &[
     Ok(())
 }
 
-/// Has the warehouse know of no more units than these: it missed the others itself.
+/// Lowers the units that the warehouse is known to have been told, because it reported the rest missing itself.
 pub fn lower(connection: &Connection, partner: &str, allocation: &str, units: i64) -> Result<(), StoreError> {
     let sql = "UPDATE partner_order_part SET units = min(units, ?3) WHERE partner = ?1 AND allocation = ?2";
     connection.prepare_cached(sql)?.execute(params![partner, allocation, units])?;
@@ -188,14 +188,14 @@ pub fn parts(connection: &Connection, partner: &str, number: &str) -> Result<Vec
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// Shipping orders whose work may change: the warehouse has them, or never got them. Other changes are on their way.
+/// Shipping orders whose work may change: the warehouse has them, or never got them. The others already have a change on its way.
 pub fn live(connection: &Connection, partner: &str) -> Result<Vec<Order>, StoreError> {
     let condition = "partner = ?1 AND (state IN ('sent', 'acknowledged', 'rejected') \
                      OR (state = 'writing' AND purpose = 0 AND sent_ms = 0))";
     orders(connection, condition, [partner])
 }
 
-/// Allocations among these that a shipping order of the partner has.
+/// The given allocations that are in one of the partner's shipping orders.
 pub fn told(connection: &Connection, partner: &str, allocations: &[String]) -> Result<BTreeSet<String>, StoreError> {
     let mut statement =
         connection.prepare_cached("SELECT 1 FROM partner_order_part WHERE partner = ?1 AND allocation = ?2")?;
@@ -208,12 +208,12 @@ pub fn told(connection: &Connection, partner: &str, allocations: &[String]) -> R
     Ok(told)
 }
 
-/// Shipping orders of one order that the partner got before.
+/// Number of an order's earlier shipping orders to the partner.
 pub fn count(connection: &Connection, partner: &str, order_id: &str) -> Result<usize, StoreError> {
     Ok(orders(connection, "partner = ?1 AND order_id = ?2", [partner, order_id])?.len())
 }
 
-/// Notes the state of a shipping order after a shipment. A change that is to be written still is, unless all is over.
+/// Records a shipping order's state after a shipment. A pending change is still written, unless the order is finished.
 pub fn shipped(connection: &Connection, partner: &str, number: &str, state: State) -> Result<(), StoreError> {
     let Some(known) = get(connection, partner, number)? else { return Ok(()) };
     let is_changing = known.state == State::Writing && known.purpose != Purpose::New;
@@ -223,8 +223,8 @@ pub fn shipped(connection: &Connection, partner: &str, number: &str, state: Stat
     put(connection, &Order { state, ..known })
 }
 
-/// Takes the answer of a warehouse to a file of ours; `false`: a person has to look at it. An order that was written
-/// once more has another file by now: the answer to the earlier one changes nothing.
+/// Applies a warehouse's acknowledgement of one of our files; `false`: a person must look at it. A rewritten order has a new file, so the
+/// acknowledgement of its earlier file changes nothing.
 pub fn acknowledge(
     connection: &Connection,
     partner: &str,
@@ -247,7 +247,7 @@ pub fn acknowledge(
     Ok(is_earlier || !known.is_empty())
 }
 
-/// Keeps the answer to an interchange of a file, unless it was answered.
+/// Stores the acknowledgement of a file's interchange, unless it already has one.
 pub fn answer(
     connection: &Connection,
     partner: &str,
@@ -281,7 +281,7 @@ pub fn answered(connection: &Connection, partner: &str, control: u32) -> Result<
     Ok(())
 }
 
-/// A shipping order, as programs see it.
+/// The API view of a shipping order.
 pub fn view(order: Order) -> api::ShippingOrder {
     api::ShippingOrder {
         partner: order.partner,

@@ -1,4 +1,4 @@
-//! Commands to a warehouse's node, kept before they are sent: each takes effect once, whenever the desk is killed.
+//! Commands to a warehouse's node. They are stored before they are sent, so each takes effect once even if the desk is killed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,7 +41,7 @@ pub enum Outcome {
     Open,
     Done,
     Refused,
-    /// One before it was refused.
+    /// Skipped because an earlier command was refused.
     LeftOut,
 }
 
@@ -49,7 +49,7 @@ impl Outcome {
     const ALL: [Self; 4] = [Self::Open, Self::Done, Self::Refused, Self::LeftOut];
 }
 
-/// A command that is kept.
+/// A stored command.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Kept {
     pub place: u32,
@@ -153,7 +153,7 @@ pub fn steps(connection: &Connection, file: u64, part: u32) -> Result<Vec<Kept>,
     rows.map(kept).collect()
 }
 
-/// Keeps the outcome of a command, or the new request that takes its place.
+/// Stores a command's outcome, or the new request that replaces it.
 pub fn keep(connection: &Connection, file: u64, part: u32, kept: &Kept) -> Result<(), StoreError> {
     let Kept { place, step, outcome, late, why } = kept;
     let (_, request) = encoded(&step.command);
@@ -163,7 +163,7 @@ pub fn keep(connection: &Connection, file: u64, part: u32, kept: &Kept) -> Resul
     Ok(())
 }
 
-/// Forgets the commands of a file, which is booked once more.
+/// Deletes a file's commands before the file is booked again.
 pub fn forget(connection: &Connection, file: u64) -> Result<(), StoreError> {
     for table in ["partner_part", "partner_step"] {
         connection.execute(&format!("DELETE FROM {table} WHERE file = ?1"), [signed(file)])?;

@@ -46,7 +46,7 @@ CREATE TABLE partner_difference (
 /// Differences that are listed.
 const SHOWN: usize = 1_000;
 
-/// Keeps a report in place of an earlier one; `false`: it is older than the last. `is_whole`: items that it leaves out are not there.
+/// Stores a report, replacing the previous report; `false`: the new report is older. `is_whole`: items that it omits have no stock.
 pub fn report(
     connection: &Connection,
     partner: &str,
@@ -72,7 +72,7 @@ pub fn report(
     Ok(true)
 }
 
-/// As of when the last report is; `None`: there is none.
+/// The as-of time of the last report; `None`: there is no report.
 pub fn last_report(connection: &Connection, partner: &str) -> Result<Option<String>, StoreError> {
     let sql = "SELECT stamp FROM partner_report WHERE partner = ?1";
     Ok(connection.prepare_cached(sql)?.query_row([partner], |row| row.get(0)).optional()?)
@@ -105,7 +105,7 @@ pub fn moved(
     Ok(())
 }
 
-/// Units that files moved which were written after the last report.
+/// Units moved by files that were written after the last report.
 pub fn moved_since(connection: &Connection, partner: &str) -> Result<BTreeMap<String, i64>, StoreError> {
     let sql = "SELECT item, sum(units) FROM partner_moved WHERE partner = ?1 GROUP BY item";
     let mut statement = connection.prepare_cached(sql)?;
@@ -113,7 +113,7 @@ pub fn moved_since(connection: &Connection, partner: &str) -> Result<BTreeMap<St
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
-/// Has the differences of a partner be these. One that was there keeps its beginning.
+/// Replaces a partner's differences with `all`. An existing difference keeps its start time.
 pub fn stand(connection: &Connection, partner: &str, all: &[Difference], now_ms: i64) -> Result<(), StoreError> {
     let before: BTreeMap<String, i64> =
         differences(connection, partner)?.into_iter().map(|one| (one.item, one.since_time_ms)).collect();
@@ -127,13 +127,13 @@ pub fn stand(connection: &Connection, partner: &str, all: &[Difference], now_ms:
     Ok(())
 }
 
-/// `202601311534` for people.
+/// Formats a stamp such as `202601311534` for people.
 fn moment(stamp: &str) -> String {
     let part = |from: usize, to: usize| stamp.get(from..to).unwrap_or_default();
     format!("{}-{}-{} {}:{}", part(0, 4), part(4, 6), part(6, 8), part(8, 10), part(10, 12))
 }
 
-/// Differences, by partner and item; `partner`: of one, or empty.
+/// Differences, by partner and item. `partner`: one partner, or empty for all.
 pub fn differences(connection: &Connection, partner: &str) -> Result<Vec<api::StockDifference>, StoreError> {
     let sql = "SELECT d.partner, d.item, d.ours, d.theirs, d.since_ms, coalesce(r.stamp, '') FROM partner_difference d \
                LEFT JOIN partner_report r ON r.partner = d.partner WHERE ?1 IN ('', d.partner) ORDER BY d.partner, d.item LIMIT ?2";

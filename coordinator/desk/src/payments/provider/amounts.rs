@@ -1,10 +1,10 @@
-//! Amounts as Stripe counts them: most currencies as ISO 4217 does, some with other digits.
+//! Amounts in Stripe's minor units. Most currencies follow ISO 4217, but some have a different number of decimals.
 
 use stockmesh_types::Currency;
 
-/// Currencies without decimals there.
+/// Currencies without decimals at Stripe.
 const WHOLE: &str = "BIF CLP DJF GNF JPY KMF KRW MGA PYG RWF VND VUV XAF XOF XPF";
-/// Currencies with three decimals there.
+/// Currencies with three decimals at Stripe.
 const THOUSANDTHS: &str = "BHD JOD KWD OMR TND";
 
 fn exponent(currency: Currency) -> u32 {
@@ -16,7 +16,7 @@ fn exponent(currency: Currency) -> u32 {
     }
 }
 
-/// An amount of ours as Stripe counts it; `None`: it has a fraction that Stripe can't say.
+/// Converts our amount to Stripe's units; `None`: it has a fraction that Stripe can't represent.
 pub fn theirs(currency_code: &str, minor: i64) -> Option<i64> {
     let currency = Currency::new(currency_code).ok()?;
     convert(minor, currency.exponent(), exponent(currency))

@@ -1,7 +1,7 @@
-//! The port to payment providers, and its settings.
+//! The interface to payment providers, and its settings.
 //!
-//! A provider carries one command out at a time for each payment. It may get the same command again, after a crash or a lost answer, and
-//! then finds out what became of the first attempt. The simulated provider keeps no state and needs no network.
+//! A provider carries out one command at a time for each payment. After a crash or a lost answer it may get the same command again, and then looks up
+//! the outcome of the first attempt. The simulated provider keeps no state and needs no network.
 
 mod amounts;
 mod signature;
@@ -28,7 +28,7 @@ use stripe::Stripe;
 pub struct Task {
     /// Command.
     pub command: Command,
-    /// Its payment; `None`: it is of the order, and not for a provider.
+    /// The command's payment; `None`: the command concerns the order, and is not for a provider.
     pub payment: Option<Payment>,
     /// References and keys of other refunds of the order.
     pub refunds: Vec<String>,
@@ -39,7 +39,7 @@ pub struct Task {
 pub struct News {
     /// The provider's reference of the payment.
     pub reference: String,
-    /// Amount that the customer disputes, minor units; `None`: nothing is said of disputes.
+    /// Amount that the customer disputes, minor units; `None`: the event is not about a dispute.
     pub disputed_minor: Option<i64>,
     /// The authorisation ended.
     pub has_ended: bool,
@@ -59,26 +59,26 @@ pub struct PaymentPage {
 /// A payment provider.
 #[tonic::async_trait]
 pub trait PaymentProvider: Send + Sync {
-    /// Name, as payments keep it.
+    /// Name stored with payments.
     fn name(&self) -> &'static str;
 
-    /// Carries a command out. `Err`: there is no answer yet, and the command comes again.
+    /// Carries out a command. `Err`: there is no answer yet, and the command is retried.
     async fn carry_out(&self, task: &Task) -> Result<Outcome, String>;
 
-    /// The page on which a customer pays, and where they come back from it. The same payment has one page, which may be asked for again.
+    /// The page on which a customer pays, with a return URL. A payment has only one page, which may be requested repeatedly.
     async fn page(&self, payment: &Payment, back: &str) -> Result<PaymentPage, String>;
 
-    /// Fees that it took of a payment so far, minor units of the payment's currency; `None`: it does not say them yet, and payouts do.
+    /// A payment's fees so far, in minor units of its currency. `None`: the provider does not state them yet, so the payouts will.
     async fn fee(&self, payment: &Payment) -> Result<Option<i64>, String>;
 
-    /// Reads an event that came with this signature; `None`: it is of no payment.
+    /// Reads an event that came with this signature; `None`: it concerns no payment.
     ///
     /// # Errors
     /// [`Reason::EventNotSigned`]; [`Reason::Overloaded`] when the provider has to send it again.
     async fn news(&self, signature: &str, body: &[u8], now_s: i64) -> Result<Option<News>, Reject>;
 }
 
-/// Payment providers that there are.
+/// Supported payment providers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Name {
@@ -97,8 +97,7 @@ pub struct Settings {
     /// File with the secret key.
     #[serde(default)]
     pub key: Option<PathBuf>,
-    /// File with the secrets that events are signed with, one a line: two while a secret is replaced. None: no events are taken, and
-    /// the desk asks.
+    /// File with the secrets that sign events, one per line; two during a rotation. None: no events are accepted, and the desk polls.
     #[serde(default)]
     pub event_secrets: Option<PathBuf>,
     /// Address of the provider's API.
@@ -117,7 +116,7 @@ fn stripe_url() -> String {
 }
 
 impl Settings {
-    /// Checks what the types don't.
+    /// Checks the rules that the types can't express.
     ///
     /// # Errors
     /// A missing key, an address without HTTPS.
@@ -153,12 +152,12 @@ fn read(path: &Path) -> Result<String, GatewayError> {
     std::fs::read_to_string(path).map_err(|error| GatewayError::File { path: path.to_owned(), error })
 }
 
-/// The payment provider of a desk, where it has one.
+/// A desk's payment provider, if configured.
 #[derive(Clone, Default)]
 pub struct Gateway(Option<Arc<dyn PaymentProvider>>);
 
 impl Gateway {
-    /// Sets the provider of the settings up.
+    /// Sets up the configured provider.
     ///
     /// # Errors
     /// See [`GatewayError`].
@@ -181,7 +180,7 @@ impl Gateway {
         self.0.clone()
     }
 
-    /// The provider of a payment. Another one has none of its money.
+    /// The provider that holds a payment. No other provider has its money.
     ///
     /// # Errors
     /// The settings do not name it.

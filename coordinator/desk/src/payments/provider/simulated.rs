@@ -1,7 +1,7 @@
 //! A provider that moves no money. Its answers follow from the command alone, so that it survives every restart.
 //!
-//! The card says what happens: `declined` is refused, `confirm` waits for the customer, `brief` is authorised for an hour, and `once` takes a
-//! single capture, as many providers do. Any other card is fine.
+//! The card's name determines the outcome: `declined` is refused, `confirm` waits for the customer, `brief` is authorised for an hour, and `once`
+//! allows a single capture, as many providers do. Any other card succeeds.
 
 use stockmesh_desk_core::payments::{Authorised, Outcome, Payment, Verb};
 use stockmesh_service::clock::now_ms;
@@ -66,7 +66,7 @@ impl PaymentProvider for Simulated {
         Ok(PaymentPage { reference: format!("simulated-{}", payment.payment_id), url: back.to_owned() })
     }
 
-    /// 1.5 % and 20 minor units, as card providers take.
+    /// Charges 1.5 % plus 20 minor units, as card providers do.
     async fn fee(&self, payment: &Payment) -> Result<Option<i64>, String> {
         let captured_minor = payment.amounts.captured_minor;
         Ok((captured_minor > 0).then(|| captured_minor * 15 / 1_000 + 20))

@@ -33,9 +33,9 @@ pub struct Small {
     /// Pages on which customers pay, with the fields that made them.
     pub pages: BTreeMap<String, (BTreeMap<String, String>, Value)>,
     answered: BTreeMap<String, (u16, Value)>,
-    /// It answers nothing.
+    /// The server is down.
     pub down: bool,
-    /// One of so many answers gets lost; 0: none.
+    /// One in this many answers gets lost; 0: none.
     pub loses_one_in: usize,
 }
 

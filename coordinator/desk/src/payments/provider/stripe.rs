@@ -1,8 +1,8 @@
 //! Stripe: PaymentIntents with manual capture, refunds, events.
 //!
-//! Each command asks Stripe first how the payment stands. An attempt whose answer was lost, or that a restored file does not know, is found
-//! there and not repeated, also after Stripe has forgotten its idempotency key. The adapter uses only parameters that the public test
-//! double `localstripe` supports, unless the payment or the settings need more.
+//! Each command first fetches the payment's state from Stripe. That finds any attempt whose answer was lost, or that a restored file does not know.
+//! Such an attempt is not repeated, even after Stripe has forgotten its idempotency key. The adapter uses only parameters that the public test double
+//! `localstripe` supports, unless the payment or the settings need more.
 
 use axum::http::{Method, Request, StatusCode, header};
 use serde_json::Value;
@@ -17,11 +17,11 @@ use crate::web::request::encoded;
 
 /// Version of the API whose answers are read here.
 const VERSION: &str = "2024-06-20";
-/// An authorisation lasts this long where Stripe does not say it, seconds.
+/// Lifetime of an authorisation when Stripe does not state it, seconds.
 const VALID_S: i64 = 7 * 24 * 3_600;
 /// Refunds of one payment that are looked through.
 const REFUNDS: &str = "100";
-/// References of pages on which customers pay begin with this; those of payments with `pi_`.
+/// Prefix of the references of payment pages. References of payments begin with `pi_`.
 const PAGE: &str = "cs_";
 
 /// The provider.
@@ -57,7 +57,7 @@ fn form(fields: &[(&str, &str)]) -> String {
     fields.iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect::<Vec<_>>().join("&")
 }
 
-/// Reads an answer with another status than 200.
+/// Reads a response with a status other than 200.
 fn refusal(status: StatusCode, body: &[u8]) -> Said {
     let body: Value = serde_json::from_slice(body).unwrap_or_default();
     let (message, code) = (text(&body, "/error/message"), text(&body, "/error/code"));
@@ -116,7 +116,7 @@ impl Stripe {
         serde_json::from_slice(&answer.body).map(Ok).map_err(|error| format!("Stripe's answer can't be read: {error}"))
     }
 
-    /// How a payment stands there.
+    /// Fetches a payment's state from Stripe.
     async fn intent(&self, payment: &Payment) -> Said {
         self.get(&path_of(payment), &[("expand[]", "latest_charge")]).await
     }
@@ -147,7 +147,7 @@ impl Stripe {
         Ok(authorised(payment, &intent))
     }
 
-    /// Makes a payment there, which moves no money yet.
+    /// Creates a payment at Stripe, which moves no money yet.
     async fn begin(&self, payment: &Payment, command: &Command) -> Result<Outcome, String> {
         let Payment { payment_id, order_id, currency_code, method, customer, amounts, .. } = payment;
         let Some(amount) = theirs(currency_code, amounts.asked_minor) else {
@@ -279,7 +279,7 @@ impl Stripe {
         Ok(answer.map_or_else(|Refusal { why }| refused(why), |refund| refunded(&refund)))
     }
 
-    /// Amount that a customer disputes now. Events may come in another order than disputes went.
+    /// Amount that a customer currently disputes. Events may arrive out of order.
     async fn disputed(&self, dispute_id: &str) -> Result<i64, Reject> {
         let later = |why: String| Reject::new(Reason::Overloaded, format!("the dispute can't be read now: {why}"));
         let dispute = match self.get(&format!("/v1/disputes/{dispute_id}"), &[]).await {
@@ -302,7 +302,7 @@ fn path_of(payment: &Payment) -> String {
     format!("/v1/payment_intents/{}", encoded(&payment.reference))
 }
 
-/// Captures of a payment so far, minor units of ours.
+/// A payment's captures so far, in our minor units.
 fn received(payment: &Payment, intent: &Value) -> Option<i64> {
     number(intent, "/amount_received").and_then(|amount| ours(&payment.currency_code, amount))
 }
@@ -352,8 +352,8 @@ fn refunded(payment: &Payment, command: &Command, refund: &Value) -> Outcome {
     }
 }
 
-/// A refund that an earlier attempt made, whose answer was lost, or whose command was lost with the desk's disk. That one may have been a part of the
-/// amount, where the payment held less then.
+/// Finds a refund made by an earlier attempt, whose answer was lost or whose command was lost with the desk's disk. That refund may cover only part
+/// of the amount, if the payment held less at the time.
 fn earlier<'a>(list: &'a Value, task: &Task, amount: i64) -> Option<&'a Value> {
     let Command { key, cause, .. } = &task.command;
     let refunds = list.get("data").and_then(Value::as_array)?;

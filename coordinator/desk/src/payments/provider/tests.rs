@@ -14,7 +14,7 @@ use super::stripe::Stripe;
 use super::{Name, News, PaymentProvider, Settings, Task};
 use crate::web;
 
-/// Serves a small Stripe, and opens the adapter for it. It goes down with the sender.
+/// Serves a small Stripe, and opens the adapter for it. The server stops with the returned sender.
 pub async fn open() -> (Shared, Stripe, watch::Sender<bool>) {
     let (stop, stopping) = watch::channel(false);
     let (small, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
@@ -60,7 +60,7 @@ fn command(number: u64, verb: Verb, amount_minor: i64) -> Command {
     }
 }
 
-/// Sends a command until it is answered for good, as the desk does; gives how often.
+/// Sends a command until it gets a final answer, as the desk does. Returns the number of attempts.
 async fn send(stripe: &Stripe, payment: &mut Payment, command: &mut Command) -> u32 {
     for attempt in 1..20 {
         let task = Task { command: command.clone(), payment: Some(payment.clone()), refunds: Vec::new() };

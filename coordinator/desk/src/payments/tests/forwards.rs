@@ -26,7 +26,7 @@ impl Shop {
         shop
     }
 
-    /// Units of an order pay so much of a new one, which costs 50.00.
+    /// Units of an old order pay part of a new order, which costs 50.00.
     fn exchange(&mut self, (old, new): (&str, &str), units: i64, minor: i64) {
         self.tell(placed(new, PaymentTerms::Prepaid));
         expect_credit(self.connection(), new, minor).unwrap();
@@ -106,7 +106,7 @@ async fn the_payments_of_the_new_order_are_refunded_first() {
     assert_eq!([shop.figures("o-1"), shop.figures("o-2")], [[5_000, 0, 5_000, 2_500, 0], [5_000, 0, 5_000, 5_000, 0]]);
 }
 
-/// The customer could keep the old goods, and get the money too.
+/// Otherwise the customer could keep the old goods and get the money too.
 #[tokio::test]
 async fn a_person_decides_while_the_old_goods_are_not_back() {
     let gateway = simulated();

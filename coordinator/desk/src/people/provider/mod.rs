@@ -36,7 +36,7 @@ use crate::web::request::{encoded, query};
 pub const FLOW_S: i64 = 600;
 /// Path to which the provider sends browsers back.
 pub const DONE: &str = "/sign-in/done";
-/// Longest token that goes along with calls: headers of a call have 16 KiB.
+/// Maximum length of a token that accompanies calls. A call's headers are limited to 16 KiB.
 const MAX_TOKEN: usize = 8_000;
 /// Longest age of endpoints and keys.
 const FRESH: Duration = Duration::from_secs(3_600);
@@ -101,9 +101,9 @@ pub struct Vouched {
     pub name: String,
     /// Roles by the settings.
     pub roles: Vec<RoleGrant>,
-    /// Page that they had asked for.
+    /// The page that the person had asked for.
     pub then: String,
-    /// The signed token, where it goes along with calls, and its end, milliseconds since 1970-01-01T00:00:00Z.
+    /// The signed token, if it accompanies calls, and its expiry, milliseconds since 1970-01-01T00:00:00Z.
     pub token: Option<(String, i64)>,
 }
 
@@ -186,7 +186,7 @@ impl Provider {
         Ok(Begun { address, cookie: hex(&sealed) })
     }
 
-    /// Completes a sign-in. `uri`: address to which the provider sent the browser back; `cookie`: that of [`Begun`].
+    /// Completes a sign-in. `uri`: the URL to which the provider sent the browser back. `cookie`: the cookie from [`Begun`].
     ///
     /// # Errors
     /// [`Reason::SignInRefused`], with what is wrong.

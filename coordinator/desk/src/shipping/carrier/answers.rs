@@ -1,4 +1,4 @@
-//! Answers of EasyPost: shipments, trackers and errors, as its public documentation has them.
+//! Parses EasyPost's responses (shipments, trackers and errors) according to its public documentation.
 
 use axum::http::{HeaderMap, StatusCode, header};
 use serde_json::Value;
@@ -21,7 +21,7 @@ fn moment_ms(text: &str) -> Option<i64> {
     if text.is_empty() { None } else { moment::parse_ms(text).ok() }
 }
 
-/// Reads an answer that is no success. Whether a request with a conflict or a timeout took effect is found out by the next one.
+/// Reads an error response. After a conflict or a timeout, the next request finds out whether this request took effect.
 pub fn trouble(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Trouble {
     let body: Value = serde_json::from_slice(body).unwrap_or_default();
     let error = body.get("error").unwrap_or(&body);
@@ -65,7 +65,7 @@ pub fn rates(shipment: &Value) -> Vec<Rate> {
     list(shipment, "rates").iter().filter_map(rate).collect()
 }
 
-/// Reasons of carriers that offer nothing for a shipment.
+/// The reasons that carriers give for offering no rate for a shipment.
 pub fn messages(shipment: &Value) -> String {
     let said = |message: &Value| format!("{}: {}", text(message, "/carrier"), text(message, "/message"));
     let mut said: Vec<_> = list(shipment, "messages").iter().map(said).collect();
@@ -86,7 +86,7 @@ pub fn bought(shipment: &Value) -> Option<Bought> {
     })
 }
 
-/// The state that a status means; its detail tells a lost parcel from a failed attempt.
+/// Maps a status to a state. The detail distinguishes a lost parcel from a failed attempt.
 fn delivery(status: &str, detail: &str) -> Delivery {
     match (status, detail) {
         ("in_transit", _) => Delivery::OnTheWay,

@@ -73,7 +73,7 @@ impl EasyPost {
         self.ask(Method::GET, &format!("shipments/{}", encoded(reference)), None).await
     }
 
-    /// A label in a format: EasyPost makes the file, and says where it is.
+    /// Fetches a label in a format. EasyPost creates the file and returns its URL.
     async fn file(&self, reference: &str, format: &str) -> Result<Vec<u8>, Trouble> {
         let path = format!("shipments/{}/label?file_format={format}", encoded(reference));
         let shipment = self.ask(Method::GET, &path, None).await?;

@@ -1,4 +1,4 @@
-//! The port to carriers, and its settings.
+//! The interface to carriers, and its settings.
 //!
 //! EasyPost is the first adapter: a single documented API for over a hundred carriers (Royal Mail, DPD, Evri, DHL, UPS ...), with official
 //! clients whose recorded answers show every field. It suits a desk that repeats requests. A shipment is first created, for free, and then
@@ -32,15 +32,15 @@ use crate::http::{TrustError, is_secured};
 use easypost::EasyPost;
 use simulated::Simulated;
 
-/// Parcels that carriers are asked about at a time; further ones wait for the next question of their node.
+/// Maximum concurrent requests to carriers. Other parcels wait until their node asks again.
 const AT_ONCE: usize = 16;
-/// Silence after a failure: questions of nodes are answered at once meanwhile, so that nobody at a packing table waits for a carrier that is down.
+/// Pause after a failure. Nodes are answered at once meanwhile, so that nobody at a packing table waits for a carrier that is down.
 const SILENCE_MS: i64 = 20_000;
 
 /// A parcel to be sent.
 #[derive(Clone, Debug, Default)]
 pub struct Consignment {
-    /// Its name at the desk, which the carrier keeps: node and shipment.
+    /// The desk's name for the parcel, which the carrier stores: node and shipment.
     pub name: String,
     /// Order.
     pub order_id: String,
@@ -81,13 +81,13 @@ pub struct Files {
 /// Why a carrier did not do something.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Trouble {
-    /// It refuses, for this reason.
+    /// The carrier refuses, for this reason.
     Refused(String),
-    /// There is no answer, and nobody knows whether it was done. Ask again after `wait_ms`; 0: after the usual time.
+    /// No answer came, so the outcome is unknown. Retry after `wait_ms`; 0: after the usual delay.
     Silent {
         /// Failure.
         why: String,
-        /// Time without requests that it asks for, milliseconds.
+        /// The pause that the carrier asks for, milliseconds.
         wait_ms: i64,
     },
 }
@@ -98,7 +98,7 @@ impl Trouble {
         Self::Silent { why: why.to_string(), wait_ms: 0 }
     }
 
-    /// Without the words of a recipient: carriers repeat the address that they refuse.
+    /// Redacts the recipient's details, because carriers repeat the address that they refuse.
     #[must_use]
     pub fn without(self, to: &CustomerDetails) -> Self {
         match self {
@@ -111,13 +111,13 @@ impl Trouble {
 /// A carrier, or a platform of several.
 #[tonic::async_trait]
 pub trait Carrier: Send + Sync {
-    /// Name, as parcels keep it.
+    /// Name stored with parcels.
     fn name(&self) -> &'static str;
 
     /// Makes a shipment, which costs nothing yet; gives its reference.
     async fn begin(&self, parcel: &Consignment) -> Result<String, Trouble>;
 
-    /// Buys the label of a shipment. One that is bought already is given as it is.
+    /// Buys a shipment's label. A label that was already bought is returned unchanged.
     async fn buy(&self, reference: &str, parcel: &Consignment) -> Result<Bought, Trouble>;
 
     /// Gets the files of a label.
@@ -129,17 +129,17 @@ pub trait Carrier: Send + Sync {
     /// Asks where a parcel is; `None`: the carrier does not know it yet.
     async fn track(&self, reference: &str) -> Result<Option<Tracked>, Trouble>;
 
-    /// Time until a parcel is asked about again, milliseconds.
+    /// Polling interval for a parcel in this state, milliseconds.
     fn interval_ms(&self, delivery: Delivery) -> i64;
 
-    /// Reads an event that came with this signature: reference of the shipment, and where it is; `None`: it is of no shipment.
+    /// Reads an event that came with this signature. Returns the shipment's reference and tracking data; `None`: the event concerns no shipment.
     ///
     /// # Errors
     /// [`Reason::EventNotSigned`].
     fn news(&self, signature: &str, body: &[u8]) -> Result<Option<(String, Tracked)>, Reject>;
 }
 
-/// Carriers that there are.
+/// Supported carriers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Name {
@@ -158,14 +158,13 @@ pub struct Settings {
     /// File with the API key.
     #[serde(default)]
     pub key: Option<PathBuf>,
-    /// File with the secrets that events are signed with, one a line: two while a secret is replaced. None: no events are taken, and the desk
-    /// asks.
+    /// File with the secrets that sign events, one per line; two during a rotation. None: no events are accepted, and the desk polls.
     #[serde(default)]
     pub event_secrets: Option<PathBuf>,
-    /// Services that may be bought: `DPDUK` means all of a carrier, `RoyalMail/Tracked48` one. None: any.
+    /// Services that may be bought: `DPDUK` allows all services of a carrier, `RoyalMail/Tracked48` just one. None: any.
     #[serde(default)]
     pub services: Vec<String>,
-    /// GS1 company prefix, of which parcels get their SSCC. None: they have none.
+    /// GS1 company prefix for parcels' SSCCs. None: parcels have no SSCC.
     #[serde(default)]
     pub gs1_prefix: String,
     /// Senders, by node. `default`: every other node.
@@ -220,10 +219,10 @@ fn easypost_files() -> Vec<String> {
 }
 
 impl Settings {
-    /// Checks what the types don't.
+    /// Checks the rules that the types can't express.
     ///
     /// # Errors
-    /// A missing key or sender, an address without HTTPS, a prefix that is none.
+    /// A missing key or sender, a URL without HTTPS, or an invalid prefix.
     pub fn check(&self) -> Result<(), Reject> {
         let missing = |field: &str, message: &str| Err(Reject::new(Reason::MissingField, message).field(field));
         if self.carrier == Name::EasyPost && self.key.is_none() {
@@ -270,23 +269,23 @@ fn read(path: &Path) -> Result<String, GatewayError> {
     std::fs::read_to_string(path).map_err(|error| GatewayError::File { path: path.to_owned(), error })
 }
 
-/// The carrier of a desk, where it has one. Cheap to clone.
+/// A desk's carrier, if configured. Cheap to clone.
 #[derive(Clone)]
 pub struct Gateway {
     carrier: Option<Arc<dyn Carrier>>,
     senders: Arc<BTreeMap<String, Sender>>,
     /// GS1 company prefix; may be empty.
     pub gs1_prefix: String,
-    /// The carrier is not asked before, milliseconds since 1970-01-01T00:00:00Z.
+    /// No request goes to the carrier before this time, milliseconds since 1970-01-01T00:00:00Z.
     quiet_ms: Arc<AtomicI64>,
-    /// Cause of its silence, and since when; `None`: it answered the last question.
+    /// Cause and start of the carrier's outage; `None`: it answered the last request.
     silence: Arc<Mutex<Option<(String, i64)>>>,
-    /// Questions under way.
+    /// Limits the requests in flight.
     pub room: Arc<Semaphore>,
 }
 
 impl Gateway {
-    /// Sets the carrier of the settings up.
+    /// Sets up the configured carrier.
     ///
     /// # Errors
     /// See [`GatewayError`].
@@ -337,7 +336,7 @@ impl Gateway {
         self.quiet_ms.load(Ordering::Relaxed) <= now_ms
     }
 
-    /// Notes the outcome of a question.
+    /// Records the outcome of a request.
     pub fn heard<T>(&self, outcome: &Result<T, Trouble>, now_ms: i64) {
         let mut silence = self.silence.lock().unwrap_or_else(PoisonError::into_inner);
         let quiet_ms = match outcome {
@@ -353,7 +352,7 @@ impl Gateway {
         self.quiet_ms.store(quiet_ms, Ordering::Relaxed);
     }
 
-    /// Cause of the carrier's silence, and since when, milliseconds since 1970-01-01T00:00:00Z; `None`: it answers, as far as is known.
+    /// Cause and start of the carrier's outage, milliseconds since 1970-01-01T00:00:00Z; `None`: no outage is known.
     #[must_use]
     pub fn silence(&self) -> Option<(String, i64)> {
         self.silence.lock().unwrap_or_else(PoisonError::into_inner).clone()

@@ -1,4 +1,4 @@
-//! A carrier that moves no parcel: within three minutes each is on its way, out for delivery and delivered.
+//! A simulated carrier. Within three minutes each parcel is in transit, out for delivery and delivered.
 //!
 //! It keeps no state. A reference encodes when the label was bought and the parcel's fate, which depends on the city: `Refused` gets no
 //! label, `Returned` sends the parcel back, `Lost` loses it, and `Nextdoor` delivers it at once.

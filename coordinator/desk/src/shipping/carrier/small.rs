@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 /// A shipment.
 #[derive(Clone, Debug, Default)]
 pub struct Shipment {
-    /// As it was asked for.
+    /// The request that created the shipment.
     pub asked: Value,
     /// Rate that was bought.
     pub rate: Value,
@@ -31,13 +31,13 @@ pub struct Shipment {
 pub struct Small {
     pub shipments: BTreeMap<String, Shipment>,
     pub requests: usize,
-    /// It answers nothing.
+    /// The server is down.
     pub down: bool,
-    /// It asks for fewer requests.
+    /// The server is rate-limiting.
     pub busy: bool,
-    /// The next answer to a `POST` to this end of a path gets lost after it took effect.
+    /// The next `POST` to a path with this suffix takes effect, but its answer is lost.
     pub loses: &'static str,
-    /// It goes down with that answer.
+    /// The server goes down when that answer is lost.
     pub dies: bool,
     /// Address of this server, for the files of labels.
     pub url: String,

@@ -15,7 +15,7 @@ use super::{Bought, Carrier, Consignment, Name, Settings, Trouble};
 use crate::config::config_of;
 use crate::web;
 
-/// Serves a small EasyPost, and opens the adapter for it. It goes down with the sender.
+/// Serves a small EasyPost, and opens the adapter for it. The server stops with the returned sender.
 pub async fn open() -> (Shared, EasyPost, watch::Sender<bool>) {
     let (stop, stopping) = watch::channel(false);
     let (small, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
@@ -129,7 +129,7 @@ fn settings_name_what_carriers_need() {
     assert_eq!(shipping("carrier = \"easypost\"\n").carrier, Name::EasyPost);
 }
 
-/// The signature is that of EasyPost's own client library for this body and secret.
+/// The signature comes from EasyPost's own client library, for this body and secret.
 #[tokio::test]
 async fn events_are_believed_by_their_signature_only() {
     let (_small, carrier, _stop) = open().await;

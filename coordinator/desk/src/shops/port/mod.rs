@@ -1,4 +1,4 @@
-//! The port to shops, and its settings.
+//! The interface to shops, and its settings.
 //!
 //! A shop lists changed orders, shows an order with all updates from the network, accepts updates, and lets the desk set its stock levels.
 //! An update may be resent after a crash or a lost answer. So the shop stores each update's name, and [`Shop::order`] shows it.
@@ -21,7 +21,7 @@ use stockmesh_types::{Currency, OrderId, Reason, Reject};
 use crate::http::{TrustError, is_secured};
 use medusa::Medusa;
 
-/// Longest name of a shop: it is its channel as well, unless the settings name another.
+/// Maximum length of a shop's name, which is also its channel unless the settings name another.
 const MAX_NAME: usize = 32;
 
 /// An order that changed in a shop.
@@ -29,7 +29,7 @@ const MAX_NAME: usize = 32;
 pub struct Changed {
     /// The shop's id of the order.
     pub id: String,
-    /// Text that is another one after each change.
+    /// Text that differs after each change.
     pub mark: String,
     /// When it changed, milliseconds since 1970-01-01T00:00:00Z, by the shop's clock.
     pub changed_ms: i64,
@@ -63,16 +63,16 @@ pub struct Goods {
     pub amount: Amount,
 }
 
-/// Whether an order is work for the network.
+/// Whether the network should ship an order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum State {
     /// It is to be shipped.
     Open,
     /// It is not paid yet.
     Unpaid,
-    /// It is over: cancelled, paid back, or sent by the shop itself.
+    /// Finished: cancelled, refunded, or shipped by the shop itself.
     Over,
-    /// The network could not hold it as the shop has it: why.
+    /// The network can't represent the order as the shop has it; holds the reason.
     Wrong(String),
 }
 
@@ -97,7 +97,7 @@ pub struct Placed {
     pub goods: Vec<Goods>,
     /// Delivery.
     pub delivery: Amount,
-    /// Name of the way of delivery that the customer chose; may be empty.
+    /// Name of the delivery method that the customer chose; may be empty.
     pub service: String,
     /// Reservation that keeps its units; empty: none.
     pub reservation_id: String,
@@ -110,18 +110,18 @@ pub struct Level {
     pub item: String,
     /// The shop's id of it.
     pub id: String,
-    /// Units that the shop counts; `None`: it counts none yet.
+    /// The shop's stock level; `None`: it has none yet.
     pub stocked: Option<i64>,
-    /// Part of them that its open orders have.
+    /// The part of that level that the shop's open orders hold.
     pub reserved: i64,
 }
 
-/// Failure of a question or of news.
+/// Failure of a query or an update.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Trouble {
-    /// The shop refuses it: why. Other orders go on.
+    /// The shop refuses, for this reason. Other orders continue.
     Refused(String),
-    /// The shop does not answer, or not to this desk.
+    /// The shop does not answer, or rejects this desk.
     Silent(String),
 }
 
@@ -135,14 +135,14 @@ impl Trouble {
 /// A shop.
 #[tonic::async_trait]
 pub trait Shop: Send + Sync {
-    /// Orders that changed since a time, milliseconds since 1970-01-01T00:00:00Z, the earliest first, without the first `skip` of them, and whether
-    /// there are more.
+    /// Orders that changed since a time (milliseconds since 1970-01-01T00:00:00Z), the earliest first, skipping the first `skip`. Also returns
+    /// whether there are more.
     async fn changed(&self, since_ms: i64, skip: usize) -> Result<(Vec<Changed>, bool), Trouble>;
 
-    /// An order, and what the shop was told of it; `None`: there is none.
+    /// An order, with the updates that the shop has received for it; `None`: there is no such order.
     async fn order(&self, id: &str) -> Result<Option<(Placed, InShop)>, Trouble>;
 
-    /// Tells the shop news of an order.
+    /// Sends the shop an update of an order.
     async fn tell(&self, id: &str, news: &News) -> Result<(), Trouble>;
 
     /// Stock of these items, as far as the shop sells them.
@@ -151,14 +151,14 @@ pub trait Shop: Send + Sync {
     /// Stock of all items, without the first `skip` of them, and whether there are more.
     async fn all_levels(&self, skip: usize) -> Result<(Vec<Level>, bool), Trouble>;
 
-    /// Sets the units that the shop counts of items, whose levels are given as they were read.
+    /// Sets the shop's stock levels. Each level is passed as it was read, with its new number of units.
     async fn put_levels(&self, levels: &[(Level, i64)]) -> Result<(), Trouble>;
 
     /// Whether a reservation was made by the shop, which reserves units while a customer pays.
     fn made(&self, reservation_id: &str) -> bool;
 }
 
-/// Shops that there are.
+/// Supported shop platforms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Kind {
@@ -179,13 +179,13 @@ pub struct Settings {
     /// Sales channel of its orders. None: the name of the shop.
     #[serde(default)]
     pub channel: Option<String>,
-    /// Beginning of order numbers in the network. None: the name of the shop in capitals, and a hyphen.
+    /// Prefix of order numbers in the network. None: the shop's name in capitals, and a hyphen.
     #[serde(default)]
     pub prefix: Option<String>,
-    /// The shop's id of the place whose stock is set. None: it has one place.
+    /// The shop's id of the stock location to update. None: the shop has only one location.
     #[serde(default)]
     pub location: Option<String>,
-    /// Services of the network by the names that the shop's ways of delivery have: `Express = "next-day"`. Any service does for others.
+    /// The network's services, by the shop's names of delivery methods: `Express = "next-day"`. Other methods may use any service.
     #[serde(default)]
     pub services: BTreeMap<String, String>,
     /// Accepted CAs of the shop's certificate (PEM). None: the CAs that this machine trusts.
@@ -194,7 +194,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Checks what the types don't.
+    /// Checks the rules that the types can't express.
     ///
     /// # Errors
     /// A name that orders can't have, an address without HTTPS.
@@ -223,7 +223,7 @@ impl Settings {
         self.channel.as_deref().unwrap_or(name)
     }
 
-    /// The beginning of order numbers.
+    /// The prefix of order numbers.
     #[must_use]
     pub fn prefix(&self, name: &str) -> String {
         self.prefix.clone().unwrap_or_else(|| format!("{}-", name.to_uppercase()))

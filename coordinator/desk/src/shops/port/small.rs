@@ -18,14 +18,14 @@ use crate::web::request::pairs;
 #[derive(Debug, Default)]
 pub struct Small {
     pub orders: Vec<Value>,
-    /// Units that it counts, and those of them that its orders have, by SKU.
+    /// Stocked units, and the part that orders hold, by SKU.
     pub stock: BTreeMap<String, (Option<i64>, i64)>,
     /// An edit that is under way: its note, and units by line.
     pub edit: Option<(String, BTreeMap<String, i64>)>,
     pub down: bool,
     /// Metadata that orders get after they were read once.
     pub late_metadata: Option<Value>,
-    /// The next answer to a `POST` to this end of a path gets lost after it took effect.
+    /// The next `POST` to a path with this suffix takes effect, but its answer is lost.
     pub loses: &'static str,
 }
 

@@ -25,7 +25,7 @@ pub fn settings(url: &str) -> Settings {
     config_of(&text).shops.remove("web").unwrap()
 }
 
-/// Serves a small Medusa, and opens the adapter for it. It goes down with the sender.
+/// Serves a small Medusa, and opens the adapter for it. The server stops with the returned sender.
 async fn open() -> (Shared, Medusa, watch::Sender<bool>) {
     let (stop, stopping) = watch::channel(false);
     let (small, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());

@@ -37,7 +37,7 @@ pub fn goes_to(address: &PostalAddress) -> String {
     format!("The order goes to {}.", parts.map(String::as_str).collect::<Vec<_>>().join(", "))
 }
 
-/// Sites and day after the change. `is_short`: some units are not free there now; of goods that the order has, that says nothing.
+/// Sites and day after the change. `is_short`: some units are not free there now, which is irrelevant for goods that the order already has.
 pub fn leaves(nodes: &[&str], day: &str, is_short: bool, is_new: bool) -> String {
     let from = names(nodes.iter().copied());
     match (nodes.is_empty() || is_short, is_new, day) {

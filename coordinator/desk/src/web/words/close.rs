@@ -153,7 +153,7 @@ pub fn entry(number: u64) -> String {
     format!("Entry {number}")
 }
 
-/// Answers, in the past.
+/// Confirmations, in the past tense.
 pub mod done {
     pub fn accepted(number: usize) -> String {
         super::count(i64::try_from(number).unwrap_or(i64::MAX), "bank line accepted", "bank lines accepted")

@@ -17,7 +17,7 @@ pub const GO_ON: &str = "Go on";
 /// Headings of the list.
 pub const LIST: [&str; 3] = ["Order", "Replaces", "Where it stands"];
 
-/// Where the new goods come from, and when they are there. `day`: of the delivery; may be empty.
+/// Where the new goods come from, and when they arrive. `day`: the delivery day; may be empty.
 pub fn goods(goods: &NewGoods, name: &str, day: &str) -> String {
     let NewGoods { quantity, nodes, waiting, .. } = goods;
     let what = if *quantity == 1 { name.to_owned() } else { format!("{quantity} × {name}") };
@@ -42,7 +42,7 @@ pub fn old(name: &str, comes_back: bool, waits: bool, keeps: bool) -> String {
     }
 }
 
-/// The difference: what the customer pays, or gets. Both are amounts; empty: none.
+/// The difference that the customer pays or gets back. Both arguments are amounts; empty: none.
 pub fn difference(due: &str, back: &str, takes_card: bool) -> String {
     match (due, back, takes_card) {
         ("", "", _) => "Nothing is paid, and nothing goes back.".to_owned(),

@@ -1,4 +1,4 @@
-//! Texts of messages to customers, beside those that people write.
+//! Fixed texts for customer messages, apart from the templates that people write.
 
 use stockmesh_desk_core::messages::Kind;
 
@@ -60,7 +60,7 @@ pub fn units(quantity: i64, name: &str) -> String {
     if quantity == 1 { name.to_owned() } else { format!("{quantity} × {name}") }
 }
 
-/// The same with the day on which the customer has them; empty: nobody knows it.
+/// Units with their delivery day; an empty day is unknown.
 pub fn units_by(units: &str, day: &str) -> String {
     if day.is_empty() { format!("{units}: out of stock, and follows") } else { format!("{units}: {day}") }
 }

@@ -1,7 +1,6 @@
 //! Texts of pages, in English. Another language is another set of these modules; numbers, money and times come from [`super::locale`].
 //!
-//! A text that names an effect is a function that takes the effect. User text never originates here, and pages escape it. Text of people is
-//! never made here, and pages escape it.
+//! A text that describes an effect is a function that takes the effect. User text never originates here, and pages escape it.
 
 pub mod amendments;
 pub mod close;

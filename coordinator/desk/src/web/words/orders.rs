@@ -54,7 +54,7 @@ pub const FETCHED: &str = "Fetched";
 pub const LEFT: &str = "Left";
 pub const READY: &str = "Ready for the customer";
 
-/// Where a parcel is, by its carrier's word; the time since when follows.
+/// A parcel's delivery state, according to its carrier. The page appends since when.
 pub fn delivery(word: &str) -> &'static str {
     match word {
         "on_the_way" => "With the carrier",
@@ -150,7 +150,7 @@ pub fn charge(kind: ChargeKind) -> &'static str {
     }
 }
 
-/// Headline of the money: what is paid of what, or what is owed.
+/// Headline of the money section: how much of the amount due is paid, or how much is owed.
 pub fn money(open_minor: i64, due: &str, paid: &str, open: &str) -> String {
     match open_minor {
         0 => format!("{due}, all settled"),
@@ -412,7 +412,7 @@ pub fn reject(amount: &str) -> String {
 
 pub const NOT_YOURS: &str = "your role does not do this";
 
-/// Answers, in the past.
+/// Confirmations, in the past tense.
 pub mod done {
     pub fn cancelled(at_once: i64, asked: i64) -> (String, String) {
         let done = format!("{} cancelled", super::units(at_once));

@@ -81,7 +81,7 @@ pub fn items(units: i64) -> String {
     count(units, "item", "items")
 }
 
-/// A reason, with what is kept of the price.
+/// A return reason, with the fee deducted from the price.
 pub fn reason(text: &str, fee_ppm: u32) -> String {
     if fee_ppm == 0 { text.to_owned() } else { format!("{text} ({} % of the price is kept)", fee_ppm / 10_000) }
 }

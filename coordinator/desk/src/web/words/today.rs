@@ -98,7 +98,7 @@ fn held(reason: HoldReason, many: bool) -> &'static str {
     }
 }
 
-/// Exceptions, for one thing and for several. One that is not here is shown by its code.
+/// Names of exceptions, singular and plural. An unlisted exception is shown by its code.
 const RAISED: &[(ExceptionCode, &str, &str)] = &[
     (ExceptionCode::ShortPick, "Goods were not at their place", "Goods were not at their place"),
     (
@@ -138,7 +138,7 @@ const RAISED: &[(ExceptionCode, &str, &str)] = &[
     (ExceptionCode::NotBooked, "Something can't be booked", "Things can't be booked"),
 ];
 
-/// Name of the problem, for one thing and for several.
+/// Name of the problem, singular and plural.
 fn raised(code: ExceptionCode) -> (&'static str, &'static str) {
     let known = RAISED.iter().find(|(known, ..)| *known == code);
     known.map_or((code.code(), code.code()), |(_, one, many)| (one, many))
@@ -167,7 +167,7 @@ pub fn title(case: &Case) -> String {
     if number == 1 { things.0.to_owned() } else { format!("{} ({number})", things.1) }
 }
 
-/// The proposal, its reason, and the button that does it; an empty button: it is done elsewhere.
+/// The proposal, its reason, and its button. An empty button means that the action is taken elsewhere.
 pub struct Proposal {
     pub what: String,
     pub why: String,
@@ -296,7 +296,7 @@ pub fn refund_of(order: &str) -> String {
     format!("Refund of order {order}")
 }
 
-/// The goods of a refund, and the way of its money.
+/// The goods of a refund, and how its money is paid back.
 pub fn refund_for(refund: &PendingRefund) -> String {
     let units = super::orders::units(refund.quantity);
     let about = match refund {
@@ -325,7 +325,7 @@ pub fn matter(kind: MatterKind, node: &str, order: &str) -> String {
     }
 }
 
-/// Buttons that decide it: yes, and no.
+/// Labels of a matter's approve and reject buttons.
 pub fn decisions(kind: MatterKind, amount: &str) -> (String, &'static str) {
     match kind {
         MatterKind::Refund => (super::orders::approve(amount), "Reject"),

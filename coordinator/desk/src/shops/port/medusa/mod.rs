@@ -24,15 +24,15 @@ pub use order::placed;
 
 /// Orders, and items, of one page.
 const PAGE: usize = 100;
-/// Items that one question names.
+/// Items per request.
 const NAMED: usize = 50;
 /// Characters of the shop's words that are kept.
 const MAX_TEXT: usize = 300;
 /// Note of edits that were made from here.
 const NOTE: &str = "Stockmesh";
-/// Beginning of reservations that the module in the shop makes: they are named after carts.
+/// Prefix of the reservations that the shop's module makes, which are named after carts.
 const CART: &str = "cart_";
-/// Longest checkout, from its order to the name of its reservation, milliseconds.
+/// Longest time in a checkout between creating the order and naming its reservation, milliseconds.
 const CHECKOUT_MS: i64 = 60_000;
 const LEVELS: &str =
     "id,sku,location_levels.location_id,location_levels.stocked_quantity,location_levels.reserved_quantity";
@@ -42,11 +42,11 @@ pub struct Medusa {
     url: String,
     key: String,
     client: Client,
-    /// Place whose stock is set, once it is known.
+    /// The stock location to update, once it is known.
     location: OnceCell<String>,
 }
 
-/// Reads an answer that is no success.
+/// Reads an error response.
 fn trouble(status: StatusCode, body: &[u8]) -> Trouble {
     let body: Value = serde_json::from_slice(body).unwrap_or_default();
     let said = text(&body, "/message").split_whitespace().collect::<Vec<_>>().join(" ");
@@ -67,12 +67,12 @@ fn amount(minor: i64, currency: Currency) -> Value {
     serde_json::from_str(&text).unwrap_or_default()
 }
 
-/// An order that is taken without its reservation takes other units, and its own stay kept for its cart.
+/// An order placed without its reservation would take other units, while its own units stay reserved for its cart.
 fn lacks_reservation(placed: &Placed) -> bool {
     placed.state == State::Open && placed.reservation_id.is_empty()
 }
 
-/// An order that costs nothing has no payment which tells that its checkout is over.
+/// A free order has no payment to signal that its checkout has finished.
 fn may_get_reservation(placed: &Placed, now_ms: i64) -> bool {
     let amounts = placed.goods.iter().map(|goods| &goods.amount).chain([&placed.delivery]);
     let is_free = amounts.map(|amount| amount.paid_minor).sum::<i64>() == 0;
@@ -112,7 +112,7 @@ impl Medusa {
         self.ask(Method::POST, path, Some(body)).await
     }
 
-    /// The place whose stock is set.
+    /// The stock location to update.
     async fn location(&self) -> Result<&str, Trouble> {
         let find = || async {
             let found = self.get("stock-locations?limit=2&fields=id,name").await?;
@@ -176,7 +176,7 @@ impl Medusa {
         self.post(&path, shipment).await.map(drop)
     }
 
-    /// An edit of the order sets the units that are left of lines.
+    /// Sets the remaining units of lines by editing the order.
     async fn reduce(&self, id: &str, lines: &BTreeMap<String, i64>) -> Result<(), Trouble> {
         let (id, begin) = (encoded(id), json!({ "order_id": id, "internal_note": NOTE }));
         match self.post("order-edits", begin.clone()).await {

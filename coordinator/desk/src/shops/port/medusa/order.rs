@@ -26,7 +26,7 @@ pub const FIELDS: &str = "id,display_id,status,created_at,currency_code,email,me
 pub const PARCEL: &str = "stockmesh_parcel";
 /// Metadata of an order: its reservation.
 const RESERVATION: &str = "stockmesh_reservation";
-/// Parts of a minor unit in which unrounded amounts are counted.
+/// Subdivisions of a minor unit, used for unrounded amounts.
 const PARTS: i64 = 10_000;
 
 /// Reservation that the checkout of an order named; empty: none.
@@ -39,7 +39,7 @@ pub fn units(value: &Value, name: &str) -> i64 {
     value.get(name).and_then(Value::as_f64).unwrap_or_default().round() as i64
 }
 
-/// An amount in parts of a minor unit. JSON's numbers are binary: rounding takes their noise.
+/// An amount in subdivisions of a minor unit. Rounding removes the floating-point noise of JSON numbers.
 fn parts(value: &Value, name: &str, currency: Currency) -> i64 {
     let amount = value.get(name).and_then(Value::as_f64).unwrap_or_default();
     (amount * f64::from(10_u32.pow(currency.exponent())) * PARTS as f64).round() as i64
@@ -54,7 +54,7 @@ pub fn minor(value: &Value, name: &str, currency: Currency) -> i64 {
     rounded(parts(value, name, currency))
 }
 
-/// Amounts that are rounded so that their sum is.
+/// Rounds amounts so that they add up to their rounded sum.
 struct Sum {
     currency: Currency,
     parts: i64,
@@ -111,7 +111,7 @@ fn person(order: &Value, name: &str) -> Person {
     }
 }
 
-/// Whether the order is work for the network, and when it is paid.
+/// Whether the network should ship the order, and when it is paid.
 fn state(order: &Value) -> (State, Paid) {
     let is_own =
         |of: &Value| text(of, &format!("/metadata/{PARCEL}")).is_empty() && text(of, "/canceled_at").is_empty();
@@ -148,7 +148,7 @@ fn is_sent(item: &Value) -> bool {
 /// Reads an order.
 ///
 /// # Errors
-/// A currency that is none.
+/// An invalid currency.
 pub fn placed(order: &Value) -> Result<Placed, String> {
     let code = text(order, "/currency_code").to_uppercase();
     let currency = Currency::entered(&code).map_err(|reject| reject.message)?;
@@ -189,7 +189,7 @@ pub fn placed(order: &Value) -> Result<Placed, String> {
     })
 }
 
-/// A payment with the money that the shop has of it.
+/// A payment, with the amount that the shop still holds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Payment {
     pub id: String,
@@ -206,7 +206,7 @@ pub fn payments(order: &Value, currency: Currency) -> Vec<Payment> {
     all.map(payment).collect()
 }
 
-/// Reads how an order stands in the shop.
+/// Reads an order's state in the shop.
 pub fn standing(order: &Value, currency: Currency) -> InShop {
     let lines = list(order, "items").iter().filter(|item| is_sent(item));
     let lines = lines.map(|item| (text(item, "/id").to_owned(), units(item, "quantity")));
