@@ -1,8 +1,8 @@
-//! Currency of stock. Stock has one currency until it is empty: the entity's own if a rate is known when the stock begins, else the
-//! currency of the first goods.
+//! Currency of stock. Stock keeps one currency until it is empty. That is the entity's own currency if a rate is known when the first goods arrive,
+//! else the currency of those goods.
 //!
-//! Goods at a cost in another currency are measured at the rate of the day on which they came, and keep that value (IAS 21.21, 21.23b).
-//! Without a rate they wait for one. The debt for them is a monetary item, and revalued every month (21.23a, 21.28).
+//! Goods costed in another currency are measured at the rate of their arrival day, and keep that value (IAS 21.21, 21.23b). Without a rate, posting
+//! waits. The debt for the goods is a monetary item, revalued every month (21.23a, 21.28).
 //!
 //! A cost changes its currency through the exchange account, with one entry in each currency.
 
@@ -25,12 +25,11 @@ use crate::wakes;
 
 rules! {
     ABROAD_RULES;
-    /// Goods received on an order in a foreign currency: the debt for them is money (IAS 21.16), and valued with the
-    /// month.
+    /// Goods received on an order in a foreign currency: the debt is a monetary item (IAS 21.16), revalued monthly.
     RECEIPT_OWED "receipt.owed/1" "Owed in a foreign currency:" [
         dr_general(CURRENCY_EXCHANGE, Amount::Cost), cr(Role::Grni, Amount::Cost),
     ];
-    /// The goods are not: they keep the rate of their receipt (IAS 21.21, 21.23b).
+    /// The goods are non-monetary: they keep the rate of their receipt (IAS 21.21, 21.23b).
     RECEIPT_CONVERTED "receipt.converted/1" "Received at the rate of the day:" [
         dr(Role::Inventory, Amount::Carried), cr_general(CURRENCY_EXCHANGE, Amount::Carried),
     ];
@@ -57,7 +56,7 @@ impl KeptCost {
         convert(minor, from, to, read_rate(&self.rate)?)
     }
 
-    /// Sets another cost, and returns the increase. A cost beyond the range of amounts becomes the largest estimate.
+    /// Replaces the cost, and returns the increase. A cost that overflows is capped at the largest estimate.
     pub(crate) fn revalue(&mut self, minor: i64, from: Currency) -> i64 {
         let worth = self.worth(minor, from, self.currency.unwrap_or(from));
         let cost_minor = worth.unwrap_or(MAX_ESTIMATE_MINOR * minor.signum());
@@ -99,8 +98,7 @@ pub(crate) fn keep_stock<B: Currencies + Stock>(
     Ok(kept_in)
 }
 
-/// Chooses the currency of empty stock before goods arrive whose cost becomes known later. `likely`: currency of that cost, if it can
-/// be told.
+/// Chooses the currency of empty stock before goods arrive whose cost is not known yet. `likely`: the expected currency of that cost, if any.
 pub(crate) fn begin_stock<B: Currencies + Stock>(
     books: &mut B,
     key: &CellKey,
@@ -117,7 +115,7 @@ pub(crate) fn begin_stock<B: Currencies + Stock>(
     Ok(())
 }
 
-/// Converts an amount to compare it with others in `wanted`. Without a known rate it stays as it is.
+/// Converts an amount to `wanted`, for comparison. Without a known rate the amount is unchanged.
 pub(super) fn compared_in<B: Currencies>(
     books: &mut B,
     wanted: Option<Currency>,
@@ -132,7 +130,7 @@ pub(super) fn compared_in<B: Currencies>(
     Ok(rate.and_then(|rate| convert(minor, from, to, rate).ok()).unwrap_or(minor))
 }
 
-/// Rate that converts a cost into the currency of its stock. A fact without one waits for it.
+/// Rate that converts a cost into the currency of its stock. The fact waits if no rate is known.
 pub(crate) fn rate_to_keep<B: Currencies>(
     books: &mut B,
     stage: Stage,

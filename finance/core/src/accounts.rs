@@ -4,8 +4,8 @@
 //! Liabilities, Equity, Income, Expenses, each other part `[A-Z0-9][A-Za-z0-9-]*`. The legal entity is not part of the name: every entry
 //! belongs to one entity, and exports put it second (`Assets:Retail-Uk:Inventory:Dc-1`).
 //!
-//! Most accounts that rules post to have a role; beside them stand general accounts, for manual journals and some
-//! rules. *Control accounts* have a sub-ledger (stock, debts for goods, deposits): only documents move them.
+//! Most accounts that rules post to have a role. The others are general accounts, for manual journals and some rules. *Control accounts* have a
+//! sub-ledger (stock, debts for goods, deposits): only documents post to them.
 //!
 //! Must not know: rules, facts, amounts.
 
@@ -112,7 +112,7 @@ pub enum Role {
     DueToPrincipals,
     /// Sales of goods still on their way to customers at the end of a month; a contra account of sales.
     SalesInTransit,
-    /// Goods sold to other entities of the group, at their price; left out of consolidated statements, as the next three.
+    /// Goods sold to other entities of the group, at the intra-group price. Consolidated statements omit this account and the next three.
     IntercompanySales,
     /// Cost of goods sold to other entities of the group.
     IntercompanyCost,
@@ -124,9 +124,9 @@ pub enum Role {
     LandedCostAccrual,
     /// Debts to suppliers for consigned goods that were sold.
     ConsignmentPayable,
-    /// Charges of orders beside their goods: delivery, gift wrap, service; net of their refunds.
+    /// Order charges other than goods: delivery, gift wrap, service; net of their refunds.
     OrderCharges,
-    /// Money of orders' payments that a provider captured, as a desk told, and that no payout had yet.
+    /// Order payments that a desk reported as captured and that the provider has not paid out yet.
     PaymentsInTransit,
 }
 
@@ -243,11 +243,11 @@ pub const RETAIL_CHART: [ChartLine; 56] = [
 
 /// Payments that customers dispute.
 pub const DISPUTES: &str = "Assets:Disputes";
-/// Reserves that providers hold back from payouts; each provider is a part of it.
+/// Reserves that providers hold back from payouts, with a sub-account for each provider.
 pub const PAYOUT_RESERVE: &str = "Assets:PayoutReserve";
-/// Fees of providers; each provider is a part of it.
+/// Fees of providers, with a sub-account for each provider.
 pub const PAYMENT_FEES: &str = "Expenses:PaymentFees";
-/// Bank accounts: each is a part of it.
+/// Parent of all bank accounts.
 pub const BANK: &str = "Assets:Bank";
 /// Allowance for expected credit losses on receivables (IFRS 9.5.5.15).
 pub const CREDIT_LOSS_ALLOWANCE: &str = "Assets:CreditLossAllowance";
@@ -263,7 +263,7 @@ pub const INSURANCE_CLAIMS: &str = "Assets:InsuranceClaims";
 pub const FREIGHT_ACCRUAL: &str = "Liabilities:FreightAccrual";
 /// Customers' money that belongs to no order yet.
 pub const UNAPPLIED_CASH: &str = "Liabilities:UnappliedCash";
-/// Owed to others than suppliers, staff and authorities.
+/// Debts to parties other than suppliers, staff and authorities.
 pub const OTHER_PAYABLES: &str = "Liabilities:OtherPayables";
 /// Provision for goods that will be repaired or replaced (IAS 37).
 pub const WARRANTY_PROVISION: &str = "Liabilities:Provisions:Warranty";
@@ -372,13 +372,13 @@ const CONTROL: [Role; 27] = [
     Role::LoyaltyPoints,
 ];
 
-/// Whether documents alone move the account of a role.
+/// Whether a role's account is a control account, to which only documents post.
 #[must_use]
 pub fn is_control(role: Role) -> bool {
     CONTROL.contains(&role)
 }
 
-/// Accounts that come to zero over all entities of the group: business within it, and the markup in its stock.
+/// Accounts that sum to zero over all entities of the group: intra-group business, and the markup in stock.
 const ELIMINATED: [Role; 4] =
     [Role::IntercompanySales, Role::IntercompanyCost, Role::IntercompanyMarkup, Role::IntercompanyMarkupUsed];
 
@@ -401,17 +401,17 @@ pub(crate) fn is_part(text: &str) -> bool {
         && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
 }
 
-/// The last part of an account's name that is kept by something, when its line is this one.
+/// Last part of an account's name, if the account is a sub-account of `name`.
 fn last_part<'a>(account: &'a str, name: &str) -> Option<&'a str> {
     account.strip_prefix(name)?.strip_prefix(':')
 }
 
-/// Whether an account is that of a role, or one of them.
+/// Whether an account is a role's account or one of its sub-accounts.
 pub(crate) fn is_posted_to(account: &str, role: Role) -> bool {
     posted_line(account).is_some_and(|line| line.role == role)
 }
 
-/// The line that rules post to an account by.
+/// Chart line of an account that rules post to.
 fn posted_line(account: &str) -> Option<&'static ChartLine> {
     RETAIL_CHART.iter().find(|line| match line.by {
         By::Nothing => account == line.name,
@@ -468,8 +468,8 @@ pub fn chart_line(role: Role) -> &'static ChartLine {
     &RETAIL_CHART[role as usize]
 }
 
-/// One part of an account name: the first letter becomes a capital, and letters outside beancount's grammar become
-/// dashes. Names of nodes stay different, as their ids have no capitals.
+/// Formats one part of an account name: capitalises the first letter, and replaces characters outside beancount's grammar with dashes. Node names
+/// stay distinct, because node ids have no capitals.
 #[must_use]
 pub fn part(text: &str) -> String {
     let mut name: String = text.chars().map(|c| if c.is_ascii_alphanumeric() || c == '-' { c } else { '-' }).collect();

@@ -1,8 +1,8 @@
-//! The moving weighted average (IAS 2.27): all units on hand have the same cost, which each receipt moves.
+//! The moving weighted average (IAS 2.27): all units on hand have the same cost, which each receipt updates.
 //!
-//! A cell of such an item has a *pool*: the units on hand and their value, as two numbers. Its layers record which units are on hand, and
-//! since when. A receipt, a sale or a late cost changes the pool and few layers, however many are open. Layers whose value is not final
-//! stay outside the pool until the value is final.
+//! A cell (one stock key at one node) of such an item has a *pool*: the number of units on hand, and their value. The cell's layers record which
+//! units are on hand, and since when. A receipt, a sale or a late cost changes the pool and only a few layers, however many are open. A layer stays
+//! outside the pool until its value is final.
 //!
 //! The valuation of an item is a setting. A cell adopts a changed setting at its next movement.
 //!
@@ -14,7 +14,7 @@ use crate::records::{Cell, CellKey, Joined, Layer, Origin, Pool, Trail};
 use crate::tables::{Read, Trails};
 
 impl Pool {
-    /// Value of the first `units` of a layer that has `left`, behind `at` other units of the pool, minor units.
+    /// Value of a layer's first `units`, minor units. The layer has `left` units, which follow `at` other units in the pool.
     pub(crate) fn value_of(&self, at: i64, left: i64, units: i64) -> i64 {
         share(share(self.value_minor, at, at + left, self.units), 0, units, left)
     }
@@ -24,7 +24,8 @@ impl Pool {
         Origin::Pool { at: self.now, units: self.units, lates: self.lates }
     }
 
-    /// Takes units back at a cost of their own, as far as the pool has it. The other units share the difference to the mean. Says their cost.
+    /// Removes units at their own cost, capped at the pool's value. The remaining units absorb the difference from the mean. Returns the cost
+    /// removed.
     pub(crate) fn take_back(&mut self, units: i64, own_minor: i64) -> i64 {
         if units == self.units {
             let whole_minor = self.value_minor;
@@ -37,7 +38,7 @@ impl Pool {
         out_minor
     }
 
-    /// Adds to the value of the units on hand, at most down to 0. Says how much.
+    /// Adds to the value of the units on hand, which never falls below 0. Returns the amount added.
     fn add(&mut self, amount_minor: i64) -> i64 {
         let given = if self.units == 0 { 0 } else { amount_minor.max(-self.value_minor) };
         self.value_minor += given;
@@ -56,7 +57,7 @@ impl Cell {
         self.pool.as_mut().filter(|pool| !pool.ended)
     }
 
-    /// Layers with units on hand, and the value of these, minor units.
+    /// Layers with units on hand, each with the value of those units, minor units.
     pub fn on_hand(&self) -> impl Iterator<Item = (&Layer, i64)> {
         let (pool, mut at) = (self.averaged(), 0);
         self.layers.iter().filter(|layer| layer.left() > 0).map(move |layer| match pool.filter(|_| layer.settled) {
@@ -68,7 +69,7 @@ impl Cell {
         })
     }
 
-    /// Adds to the value of the units on hand of a layer, or of its pool; at most down to 0. Says how much.
+    /// Adds to the on-hand value of a layer, or of its pool. The value never falls below 0. Returns the amount added.
     pub(crate) fn add_value(&mut self, number: u64, amount_minor: i64) -> i64 {
         let given = if let Some(pool) = self.averaged_mut() {
             pool.add(amount_minor)
@@ -84,7 +85,7 @@ impl Cell {
         given
     }
 
-    /// Lets a layer whose value is final join the pool. Says where.
+    /// Adds a layer whose value is final to the pool. Returns its position there.
     fn join(&mut self, number: u64) -> Option<Joined> {
         let layer = self.layers.get(number).filter(|layer| layer.is_open())?;
         let (from, units) = (layer.base + layer.taken, layer.left());
@@ -95,13 +96,13 @@ impl Cell {
         Some(Joined { at: pool.now, from, notes: pool.notes })
     }
 
-    /// Begins a pool, or goes on with one that had ended. Gives the layers that are to join it.
+    /// Begins a pool, or resumes an ended pool. Returns the layers that must join it.
     fn begin_pool(&mut self) -> Vec<u64> {
         self.pool.get_or_insert_default().begin();
         self.layers.iter().filter(|layer| layer.is_open()).map(|layer| layer.number).collect()
     }
 
-    /// Ends the pool: each layer goes on with its share of the value.
+    /// Ends the pool: each layer keeps its share of the value.
     fn end_pool(&mut self) {
         if let Some(pool) = self.averaged_mut() {
             let (units, value_minor) = (pool.units, pool.value_minor);
@@ -110,7 +111,7 @@ impl Cell {
         }
     }
 
-    /// Rule of earlier releases, before each sale: spreads the value of all that is on hand evenly over its units, as far as it is final.
+    /// Rule of earlier releases, applied before each sale: spreads the value of all settled units on hand evenly over them.
     pub(crate) fn average(&mut self) {
         let open = self.layers.iter().filter(|layer| layer.is_open());
         let (units, value_minor) =
@@ -136,7 +137,7 @@ impl Cell {
     }
 }
 
-/// Begins or ends the pool of a cell, if the valuation of its item changed. To be called before its layers or their values change.
+/// Begins or ends a cell's pool if the item's valuation method changed. Call before changing the cell's layers or their values.
 pub(crate) fn follow_valuation<B: Trails>(books: &mut B, key: &CellKey) -> Read<(), B> {
     let averaged = books.settings().follows_goods() && books.settings().is_averaged(key.item());
     if books.read_cell(key, |cell| cell.averaged().is_some())? == averaged {
@@ -151,7 +152,7 @@ pub(crate) fn follow_valuation<B: Trails>(books: &mut B, key: &CellKey) -> Read<
     Ok(())
 }
 
-/// Lets a layer whose value is final join the pool of its cell, if there is one.
+/// Adds a layer whose value is final to its cell's pool, if the cell has a pool.
 pub(crate) fn join_pool<B: Trails>(books: &mut B, key: &CellKey, number: u64) -> Read<(), B> {
     if books.read_cell(key, |cell| cell.averaged().is_none())? {
         return Ok(());

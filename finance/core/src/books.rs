@@ -25,7 +25,7 @@ pub struct Books<R: Records> {
 }
 
 impl<R: Records> Books<R> {
-    /// Opens the books where the records stand, to be kept by `settings` from here on.
+    /// Opens the books at the state of the records. `settings` apply from here on.
     ///
     /// # Errors
     /// Errors of the store.
@@ -34,7 +34,7 @@ impl<R: Records> Books<R> {
         Ok(Self { store: records, settings, rows: Rows::new(meta) })
     }
 
-    /// The settings by which the next facts are posted.
+    /// Sets the settings for the next facts.
     pub fn keep_by(&mut self, settings: Settings) {
         self.settings = settings;
     }
@@ -55,13 +55,13 @@ impl<R: Records> Books<R> {
         self.store
     }
 
-    /// Last entry, those not yet written included.
+    /// Last entry, including unwritten entries.
     #[must_use]
     pub fn head(&self) -> LedgerHead {
         Ledger::head(self)
     }
 
-    /// Everything that changed since the last call. When writing it fails, these books are lost: open them again.
+    /// Takes all changes since the last call. If writing them fails, these books are unusable and must be reopened.
     pub fn take_changes(&mut self) -> Changes {
         self.rows.take_changes()
     }

@@ -1,7 +1,7 @@
-//! The stock of one cell: every change of its layers, and of its units that are held, returned or set aside.
+//! The stock of one cell (a stock key at a node): all changes to its layers, and to its held, returned and set-aside units.
 //!
-//! A layer's value is spread over its units by `share`: without units it has no value. `layers` says how units are valued, `averages` has the
-//! pool of items at the weighted average.
+//! `share` spreads a layer's value over its units, so a layer without units has no value. `layers` describes how units are valued. `averages` has the
+//! pool for items at the weighted average.
 //!
 //! Must not know: entries, other records.
 
@@ -17,7 +17,7 @@ pub(crate) struct Taken {
     pub provisional_minor: i64,
 }
 
-/// Units that had left before their goods came.
+/// Units that left before their receipt and are now covered by arriving goods.
 pub(crate) struct Covered {
     pub issue: IssueId,
     pub from: i64,
@@ -47,12 +47,12 @@ impl Layer {
         self.settled && self.left() > 0
     }
 
-    /// Where its next unit comes from, for the issue that takes it.
+    /// Origin of the layer's next unit, for the issue that takes it.
     pub(crate) fn origin(&self) -> Origin {
         Origin::Layer { number: self.number, at: self.base + self.taken, late_minor: self.late_minor }
     }
 
-    /// Leaves departed units their cost: the layer goes on with the rest, at another value.
+    /// Restarts the layer with its remaining units at a new value. Departed units keep their cost.
     pub(crate) fn rebase(&mut self, value_minor: i64) {
         self.base += self.taken;
         self.quantity -= self.taken;
@@ -62,7 +62,7 @@ impl Layer {
 }
 
 impl Cell {
-    /// Whether there is nothing whose cost would be in its currency.
+    /// Whether the cell holds nothing that is valued in its currency.
     pub(crate) fn is_empty(&self) -> bool {
         self.layers.is_empty()
             && self.unreceived.is_empty()
@@ -79,19 +79,19 @@ impl Cell {
         i64::try_from(exact).unwrap_or(i64::MAX).min(MAX_ESTIMATE_MINOR)
     }
 
-    /// Keeps the stock in another currency from now on. Found units are valued at the last cost: `convert` gives it in that currency.
+    /// Switches the stock to another currency. `convert` converts the last cost, at which found units are valued.
     pub(crate) fn keep_in(&mut self, currency: Currency, convert: impl FnOnce(i64) -> Option<i64>) {
         self.currency = Some(currency);
         let converted = |last: UnitCost| Some(UnitCost { value_minor: convert(last.value_minor)?, ..last });
         self.last_cost = self.last_cost.take().and_then(converted);
     }
 
-    /// Sets the cost of a receipt as the last one.
+    /// Records a receipt's cost as the last cost.
     pub(crate) fn note_cost(&mut self, quantity: i64, value_minor: i64) {
         self.last_cost = Some(UnitCost { quantity, value_minor });
     }
 
-    /// Adds a layer, and says its number.
+    /// Adds a layer, and returns its number.
     pub(crate) fn push(&mut self, quantity: i64, value_minor: i64, settled: bool, day: BusinessDate) -> u64 {
         self.last_layer += 1;
         let (number, takers, since) = (self.last_layer, Vec::new(), Some(day));
@@ -102,13 +102,13 @@ impl Cell {
         number
     }
 
-    /// Drops layers without units left. To be called after each change that may spend one: others are not looked at.
+    /// Drops empty layers. Only changed layers are checked, so call this after each change that may empty a layer.
     fn drop_spent(&mut self) {
         self.layers.retain_changed(|layer| layer.taken < layer.quantity || !layer.settled);
     }
 
-    /// Takes units out for an issue, oldest layers first. Without enough of them, the rest leaves at provisional cost. Says what they cost, and
-    /// which units of settled layers left for another node. `traced`: late costs find the units by their origin.
+    /// Takes units out for an issue, oldest layers first. Units beyond the stock leave at provisional cost. Returns the cost, and the units of
+    /// settled layers that left for another node. `traced`: late costs find the units by their origin.
     pub(crate) fn take(
         &mut self,
         id: &IssueId,
@@ -165,7 +165,7 @@ impl Cell {
         (taken, moved)
     }
 
-    /// Adds goods at a final cost, and gives them to those that left before. Says the number of their layer.
+    /// Adds goods at a final cost. They first cover units that left ahead of their receipt. Returns the new layer's number.
     pub(crate) fn receive(&mut self, quantity: i64, value_minor: i64, day: BusinessDate) -> (u64, Vec<Covered>) {
         let number = self.push(quantity, value_minor, true, day);
         let covered = self.cover(number);
@@ -175,13 +175,13 @@ impl Cell {
         (number, covered)
     }
 
-    /// Adds goods whose value is not known yet. They replace units that left before, which are noted as its takers.
+    /// Adds goods whose value is not known yet. They cover units that left ahead of their receipt, whose issues become the layer's takers.
     pub(crate) fn arrive(&mut self, quantity: i64, day: BusinessDate) -> (u64, Vec<Covered>) {
         let number = self.push(quantity, 0, false, day);
         (number, self.cover(number))
     }
 
-    /// Gives units of a layer to those that left before any were there.
+    /// Assigns a layer's units to issues that left ahead of their receipt.
     fn cover(&mut self, number: u64) -> Vec<Covered> {
         let mut covered = Vec::new();
         while let (Some(waiting), Some(layer)) = (self.unreceived.front_mut(), self.layers.get_mut(number)) {
@@ -210,7 +210,7 @@ impl Cell {
         covered
     }
 
-    /// Gives a layer the value that became known. Says who took from it, each with its share.
+    /// Sets a layer's newly known value. Returns the layer's takers, each with its share.
     pub(crate) fn value_layer(&mut self, number: u64, value_minor: i64, settled: bool) -> Vec<(Taker, i64)> {
         let Some(layer) = self.layers.get_mut(number) else { return Vec::new() };
         let left_before = layer.left_minor();
@@ -231,7 +231,7 @@ impl Cell {
         shares
     }
 
-    /// Leaves an issue the cost that it has of a layer's units, as if it had taken them before they came.
+    /// Freezes an issue's cost for the units that it took from a layer, as if they had left before the layer arrived.
     pub(crate) fn end_taking(&mut self, number: u64, id: &IssueId, issue: &mut Issue) {
         let takers = self.layers.get_mut(number).into_iter().flat_map(|layer| &mut layer.takers);
         for taker in takers.filter(|taker| taker.issue == *id && taker.posted_minor.is_none()) {
@@ -242,7 +242,7 @@ impl Cell {
         }
     }
 
-    /// Notes a late cost of a layer: the sum of all of them, and whether its pool bears it.
+    /// Records a late cost. `late_minor` is the layer's new total of late costs; `is_pooled` says whether the pool bears the cost.
     pub(crate) fn note_late(&mut self, number: u64, late_minor: i64, is_pooled: bool) {
         if let Some(layer) = self.layers.get_mut(number) {
             layer.late_minor = late_minor;
@@ -252,12 +252,12 @@ impl Cell {
         }
     }
 
-    /// Notes an issue of the pool whose units went on.
+    /// Counts a pool issue that late costs must follow.
     pub(crate) fn note_issue(&mut self) {
         self.pool.iter_mut().for_each(|pool| pool.notes += 1);
     }
 
-    /// Adds to the value of a layer's units left, at most down to 0, by the rule of earlier releases. Says how much.
+    /// Adds to the value of a layer's remaining units, by the rule of earlier releases. The value never falls below 0. Returns the amount added.
     pub(crate) fn add_value_as_before(&mut self, number: u64, amount_minor: i64) -> i64 {
         let Some(left_minor) = self.layers.get(number).filter(|layer| layer.is_open()).map(Layer::left_minor) else {
             return 0;
@@ -274,8 +274,8 @@ impl Cell {
         given
     }
 
-    /// Takes units off the end of a layer. At the weighted average they have a cost of their own, and are taken off other layers too. Says how
-    /// many, and their value.
+    /// Takes units off the end of a layer. At the weighted average they leave at their own cost, and may come from other layers too. Returns their
+    /// number and value.
     pub(crate) fn take_back(&mut self, number: u64, units: i64, own_minor: i64) -> (i64, i64) {
         let averaged = self.averaged().is_some();
         let (mut taken, mut out_minor) = (0, 0);
@@ -316,19 +316,19 @@ impl Cell {
         more_minor
     }
 
-    /// Adds units that are held in receiving; negative: they are no longer. A supplier's own have no value here.
+    /// Adds units held in receiving; a negative quantity removes them. Supplier-owned units have no value here.
     pub(crate) fn add_held(&mut self, quantity: i64, value_minor: i64) {
         self.held_quantity += quantity;
         self.held_value_minor += if self.supplier.is_empty() { value_minor } else { 0 };
     }
 
-    /// Adds units that came back and are not inspected; negative: they are.
+    /// Adds returned units that await inspection; a negative quantity removes them.
     pub(crate) fn add_pending(&mut self, quantity: i64, value_minor: i64) {
         self.pending_quantity += quantity;
         self.pending_value_minor += value_minor;
     }
 
-    /// Adds units that came back and wait to be refurbished, sold off, or sent back; negative: they are.
+    /// Adds returned units that wait to be refurbished, sold off, or sent back; a negative quantity removes them.
     pub(crate) fn add_set_aside(&mut self, quantity: i64, value_minor: i64) {
         self.set_aside_quantity += quantity;
         self.set_aside_value_minor += value_minor;

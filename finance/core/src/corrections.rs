@@ -1,8 +1,8 @@
 //! Compares the stored books with books recomputed from the raw feeds under the current rules. Finance submits the
 //! differences as a correction.
 //!
-//! Goods in stock, issued goods that may come back, and returned goods that wait for inspection are compared. Units
-//! that are not the same on both sides are left as they are.
+//! The comparison covers goods in stock, issued goods that may come back, and returned goods that await inspection. Units are corrected only if both
+//! books have the same units.
 //!
 //! Must not know: where records are kept.
 
@@ -22,8 +22,8 @@ impl Return {
     }
 }
 
-/// Legal entities that had sold the units of a return, by the layers that these became. `sellers`: one for each segment. Units that were
-/// inspected together count as sold by the seller of the first one.
+/// Legal entities that sold a return's units, by the layers that the units became. `sellers`: one for each segment. Units inspected together count as
+/// sold by the seller of the first unit.
 #[must_use]
 pub fn sellers_of_layers(record: &Return, sellers: &[LegalEntity]) -> Vec<((CellKey, u64), LegalEntity)> {
     let seller_of = |unit: i64| {
@@ -36,7 +36,7 @@ pub fn sellers_of_layers(record: &Return, sellers: &[LegalEntity]) -> Vec<((Cell
     record.layers().into_iter().filter_map(|(part, layer)| Some((layer, seller_of(part.from)?))).collect()
 }
 
-/// Whether layers of the same number are the same goods on both sides. They are not behind a receipt that only one side has posted.
+/// Whether layers with the same number hold the same goods in both books. They differ after a receipt that only one side has posted.
 #[must_use]
 pub fn are_alike(kept: &Cell, right: &Cell) -> bool {
     kept.last_layer == right.last_layer

@@ -1,8 +1,8 @@
-//! Foreign currencies (IAS 21): amounts at a rate, and exchange differences. Pure figures.
+//! Foreign currencies (IAS 21): conversion at a rate, and exchange differences. Pure arithmetic.
 //!
-//! Every entry is in one currency. An entity's foreign debts and claims are a *position*. The business of a month is valued at the mean
-//! rate of its days (IAS 21.22), exchanges at their proceeds, the rest at the closing rate (21.23); the difference is gain or loss (21.28).
-//! Prepayments of customers keep the rate of their day until they are earned, in whatever month that is (IFRIC 22.8).
+//! Every entry is in one currency. An entity's debts and claims in a foreign currency are a *position*. A month's business is valued at the mean of
+//! its daily rates (IAS 21.22). Exchanges are valued at their proceeds, and the rest at the closing rate (21.23). The difference is a gain or loss
+//! (21.28). Customer prepayments keep the rate of their day until they are earned, in whichever month (IFRIC 22.8).
 //!
 //! Must not know: documents, entries.
 
@@ -16,7 +16,7 @@ use crate::accounts::{Role, chart_line, section_of};
 use crate::period::Period;
 use crate::sections::Section;
 
-/// Digits behind the point of a rate, at most.
+/// Maximum decimal places of a rate.
 pub(crate) const MAX_SCALE: u32 = 12;
 
 /// The rates of a month.
@@ -31,7 +31,7 @@ pub struct MonthRates {
 /// A rate of a day.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExchangeRate {
-    /// Entry of the office's feed that brought it: the order of lists.
+    /// Sequence number in the office's feed; lists are sorted by it.
     pub seq: u64,
     /// Base currency of the rate.
     pub base: Currency,
@@ -58,7 +58,7 @@ pub fn read_rate(text: &str) -> Result<Decimal, Reject> {
         })
 }
 
-/// An amount in another currency, at `rate` major units of it for one; rounded half to even.
+/// Converts an amount, rounding half to even. `rate` is major units of `to` for one major unit of `from`.
 ///
 /// # Errors
 /// [`Reason::AmountTooLarge`].
@@ -73,14 +73,14 @@ pub fn convert(minor: i64, from: Currency, to: Currency, rate: Decimal) -> Resul
 /// Exchanges with the entity's own currency in a month.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Exchanged {
-    /// Sold of the currency, minor units; negative: bought.
+    /// Amount of the currency sold, minor units; negative: bought.
     pub sold_minor: i64,
     /// Proceeds, minor units of the entity's own currency.
     pub brought_minor: i64,
-    /// Owed more for goods that are kept in the entity's own currency, minor units.
+    /// New debt for goods that are valued in the entity's own currency, minor units.
     #[serde(default, skip_serializing_if = "crate::records::is_zero")]
     pub owed_minor: i64,
-    /// Worth of those goods when they came, minor units of the entity's own.
+    /// Value of those goods on arrival, minor units of the entity's own currency.
     #[serde(default, skip_serializing_if = "crate::records::is_zero")]
     pub worth_minor: i64,
 }
@@ -101,22 +101,22 @@ pub struct Position {
     pub entity: LegalEntity,
     /// Currency.
     pub currency: Currency,
-    /// The last month that it was valued for; none: never.
+    /// Month of the last valuation; none: never valued.
     pub period: Option<Period>,
-    /// Owned less owed then, minor units.
+    /// Assets less debts at that valuation, minor units.
     pub amount_minor: i64,
-    /// Value of that, minor units of the entity's own currency.
+    /// Value of that amount, minor units of the entity's own currency.
     pub carried_minor: i64,
-    /// Exchanges by month, since the last month that it was valued for.
+    /// Exchanges since the last valuation, by month.
     pub exchanged: BTreeMap<Period, Exchanged>,
-    /// Prepayments of customers by day, since the last month that it was valued for, minor units.
+    /// Customer prepayments since the last valuation, by day, minor units.
     #[serde(default)]
     pub paid_ahead: BTreeMap<BusinessDate, i64>,
     /// Rate at which it was valued.
     pub closing_rate: String,
     /// Mean rate of that month.
     pub mean_rate: String,
-    /// Gain on the currency that was sold, minor units of the entity's own.
+    /// Gain on the currency that was sold, minor units of the entity's own currency.
     pub realised_minor: i64,
     /// Gain on the currency that was left.
     pub unrealised_minor: i64,
@@ -152,8 +152,7 @@ impl Position {
         std::mem::replace(&mut self.paid_ahead, later)
     }
 
-    /// Values `amount_minor`, the assets less debts at the end of a month, and notes the gain or loss. `dated`: amounts
-    /// that came at a rate of their own.
+    /// Values `amount_minor`, the assets less debts at the end of a month, and records the gain or loss. `dated`: amounts that have their own rate.
     ///
     /// # Errors
     /// [`Reason::AmountTooLarge`].
@@ -201,8 +200,8 @@ fn shown(rate: Decimal) -> String {
     rate.round_dp(MAX_SCALE).normalize().to_string()
 }
 
-/// Whether an account is monetary: money, or claims and debts that are paid in money (IAS 21.16). Goods, deposits for
-/// goods and prepayments are not, and are never valued anew (IFRIC 22).
+/// Whether an account is monetary: money, or claims and debts that are paid in money (IAS 21.16). Goods, deposits for goods and prepayments are
+/// non-monetary, and are never revalued (IFRIC 22).
 #[must_use]
 pub fn is_monetary(account: &str) -> bool {
     let of = |name: &str| account == name || account.strip_prefix(name).is_some_and(|rest| rest.starts_with(':'));
@@ -230,13 +229,13 @@ pub fn is_monetary(account: &str) -> bool {
     }
 }
 
-/// Names the id of a currency's rate of a day.
+/// Record key of a currency's rate of a day.
 #[must_use]
 pub fn rate_key(currency: Currency, date: BusinessDate) -> String {
     format!("rate:{currency}:{date}")
 }
 
-/// Names the id of a position.
+/// Record key of a position.
 #[must_use]
 pub fn position_key(entity: &LegalEntity, currency: Currency) -> String {
     format!("position:{entity}:{currency}")

@@ -1,8 +1,8 @@
-//! VAT on goods that legal entities of one group sell to each other (Directive 2006/112/EC, articles 2 and 80: such a sale is a supply,
-//! unless both are one taxable person). Settings name the pairs that owe it, and the country.
+//! VAT on goods sold between legal entities of one group. Such a sale is a supply, unless both entities are one taxable person (Directive
+//! 2006/112/EC, articles 2 and 80). Settings name the pairs of entities that owe VAT, and the country.
 //!
-//! The tax is on the price of the goods, cost and markup. The tax is adjusted when the price becomes known later, or changes. Tax posted
-//! earlier is deducted, so the total is the tax on the whole price, rounded once.
+//! The tax base is the price of the goods: cost plus markup. The tax is adjusted when the price becomes known later, or changes. Each adjustment
+//! deducts the tax posted earlier, so the total is the tax on the whole price, rounded once.
 //!
 //! Must not know: facts, how prices are computed.
 
@@ -19,7 +19,7 @@ use crate::tables::{Ledger, Read};
 
 rules! {
     GROUP_TAX_RULES;
-    /// The seller's side: the buyer owes it, and the seller the authority.
+    /// The seller's side: the buyer owes the tax to the seller, who owes it to the authority.
     GROUP_TAX_CHARGED "group.tax-charged/1" "Tax of goods sold within the group:" [
         dr(Role::Intercompany, Amount::Taxes), cr(Role::TaxPayable, Amount::Taxes),
     ];
@@ -31,7 +31,7 @@ rules! {
     GROUP_TAX_PAID "group.tax-paid/1" "Tax of goods bought within the group:" [
         dr(Role::InputTax, Amount::Taxes), cr(Role::Intercompany, Amount::Taxes),
     ];
-    /// The buyer owes it to its own authority, and recovers it there (articles 194 and 200).
+    /// The buyer owes the tax to its own authority, and recovers it there (articles 194 and 200).
     GROUP_TAX_REVERSED "group.tax-reversed/1" "Reverse charge of goods bought within the group:" [
         cr(Role::TaxPayable, Amount::Taxes), dr(Role::InputTax, Amount::Taxes),
     ];
@@ -52,7 +52,7 @@ pub(crate) struct GroupSale<'a> {
     pub currency: Currency,
 }
 
-/// The price of goods within the group was `before_minor`, and is `now_minor`: posts the tax on the difference.
+/// Posts the tax on a change of the intra-group price from `before_minor` to `now_minor`.
 pub(crate) fn tax_in_group<B: Ledger>(
     books: &mut B,
     sale: &GroupSale<'_>,

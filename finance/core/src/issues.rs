@@ -1,4 +1,4 @@
-//! Units that left stock, with the cost at which they left.
+//! Issues: units that left stock, with the cost at which they left.
 //!
 //! Must not know: layers, entries.
 
@@ -9,7 +9,7 @@ use crate::records::{CellKey, Expense, Issue, IssuePart, Origin};
 use crate::rules::Line;
 
 impl Issue {
-    /// Units that are to leave a cell, which says at which cost.
+    /// A new issue from a cell. The cell sets the cost when the units leave.
     pub(crate) fn new(cell: &CellKey, entity: &LegalEntity, expense: Expense) -> Self {
         Self {
             node: cell.node.clone(),
@@ -45,8 +45,7 @@ impl Issue {
         }
     }
 
-    /// Account of a cost that does not follow the units: the expense of their issue, or shrinkage where they went on
-    /// with their value.
+    /// Account for a cost that does not follow the units: the issue's expense account, or shrinkage if the units moved on with their value.
     pub(crate) fn difference_role(&self) -> Role {
         match self.expense {
             Expense::InTransit | Expense::Conversion => Role::Shrinkage,
@@ -77,7 +76,7 @@ impl Issue {
             .filter(|(_, low, high)| low < high)
     }
 
-    /// The parts that units `from..to` lie in, cut to those units; and whether each is settled.
+    /// Parts that overlap units `from..to`, clipped to that range, each with whether it is settled.
     pub(crate) fn part_bounds(&self, from: i64, to: i64) -> Vec<(i64, i64, bool)> {
         let mut start = 0;
         let mut bounds = Vec::new();
@@ -91,7 +90,7 @@ impl Issue {
         bounds
     }
 
-    /// Gives units `from..to`, which lie within one part, a value; the part is split around them.
+    /// Sets the value of units `from..to`, which lie within one part. The part is split around them.
     pub(crate) fn revalue(&mut self, from: i64, to: i64, value_minor: i64, settled: bool) {
         let mut parts = Vec::with_capacity(self.parts.len() + 2);
         let mut start = 0;
@@ -114,7 +113,7 @@ impl Issue {
         self.parts = parts;
     }
 
-    /// Says where units `from..to` came from, which are parts of their own.
+    /// Sets the origin of units `from..to`, which must consist of whole parts.
     pub(crate) fn trace(&mut self, from: i64, to: i64, origin: Option<Origin>) {
         let mut start = 0;
         for part in &mut self.parts {

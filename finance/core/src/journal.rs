@@ -31,9 +31,9 @@ pub struct Posting {
     pub channel: String,
     /// Order, or till document.
     pub order_id: String,
-    /// Tax jurisdiction: of a tax; of sales, discounts and sales returns where their line has exactly one tax.
+    /// Tax jurisdiction. Set on taxes, and on sales, discounts and sales returns whose line has exactly one tax.
     pub jurisdiction: String,
-    /// Tax rate, parts per million. Without a jurisdiction 0 means none, with one a rate of zero.
+    /// Tax rate, parts per million. 0 means zero-rated if there is a jurisdiction, else no tax.
     pub tax_rate_ppm: u32,
 }
 
@@ -48,9 +48,9 @@ pub struct Entry {
     pub currency: Currency,
     /// Day on which it happened.
     pub effective_date: BusinessDate,
-    /// Day of the books that it belongs to: the business date of the fact that made it, unless that period was closed.
+    /// Accounting date: the business date of the source fact, unless that period was closed.
     pub posting_date: BusinessDate,
-    /// The day that it should have been posted on, when that was in a closed period.
+    /// Intended posting date, if it lay in a closed period.
     pub late_for: Option<BusinessDate>,
     /// Rule and version: `shipment.revenue/1`.
     pub rule: String,
@@ -73,12 +73,11 @@ impl Entry {
         self.postings.iter().map(|posting| i128::from(posting.amount_minor)).sum::<i128>() == 0
     }
 
-    /// The hash that this entry has after `previous`: SHA-256 of the ASCII text `stockmesh-ledger-v2`, the 32 bytes of the
-    /// hash before, and then, integers big-endian, texts as UTF-8 behind their length in 4 bytes: number (8 bytes), entity,
-    /// currency code, effective date and posting date (days since 1970-01-01, 8 bytes, two's complement), rule, the source's
-    /// participant, destination, epoch (8) and seq (8), part (4), description, number of postings (4), and for each posting account,
-    /// amount (8, two's complement), node, item, channel, order, jurisdiction, tax rate (4). An entry that is late has the ASCII
-    /// text `late-for` and that day (8) behind all of this.
+    /// Hash of this entry after `previous`: SHA-256 of the ASCII text `stockmesh-ledger-v2`, the 32 bytes of the previous hash, and the entry's
+    /// fields. Integers are big-endian. Texts are UTF-8, preceded by their length in 4 bytes. The fields are: number (8 bytes), entity, currency
+    /// code, effective date and posting date (days since 1970-01-01, 8 bytes, two's complement), rule, the source's participant, destination, epoch
+    /// (8) and seq (8), part (4), description, number of postings (4). Each posting adds: account, amount (8, two's complement), node, item, channel,
+    /// order, jurisdiction, tax rate (4). A late entry ends with the ASCII text `late-for` and that day (8).
     #[must_use]
     pub fn chain_hash(&self, previous: &ChainHash) -> ChainHash {
         let mut hasher = Sha256::new();

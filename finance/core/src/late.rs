@@ -1,8 +1,8 @@
-//! Costs that become known late. They follow the units that left at a provisional cost, wherever these went.
+//! Costs that become known late. They follow the units that left at a provisional cost, wherever those units went.
 //!
-//! Goods may have moved any number of times, to and fro between the same nodes, so that a cost reaches a layer by many paths. All records
-//! that a change may reach are sorted first. Then each layer, issue, return and passage is processed once, after its dependencies. The
-//! change stops where neither a value nor its finality changed.
+//! Goods may move back and forth between the same nodes any number of times, so a cost can reach a layer by many paths. All records that a change may
+//! reach are therefore sorted first. Then each layer, issue, return and passage is processed once, after its dependencies. Propagation stops at
+//! records whose value and finality are both unchanged.
 //!
 //! Must not know: facts, prices.
 
@@ -21,16 +21,16 @@ use crate::rules::{COST_LATE, Line};
 use crate::tables::{Costs, Ledger, Read, Stock, Suspense, Trails};
 use crate::wakes;
 
-/// Where a late cost is worked on.
+/// A record at which a late cost is processed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Place {
     Layer(CellKey, u64),
     Issue(IssueId),
     /// A return, or a passage.
     Follower(String),
-    /// Units that an inspection decided about, by their return and the first of them.
+    /// Inspected units, identified by their return and their first unit.
     Inspected(String, i64),
-    /// Units that left before the layer came, by the layer's unit that they are: their own cost is final.
+    /// Units that left before the layer arrived, identified by their position in the layer. Their own cost is final.
     Covered(CellKey, u64, i64),
 }
 
@@ -52,16 +52,16 @@ fn taker_place(key: &CellKey, layer: u64, taker: &Taker) -> Place {
     }
 }
 
-/// Places by the order in which they are worked on.
+/// Processing order of places.
 type Order = BTreeMap<Place, usize>;
 
-/// A place that a change reaches, and those that follow from it.
+/// A place that a change reaches, and the places that depend on it.
 struct Step {
     place: Place,
     next: Vec<Place>,
 }
 
-/// Passes on late costs. A place is worked on once all places before it are done.
+/// Propagates late costs. Each place is processed after all places that precede it.
 pub(crate) fn pass_on<B: Costs>(books: &mut B, mut first: Vec<Late>, stamp: &Stamp) -> Read<(), B> {
     let order = loop {
         let places: Vec<Place> = first.iter().map(Late::place).collect();
@@ -101,8 +101,8 @@ pub(crate) fn pass_on<B: Costs>(books: &mut B, mut first: Vec<Late>, stamp: &Sta
     }
 }
 
-/// Sorts all places that a change may reach from these: each comes after those that it depends on, else in the order in
-/// which they are named. The inner error: a circle, with the issue through which it leads back to a layer.
+/// Sorts topologically all places that a change may reach from `first`. Ties keep the order in which the places are named. The inner error is a
+/// cycle, with the issue through which it returns to a layer.
 fn order_of<B: Stock>(books: &mut B, first: Vec<Place>) -> Read<Result<Order, (Place, IssueId)>, B> {
     // Places that are left for the last time are last in order: each is numbered when nothing behind it is left.
     let mut left: BTreeMap<Place, Option<usize>> = BTreeMap::new();
@@ -134,7 +134,7 @@ fn order_of<B: Stock>(books: &mut B, first: Vec<Place>) -> Read<Result<Order, (P
     Ok(Ok(left.into_iter().filter_map(|(place, left)| Some((place, count - left?))).collect()))
 }
 
-/// The places that hear of a change of this one, in order.
+/// Places that a change of `place` affects directly, in order.
 fn follows<B: Stock>(books: &mut B, place: &Place) -> Read<Vec<Place>, B> {
     Ok(match place {
         Place::Layer(key, number) => books.read_cell(key, |cell| {
@@ -161,9 +161,8 @@ fn follows<B: Stock>(books: &mut B, place: &Place) -> Read<Vec<Place>, B> {
     })
 }
 
-/// Ends a circle, in which the cost of units would depend on itself: a node booked a return or receipt of units before
-/// it had sent them. Their issue keeps its cost, and a later difference goes to its expense, as if the units had left
-/// before they came.
+/// Breaks a cycle in which the cost of units would depend on itself. A cycle arises when a node books a return or receipt of units before sending
+/// them. Their issue keeps its cost, and a later difference goes to its expense account, as if the units had left before they arrived.
 fn end_circle<B: Stock>(books: &mut B, (layer, id): (Place, IssueId), first: &mut Vec<Late>) -> Read<(), B> {
     let Place::Layer(key, number) = &layer else {
         return Err(Fault::Corrupt(format!("issue {id} is its own cost, and took from no layer")));
@@ -174,7 +173,7 @@ fn end_circle<B: Stock>(books: &mut B, (layer, id): (Place, IssueId), first: &mu
     Ok(())
 }
 
-/// The value of a layer of returned goods became known, or nearer to it: those who took from it get their share.
+/// Updates a layer of returned goods whose value became known, or more accurate. Each taker gets its share.
 fn layer_changed<B: Trails>(
     books: &mut B,
     key: &CellKey,
@@ -208,7 +207,7 @@ fn layer_changed<B: Trails>(
     Ok(())
 }
 
-/// Gives one that took from a layer its share of the layer's value.
+/// Gives a taker its share of the layer's value.
 fn taker_changed<B: Ledger + Stock + Suspense>(
     books: &mut B,
     (key, currency, number): (&CellKey, Option<Currency>, u64),
@@ -251,14 +250,14 @@ pub(crate) fn issue_changed<B: Stock>(books: &mut B, id: &IssueId, mut issue: Is
     books.put_issue(id.clone(), issue);
 }
 
-/// The same, for one that changed by itself.
+/// Like `issue_changed`, for an issue that changed directly. Propagates the change at once.
 pub(crate) fn issue_changed_now<B: Costs>(books: &mut B, id: &IssueId, issue: Issue, stamp: &Stamp) -> Read<(), B> {
     let mut followers = Vec::new();
     issue_changed(books, id, issue, &mut followers);
     pass_on(books, followers, stamp)
 }
 
-/// Where a way comes back to `to`, which it came through: the last taking from a layer between the two.
+/// For a path that returns to `to`: the last layer in the cycle, and the issue that took from it.
 fn own_cost(way: &[Step], to: &Place) -> (Place, IssueId) {
     let places: Vec<&Place> = way.iter().map(|step| &step.place).chain([to]).collect();
     let taken = places.windows(2).rev().find_map(|pair| match pair {

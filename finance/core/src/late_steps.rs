@@ -6,11 +6,11 @@ use stockmesh_types::{Currency, LegalEntity};
 
 use crate::records::{CellKey, Inspection, Taker};
 
-/// The part of a cost that became known and is still to be passed on.
+/// A newly known cost that must still be propagated.
 pub(crate) enum Late {
     /// A taker of a layer gets a share of its value.
     Taker { key: CellKey, currency: Option<Currency>, layer: u64, taker: Taker, share_minor: i64, settled: bool },
-    /// A layer has another value.
+    /// A layer's value changed.
     Layer { key: CellKey, number: u64, value_minor: i64, settled: bool },
     /// A return or passage of an issue's units.
     Follower(String),

@@ -1,18 +1,17 @@
 //! Cost layers: the value of stock, first in, first out, and the cost of units that left.
 //!
-//! Layers of a cell are made and used in the order of its node's feed. So the order in which feeds reach finance does not change the cost
-//! of any unit. Values that are not known yet are provisional, and corrected once:
+//! A cell's layers are created and consumed in the order of its node's feed. So the order in which feeds reach finance does not change the cost of
+//! any unit. Values that are not known yet are provisional, and corrected once:
 //!
-//! - Units that leave before their receipt leave at the cost of the cell's last receipt (0 without one), against
-//!   *unreceived stock*. The next goods from outside (a receipt, a find) replace them and give them their cost.
-//!   Returned goods don't, because a unit's cost could then depend on itself. Units from elsewhere (transfers,
-//!   conversions) replace them too, but the units that left keep their provisional cost.
-//! - Returned goods whose sale has not arrived make a layer of value 0 that is not *settled*. Consumers of its units are recorded, and get
-//!   their share when the value is known.
+//! - Units that leave before their receipt take the cost of the cell's last receipt (0 without one), posted against *unreceived stock*. The next
+//!   goods from outside (a receipt, a find) replace them and set their cost. Returned goods don't replace them, because a unit's cost could then
+//!   depend on itself. Units from transfers and conversions do replace them, but the departed units keep their provisional cost.
+//! - Returned goods whose sale has not arrived form a layer of value 0 that is not *settled* (final). Issues that take its units are recorded as
+//!   *takers*, and get their share when the value is known.
 //!
-//! At the weighted average (`averages`), units leave at the mean of all that are on hand. Units that left keep their cost.
+//! At the weighted average (`averages`), units leave at the mean cost of all units on hand. Departed units keep their cost.
 //!
-//! `late` passes on costs that become known late. A layer's value is spread over its units by `share`: without units it has no value.
+//! `late` propagates costs that become known late. `share` spreads a layer's value over its units, so a layer without units has no value.
 
 use stockmesh_types::{BusinessDate, LegalEntity};
 
@@ -26,8 +25,7 @@ use crate::tables::{Costs, Read, Trails};
 use crate::trails::{note_issue, note_origin};
 use crate::wakes;
 
-/// Takes units out of a cell, oldest layers first, as a new issue. Without enough of them, the rest leaves at
-/// provisional cost.
+/// Takes units out of a cell as a new issue, oldest layers first. Units beyond the stock leave at provisional cost.
 pub(crate) fn take_units<B: Trails>(
     books: &mut B,
     key: &CellKey,
@@ -55,8 +53,8 @@ pub(crate) fn take_units<B: Trails>(
     Ok(taken)
 }
 
-/// Puts units into a cell that come from outside, at a final cost in the cell's currency, and gives them to those who
-/// left before. Says which layer they are.
+/// Adds units from outside to a cell, at a final cost in the cell's currency. They first cover units that left ahead of their receipt. Returns the
+/// new layer's number.
 pub(crate) fn receive_units<B: Costs>(
     books: &mut B,
     key: &CellKey,
@@ -92,8 +90,8 @@ pub(crate) fn receive_units<B: Costs>(
     Ok(number)
 }
 
-/// Puts units into a cell that come from elsewhere in the network, as a layer whose value is not known yet. They
-/// replace units that left before, which keep their provisional cost.
+/// Adds units from elsewhere in the network to a cell, as a layer whose value is not known yet. They cover units that left ahead of their receipt,
+/// which keep their provisional cost.
 pub(crate) fn arrive_units<B: Costs>(
     books: &mut B,
     key: &CellKey,
@@ -118,7 +116,7 @@ pub(crate) fn arrive_units<B: Costs>(
     Ok(number)
 }
 
-/// Puts returned units into a cell, as a layer of their own that is there since `day`.
+/// Adds returned units to a cell, as a new layer dated `day`.
 pub(crate) fn restock_units<B: Trails>(
     books: &mut B,
     key: &CellKey,

@@ -1,7 +1,7 @@
 //! The pure core of finance: a fact in, balanced journal entries out.
 //!
-//! No I/O, no clock, no randomness. The books read records through a trait and give changes back, which the service writes in one
-//! transaction with the cursors of the feeds. So every fact posts exactly once, and the same order of arrival gives the same bytes.
+//! No I/O, no clock, no randomness. The books read records through a trait and return changes. The service writes the changes in one transaction with
+//! the feed cursors. So every fact posts exactly once, and the same order of arrival gives the same bytes.
 //!
 //! ```text
 //!   feed entry --> post: which rule, which units ------> layers, late, trails: at which cost
@@ -20,33 +20,36 @@
 //!
 //! Accounting policies:
 //!
-//! - **Entities.** Stock is in the books of its node's legal entity. That entity sells what the node ships or sells, unless settings name another
-//!   seller for the channel: then the other one buys the goods as they are shipped.
-//! - **Deposits** of prepaid orders are held by the entity that the settings name for the channel or for all channels, else by that of the first
-//!   registered node. Its debt to another seller goes through `Assets:Intercompany`.
-//! - **Splits.** Units of a line are shipped from its bottom, cancelled from its top, returned from its bottom; each amount follows by `share`. When
-//!   nothing is left, the parts add up to the line, to the minor unit.
-//! - **Dates.** An order's entries take effect on the UTC date of the order, a counter sale's on the UTC date of the sale, all others on the
-//!   writer's business date. The posting date is the writer's business date.
-//! - **Cost** is first in, first out per node and stock key, or the weighted average for classes of items in the settings; one currency per cell (see
-//!   `layers`). With the average, the cost of a unit depends on the facts known when it leaves. Another order of arrival gives the same total, and may
-//!   divide it differently between sold units and stock.
-//! - **Foreign currencies.** Every entry has one currency. Stock is kept in one currency until it is empty: goods at a cost in another one have
-//!   an entry in each. Foreign debts and claims are valued at the end of
-//!   a month (see [`currencies`]). Consolidated statements are in the group's currency (see [`translation`]).
-//! - **Returns** are expected as settings say for the channel, over all sales together; people correct the estimate. A return takes the units of the parcel
-//!   that it names, else those of the shipment that was posted first.
-//! - **Transfers** move at cost; between legal entities with a markup where settings have one (see [`markups`]). Units that left before the receipt of their
-//!   transfer keep a provisional cost; the difference goes to the same account, and no further.
-//! - **Epochs.** Facts of a node's new epoch wait until the coordinator says that it is open. Facts of an old epoch that come after its end are set apart.
-//! - **Documents of people** (manual journals, suppliers' invoices and payments, payouts, bank statements, vouchers, exchange rates, steps of a close) have
-//!   a feed of their own, `office/<finance id>`. [`Books::offer`] takes a document, or refuses it and changes nothing.
-//! - **Periods** are calendar months, closed by legal entity. Facts that arrive for a closed month are posted on the first open day.
-//! - **Suppliers' goods.** Goods that a consignor owns, or that are at a drop-ship supplier's node, have layers like all others. Instead of inventory,
-//!   their sale posts the debt to the supplier.
+//! - **Entities.** Stock is in the books of its node's legal entity. That entity sells the goods that the node ships or sells. If settings name
+//!   another seller for the channel, that seller buys the goods as they are shipped.
+//! - **Deposits** of prepaid orders are held by the entity that the settings name for the channel, or for all channels. The default is the entity of
+//!   the first registered node. The holder's debt to another seller goes through `Assets:Intercompany`.
+//! - **Splits.** The units of a line are numbered. Shipments and returns take the lowest units, and cancellations the highest; `share` gives each its
+//!   amount. When no unit is left, the parts add up to the line, to the minor unit.
+//! - **Dates.** Entries of an order or a counter sale take effect on its UTC date. All other entries take effect on the business date of the fact's
+//!   writer. The posting date is the writer's business date.
+//! - **Cost** is first in, first out per *cell* (node and stock key), or the weighted average for item classes named in the settings. Each cell has
+//!   one currency (see `layers`). With the average, the cost of a unit depends on the facts known when it leaves. Another order of arrival gives the
+//!   same total, but may divide it differently between sold units and stock.
+//! - **Foreign currencies.** Every entry has one currency. Stock keeps one currency until it is empty. Goods costed in another currency get an entry
+//!   in each currency. Foreign debts and claims are valued at the end of a month (see [`currencies`]). Consolidated statements are in the group's
+//!   currency (see [`translation`]).
+//! - **Returns** are estimated over all sales of a channel, as the settings say; people correct the estimate. A return takes the units of the parcel
+//!   that it names, else the units of the first posted shipment.
+//! - **Transfers** move at cost. Between legal entities the settings may add a markup (see [`markups`]). Units that left before their transfer was
+//!   received keep a provisional cost. The difference goes to the same account, and is not passed on.
+//! - **Epochs.** Facts of a node's new epoch wait until the coordinator declares the epoch open. Facts that follow the end of an old epoch go to
+//!   suspense.
+//! - **Office documents** are submitted by people: manual journals, suppliers' invoices and payments, payouts, bank statements, vouchers, exchange
+//!   rates, steps of a close. They have their own feed, `office/<finance id>`. [`Books::offer`] accepts a document, or refuses it and changes
+//!   nothing.
+//! - **Periods** are calendar months, closed separately for each legal entity. Facts that arrive for a closed month are posted on the first open day.
+//! - **Suppliers' goods.** Goods that a consignor owns, or that are at a drop-ship supplier's node, have layers like all other goods. Their sale
+//!   credits the debt to the supplier instead of inventory.
 //! - **Not posted in this release:** goods of any other owner, transfers and kits of drop-ship suppliers' goods. Such facts stay in suspense,
 //!   visible, with `NOT_IN_THIS_RELEASE`.
-//! - **Changed rules** begin with a number of [`settings::practice`]. Values that earlier rules left wrong are corrected then: see [`corrections`].
+//! - **Rule changes** are versioned by [`settings::practice`]. When new rules begin, values that earlier rules left wrong are corrected: see
+//!   [`corrections`].
 
 mod abroad;
 pub mod accounts;

@@ -1,5 +1,4 @@
-//! Bounds: lines of the office's documents, and amounts. Each document is one entry of the feed and one step of the writer, and both are
-//! bounded.
+//! Limits on amounts and on the lines of office documents. Each document is one feed entry and one step of the writer, and both must be bounded.
 
 pub use stockmesh_types::limits::{INVOICE_LINES, JOURNAL_LINES, PAYOUT_LINES, STATEMENT_LINES, VOUCHER_LINES};
 

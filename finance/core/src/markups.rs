@@ -1,12 +1,11 @@
-//! Profit between entities of one group: goods that go to another entity's node are sold to it, at cost and a markup from the settings.
+//! Profit between entities of one group. Goods sent to another entity's node are sold to that entity, at cost plus a markup from the settings.
 //!
-//! Layers keep the cost to the group, wherever the goods are. The markup is kept in a separate account of the buyer,
-//! and becomes cost of sales as units leave, first in, first out. So the four accounts of these rules add up to zero
-//! over all entities. Consolidated statements leave them out, and have no intra-group profit in inventory (IFRS
-//! 10.B86c). In the buyer's own books inventory is at the price paid (IAS 2.10).
+//! Layers keep the cost to the group, wherever the goods are. The buyer keeps the markup in a separate account, and moves it to cost of sales as
+//! units leave, first in, first out. So the four accounts of these rules sum to zero over all entities. Consolidated statements omit them, and so
+//! have no intra-group profit in inventory (IFRS 10.B86c). The buyer's own books carry inventory at the price paid (IAS 2.10).
 //!
-//! The same holds where settings name a seller for a channel: goods that another entity's node ships to its customers are bought and sold
-//! at once.
+//! The same applies where settings name a seller for a channel. When another entity's node ships to that seller's customers, the seller buys and
+//! resells the goods at once.
 //!
 //! Must not know: facts, the search for layers.
 
@@ -24,7 +23,7 @@ use crate::tables::{Ledger, Read, Stock, Trails};
 
 rules! {
     GROUP_RULES;
-    /// Goods went to another entity of the group for a price: the seller's side. Their cost, and the markup beside it.
+    /// Goods were sold to another entity of the group: the seller's side, with cost and markup separate.
     GROUP_SOLD "group.sold/1" "Sold within the group:" [
         dr(Role::Intercompany, Amount::Price), cr(Role::IntercompanySales, Amount::Price),
         dr(Role::IntercompanyCost, Amount::Cost), cr(Role::InTransit, Amount::Cost),
@@ -34,29 +33,28 @@ rules! {
         dr(Role::Inventory, Amount::Cost), dr(Role::IntercompanyMarkup, Amount::Carried),
         cr(Role::Intercompany, Amount::Price),
     ];
-    /// Goods went to a customer of another entity of the group: the side of the one that shipped them, whose cost of sales they were until
-    /// it was known who sold them.
+    /// Goods were shipped to a customer of another group entity: the shipper's side. They were the shipper's cost of sales until the seller was
+    /// known.
     GROUP_SHIPPED "group.shipped/1" "Shipped for another entity:" [
         dr(Role::Intercompany, Amount::Price), cr(Role::IntercompanySales, Amount::Price),
         dr(Role::IntercompanyCost, Amount::Cost), cr(Role::CostOfGoodsSold, Amount::Cost),
     ];
-    /// The side of the one that sold them.
+    /// The seller's side.
     GROUP_RESOLD "group.resold/1" "Sold, and shipped by another entity:" [
         dr(Role::CostOfGoodsSold, Amount::Cost), dr(Role::IntercompanyMarkupUsed, Amount::Carried),
         cr(Role::Intercompany, Amount::Price),
     ];
-    /// Units left that were bought within the group: what was paid beyond their cost to the group.
+    /// Units bought within the group left stock: the markup paid above their cost to the group.
     GROUP_MARKUP_USED "group.markup-used/1" "Markup of" [
         dr(Role::IntercompanyMarkupUsed, Amount::Carried), cr(Role::IntercompanyMarkup, Amount::Carried),
     ];
-    /// The same, of units that had left before it was known what they cost.
+    /// The same, for units that left before their cost was known.
     GROUP_MARKUP_LATE "group.markup-late/1" "Markup known late:" [
         dr(Role::IntercompanyMarkupUsed, Amount::Carried), cr(Role::IntercompanyMarkup, Amount::Carried),
     ];
 }
 
-/// The price of units within the group changed beyond their cost: posts both sides, `cost_minor` more than
-/// before. `part` has their value as it is now.
+/// Posts both sides of a change in the intra-group price of marked-up units. `cost_minor` is the increase in cost; `part` has their current value.
 pub(crate) fn sell_in_group<B: Ledger + Trails>(
     books: &mut B,
     id: &PassageId,
@@ -109,7 +107,7 @@ pub(crate) fn sell_in_group<B: Ledger + Trails>(
     tax_in_group(books, &sale, (price_minor - cost_minor - more, price_minor), about, stamp)
 }
 
-/// Units that one entity ships are sold by another, which pays for them as for a transfer, once the cost is known.
+/// Handles units that one entity ships and another sells. Once the cost is known, the seller pays for them as for a transfer.
 pub(crate) fn sell_through<B: Stock>(
     books: &mut B,
     id: PassageId,
@@ -170,7 +168,7 @@ pub(crate) fn charge_sale<B: Ledger + Stock>(
     tax_in_group(books, &sale, (price_minor - cost_minor - carried_minor, price_minor), &about, stamp)
 }
 
-/// Units left an entity: their markup is cost of sales. Gives the markup; `line` has their place.
+/// Moves the markup of units that left an entity to cost of sales, and returns the markup. `line` gives their location.
 pub(crate) fn use_markup<B: Ledger + Trails>(
     books: &mut B,
     entity: &LegalEntity,

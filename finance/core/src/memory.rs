@@ -58,7 +58,7 @@ pub struct MemoryRecords {
 }
 
 impl MemoryRecords {
-    /// Takes over changes.
+    /// Applies changes.
     pub fn write(&mut self, changes: Changes) {
         let Changes {
             entries,

@@ -1,5 +1,4 @@
-//! Accounts that are cleared order by order. Each has a list of open orders, with the amount and the day since which it
-//! is open.
+//! Accounts that are cleared order by order. Each account has a list of open orders, with each order's amount and the day it became open.
 //!
 //! Must not know: how the list is kept, what clears an order.
 
@@ -38,7 +37,7 @@ pub fn moved(entry: &Entry) -> BTreeMap<(&str, &str), i64> {
     moved
 }
 
-/// Movements by order in entries that the store does not have yet. They are counted on request, each once.
+/// Movements by order in entries that are not written yet. Entries are counted on demand, once each.
 #[derive(Debug, Default)]
 pub(crate) struct Unwritten {
     counted: usize,

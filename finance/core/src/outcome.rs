@@ -6,7 +6,7 @@ use stockmesh_types::Reject;
 
 use crate::suspense::Stage;
 
-/// Why posting stops: never a business answer. The process that keeps the books ends, and starts again from the last write.
+/// A failure that stops posting; never a business outcome. The bookkeeping process exits, and restarts from the last write.
 #[derive(Debug, thiserror::Error)]
 pub enum Fault<E> {
     /// The store.
@@ -15,7 +15,7 @@ pub enum Fault<E> {
     /// Records contradict each other.
     #[error("the books contradict themselves: {0}")]
     Corrupt(String),
-    /// An amount is beyond what 64 bits hold.
+    /// An amount overflows 64 bits.
     #[error("an amount or number is beyond 64 bits: {0}")]
     Overflow(String),
 }
@@ -42,7 +42,7 @@ impl Wait {
 
 pub(crate) enum Stop<E> {
     Wait(Box<Wait>),
-    /// The fact is wrong by itself: a person must look at one that came in a feed, and one that is handed in is refused.
+    /// The fact itself is invalid. A fact from a feed then needs a person's attention; a submitted document is refused.
     Refuse(Box<Reject>),
     Fault(Fault<E>),
 }

@@ -1,7 +1,7 @@
 //! Passages: units that left stock and arrived in stock with their value, by transfers, conversions and voided sales.
 //!
-//! The units arrive in the order of their node's feed, as a layer without a value yet. Their cost follows from the issues that took them
-//! out, however late it is known, and reaches every consumer of the layer.
+//! The units arrive in the order of their node's feed, as a layer without a value. Their cost comes from the issues that took them out of stock.
+//! However late that cost becomes known, it reaches every consumer of the layer.
 //!
 //! Must not know: facts.
 
@@ -20,7 +20,7 @@ use crate::rules::{
 };
 use crate::tables::{Currencies, Ledger, Read, Trails};
 
-/// The cost of a passage's units changed: posts the difference, and passes it on to the layers. A settled one is done.
+/// Posts a change in the cost of a passage's units, and passes it on to the layers. A settled passage gets no more changes.
 pub(crate) fn passage_changed<B: Currencies + Ledger + Trails>(
     books: &mut B,
     id: &PassageId,

@@ -47,13 +47,13 @@ impl Period {
         BusinessDate::from_days(self.next().first_day().days() - 1)
     }
 
-    /// The one after it.
+    /// The next period.
     #[must_use]
     pub fn next(self) -> Self {
         Self { months: self.months + 1 }
     }
 
-    /// The one before it.
+    /// The previous period.
     #[must_use]
     pub fn previous(self) -> Self {
         Self { months: self.months - 1 }

@@ -1,4 +1,4 @@
-//! Estimates over many sales together: expected returns, and the remaining value of gift cards and points. Pure figures.
+//! Estimates over many sales together: expected returns, and the remaining value of gift cards and points. Pure arithmetic.
 //!
 //! Must not know: entries, accounts, documents.
 
@@ -20,8 +20,7 @@ pub struct ReturnsPool {
     pub refund_minor: i64,
     /// Value of the goods, minor units.
     pub goods_minor: i64,
-    /// Fractions of both amounts that are not posted yet, millionths of a minor unit: many small sales are not rounded
-    /// away.
+    /// Unposted fractions of both amounts, millionths of a minor unit. They keep many small sales from being rounded away.
     pub rest: (i64, i64),
 }
 
@@ -32,8 +31,7 @@ impl ReturnsPool {
         Self { entity, channel: channel.to_owned(), currency, refund_minor: 0, goods_minor: 0, rest: (0, 0) }
     }
 
-    /// Adds the part of a sale that is expected back: of its price, and of the cost of its goods less the cost of
-    /// recovery.
+    /// Adds the share of a sale that is expected back. The share applies to the price, and to the cost of the goods less the cost of recovery.
     pub fn expect(&mut self, terms: &ReturnTerms, net_minor: i64, cost_minor: i64) -> (i64, i64) {
         let kept = i64::from(WHOLE_PPM) - i64::from(terms.recovery_cost_ppm.min(WHOLE_PPM));
         let worth = share(cost_minor, 0, kept, i64::from(WHOLE_PPM));
@@ -44,7 +42,7 @@ impl ReturnsPool {
         (refund, goods)
     }
 
-    /// Takes off returns that arrived, as far as they were expected, and their goods in proportion.
+    /// Deducts arrived returns, up to the expected amount, and a proportional value of goods.
     pub fn arrive(&mut self, net_minor: i64) -> (i64, i64) {
         let refund = net_minor.min(self.refund_minor).max(0);
         if refund == 0 {
@@ -56,7 +54,7 @@ impl ReturnsPool {
         (refund, goods)
     }
 
-    /// Takes a new estimate. Says how much less it is than the one before.
+    /// Replaces the estimate, and returns the decrease.
     pub fn estimate(&mut self, refund_minor: i64, goods_minor: i64) -> (i64, i64) {
         let less = (self.refund_minor - refund_minor, self.goods_minor - goods_minor);
         (self.refund_minor, self.goods_minor, self.rest) = (refund_minor, goods_minor, (0, 0));
@@ -72,8 +70,8 @@ fn part_of(amount_minor: i64, rate_ppm: u32, rest: &mut i64) -> i64 {
     i64::try_from(whole).unwrap_or(i64::MAX)
 }
 
-/// A program of gift cards (counted in minor units) or loyalty points. Their price is earned in proportion to their
-/// use, out of all expected use (IFRS 15.B46).
+/// A program of gift cards (counted in minor units) or loyalty points. Their price is earned in the ratio of actual use to total expected use (IFRS
+/// 15.B46).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Program {
     /// Legal entity.

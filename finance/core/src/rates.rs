@@ -1,4 +1,4 @@
-//! Exchange rates by day, substitutes for days without one, and means of months. Pure figures.
+//! Daily exchange rates, substitutes for days without a rate, and monthly means. Pure arithmetic.
 //!
 //! Must not know: documents, where rates are stored.
 
@@ -10,22 +10,22 @@ use stockmesh_types::{BusinessDate, Currency, Reason, Reject};
 use crate::currencies::{ExchangeRate, MonthRates, read_rate};
 use crate::period::Period;
 
-/// Days that a rate stands in for those behind it which have none: weekends and holidays.
+/// Days for which a rate substitutes on following days without a rate, such as weekends and holidays.
 pub const MAX_AGE_DAYS: i64 = 10;
 
-/// Rates of days: the base, and units of a currency for one of it.
+/// Daily rates: the base currency, and units of the currency for one unit of the base.
 #[derive(Clone, Debug, Default)]
 pub struct RateTable(BTreeMap<(Currency, BusinessDate), (Currency, Decimal)>);
 
 impl RateTable {
-    /// Adds a rate. One that can't be read is passed over: none was ever taken.
+    /// Adds a rate. Unreadable rates are skipped; the books never accepted such a rate.
     pub fn insert(&mut self, rate: &ExchangeRate) {
         if let Ok(units) = read_rate(&rate.rate) {
             self.0.insert((rate.currency, rate.date), (rate.base, units));
         }
     }
 
-    /// Units of `to` for one of `from` on a day, when both are known by the same base.
+    /// Units of `to` for one unit of `from` on a day, if both have rates against the same base.
     #[must_use]
     pub fn cross(&self, from: Currency, to: Currency, date: BusinessDate) -> Option<Decimal> {
         if from == to {
@@ -39,7 +39,7 @@ impl RateTable {
         }
     }
 
-    /// The rate of a day, or the last one before it that may stand in.
+    /// Rate of a day, or the latest earlier rate that is recent enough to substitute.
     #[must_use]
     pub fn latest(&self, from: Currency, to: Currency, date: BusinessDate) -> Option<Decimal> {
         let days = (date.days() - MAX_AGE_DAYS..=date.days()).rev();
@@ -54,7 +54,7 @@ impl RateTable {
         self.of_days((period.first_day(), period.last_day()), from, to)
     }
 
-    /// The same of a month that ends early, because it is not over yet.
+    /// The same for a month that is not over yet, and so is cut short.
     ///
     /// # Errors
     /// As for [`Self::of_month`].
@@ -79,7 +79,7 @@ impl RateTable {
     }
 }
 
-/// Says which rate to hand in.
+/// Error that names the rate to submit.
 pub(crate) fn missing(from: Currency, to: Currency, date: BusinessDate) -> Reject {
     let message = format!(
         "no rate of {from} in {to} is known for {date}, or the {MAX_AGE_DAYS} days before it: `stockmesh-finance \

@@ -1,4 +1,4 @@
-//! Posts the difference when the cost of returned goods changes, through every later step of those goods.
+//! Changes in the cost of returned goods: posts the difference through every later step of those goods.
 //!
 //! Must not know: facts.
 
@@ -18,8 +18,8 @@ use crate::rules::{
 use crate::settings::WHOLE_PPM;
 use crate::tables::{Currencies, Ledger, Read, Stock};
 
-/// The cost of a return's units changed: posts the difference, and passes it on to inspected units. A settled return
-/// gets no more, although other units of its issues may still change.
+/// Posts a change in the cost of a return's units, and passes it on to inspected units. A settled return gets no more changes, although other units
+/// of its issues may still change.
 pub(crate) fn return_changed<B: Currencies + Ledger + Stock>(
     books: &mut B,
     id: &ReturnId,
@@ -151,8 +151,7 @@ impl Outcome {
 }
 
 impl Inspection {
-    /// Value of its units when those of the whole return are worth `total_minor`. However parts are split, they
-    /// add up.
+    /// Value of these units when the whole return is worth `total_minor`. The parts add up however they are split.
     pub(super) fn carried(&self, total_minor: i64, quantity: i64) -> i64 {
         let up_to =
             |unit| share(share(total_minor, 0, unit, quantity), 0, i64::from(self.carried_ppm), i64::from(WHOLE_PPM));

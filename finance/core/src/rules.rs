@@ -1,6 +1,6 @@
 //! The posting rules, as data: for each amount of a fact, the accounts that are debited and credited.
 //!
-//! Rules have versions. A change of accounting policy gives a rule a new version, and posted entries keep the name of theirs. The table
+//! Rules have versions. A change of accounting policy gives a rule a new version, and posted entries keep the version that made them. The table
 //! follows perpetual inventory accounting.
 //!
 //! Must not know: the source of facts, layers, storage.
@@ -11,10 +11,10 @@ use crate::accounts::{BANK, By, CURRENCY_EXCHANGE, Role, chart_line, part};
 use crate::journal::Posting;
 use crate::records::{Price, Tax};
 
-/// An account of a rule: a role, or one that the fact chooses.
+/// An account of a rule: fixed, or chosen by the fact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Account {
-    /// Always this one.
+    /// The account of this role.
     Is(Role),
     /// By payment terms or tender: deposits, PSP clearing, receivables, cash or card clearing, intercompany.
     Settlement,
@@ -24,7 +24,7 @@ pub enum Account {
     SetAside,
     /// The account of the bank that the document names.
     Bank,
-    /// Always this one, of the accounts without a role.
+    /// A fixed account without a role.
     General(&'static str),
 }
 
@@ -59,7 +59,7 @@ pub enum Amount {
     WrittenDown,
     /// Cost, and the amount carried beyond it.
     Price,
-    /// Amount of a supplier's bill: cost by the order, the amount carried beyond it, and taxes.
+    /// Amount of a supplier's bill: cost at the order price, the amount carried beyond it, and taxes.
     Billed,
 }
 
@@ -101,7 +101,7 @@ pub(crate) const fn cr_expense(amount: Amount) -> RuleLine {
 pub struct Rule {
     /// Name and version, as entries carry it.
     pub name: &'static str,
-    /// Beginning of the description of its entries. Their subject follows.
+    /// Prefix of its entries' descriptions. The subject follows.
     pub title: &'static str,
     /// Lines.
     pub lines: &'static [RuleLine],
@@ -183,7 +183,7 @@ rules! {
         dr(Role::SalesReturns, Amount::NetSales), dr(Role::TaxPayable, Amount::Taxes),
         cr(Role::RefundsPayable, Amount::Owed), cr(Role::CouponReceivable, Amount::Coupon),
     ];
-    /// A refund on account is set off against the customer's debt for the same order (IAS 32.42), as far as it goes.
+    /// A refund on account is set off against the customer's debt for the same order, up to that debt (IAS 32.42).
     REFUND_SET_OFF "refund.set-off/1" "Set off against what is owed:" [
         dr(Role::RefundsPayable, Amount::NetSales), cr(Role::AccountsReceivable, Amount::NetSales),
     ];
@@ -247,11 +247,11 @@ rules! {
     TRANSFER_RECEIVED "transfer.received/1" "Arrived:" [
         dr(Role::Inventory, Amount::Cost), cr(Role::InTransit, Amount::Cost),
     ];
-    /// Goods in transit arrived at another legal entity's node: the side of the one that sent them, at cost.
+    /// Goods in transit arrived at another legal entity's node: the sender's side, at cost.
     TRANSFER_PASSED_ON "transfer.passed-on/1" "Passed on:" [
         dr(Role::Intercompany, Amount::Cost), cr(Role::InTransit, Amount::Cost),
     ];
-    /// The side of the one that took them.
+    /// The receiver's side.
     TRANSFER_TAKEN_OVER "transfer.taken-over/1" "Taken over:" [
         dr(Role::Inventory, Amount::Cost), cr(Role::Intercompany, Amount::Cost),
     ];
@@ -259,7 +259,7 @@ rules! {
     TRANSFER_SHORT "transfer.short/1" "Lost in transit:" [
         dr(Role::TransitLoss, Amount::Cost), cr(Role::InTransit, Amount::Cost),
     ];
-    /// Goods were taken to become others (kits), or taken apart.
+    /// Goods were consumed to assemble kits, or kits were disassembled.
     CONVERSION_TAKEN "conversion.taken/1" "Taken for conversion:" [
         dr_expense(Amount::Cost), cr(Role::Inventory, Amount::Cost),
         dr_expense(Amount::Provisional), cr(Role::UnreceivedStock, Amount::Provisional),
@@ -268,12 +268,12 @@ rules! {
     CONVERSION_MADE "conversion.made/1" "Made by conversion:" [
         dr(Role::Inventory, Amount::Cost), cr(Role::Conversion, Amount::Cost),
     ];
-    /// A counter sale was taken back as if it had not been: its revenue.
+    /// A counter sale was voided: reverses its revenue.
     VOID_REVENUE "void.revenue/1" "Voided:" [
         dr(Role::Sales, Amount::Sales), dr(Role::TaxPayable, Amount::Taxes),
         cr_settlement(Amount::Owed), cr(Role::Discounts, Amount::Discount), cr(Role::CouponReceivable, Amount::Coupon),
     ];
-    /// A counter sale was taken back: its goods, at the cost at which they had left.
+    /// A counter sale was voided: restocks its goods at the cost at which they left.
     VOID_COST "void.cost/1" "Cost of voided" [
         dr(Role::Inventory, Amount::Cost), cr_expense(Amount::Cost),
     ];
@@ -294,7 +294,7 @@ rules! {
     DISPOSITION_REFURBISHED "disposition.refurbished/1" "Refurbished:" [
         dr(Role::Inventory, Amount::Carried), cr_set_aside(Amount::Carried),
     ];
-    /// Goods were sold off: their cost. The proceeds are no fact of the network.
+    /// Goods were sold off: their cost. No fact of the network reports the proceeds.
     DISPOSITION_LIQUIDATED "disposition.liquidated/1" "Liquidated:" [
         dr(Role::CostOfGoodsSold, Amount::Carried), cr_set_aside(Amount::Carried),
     ];
@@ -316,7 +316,7 @@ rules! {
         dr(Role::RefundsPayable, Amount::Gross),
         cr(Role::RestockingFees, Amount::NetSales), cr(Role::TaxPayable, Amount::Taxes),
     ];
-    /// Less is due for returned goods than they were credited with: a part of their price went back before, or an earlier release split it otherwise.
+    /// Less is due for returned goods than was credited: part of their price was refunded earlier, or an earlier release split it differently.
     RETURN_LOWERED "return.lowered/1" "Lower refund due:" [
         dr(Role::RefundsPayable, Amount::Gross), cr(Role::SalesReturns, Amount::NetSales),
         cr(Role::TaxPayable, Amount::Taxes),
@@ -329,7 +329,7 @@ rules! {
     REFUND_PAID_FOR "refund.paid-for/1" "Paid for another entity:" [
         dr(Role::Intercompany, Amount::Owed), cr_settlement(Amount::Owed),
     ];
-    /// The side of the entity that owed it.
+    /// The side of the entity that owed the refund.
     REFUND_OWED_TO_PAYER "refund.owed-to-payer/1" "Paid by another entity:" [
         dr(Role::RefundsPayable, Amount::Owed), cr(Role::Intercompany, Amount::Owed),
     ];
@@ -343,7 +343,7 @@ rules! {
     INVOICE_CONVERTED "invoice.converted/1" "Converted:" [
         dr_expense(Amount::Carried), cr_general(CURRENCY_EXCHANGE, Amount::Carried),
     ];
-    /// Goods received will cost more than their order says: freight, duty and the like, as the settings expect them.
+    /// Expected landed costs of received goods, from the settings: freight, duty and the like.
     LANDED_EXPECTED "landed.expected/1" "Landed cost expected:" [
         dr(Role::Inventory, Amount::Carried), cr(Role::LandedCostAccrual, Amount::Carried),
     ];
@@ -353,16 +353,16 @@ rules! {
     ];
 }
 
-/// Manual journals: the rule is the chart's, the lines are the preparer's.
+/// Manual journals: the chart governs the accounts, and the preparer gives the lines.
 pub static JOURNAL_MANUAL: Rule = Rule { name: "journal.manual/1", title: "Journal", lines: &[] };
 
-/// Payments to suppliers: the account of the bank is the payment's.
+/// Payments to suppliers: the payment names the bank account.
 pub static SUPPLIER_PAID: Rule = Rule { name: "supplier.paid/1", title: "Payment", lines: &[] };
 
-/// Credit notes of suppliers: the accounts are the note's.
+/// Credit notes of suppliers: the note names the accounts.
 pub static SUPPLIER_CREDITED: Rule = Rule { name: "supplier.credited/1", title: "Credit note", lines: &[] };
 
-/// Payouts of providers: accounts of bank and provider are the payout's.
+/// Payouts of providers: the payout names the bank and provider accounts.
 pub static PAYOUT_RECEIVED: Rule = Rule { name: "payout.received/1", title: "Payout", lines: &[] };
 
 /// Mismatches of a payout go to the account that a person names.
@@ -371,7 +371,7 @@ pub static PAYOUT_RESOLVED: Rule = Rule { name: "payout.resolved/1", title: "Lin
 /// Bank lines without a document go to the account that a person names.
 pub static BANK_RESOLVED: Rule = Rule { name: "bank.resolved/1", title: "Line", lines: &[] };
 
-/// Money became money of another currency: an entry in each of them.
+/// An exchange of currencies: one entry in each currency.
 pub static CURRENCY_EXCHANGED: Rule = Rule { name: "currency.exchanged/1", title: "Exchange", lines: &[] };
 
 /// Foreign currencies are worth more or less than before.
@@ -483,7 +483,7 @@ impl Line<'_> {
         by.map_or_else(|| chart.name.to_owned(), |by| format!("{}:{}", chart.name, part(by)))
     }
 
-    /// Adds the postings that `rule` makes of this line. Amounts of 0 make none, nor do a supplier's goods that only move.
+    /// Adds the postings that `rule` makes for this line. Zero amounts make no posting, and neither do mere moves of a supplier's goods.
     pub fn post(&self, rule: &Rule, postings: &mut Vec<Posting>) {
         let before = postings.len();
         for line in rule.lines {

@@ -1,5 +1,5 @@
-//! Sections of the statements, as data, under the names that readers of accounts expect (IAS 1.54 and 1.82), in the
-//! order in which they are shown. The chart names the section of each account.
+//! Sections of the financial statements, as data, in display order and under their customary names (IAS 1.54 and 1.82). The chart names the section
+//! of each account.
 //!
 //! Must not know: accounts, amounts, rules.
 
@@ -30,7 +30,7 @@ pub enum Section {
     TaxLiabilities,
     /// Accruals, wages and the like.
     OtherLiabilities,
-    /// Of uncertain time or amount.
+    /// Liabilities of uncertain timing or amount.
     Provisions,
     /// Loans and leases.
     Borrowings,
@@ -72,14 +72,14 @@ pub enum Section {
     IncomeTax,
 }
 
-/// A total of a statement; sections of it come before it.
+/// A total of a statement, shown after its sections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Total {
     /// Of the balance sheet.
     Assets,
     /// Of the balance sheet.
     Liabilities,
-    /// Of the balance sheet; the results that were not carried to retained earnings are part of it.
+    /// Of the balance sheet; includes results not yet carried to retained earnings.
     Equity,
     /// Sales less deductions.
     NetRevenue,
@@ -100,9 +100,9 @@ pub enum Total {
 pub struct SectionLine {
     /// Section.
     pub section: Section,
-    /// As programs read it.
+    /// Machine-readable code.
     pub code: &'static str,
-    /// As people read it.
+    /// Display title.
     pub title: &'static str,
     /// The first total that it is part of.
     pub total: Total,
@@ -189,7 +189,7 @@ impl Section {
 }
 
 impl Total {
-    /// As programs read it.
+    /// Machine-readable code.
     #[must_use]
     pub fn code(self) -> &'static str {
         match self {
@@ -205,7 +205,7 @@ impl Total {
         }
     }
 
-    /// As people read it.
+    /// Display title.
     #[must_use]
     pub fn title(self) -> &'static str {
         match self {

@@ -1,7 +1,7 @@
-//! Choices of the operator about how books are kept.
+//! The operator's bookkeeping settings.
 //!
-//! Settings decide the accounts that facts post to. So each change is recorded with the first fact that it applies to, and recomputed books
-//! use the settings of each time.
+//! Settings decide the accounts that facts post to. So each change is recorded with the first fact that it applies to, and a recomputation uses the
+//! settings that applied to each fact.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,88 +15,84 @@ use crate::records::Issuer;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Settings {
-    /// Legal entity that holds customers' deposits on prepaid orders, of channels that have none of their own. None: that of
-    /// the first node that was registered.
+    /// Legal entity that holds customers' deposits on prepaid orders, unless the channel has its own. None: the entity of the first registered node.
     pub deposit_entity: Option<LegalEntity>,
     /// The same, by sales channel.
     pub deposit_entities: BTreeMap<String, LegalEntity>,
     /// Net realisable value of returned goods that are to be sold off, parts per million of their cost. The rest is
     /// written down when they are set aside.
     pub liquidation_value_ppm: u32,
-    /// Net realisable value of refurbished goods, parts per million of their cost when they came back (above 1,000,000
-    /// where they sell for more). Refurbishing costs are part of their cost up to it (IAS 2.10, 2.28). None: all of
-    /// them are.
+    /// Net realisable value of refurbished goods, parts per million of their cost when they came back (above 1,000,000 where they sell for more).
+    /// Refurbishing costs are capitalised up to this value (IAS 2.10, 2.28). None: they are capitalised in full.
     #[serde(default)]
     pub refurbished_value_ppm: Option<u32>,
     /// Matching of suppliers' invoices, and limits for payments.
     pub payables: Payables,
     /// Agreed fees of payment providers, and deadlines of payouts and bank lines.
     pub settlement: Settlement,
-    /// Expected returns of sales by channel; `store` is that of counters. Channels that are not named expect none.
+    /// Expected returns by sales channel; counter sales use the channel `store`. Unlisted channels expect no returns.
     #[serde(default)]
     pub expected_returns: BTreeMap<String, ReturnTerms>,
-    /// Channels on which goods are sold for others: their price less the commission is owed to them (IFRS 15.B36).
+    /// Channels on which goods are sold for others, who are owed the price less the commission (IFRS 15.B36).
     #[serde(default)]
     pub agencies: BTreeMap<String, AgencyTerms>,
     /// Terms of gift cards and loyalty points, by the last part of their account.
     #[serde(default)]
     pub programs: BTreeMap<String, ProgramTerms>,
-    /// The currency in which each legal entity keeps its books (IAS 21.9). Its debts and assets in others are valued in
-    /// it.
+    /// The currency in which each legal entity keeps its books (IAS 21.9). Its foreign debts and assets are valued in that currency.
     #[serde(default)]
     pub functional_currencies: BTreeMap<LegalEntity, Currency>,
-    /// The currency of the group's consolidated statements (IAS 21.38), when books are in several. Nothing that is posted depends on it.
+    /// The currency of the group's consolidated statements, when books are in several currencies (IAS 21.38). No posting depends on it.
     #[serde(default)]
     pub presentation_currency: Option<Currency>,
-    /// Markup of each legal entity on goods that it sends to others of its group, parts per million of their cost.
-    /// Entities that are not named send at cost. One that ends its markup stays here with 0: goods sent before still
-    /// have theirs.
+    /// Each legal entity's markup on goods that it sends within the group, parts per million of their cost. Unlisted entities send at cost. An entity
+    /// that ends its markup stays listed with 0, because goods sent earlier still carry their markup.
     #[serde(default)]
     pub transfer_markups: BTreeMap<LegalEntity, u32>,
     /// Tax on sales between entities of the group. Pairs that are not named owe none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub group_taxes: Vec<GroupTax>,
-    /// Legal entity that sells on a channel, whichever ships: another one's node ships for it, and is paid for that as by
-    /// `transfer_markups`. Channels that are not named: the entity of the node that ships.
+    /// Legal entity that sells on each channel, whichever entity ships. Another entity that ships for it is paid according to `transfer_markups`. On
+    /// unlisted channels the entity of the shipping node sells.
     #[serde(default)]
     pub sellers: BTreeMap<String, LegalEntity>,
-    /// Expected landed costs by name: freight, duty. A cost that is no longer expected stays here with 0, while bills
-    /// for it are to come.
+    /// Expected landed costs by name: freight, duty. A cost that is no longer expected stays listed with 0 while bills for it are outstanding.
     #[serde(default)]
     pub landed_costs: BTreeMap<String, LandedTerms>,
-    /// Owners of goods that the retailer sells before it buys them (consigned in), as stock keys name them. Goods of
-    /// other owners, as of a 3PL's clients, are not in these books.
+    /// Owners of goods that the retailer sells before buying them (consigned in), as stock keys name them. Goods of other owners, such as a 3PL's
+    /// clients, are not in these books.
     #[serde(default)]
     pub consignors: BTreeSet<String>,
-    /// How items are valued that are not taken first in, first out, by class.
+    /// Item classes, which set the valuation of items that are not valued first in, first out.
     #[serde(default)]
     pub item_classes: BTreeMap<String, ItemClass>,
     /// Terms and reminders of customers who buy on account.
     pub receivables: Receivables,
-    /// Legal entities that write invoices to customers who buy on account, and how they are named on them.
+    /// Legal entities that invoice customers who buy on account, with the details shown on the invoices.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub invoicing: BTreeMap<LegalEntity, Issuer>,
     /// Sales channels of marketplaces that collect and remit the tax themselves: tax reports show their sales apart.
     pub facilitated_channels: BTreeSet<String>,
-    /// Facts in suspense up to this, minor units, take one person to be settled; others take two.
+    /// Largest amount of a fact in suspense that one person may resolve, minor units. Larger amounts need two people.
     #[serde(default, skip_serializing_if = "crate::records::is_zero")]
     pub suspense_alone_minor: i64,
     /// Legal entities whose books begin before they have a node.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub entities: BTreeSet<LegalEntity>,
-    /// Whether receipts are kept by purchase order line, so that invoices can clear them. False only for postings of a
-    /// release that did not know of it: recomputed books must be the same.
+    /// Whether receipts are tracked by purchase order line, so that invoices can clear them. False only for postings of a release without this
+    /// feature, because recomputed books must be the same.
     #[serde(default)]
     pub purchase_lines: bool,
-    /// Whether receipts and the moves of their goods are kept for costs that come after the invoice. As above.
+    /// Whether receipts and the moves of their goods are tracked for costs that come after the invoice. False only for earlier releases, like
+    /// `purchase_lines`.
     #[serde(default)]
     pub late_costs: bool,
-    /// Accounting practice of the books, as a number that grows with releases: see [`practice`]. As above.
+    /// Version of the accounting practice, which grows with releases: see [`practice`]. Recomputed books keep the version that applied at the time.
     #[serde(default)]
     pub practice: u32,
 }
 
-/// Accounting practices, by the number of [`Settings::practice`] from which on they hold.
+/// Accounting practices, each with the first value of [`Settings::practice`] at which it applies.
 pub mod practice {
     /// Exchanges of currencies are looked for on bank statements.
     pub const EXCHANGES_AT_BANKS: u32 = 1;
@@ -112,7 +108,7 @@ pub mod practice {
     pub const FOREIGN_RECEIPTS: u32 = 6;
     /// Consigned goods go to other nodes, and into kits.
     pub const CONSIGNED_MOVES: u32 = 7;
-    /// Suppliers' goods that were sold are kept until they are billed.
+    /// Suppliers' goods that were sold are tracked until they are billed.
     pub const CONSIGNED_BILLS: u32 = 8;
     /// Refunds for orders on account are set off against the debt for these orders.
     pub const REFUNDS_SET_OFF: u32 = 9;
@@ -122,31 +118,31 @@ pub mod practice {
     pub const REFUND_PEOPLE: u32 = 11;
     /// Costs that come late follow the goods through returns, transfers and kits, and by the item's own method of valuation.
     pub const COSTS_FOLLOW_GOODS: u32 = 11;
-    /// Refunds and returns follow the account of their line: goods that come back are worth the part of their price that did not go back before, and
-    /// a difference of rounding is no fee.
+    /// Refunds and returns follow the account of their line. Returned goods are credited with the part of their price that was not refunded earlier,
+    /// and a rounding difference is not a fee.
     pub const REFUNDS_BY_ACCOUNT: u32 = 11;
-    /// Money of orders is posted as a desk tells of it, and payouts are held against that.
+    /// Order payments are posted as a desk reports them, and payouts are matched against these reports.
     pub const PAYMENTS_AT_DESK: u32 = 11;
-    /// Facts that are stamped later than they arrived are of the day on which they did.
+    /// Facts whose timestamp is later than their arrival are dated the day of arrival.
     pub const NOT_BEFORE_THEIR_TIME: u32 = 11;
     /// Stock is kept in one currency until it is empty, the entity's own where a rate is known. Costs in another
     /// currency are converted on every way into stock.
     pub const ONE_CURRENCY: u32 = 11;
-    /// Debts for goods of foreign orders have the rate of their receipt, and are no exchange of money.
+    /// Debts for goods of foreign orders take the rate of their receipt, and do not count as a currency exchange.
     pub const DEBTS_AT_THEIR_RATE: u32 = 11;
-    /// A month is closed softly when it is over, and may be opened again as it was.
+    /// A month can be soft-closed only from its last day on, and a soft close can be undone.
     pub const SOFT_CLOSES_END: u32 = 11;
-    /// A receipt that is taken back is no loss: its own postings are reversed.
+    /// A receipt reversal is not a loss: the receipt's own postings are reversed.
     pub const RECEIPTS_REVERSED: u32 = 11;
-    /// Transfers that are called back come back to their source at their cost.
+    /// Recalled transfers return to their source at their cost.
     pub const TRANSFERS_CALLED_BACK: u32 = 11;
     /// Each authority has one tax account, whichever name of its country a caller gives.
     pub const ONE_CODE_FOR_A_COUNTRY: u32 = 11;
     /// Goods without a receipt are taken in, and tills keep fees or let customers keep goods.
     pub const RETURNS_BY_TERMS: u32 = 11;
-    /// A bank's line is matched with the document of its amount that its text names; a difference may be booked with a document.
+    /// A bank line is matched with a document that has its amount and is named in its text. A difference may be booked with a document.
     pub const NAMED_IN_TEXT: u32 = 11;
-    /// All that this release does.
+    /// The practice of this release.
     pub const PRESENT: u32 = 11;
 }
 
@@ -189,7 +185,7 @@ pub enum Valuation {
     /// At the cost of the oldest units.
     #[default]
     Fifo,
-    /// At the mean cost of all that are on hand, which each receipt moves.
+    /// At the mean cost of all units on hand, which each receipt updates.
     WeightedAverage,
 }
 
@@ -199,8 +195,7 @@ pub enum Valuation {
 pub struct ItemClass {
     /// Method of valuation.
     pub valuation: Valuation,
-    /// Ids of items, or their beginning with a star behind it (`PAINT-*`). An item that several classes name belongs to
-    /// the first of them, by name.
+    /// Item ids, or prefixes followed by a star (`PAINT-*`). An item in several classes belongs to the class whose name sorts first.
     pub items: Vec<String>,
 }
 
@@ -208,16 +203,16 @@ pub struct ItemClass {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LandedTerms {
-    /// Parts per million of their cost by the order.
+    /// Parts per million of their cost at the order price.
     #[serde(default)]
     pub cost_ppm: u32,
-    /// And this much for each unit, minor units of the receipt's currency.
+    /// Additional amount for each unit, minor units of the receipt's currency.
     #[serde(default)]
     pub unit_minor: i64,
-    /// Of which items, as in [`ItemClass::items`]; empty: of all.
+    /// Items that the cost applies to, as in [`ItemClass::items`]; empty: all.
     #[serde(default)]
     pub items: Vec<String>,
-    /// At which nodes; empty: at all.
+    /// Nodes that the cost applies to; empty: all.
     #[serde(default)]
     pub nodes: Vec<NodeId>,
 }
@@ -235,15 +230,15 @@ pub struct ProgramTerms {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Payables {
-    /// How far a line's amount may be from the order's cost, parts per million of it.
+    /// Allowed difference between a line's amount and the order's cost, parts per million of that cost.
     pub price_tolerance_ppm: u32,
-    /// How far it may be in any case, minor units.
+    /// Difference that is always allowed, minor units.
     pub price_tolerance_minor: i64,
-    /// How many units may be invoiced beyond those that were received, parts per million of them.
+    /// Units that may be invoiced beyond the received units, parts per million of the received units.
     pub quantity_tolerance_ppm: u32,
-    /// Payments up to this, minor units, take one person; others take two.
+    /// Largest payment that one person may make, minor units. Larger payments need two people.
     pub payment_alone_minor: i64,
-    /// Days after which a receipt must be invoiced: one that is not, and of which no invoice waits, holds a close up.
+    /// Days within which a receipt must be invoiced. An overdue receipt with no waiting invoice blocks a close.
     pub invoice_days: u32,
 }
 
@@ -264,11 +259,11 @@ impl Default for Payables {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Settlement {
-    /// Days after which a captured payment must have been paid out: later ones hold a close up.
+    /// Days within which a captured payment must be paid out. Overdue payments block a close.
     pub payout_days: u32,
     /// Days after which a payment or payout must be on a bank statement.
     pub bank_days: u32,
-    /// Fees by provider, as payouts name it. Fees of others are taken as they come.
+    /// Fees by provider, as payouts name it. Fees of unlisted providers are accepted as they are.
     pub providers: BTreeMap<String, FeeTerms>,
 }
 
@@ -282,7 +277,7 @@ impl Default for Settlement {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Receivables {
-    /// Days after the posting of a sale on which it is due, of customers without terms of their own.
+    /// Days from the posting of a sale until it is due, for customers without their own terms.
     pub payment_days: u32,
     /// Credit limit of such a customer, minor units of whatever currency; 0: nothing on account.
     pub credit_limit_minor: i64,
@@ -293,7 +288,7 @@ pub struct Receivables {
 }
 
 impl Default for Receivables {
-    /// 30 days, nothing without terms, reminders after a week, three and five, the last of them stops deliveries.
+    /// 30 days to pay, no credit without terms, and reminders after one, three and five weeks. The last reminder stops deliveries.
     fn default() -> Self {
         Self { payment_days: 30, credit_limit_minor: 0, dunning_days: vec![7, 21, 35], stop_level: 3 }
     }
@@ -305,7 +300,7 @@ impl Default for Receivables {
 pub struct FeeTerms {
     /// Parts per million of the amount.
     pub fee_ppm: u32,
-    /// And this much, minor units.
+    /// Additional fixed amount, minor units.
     pub fee_fixed_minor: i64,
 }
 
@@ -363,8 +358,7 @@ impl Settings {
         class.is_some_and(|class| class.valuation == Valuation::WeightedAverage)
     }
 
-    /// Refurbishing cost that goods of `cost_minor` can take until they are carried at their net realisable value;
-    /// none: the settings don't state it.
+    /// Refurbishing cost that goods of `cost_minor` can absorb before reaching their net realisable value; none: the settings state no such value.
     #[must_use]
     pub fn refurbishing_room(&self, cost_minor: i64) -> Option<i64> {
         let ppm = self.refurbished_value_ppm?;
@@ -391,7 +385,7 @@ impl Settings {
 /// Expected costs that are not billed yet, by name, minor units.
 pub type Estimates = BTreeMap<String, i64>;
 
-/// Whether names have an item: its id, or its beginning with a star behind it.
+/// Whether `names` match an item, by its id or by a prefix followed by a star.
 fn names(names: &[String], item: &ItemId) -> bool {
     names.iter().any(|name| match name.strip_suffix('*') {
         Some(beginning) => item.as_str().starts_with(beginning),
@@ -411,7 +405,7 @@ pub struct GroupTax {
     pub jurisdiction: String,
     /// Parts per million.
     pub rate_ppm: u32,
-    /// The buyer owes it in the seller's place.
+    /// The buyer owes the tax instead of the seller.
     #[serde(default)]
     pub reverse_charge: bool,
 }

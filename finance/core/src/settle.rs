@@ -1,4 +1,5 @@
-//! Lines of a payout against open amounts of orders: matches and differences. Pure, so that a dry run gives the result of the import.
+//! Matches the lines of a payout against the open amounts of orders, and finds the differences. Pure, so a dry run gives the same result as the
+//! import.
 //!
 //! Must not know: entries, records, the source of balances.
 
@@ -19,11 +20,11 @@ pub struct Settled {
     pub difference_minor: i64,
     /// Fee as agreed, minor units.
     pub fee_minor: i64,
-    /// Fee beyond that; negative: less.
+    /// Fee above the agreed fee; negative: below it.
     pub fee_difference_minor: i64,
 }
 
-/// The account that is open for orders, which a kind of line clears; none: it clears no order.
+/// Open-item account that a kind of line clears; none: it clears no order.
 #[must_use]
 pub fn clears(kind: PayoutKind) -> Option<Role> {
     match kind {
@@ -44,7 +45,7 @@ fn agreed_fee(terms: &FeeTerms, amount_minor: i64) -> i64 {
     i64::try_from(part).unwrap_or(i64::MAX).saturating_add(terms.fee_fixed_minor)
 }
 
-/// Finds the lines of a payout whose orders have their payments at a desk. The provider's reference goes before the order that a line names.
+/// Finds the payout lines whose orders' payments a desk tracks. The provider's reference takes precedence over the order that a line names.
 ///
 /// # Errors
 /// Errors of `record`, which reads a record of the office.

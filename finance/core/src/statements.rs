@@ -13,7 +13,7 @@ use crate::sections::{SECTIONS, Section, SectionLine, Total};
 /// Kind of a statement line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LineKind {
-    /// An account; it belongs to the section that stands behind it.
+    /// An account; it belongs to the next section line.
     Account,
     /// A section: the sum of its accounts.
     Section,
@@ -26,9 +26,9 @@ pub enum LineKind {
 pub struct StatementLine {
     /// Kind.
     pub kind: LineKind,
-    /// As programs read it: `INVENTORIES`, `TOTAL_ASSETS`. Of an account: its section's.
+    /// Machine-readable code: `INVENTORIES`, `TOTAL_ASSETS`. An account has its section's code.
     pub code: &'static str,
-    /// As people read it. Of an account: its name.
+    /// Display title. For an account, its name.
     pub title: String,
     /// Minor units, with the sign in which the line is read: costs are negative in the income statement.
     pub amount_minor: i64,
@@ -39,9 +39,9 @@ pub struct StatementLine {
 pub struct Moved {
     /// Account.
     pub account: String,
-    /// Before the first day of the time that is reported, minor units.
+    /// Before the reporting period, minor units.
     pub before_minor: i64,
-    /// In that time, minor units.
+    /// Within the reporting period, minor units.
     pub within_minor: i64,
 }
 
@@ -56,7 +56,7 @@ pub enum StatementError {
     Overflow,
 }
 
-/// The sum of a result that was not carried to retained earnings, of years before.
+/// Line for results of earlier years that were not carried to retained earnings.
 const CARRIED: (&str, &str) = ("RESULT_OF_EARLIER_YEARS", "Results of earlier years, not carried to retained earnings");
 /// The same, of the year that is reported.
 const OF_THE_YEAR: (&str, &str) = ("RESULT_OF_THE_YEAR", "Result of the year to date");
@@ -65,7 +65,7 @@ const OF_THE_YEAR: (&str, &str) = ("RESULT_OF_THE_YEAR", "Result of the year to 
 const OTHER_INCOME: (&str, &str) =
     ("OTHER_COMPREHENSIVE_INCOME", "Other comprehensive income: exchange differences on translation");
 
-/// Adds amounts up, without ever being off.
+/// An exact sum of amounts.
 #[derive(Clone, Copy, Debug, Default)]
 struct Sum(i128);
 
@@ -79,7 +79,7 @@ impl Sum {
 struct Sections(BTreeMap<Section, BTreeMap<String, Sum>>);
 
 impl Sections {
-    /// Amounts of the accounts that are to be shown; accounts of several entities with one name are one line.
+    /// Collects the amounts of the accounts to show. Accounts of several entities with the same name form one line.
     fn of(
         rows: &[Moved],
         shown: impl Fn(Section) -> bool,
@@ -136,8 +136,8 @@ pub fn consolidated(rows: impl IntoIterator<Item = Moved>) -> Vec<Moved> {
     rows.into_iter().filter(|row| !is_eliminated(&row.account)).collect()
 }
 
-/// The income statement of a time: each total adds the sections since the one before it. Translated books have
-/// comprehensive income below.
+/// The income statement of a period. Each total adds the sections since the previous total. Translated books also show comprehensive income at the
+/// end.
 ///
 /// # Errors
 /// See [`StatementError`].
@@ -160,17 +160,17 @@ pub fn income_statement(rows: &[Moved]) -> Result<Vec<StatementLine>, StatementE
     Ok(lines)
 }
 
-/// A balance sheet, and whether it holds.
+/// A balance sheet, and whether it balances.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BalanceSheet {
     /// Lines.
     pub lines: Vec<StatementLine>,
-    /// Assets less liabilities and equity, minor units: 0, in books that are whole.
+    /// Assets less liabilities and equity, minor units: 0 in intact books.
     pub difference_minor: i64,
 }
 
-/// The balance sheet at the end of a time that begins with the year. Earlier movements are part of every balance, and
-/// their results are shown apart from those of this year.
+/// The balance sheet at the end of a period that begins with the year. Every balance includes earlier movements. Earlier results are shown separately
+/// from this year's.
 ///
 /// # Errors
 /// See [`StatementError`].
@@ -203,7 +203,7 @@ pub fn balance_sheet(rows: &[Moved]) -> Result<BalanceSheet, StatementError> {
     Ok(BalanceSheet { lines, difference_minor: difference.minor()? })
 }
 
-/// The amount of a total; 0 where the statement has none of it.
+/// The amount of a total; 0 if the statement lacks that total.
 #[must_use]
 pub fn amount_of(lines: &[StatementLine], of: Total) -> i64 {
     lines.iter().find(|line| line.kind == LineKind::Total && line.code == of.code()).map_or(0, |line| line.amount_minor)
@@ -221,8 +221,8 @@ mod tests {
         lines.iter().map(|line| (line.title.clone(), line.amount_minor)).collect()
     }
 
-    /// Amounts by hand: capital 500 is paid in before the year and 300 of stock bought; a quarter of it was sold for 100 (less a
-    /// discount of 10) in each year, rent is 20, interest 5 and tax 3 in this one.
+    /// Amounts computed by hand. Before the year, capital of 500 is paid in and stock of 300 is bought. In each year a quarter of the stock is sold
+    /// for 100, less a discount of 10. This year also has rent of 20, interest of 5 and tax of 3.
     fn year() -> Vec<Moved> {
         vec![
             moved("Assets:Bank:Main", 590, 62),

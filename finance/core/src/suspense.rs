@@ -1,7 +1,7 @@
 //! A fact in suspense: its body as received, the part of it that waits, and the missing partner.
 //!
-//! Suspense has no bound of its own: a fact waits on disk until it posts. All facts that wait for the same partner post in one batch. So
-//! the registration of a node that had worked long before takes memory for all of its facts, once.
+//! Suspense is unbounded: a fact waits on disk until it posts. All facts that wait for the same partner post in one batch. So registering a node that
+//! has long been working needs memory for all of its facts, once.
 
 use crate::journal::Source;
 
@@ -23,7 +23,7 @@ pub enum Stage {
 }
 
 impl Stage {
-    /// Every stage, and the word that stores keep.
+    /// Every stage, with its stored name.
     pub const ALL: [(Self, &str); 6] = [
         (Self::Whole, "whole"),
         (Self::Revenue, "revenue"),
@@ -33,7 +33,7 @@ impl Stage {
         (Self::Note, "note"),
     ];
 
-    /// The word that stores keep.
+    /// Name of the stage, as stored.
     #[must_use]
     pub fn word(self) -> &'static str {
         Self::ALL[self as usize].1
@@ -49,7 +49,7 @@ impl Stage {
 /// A fact, or a part of one, that can't be posted yet, or at all.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Suspended {
-    /// Number, from 1, in the order of arrival: the order in which facts that wait for the same thing are tried again.
+    /// Number, from 1, in order of arrival. Facts that wait for the same key are retried in this order.
     pub id: u64,
     /// Place of the fact in its feed.
     pub source: Source,

@@ -1,8 +1,7 @@
 //! The tax ledger: base and amount of every tax, by period, jurisdiction, rate and channel.
 //!
-//! The ledger is updated as entries are posted, so that the cost of a tax report grows with the number of rates, not of entries. Taxes are
-//! summed from the postings to tax accounts themselves: ledger and accounts differ only when a file is damaged. Bases come from the taxed
-//! lines, exempt ones too.
+//! The ledger is updated as entries are posted, so the cost of a tax report grows with the number of rates, not of entries. Taxes are summed from the
+//! postings to the tax accounts, so ledger and accounts differ only when a file is damaged. Bases come from the taxed lines, including exempt lines.
 //!
 //! Must not know: facts, the form of reports.
 
@@ -22,7 +21,7 @@ pub enum TaxKind {
     Supplies,
     /// Supplies taken back, refunds and voids: output tax that is not owed after all. Negative.
     Returns,
-    /// VAT that fell due on prepayments, less the part of supplies and cancellations.
+    /// VAT that fell due on prepayments, less the part reversed by supplies and cancellations.
     Prepayments,
     /// Purchases: input tax that is recovered.
     Purchases,
@@ -43,7 +42,7 @@ impl TaxKind {
         Self::InputAdjustments,
     ];
 
-    /// As stores write it.
+    /// Name of the kind, as stored.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -90,7 +89,7 @@ pub struct TaxKey {
     pub period: Period,
     /// Kind of business.
     pub kind: TaxKind,
-    /// Jurisdiction that levies it; of adjustments as in the account's name. Empty: the lines state no tax.
+    /// Jurisdiction that levies the tax; for adjustments, as spelled in the account's name. Empty: the lines state no tax.
     pub jurisdiction: String,
     /// Parts per million. 0 with a jurisdiction: exempt, or rated at zero.
     pub rate_ppm: u32,
@@ -101,11 +100,11 @@ pub struct TaxKey {
 /// Sums of taxes, minor units.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TaxSums {
-    /// Taxable amount, tax excluded; of returns negative.
+    /// Taxable amount, tax excluded; negative for returns.
     pub base_minor: i64,
-    /// Tax owed to the authority, or recovered from it; of returns negative.
+    /// Tax owed to the authority, or recovered from it; negative for returns.
     pub tax_minor: i64,
-    /// Lines that it was computed on: each was rounded by itself.
+    /// Number of taxed lines. Each line was rounded separately.
     pub lines: i64,
 }
 
@@ -117,9 +116,9 @@ impl TaxSums {
         self.lines += other.lines;
     }
 
-    /// Difference between the tax and its rate on the base, beyond rounding: 0, when the tax is right.
+    /// Difference between the tax and rate times base that rounding does not explain: 0 when the tax is right.
     ///
-    /// A line is rounded once, and again where units of it are shipped or returned apart: two minor units each.
+    /// A line is rounded once, and again when its units are shipped or returned separately: two minor units for each line.
     #[must_use]
     pub fn beyond_rounding(&self, rate_ppm: u32) -> i64 {
         let due = i128::from(self.base_minor) * i128::from(rate_ppm) / 1_000_000;
@@ -129,7 +128,7 @@ impl TaxSums {
     }
 }
 
-/// A base that waits for its entry: which period it belongs to is known with that.
+/// A tax base that waits for its entry, which determines its period.
 #[derive(Clone, Debug)]
 struct Base {
     kind: TaxKind,
@@ -139,7 +138,7 @@ struct Base {
     base_minor: i64,
 }
 
-/// The most by which the taxable amount of a part of a line differs from its net because both are rounded, minor units.
+/// Largest rounding difference between the taxable amount and the net of a partial line, minor units.
 const ROUNDED_MINOR: i64 = 2;
 
 /// Sums since the last write.
@@ -149,7 +148,7 @@ pub struct TaxLedger {
     bases: Vec<Base>,
 }
 
-/// Kinds and directions of a rule's taxes: one, or with a reverse charge that of the supply and that of the purchase.
+/// Kinds and directions of a rule's taxes. A rule has one tax; a reverse charge has two, for the supply and the purchase.
 fn taxes_of(rule: &Rule) -> impl Iterator<Item = (TaxKind, i64)> {
     let mut kinds = rule.lines.iter().filter_map(|line| match (line.amount, line.account) {
         (Amount::Taxes, Account::Is(Role::TaxPayable)) if line.debit => Some((TaxKind::Returns, -1)),

@@ -1,12 +1,12 @@
 //! Costs that come after the value of goods was final: price differences, freight, duty, credits of suppliers.
 //!
-//! A cost belongs to the units of one layer, wherever they are by now. The share of units on hand goes to the layer. The share of units
-//! that are gone for good is a cost of sales, in one amount. Issues note the returns and passages that received their units: these are
-//! recomputed, and pass the difference on to the receiving layers in the same way. A later reference to an issue, such as a return, first
-//! adds the costs that arrived since the issue ([`update_issue`]).
+//! A cost belongs to the units of one layer, wherever they are by now. The share of units on hand goes to the layer. The share of units that are gone
+//! for good is cost of sales, in one amount. Each issue records the returns and passages that received its units. Those records are recomputed, and
+//! pass the difference on to the receiving layers in the same way. A later reference to an issue, such as a return, first adds the costs that arrived
+//! since the issue ([`update_issue`]).
 //!
-//! At the weighted average (`averages`), a late cost is spread as if it had been known when the goods came: each issue since then bears the
-//! share that it took of the stock on hand.
+//! At the weighted average (`averages`), a late cost is spread as if it had been known when the goods arrived. Each later issue bears a share equal
+//! to the fraction of the stock on hand that it took.
 //!
 //! Must not know: bills, facts.
 
@@ -28,7 +28,7 @@ use crate::tables::{Costs, Read, Trails};
 pub(crate) struct CostShare {
     pub role: Role,
     pub cell: CellKey,
-    /// Of goods in transit; empty: none.
+    /// Lane of goods in transit; empty: none.
     pub lane: String,
     pub amount_minor: i64,
 }
@@ -41,11 +41,11 @@ pub(crate) struct More {
     pub units: i64,
     /// Late cost, minor units of `currency`.
     pub amount_minor: i64,
-    /// Currency of the layer. None: an earlier release made it; it is that of the stock.
+    /// Currency of the layer. None: an earlier release made the layer; the stock's currency applies.
     pub currency: Option<Currency>,
 }
 
-/// Remembers how many units a layer has, where nothing else does.
+/// Records a layer's number of units on its trail, where no other record has it.
 pub(crate) fn note_quantity<B: Trails>(books: &mut B, cell: &CellKey, layer: u64, quantity: i64) -> Read<(), B> {
     if !books.settings().follows_goods() {
         return Ok(());
@@ -55,7 +55,7 @@ pub(crate) fn note_quantity<B: Trails>(books: &mut B, cell: &CellKey, layer: u64
     Ok(())
 }
 
-/// Notes an issue whose units went on where late costs of them are looked for.
+/// Registers an issue with the origins of its units, so that late costs find it.
 pub(crate) fn note_issue<B: Trails>(books: &mut B, id: &IssueId) -> Read<(), B> {
     let mut issue = books.issue(id)?;
     if issue.noted {
@@ -92,7 +92,7 @@ pub(crate) fn note_origin<B: Trails>(books: &mut B, key: &CellKey, origin: Origi
     Ok(())
 }
 
-/// A return or passage refers to issues: they get earlier late costs, and later ones find them.
+/// Registers a return or passage as a follower of issues. The issues get earlier late costs now, and later costs will find them.
 fn follow_issues<'a, B: Trails>(books: &mut B, id: &str, issues: impl IntoIterator<Item = &'a IssueId>) -> Read<(), B> {
     if !books.settings().follows_goods() {
         return Ok(());
@@ -115,8 +115,8 @@ fn follow_issues<'a, B: Trails>(books: &mut B, id: &str, issues: impl IntoIterat
     Ok(())
 }
 
-/// A return or passage has units of issues: it gets earlier late costs, and is told of later ones and of provisional
-/// ones.
+/// Registers a return or passage with the issues of its segments. It gets earlier late costs now, and is notified of later costs and of changes to
+/// provisional costs.
 pub(crate) fn follow_segments<B: Trails>(books: &mut B, id: &String, segments: &[Segment]) -> Read<(), B> {
     follow_issues(books, id, segments.iter().map(|segment| &segment.issue))?;
     for segment in segments {
@@ -135,7 +135,7 @@ pub(crate) fn issue_as_known<B: Trails>(books: &mut B, id: &IssueId) -> Read<Iss
     books.issue(id)
 }
 
-/// Gives an issue its share of the costs that came since it was last looked at. Says how much that is.
+/// Gives an issue its share of the costs that arrived since its last update. Returns that share.
 pub(crate) fn update_issue<B: Trails>(books: &mut B, id: &IssueId) -> Read<i64, B> {
     let mut issue = books.issue(id)?;
     let key = issue.cell();
@@ -175,7 +175,7 @@ pub(crate) fn update_issue<B: Trails>(books: &mut B, id: &IssueId) -> Read<i64, 
     Ok(change_minor)
 }
 
-/// Adds a cost to the units of a layer whose value is final, `units` in all, and says where it goes.
+/// Adds a cost to a layer of `units` units whose value is final. Returns where the cost goes.
 pub(crate) fn add_cost<B: Trails>(books: &mut B, more: More) -> Read<Vec<CostShare>, B> {
     let More { cell: key, layer: number, units, amount_minor, currency: _ } = more;
     let share =
@@ -238,7 +238,7 @@ pub(crate) fn add_cost<B: Trails>(books: &mut B, more: More) -> Read<Vec<CostSha
     Ok(shares)
 }
 
-/// Works out everything that the costs reached which were added since the last time.
+/// Recomputes every record reached by the costs added since the last call.
 pub(crate) fn follow_costs<B: Costs>(books: &mut B, stamp: &Stamp) -> Read<(), B> {
     while let Some(id) = books.next_reached() {
         for more in work_out(books, &id, stamp)? {
@@ -258,7 +258,7 @@ pub(crate) fn follow_costs<B: Costs>(books: &mut B, stamp: &Stamp) -> Read<(), B
     Ok(())
 }
 
-/// Recomputes a return or passage whose value was final. Gives the layers that it made dearer, with the amounts.
+/// Recomputes a return or passage whose value was final. Returns the layers whose cost rose, with the amounts.
 fn work_out<B: Costs>(books: &mut B, id: &str, stamp: &Stamp) -> Read<Vec<More>, B> {
     if id.starts_with("passage:") { work_out_passage(books, id, stamp) } else { work_out_return(books, id, stamp) }
 }

@@ -1,4 +1,4 @@
-//! Consolidated statements in the group's currency, for entities that keep their books in several (IAS 21.39 to 41).
+//! Consolidated statements in the group's currency, for entities whose books are in different currencies (IAS 21.39 to 41).
 //!
 //! Foreign business is measured in the entity's own currency first (21.21 to 28), month by month: results at the mean rate, money at the
 //! closing rate, goods and deposits at the rate of their day. These figures are then translated: assets and debts at the closing rate,
@@ -9,9 +9,9 @@
 //!   moves of accounts --> Measured: an entity, month by month --> Cut: all entities at the end of a month --> lines of statements
 //! ```
 //!
-//! Nothing of this is posted: no entity's books have the reserve. An imbalance of the books is never part of it. Prepayments in a foreign
-//! currency are revenue at the mean rate of the month that earns them. The difference to their own rate (IFRIC 22.8) is shown with exchange
-//! differences: the profit is right, and revenue may be off by it.
+//! None of this is posted, so no entity's books have the reserve. The reserve never absorbs an imbalance of the books. Prepayments in a foreign
+//! currency become revenue at the mean rate of the month that earns them. The difference from their own rate (IFRIC 22.8) is shown with exchange
+//! differences. So the profit is right, but revenue may be off by that difference.
 //!
 //! Must not know: entries, where rates and balances are stored.
 
@@ -57,7 +57,7 @@ pub struct Presentation<'a> {
     pub today: BusinessDate,
 }
 
-/// Rates of months, each of them made once.
+/// Monthly rates, each computed once.
 struct Months<'a> {
     of: Presentation<'a>,
     known: BTreeMap<(Period, Currency, Currency), MonthRates>,
@@ -88,7 +88,7 @@ impl Months<'_> {
     }
 }
 
-/// Whether the translation of an account takes the rate of its day, so that its moves are needed by day: equity.
+/// Whether an account is translated at daily rates, and so needs its movements by day. True for equity.
 #[must_use]
 pub fn takes_rate_of_day(account: &str) -> bool {
     matches!(treatment(account), Treatment::Equity)
@@ -102,9 +102,9 @@ enum Treatment {
     Result,
     /// Paid in by owners, or kept for them.
     Equity,
-    /// Owned or owed in money.
+    /// Monetary assets and debts.
     Money,
-    /// Owned or owed otherwise.
+    /// Non-monetary assets and debts.
     Goods(Section),
 }
 
@@ -163,8 +163,8 @@ impl Measured {
         *self.earned.entry(account.to_owned()).or_default() += amount;
     }
 
-    /// Adds a month. A remainder in the entity's own currency is an exchange gain or loss that its books have on no
-    /// account of results: items not valued yet, and days against the mean of their month (21.28).
+    /// Adds a month. A remainder in the entity's own currency is an exchange gain or loss that no result account has. It comes from items not valued
+    /// yet, and from differences between daily rates and the monthly mean (21.28).
     fn month(
         &mut self,
         period: Period,
@@ -250,10 +250,10 @@ impl Measured {
 /// All entities at the end of a month, in the group's currency.
 #[derive(Default)]
 struct Cut {
-    /// It is one entity by itself: debts and business within the group stay in.
+    /// The statements cover a single entity, so intra-group debts and business stay in.
     of_one: bool,
     lines: BTreeMap<String, Decimal>,
-    /// Debts between entities, by their currency: the sum in it, and the translated amounts by account.
+    /// Debts between entities, by currency: the sum in that currency, and the translated amounts by account.
     due: BTreeMap<Currency, (Decimal, BTreeMap<String, Decimal>)>,
 }
 
@@ -304,18 +304,18 @@ impl Cut {
     }
 }
 
-/// Movements of a group's accounts before a month, and from it to another one, in the group's currency, without
-/// business and debts between its entities. Both statements are made of them.
+/// Movements of a group's accounts in the group's currency: before the first of `months`, and from the first to the second. Intra-group business and
+/// debts are left out. Both statements are built from these movements.
 ///
 /// # Errors
-/// [`Reason::UnknownExchangeRate`] where a rate is missing, [`Reason::UnknownEntity`] for an entity with books in several currencies
-/// whose own is not stated, [`Reason::AmountTooLarge`].
+/// [`Reason::UnknownExchangeRate`] where a rate is missing, [`Reason::UnknownEntity`] for an entity with books in several currencies and no stated
+/// currency of its own, [`Reason::AmountTooLarge`].
 pub fn translated(moves: &[DatedMove], months: (Period, Period), of: Presentation<'_>) -> Result<Vec<Moved>, Reject> {
     translate(moves, months, of, false)
 }
 
-/// The same of one entity by itself, with its business within the group: its own statements, when its books are in
-/// several currencies (IAS 21.21).
+/// The same for a single entity, including its intra-group business. Gives the entity's own statements when its books are in several currencies (IAS
+/// 21.21).
 ///
 /// # Errors
 /// As for [`translated`].
@@ -386,8 +386,7 @@ fn functional(
     Err(Reject::new(Reason::UnknownEntity, message))
 }
 
-/// Imbalance of all books together at the end of a month, without accounts that consolidation leaves out: 0 in whole
-/// books.
+/// Imbalance of all books together at the end of a month, without the accounts that consolidation leaves out: 0 in intact books.
 fn unbalanced(moves: &[DatedMove], period: Period, rates: &mut Months<'_>, of_one: bool) -> Result<Decimal, Reject> {
     let mut sums = BTreeMap::<Currency, i128>::new();
     let counts = |one: &&DatedMove| Period::of(one.date) <= period && (of_one || !is_eliminated(&one.account));

@@ -6,27 +6,27 @@ use stockmesh_types::{BusinessDate, Currency, Money};
 
 use crate::records::BankItem;
 
-/// Candidates of one line at most.
+/// Maximum candidates for one line.
 pub const MOST: usize = 5;
 /// Days between a document and its line, at most.
 pub const MOST_DAYS: i64 = 60;
 
-/// Fewest letters and digits of an id that count as a part of a text.
+/// Fewest letters and digits that an id needs to match as a substring of a text.
 const SHORTEST_PART: usize = 5;
-/// Words of a text that may be ids.
+/// Maximum words of a text that are tried as ids.
 const MOST_WORDS: usize = 16;
 
-/// Points of each sign; 100 together.
+/// Points for each kind of evidence; 100 in total.
 const SAME_AMOUNT: u32 = 50;
 const NAMED: u32 = 30;
 const PARTLY_NAMED: u32 = 20;
 const PARTY: u32 = 10;
 const NEAR: u32 = 10;
 const WITHIN_DAYS: u32 = 5;
-/// Points of a candidate that may be taken without a look at the others.
+/// Points at which a candidate may be accepted without checking the others.
 const CLEAR: u32 = SAME_AMOUNT + PARTY + NEAR;
 
-/// A payment, payout, voucher or side of an exchange that no statement has yet.
+/// A payment, payout, voucher or side of an exchange that is on no bank statement yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unbanked {
     /// Kind of its record: `payment`, `payout`, `voucher`, `exchange`.
@@ -41,20 +41,20 @@ pub struct Unbanked {
     pub amount_minor: i64,
 }
 
-/// A document that a line may be.
+/// A document that may match a line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Candidate {
     /// Document.
     pub document: Unbanked,
     /// Likelihood, from 0 to 100.
     pub points: u32,
-    /// Signs of it, the strongest first.
+    /// Evidence for the match, strongest first.
     pub reasons: Vec<String>,
-    /// It has the line's amount, and no other document is as likely.
+    /// The document has the line's amount, and no other document is as likely.
     pub is_clear: bool,
 }
 
-/// Letters and digits alone, capitals.
+/// Keeps only letters and digits, in upper case.
 fn squeezed(text: &str) -> String {
     text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase).collect()
 }
@@ -63,7 +63,8 @@ fn has_digit(text: &str) -> bool {
     text.bytes().any(|byte| byte.is_ascii_digit())
 }
 
-/// Words of a text that may be ids of documents: characters of ids with a digit among them. Slashes are part of ids, and part others.
+/// Words of a text that may be document ids: runs of id characters that contain a digit. A word with slashes is tried both whole and split at the
+/// slashes.
 pub(crate) fn words(text: &str) -> impl Iterator<Item = &str> {
     let is_of_id = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-' | '/');
     let pieces = |word: &'_ str| word.contains('/');
@@ -127,8 +128,8 @@ fn dated(line: BusinessDate, document: BusinessDate) -> (u32, String) {
     (points, format!("it is {apart} {}", if days > 0 { "older" } else { "younger" }))
 }
 
-/// Ranks the documents that a line may be, the likeliest first; at most [`MOST`]. One with another amount is among them only when the
-/// text names it.
+/// Ranks the documents that may match a line, likeliest first; at most [`MOST`]. A document with a different amount is included only when the text
+/// names it.
 #[must_use]
 pub fn candidates(line: &BankItem, documents: &[Unbanked], currency: Currency) -> Vec<Candidate> {
     let said = Said { item: line, squeezed: squeezed(&format!("{} {}", line.reference, line.text)) };

@@ -22,26 +22,26 @@ const fn cr_bank(amount: Amount) -> RuleLine {
 
 rules! {
     VOUCHER_RULES;
-    /// A part of the sales is expected back: it is no revenue, and its goods are no cost of sales (IFRS 15.B21).
+    /// Part of the sales is expected back. That part is not revenue, and its goods are not cost of sales (IFRS 15.B21).
     RETURNS_EXPECTED "returns.expected/1" "Returns expected of" [
         dr(Role::SalesReturns, Amount::NetSales), cr(Role::RefundLiability, Amount::NetSales),
         dr(Role::RightToReturn, Amount::Cost), cr(Role::CostOfGoodsSold, Amount::Cost),
     ];
-    /// Goods came back that were expected to.
+    /// Expected returns arrived.
     RETURNS_ARRIVED "returns.arrived/1" "As expected:" [
         dr(Role::RefundLiability, Amount::NetSales), cr(Role::SalesReturns, Amount::NetSales),
         dr(Role::CostOfGoodsSold, Amount::Cost), cr(Role::RightToReturn, Amount::Cost),
     ];
-    /// Expected returns were estimated anew (IFRS 15.B24): fewer returns, or more with the other sign.
+    /// Expected returns were re-estimated (IFRS 15.B24). The amount is the decrease; an increase has the opposite sign.
     RETURNS_TRUED_UP "returns.trued-up/1" "Expected returns trued up:" [
         dr(Role::RefundLiability, Amount::NetSales), cr(Role::SalesReturns, Amount::NetSales),
         dr(Role::CostOfGoodsSold, Amount::Cost), cr(Role::RightToReturn, Amount::Cost),
     ];
-    /// Sold for others: all but the commission is theirs (IFRS 15.B36).
+    /// Goods were sold for others, who are owed everything but the commission (IFRS 15.B36).
     AGENCY_OWED "agency.owed/1" "Owed to the principals of" [
         dr(Role::Sales, Amount::Cost), cr(Role::DueToPrincipals, Amount::Cost),
     ];
-    /// Goods on their way to customers at the end of a month were estimated anew: less, or more with the other sign.
+    /// Goods on their way to customers at the end of a month were re-estimated. The amount is the decrease; an increase has the opposite sign.
     UNDELIVERED_CHANGED "delivery.cut-off/1" "On the way to customers:" [
         dr_general(UNDELIVERED_SALES, Amount::NetSales), cr(Role::SalesInTransit, Amount::NetSales),
         dr(Role::CostOfGoodsSold, Amount::Cost), cr_general(GOODS_TO_CUSTOMERS, Amount::Cost),
@@ -78,7 +78,7 @@ rules! {
     CUSTOMER_PAID_ON_ACCOUNT "receivable.on-account/1" "Paid on account:" [
         dr_bank(Amount::NetSales), cr_general(UNAPPLIED_CASH, Amount::NetSales),
     ];
-    /// The invoice became known.
+    /// The invoice for such a payment became known.
     UNAPPLIED_CASH_APPLIED "receivable.applied/1" "Applied to an invoice:" [
         dr_general(UNAPPLIED_CASH, Amount::NetSales), cr(Role::AccountsReceivable, Amount::NetSales),
     ];
@@ -94,12 +94,12 @@ rules! {
     RECEIVABLE_WRITTEN_OFF "receivable.written-off/1" "Receivable written off:" [
         dr_general(CREDIT_LOSS_ALLOWANCE, Amount::NetSales), cr(Role::AccountsReceivable, Amount::NetSales),
     ];
-    /// A receivable of the time before these books.
+    /// A receivable from before these books.
     RECEIVABLE_OPENING "receivable.opening/1" "Opening receivable:" [
         dr(Role::AccountsReceivable, Amount::NetSales), cr(Role::MigrationClearing, Amount::NetSales),
         dr(Role::MigrationClearing, Amount::NetSales), cr(Role::OpeningEquity, Amount::NetSales),
     ];
-    /// A prepaid order was paid before these books, and its VAT declared: neither the provider nor the authority gets to do with it again.
+    /// A prepaid order was paid, and its VAT declared, before these books. Neither the provider nor the authority is involved again.
     ORDER_PAID_BEFORE "order.paid-before/1" "Paid before these books:" [
         dr(Role::MigrationClearing, Amount::Gross), cr(Role::PspClearing, Amount::Gross),
         dr(Role::OpeningEquity, Amount::Gross), cr(Role::MigrationClearing, Amount::Gross),
@@ -115,7 +115,7 @@ rules! {
         dr(Role::SalesAllowances, Amount::NetSales), dr(Role::TaxPayable, Amount::Taxes),
         cr(Role::RefundsPayable, Amount::Gross),
     ];
-    /// Goods came back that are not as they were sold: the sale stands, and so does its cost, as if they had not (IFRS 15.31).
+    /// Goods came back in a different state than sold. The sale and its cost stand, as if nothing had come back (IFRS 15.31).
     RETURN_REJECTED "return.rejected/1" "Return rejected:" [
         dr(Role::RefundsPayable, Amount::Gross), cr(Role::SalesReturns, Amount::NetSales),
         cr(Role::TaxPayable, Amount::Taxes), dr(Role::CostOfGoodsSold, Amount::Cost), cr(Role::WriteOff, Amount::Cost),
@@ -141,7 +141,7 @@ rules! {
         dr_general(WARRANTY_PROVISION, Amount::NetSales), cr(Role::CostOfGoodsSold, Amount::NetSales),
     ];
 
-    /// A parcel left, and its carrier will ask for it.
+    /// A parcel left, and its carrier will invoice the freight.
     FREIGHT_EXPECTED "freight.expected/1" "Freight to be invoiced:" [
         dr(Role::Fulfilment, Amount::NetSales), cr_general(FREIGHT_ACCRUAL, Amount::NetSales),
     ];
@@ -170,7 +170,7 @@ rules! {
     TAX_REMITTED "tax.remitted/1" "Tax remitted:" [
         dr(Role::TaxPayable, Amount::Taxes), cr_bank(Amount::Taxes),
     ];
-    /// Tax on purchases was taken off it.
+    /// Tax on purchases was deducted from the tax on sales.
     INPUT_TAX_DEDUCTED "tax.input-deducted/1" "Input tax deducted:" [
         dr(Role::TaxPayable, Amount::Taxes), cr(Role::InputTax, Amount::Taxes),
     ];
@@ -179,17 +179,17 @@ rules! {
         dr_general(TAX_ASSESSED, Amount::Taxes), cr(Role::TaxPayable, Amount::Taxes),
     ];
 
-    /// A gift card was sold: nothing is supplied yet (IFRS 15.B44). One for a single purpose is taxed now.
+    /// A gift card was sold: nothing is supplied yet (IFRS 15.B44). A single-purpose card is taxed now.
     GIFT_CARD_SOLD "gift-card.sold/1" "Gift card sold:" [
         dr_settlement(Amount::Gross), cr(Role::GiftCards, Amount::NetSales), cr(Role::TaxPayable, Amount::Taxes),
     ];
-    /// A gift card paid for an order. Breakage is earned in the same proportion (IFRS 15.B46). The tax of a
-    /// single-purpose card is that of the supply from now on.
+    /// A gift card paid for an order. Breakage is earned in the same proportion (IFRS 15.B46). For a single-purpose card, the tax on the supply
+    /// replaces the card's tax.
     GIFT_CARD_REDEEMED "gift-card.redeemed/1" "Gift card redeemed:" [
         dr(Role::GiftCards, Amount::NetSales), dr(Role::TaxPayable, Amount::Taxes), cr_settlement(Amount::Gross),
         dr(Role::GiftCards, Amount::Cost), cr(Role::Breakage, Amount::Cost),
     ];
-    /// Nobody can ask for it any more.
+    /// A gift card expired, and can no longer be redeemed.
     GIFT_CARD_EXPIRED "gift-card.expired/1" "Gift card expired:" [
         dr(Role::GiftCards, Amount::Cost), cr(Role::Breakage, Amount::Cost),
     ];
@@ -197,16 +197,16 @@ rules! {
     GIFT_CARD_ESCHEATED "gift-card.escheated/1" "Gift card owed to the state:" [
         dr(Role::GiftCards, Amount::NetSales), cr_general(OTHER_PAYABLES, Amount::NetSales),
     ];
-    /// A sale gave points: the part of its price that belongs to them waits (IFRS 15.B40, 15.74).
+    /// A sale gave points: their share of the price is deferred (IFRS 15.B40, 15.74).
     POINTS_EARNED "points.earned/1" "Points earned:" [
         dr(Role::SalesAllowances, Amount::Cost), cr(Role::LoyaltyPoints, Amount::Cost),
     ];
-    /// Points paid an order: the part that had waited is earned.
+    /// Points paid for an order: the deferred share is earned.
     POINTS_USED "points.used/1" "Points used:" [
         dr(Role::SalesAllowances, Amount::NetSales), cr_settlement(Amount::NetSales),
         dr(Role::LoyaltyPoints, Amount::Cost), cr(Role::SalesAllowances, Amount::Cost),
     ];
-    /// Points lapsed: the liability for the others is earned sooner.
+    /// Points lapsed, so the liability for the remaining points is earned sooner.
     POINTS_EXPIRED "points.expired/1" "Points expired:" [
         dr(Role::LoyaltyPoints, Amount::Cost), cr(Role::SalesAllowances, Amount::Cost),
     ];

@@ -31,7 +31,7 @@ pub enum Field {
     Tender,
     /// A tax within the amount.
     Tax,
-    /// The authority whose tax the amount is.
+    /// The tax authority, when the amount itself is a tax.
     Jurisdiction,
     /// A second amount.
     Second,
@@ -55,7 +55,7 @@ pub enum People {
 pub struct KindLine {
     /// Kind.
     pub kind: VoucherKind,
-    /// As people write it: `till-over`.
+    /// Code that people write: `till-over`.
     pub code: &'static str,
     /// Explanation, for people.
     pub about: &'static str,
@@ -83,7 +83,7 @@ macro_rules! kinds {
         }),*];
 
         impl VoucherKind {
-            /// Of a message; none: it is not stated.
+            /// Converts from the wire form; none: unspecified.
             #[must_use]
             pub fn of_wire(wire: VoucherLineKind) -> Option<Self> {
                 match wire {
@@ -92,7 +92,7 @@ macro_rules! kinds {
                 }
             }
 
-            /// As messages have it.
+            /// Converts to the wire form.
             #[must_use]
             pub fn to_wire(self) -> VoucherLineKind {
                 match self { $(Self::$kind => VoucherLineKind::$kind),* }
@@ -179,7 +179,7 @@ impl VoucherKind {
         &VOUCHER_KINDS[self as usize]
     }
 
-    /// As people write it, read back.
+    /// Parses a kind from its code.
     #[must_use]
     pub fn from_code(code: &str) -> Option<Self> {
         VOUCHER_KINDS.iter().find(|line| line.code == code).map(|line| line.kind)

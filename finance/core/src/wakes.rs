@@ -21,7 +21,7 @@ pub(crate) fn epoch(node: &NodeId, epoch: u64) -> String {
     format!("epoch:{node}:{epoch}")
 }
 
-/// Last entry of a sealed epoch that somebody has.
+/// Last entry of a sealed epoch that any service has.
 pub(crate) fn sealed(node: &NodeId, epoch: u64) -> String {
     format!("sealed:{node}:{epoch}")
 }

@@ -1,5 +1,4 @@
-//! Properties of every history: balance, layers equal to accounts, the same totals however feeds interleave, nothing
-//! twice.
+//! Properties of every history: entries balance, layers equal the accounts, totals are the same however feeds interleave, and nothing posts twice.
 
 mod common;
 #[path = "common/world.rs"]
@@ -100,7 +99,7 @@ fn check_books(ledger: &mut Ledger) {
     check_custody(records, &balances);
 }
 
-/// Value that is on its way, or waits for something, equals its records.
+/// Value in transit, or waiting for a further step, equals its records.
 fn check_custody(records: &MemoryRecords, balances: &BTreeMap<String, i64>) {
     let posted = |names: &[&str]| -> i64 {
         let of = |name: &str| names.iter().any(|prefix| name.split(' ').nth(1).is_some_and(|n| n.starts_with(prefix)));

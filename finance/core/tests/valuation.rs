@@ -60,8 +60,8 @@ fn returned_goods_move_the_average() {
     assert_eq!(sell(&mut ledger, "C2", "AVG-1", 3), 455);
 }
 
-/// Ten at 1.00 and ten at 1.20 have a mean of 1.10. Then the item is taken first in, first out: each layer goes on at 1.10. Ten more come at 1.50, and
-/// ten leave at 1.10. At the average again, ten at 1.10, ten at 1.50 and ten at 0.90 have a mean of 35.00 / 30.
+/// Ten at 1.00 and ten at 1.20 have a mean of 1.10. Then the item switches to first in, first out, and each layer continues at 1.10. Ten more come at
+/// 1.50, and ten leave at 1.10. Back at the average, ten at 1.10, ten at 1.50 and ten at 0.90 have a mean of 35.00 / 30.
 #[test]
 fn a_change_of_the_method_counts_from_the_next_movement_on() {
     let mut ledger = books();
@@ -77,7 +77,7 @@ fn a_change_of_the_method_counts_from_the_next_movement_on() {
     assert_eq!(ledger.balances()["uk Assets:Inventory:St-1 GBP"], 1_750);
 }
 
-/// Rule by which each sale values all open receipts anew: units and value of each.
+/// Reference rule in which each sale revalues all open receipts. Holds the units and value of each receipt.
 #[derive(Default)]
 struct Anew(VecDeque<(i64, i64)>);
 

@@ -1,6 +1,5 @@
-//! Invoices and credit notes to customers who buy on account. They are written in the step that posts their sale or
-//! return, so that no number is missing or given twice, and books that are recomputed from the feeds have the same
-//! documents. Names and addresses are as of the posting day.
+//! Invoices and credit notes to customers who buy on account. Each document is written in the step that posts its sale or return. So no number is
+//! skipped or used twice, and books recomputed from the feeds have the same documents. Names and addresses are as of the posting day.
 //!
 //! Refunds to such a customer are set off against the debt for the order. A refund becomes a debt to the customer only
 //! if the order is paid.
@@ -24,11 +23,11 @@ pub(in crate::post) struct Billed<'a> {
     pub sale: &'a Sale,
     pub order_id: &'a str,
     pub about: String,
-    /// Last entry before the billed one. If no entry follows it, no amount moved, and no document is written.
+    /// Last entry before the billed entry. If no entry follows it, no amount moved, and no document is written.
     pub entered_after: u64,
 }
 
-/// A line that is about money only.
+/// A line with an amount and no goods.
 pub(in crate::post) fn money(price: Price) -> BillLine {
     BillLine { item: String::new(), quantity: 1, price }
 }
@@ -140,7 +139,7 @@ fn tell_vat<B: Sales>(books: &mut B, price: &mut Price, sale: &Sale, order_id: &
     Ok(())
 }
 
-/// The terms that count for a customer.
+/// A customer's terms, or the default terms.
 fn terms<B: Customers>(books: &mut B, entity: &LegalEntity, customer: &str, currency: Currency) -> Read<Terms, B> {
     let settings = &books.settings().receivables;
     let (payment_days, credit_limit_minor) = (settings.payment_days, settings.credit_limit_minor);
@@ -148,7 +147,7 @@ fn terms<B: Customers>(books: &mut B, entity: &LegalEntity, customer: &str, curr
     Ok(known.unwrap_or(Terms { payment_days, credit_limit_minor }))
 }
 
-/// Something is refunded of an order, or that was paid: once the fact is posted, refunds are set off.
+/// Marks an order for set-off when a refund is granted or paid. The set-off runs once the fact is posted.
 pub(super) fn note_refund<B: Customers>(
     books: &mut B,
     entity: &LegalEntity,
@@ -161,7 +160,7 @@ pub(super) fn note_refund<B: Customers>(
     }
 }
 
-/// The same of a voucher, which may name orders that are not known yet.
+/// Like `note_refund`, for a voucher, which may name orders that are not known yet.
 pub(super) fn note_refunds<B: Customers>(
     books: &mut B,
     entity: &LegalEntity,
@@ -192,8 +191,8 @@ pub(super) fn owed_again<B: Customers>(
     Ok(())
 }
 
-/// Sets refunds off once all of a fact is posted, so that only one side of an order on account owes. The accounts do
-/// not depend on the order of facts.
+/// Sets refunds off once the whole fact is posted, so that only one party to an order on account owes money. The balances do not depend on the order
+/// of facts.
 pub(crate) fn set_refunds_off<B: Customers + Ledger + Sales>(books: &mut B, source: &Source) -> Read<(), B> {
     while let Some(((entity, currency, order_id), day)) = books.next_refunded() {
         let sale = books.sale(&order_key(&order_id))?;
@@ -220,7 +219,7 @@ pub(crate) fn set_refunds_off<B: Customers + Ledger + Sales>(books: &mut B, sour
     Ok(())
 }
 
-/// Amount that refunds of an order took off its receivable, minor units: a refund that is taken back may be that much.
+/// Amount that an order's refunds took off its receivable, minor units. A refund reversal may be up to this amount.
 pub(in crate::post) fn set_off_of_order<B: Customers>(
     books: &mut B,
     entity: &LegalEntity,

@@ -1,5 +1,5 @@
-//! Conversions: components become kits, or kits components. Value moves with the units, and passes through an account that is
-//! at zero again when the fact is posted.
+//! Conversions: components are assembled into kits, or kits are split into components. Value moves with the units, through a clearing account that is
+//! back at zero once the fact is posted.
 //!
 //! A disassembled kit's value is spread over its components in proportion to their last cost, or by units if no cost is known. The debt for
 //! a consignor's components arises when they become part of the retailer's kit.
@@ -104,7 +104,7 @@ fn convert<B: Costs>(
     Ok(Passage { segments, ..passage })
 }
 
-/// The kit, for people.
+/// Human-readable description of the kit.
 fn taken_or_made(fact: &KitsConverted) -> String {
     let kit = fact.kit.as_ref().map(|kit| kit.item.as_str()).unwrap_or_default();
     if fact.kits > 0 { format!("{kit} put together") } else { format!("{kit} taken apart") }

@@ -1,5 +1,5 @@
-//! Counter sales: revenue and cost at once, settled in cash or by card. Sales that a till reports later post alike.
-//! Voiding a sale reverses all of it: its goods are on the shelf again at the cost at which they left.
+//! Counter sales: revenue and cost are posted together, settled in cash or by card. Sales that a till reports late post the same way. A void reverses
+//! the whole sale, and returns the goods to stock at the cost at which they left.
 
 use stockmesh_proto::common::v1::Tender;
 use stockmesh_proto::convert::{currency, required, specified};
@@ -169,7 +169,7 @@ pub(super) fn sale_voided<B: Costs + Documents + Sales>(
     }
 }
 
-/// Puts the goods of a line back, as a layer beside those that wait for a receipt: they may be the same units.
+/// Restocks a line's goods as a new layer. The layer does not cover units that await a receipt, because they may be the same units.
 fn take_back<B: Consignment + Trails>(
     books: &mut B,
     id: &PassageId,

@@ -1,6 +1,5 @@
-//! Credit for returned goods, derived from the totals of their order line ([`stockmesh_types::account`]). Later facts
-//! change these totals: a refund given earlier, or more shipped units. Each such fact posts the difference, so that the
-//! books are the same in any order of arrival.
+//! Credit for returned goods, derived from the totals of their order line ([`stockmesh_types::account`]). Facts that arrive later can change these
+//! totals: an earlier refund, or more shipped units. Each such fact posts the difference, so the books are the same in any order of arrival.
 //!
 //! Must not know: facts.
 
@@ -50,7 +49,7 @@ pub(super) fn write_line<B: Ledger + Sales>(
     Ok(more)
 }
 
-/// Writes a line of which more units left: more may be due for those that came back before.
+/// Writes a line after more of its units shipped. The credit for units returned earlier may rise.
 pub(super) fn write_shipped<B: Customers + Documents + Ledger + Sales + Stock>(
     books: &mut B,
     of: OfLine<'_>,
@@ -73,7 +72,7 @@ pub(super) fn write_shipped<B: Customers + Documents + Ledger + Sales + Stock>(
     bill_credit(books, &of, (&price.with(&more), entered_after), about, stamp)
 }
 
-/// Writes a document about `owed` more to the customer, or less.
+/// Writes a document for a change of `owed` in the amount due to the customer.
 pub(super) fn bill_credit<B: Customers + Documents + Ledger + Sales>(
     books: &mut B,
     of: &OfLine<'_>,

@@ -1,7 +1,7 @@
-//! Drawers of tills: cash that was paid in or out beside sales, and differences of their counts.
+//! Till drawers: cash paid in or out other than for sales, and differences found by counts.
 //!
-//! The cash of a site is one account, its safe included: money between safe and drawer posts nothing. Sales and refunds
-//! post their own cash.
+//! All cash of a site, including its safe, is one account. So moving money between safe and drawer posts nothing. Sales and refunds post their own
+//! cash.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, specified};
 use stockmesh_proto::feed::v1::{CashMoved, CashReason, DrawerCounted};
@@ -16,7 +16,7 @@ use crate::voucher_rules::{TILL_OVER, TILL_SHORT};
 
 /// Expenses of sites that are paid from their tills.
 const SPENT: &str = "Expenses:Other";
-/// Money from outside that is no sale.
+/// Cash income other than sales.
 const RECEIVED: &str = "Income:Other";
 
 rules! {

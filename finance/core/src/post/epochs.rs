@@ -1,8 +1,8 @@
-//! Epochs of nodes: a restored node goes on in a new epoch, and the old one is sealed.
+//! Node epochs: a restored node continues in a new epoch, and its old epoch is sealed.
 //!
-//! Missing entries of a sealed epoch are listed in suspense until they arrive; lost entries stay there for a person. Entries that come
-//! after the seal are set apart, never posted silently. Facts of the new epoch wait until the coordinator says that the epoch is open. By
-//! then the old epoch is sealed, whichever feed comes first.
+//! Missing entries of a sealed epoch are listed in suspense until they arrive; lost entries stay listed for a person to resolve. Entries after the
+//! seal go to suspense, and are never posted silently. Facts of the new epoch wait until the coordinator declares it open. By then the old epoch is
+//! sealed, whichever feed arrives first.
 
 use stockmesh_proto::feed::v1::NodeEpochOpened;
 use stockmesh_types::{FeedId, NodeId, Reason, Reject};
@@ -46,7 +46,7 @@ pub(super) fn node_epoch_opened<B: Nodes + Suspense>(
     check_seal(books, &id, &node, fact)
 }
 
-/// Names the entries of a sealed epoch that the books lack, and those in the books that lie beyond the seal.
+/// Lists a sealed epoch's missing entries, and its posted entries that lie beyond the seal.
 fn check_seal<B: Suspense>(books: &mut B, id: &NodeId, node: &Node, fact: &NodeEpochOpened) -> Posted<(), B> {
     let Some(sealed) = node.sealed.iter().find(|sealed| sealed.epoch == fact.sealed_epoch) else { return Ok(()) };
     let Sealed { epoch, seq, expected_seq } = *sealed;
@@ -76,7 +76,7 @@ fn check_seal<B: Suspense>(books: &mut B, id: &NodeId, node: &Node, fact: &NodeE
     Ok(())
 }
 
-/// Lets gaps be looked at again when the last entry that they wait for has come.
+/// Wakes the check for gaps when the last expected entry of a sealed epoch arrives.
 pub(super) fn note_sealed<B: Nodes + Suspense>(books: &mut B, source: &Source) -> Read<(), B> {
     if !books.has_suspended() {
         return Ok(());

@@ -1,5 +1,5 @@
-//! Expected returns: part of the sales is not yet revenue, and those goods are not finally sold (IFRS 15.B21). The estimate covers all
-//! sales of a channel. Returns consume the estimate, and returns beyond it reduce sales. People correct the estimate (`vouchers`).
+//! Expected returns: the share of sales that is expected back is not yet revenue, and its goods are not finally sold (IFRS 15.B21). The estimate
+//! covers all sales of a channel. Returns consume the estimate, and returns beyond it reduce sales. People correct the estimate (`vouchers`).
 
 use stockmesh_types::{Currency, LegalEntity, NodeId, share};
 
@@ -21,7 +21,7 @@ pub(super) struct Sold<'a> {
     pub about: &'a str,
 }
 
-/// Sets the part of a sale aside that is expected back, where settings name its channel.
+/// Defers the share of a sale that is expected back, if the settings name its channel.
 pub(super) fn expect_returns<B: Ledger + Pools + Stock>(
     books: &mut B,
     sold: &Sold<'_>,
@@ -59,7 +59,7 @@ pub(super) fn returns_arrive<B: Ledger + Pools>(
     enter_estimate(books, &RETURNS_ARRIVED, sold, amounts, stamp)
 }
 
-/// Posts the debt to the owners of goods sold for them, less the commission; for returned goods, with the other sign.
+/// Posts the debt to the owners of goods sold on their behalf, less the commission. Returns have the opposite sign.
 pub(super) fn owe_principals<B: Ledger>(
     books: &mut B,
     sold: &Sold<'_>,

@@ -18,12 +18,12 @@ use crate::wakes;
 pub(crate) struct Incoming<'a> {
     pub source: &'a Source,
     pub body: &'a EntryBody,
-    /// The day on which it arrived, when it is stamped later than that: a clock was wrong.
+    /// Day of arrival, if the fact's timestamp is later: a clock was wrong.
     pub ahead_of: Option<BusinessDate>,
 }
 
 impl Incoming<'_> {
-    /// Dates of its entries, when it happened on the writer's business date.
+    /// Entry dates of a fact that happened on its writer's business date.
     pub(super) fn stamp(&self) -> Result<Stamp, Reject> {
         let stated = BusinessDate::parse(&self.body.business_date)?;
         plausible(stated)?;
@@ -31,14 +31,14 @@ impl Incoming<'_> {
         Ok(Stamp { source: self.source.clone(), effective: posting, posting })
     }
 
-    /// Dates of its entries, when it says itself when it happened.
+    /// Entry dates of a fact that states its own time.
     pub(super) fn stamp_at(&self, time_ms: i64) -> Result<Stamp, Reject> {
         let effective = LogTime(time_ms).date();
         plausible(effective)?;
         Ok(Stamp { effective: self.not_ahead(effective), ..self.stamp()? })
     }
 
-    /// A day, or that of the arrival when it was stamped by a clock that is ahead.
+    /// `day`, capped at the day of arrival if the writer's clock was ahead.
     fn not_ahead(&self, day: BusinessDate) -> BusinessDate {
         self.ahead_of.map_or(day, |arrived| day.min(arrived))
     }
@@ -57,7 +57,7 @@ pub(super) fn writer<B: Nodes>(books: &mut B, incoming: &Incoming<'_>) -> Posted
     Ok((id, node))
 }
 
-/// A node that the coordinator has registered. Until then this stage of the fact waits.
+/// Looks up a node. Until the coordinator has registered it, this stage of the fact waits.
 pub(super) fn registered<B: Nodes>(books: &mut B, id: &NodeId, stage: Stage) -> Posted<Node, B> {
     let Some(node) = books.node(id)? else {
         let message = format!("waits until the coordinator has registered node {id} with its legal entity");
@@ -75,8 +75,8 @@ pub(super) fn check_coordinator(incoming: &Incoming<'_>) -> Result<(), Reject> {
     Err(Reject::new(Reason::NotAllowed, format!("a coordinator's fact came from {participant}")))
 }
 
-/// Whether a business document is new: `false` for a repeat with the same content, whatever feed and epoch it comes
-/// from. Another content under the same id goes to suspense.
+/// Whether a business document is new: `false` for a repeat with the same content, from any feed and epoch. Different content under the same id goes
+/// to suspense.
 pub(super) fn is_new_document<B: Documents>(books: &mut B, key: &str, fact: &impl Message) -> Posted<bool, B> {
     match books.document(key)? {
         None => Ok(true),
@@ -89,7 +89,7 @@ pub(super) fn is_new_document<B: Documents>(books: &mut B, key: &str, fact: &imp
     }
 }
 
-/// Refuses dates that no business of today has.
+/// Refuses dates that are implausible for present-day business.
 pub(super) fn plausible(date: BusinessDate) -> Result<(), Reject> {
     let year = date.civil().0;
     if (1900..=9998).contains(&year) {
@@ -98,7 +98,7 @@ pub(super) fn plausible(date: BusinessDate) -> Result<(), Reject> {
     Err(Reject::new(Reason::InvalidDate, format!("the year {year} can't be: the fact is set apart")))
 }
 
-/// A number of units, for people.
+/// Formats a number of units for messages.
 pub(super) fn units(quantity: i64) -> String {
     if quantity == 1 { "1 unit".to_owned() } else { format!("{quantity} units") }
 }
@@ -108,7 +108,7 @@ pub(super) fn fingerprint(fact: &impl Message) -> [u8; 32] {
     Sha256::digest(fact.encode_to_vec()).into()
 }
 
-/// A stock key whose goods are the retailer's own, or those of a supplier that are sold before they are bought.
+/// Reads a stock key whose goods belong to the retailer, or to a supplier until they are sold.
 pub(super) fn posted_key(
     settings: &Settings,
     key: &Option<stockmesh_proto::common::v1::StockKey>,
@@ -118,7 +118,7 @@ pub(super) fn posted_key(
     if settings.consignors.contains(&read.owner) { Ok(read) } else { own_key(key, field) }
 }
 
-/// A stock key whose goods may go to another node, or become others.
+/// Reads a stock key whose goods may be transferred or converted.
 pub(super) fn moved_key(
     settings: &Settings,
     key: &Option<stockmesh_proto::common::v1::StockKey>,
@@ -141,8 +141,7 @@ fn own_key(key: &Option<stockmesh_proto::common::v1::StockKey>, field: &str) -> 
     .field(field))
 }
 
-/// Refuses to pass on the goods of a drop-ship supplier's node: they would become the retailer's, and nobody has bought
-/// them.
+/// Refuses to move goods on from a drop-ship supplier's node: they would become the retailer's without having been bought.
 pub(super) fn check_own(node: &NodeId, record: &Node) -> Result<(), Reject> {
     if !record.drop_ship {
         return Ok(());
@@ -177,7 +176,7 @@ pub(super) fn price(
     })
 }
 
-/// Refuses a node's fact that belongs to no open life of it.
+/// Refuses a node's fact that belongs to no open epoch of the node.
 fn check_epoch(source: &Source, id: &NodeId, node: &Node) -> Result<(), Wait> {
     let epoch = source.feed.epoch;
     if epoch == node.epoch {

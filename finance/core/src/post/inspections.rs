@@ -1,8 +1,8 @@
 //! Inspections of returned goods, and the outcome of goods that are set aside: refurbished, sold off, sent back.
 //!
-//! Goods that are set aside keep the cost at which they came back. Goods to be sold off are written down to the net realisable value of the
-//! settings. Later costs are treated alike. The cost of refurbishing comes with a bill that names the finished work, and is added to the
-//! goods' cost as landed costs are (`office::landed`).
+//! Set-aside goods keep the cost at which they came back. Goods to be sold off are written down to the net realisable value stated in the settings.
+//! Later costs are treated the same way. The cost of refurbishing arrives on a bill that names the finished work. It is added to the goods' cost like
+//! a landed cost (`office::landed`).
 
 use stockmesh_proto::convert::specified;
 use stockmesh_proto::feed::v1::{Disposition, DispositionFinished, DispositionOutcome, ReturnInspected};
@@ -208,7 +208,7 @@ fn keep_refurbished<B: Currencies + Stock>(
     Ok(None)
 }
 
-/// The units of a part before `at`, and those behind it, if any.
+/// Splits a part into the units before `at` and the rest, if any.
 fn split(part: Inspection, at: i64, record: &Return) -> (Inspection, Option<Inspection>) {
     let valued = |from, to| {
         let mut new = Inspection { from, to, ..part.clone() };

@@ -1,4 +1,4 @@
-//! End-of-day marks in nodes' feeds. No fact of that business day follows a mark. A period close relies on these marks.
+//! End-of-day marks in nodes' feeds. A mark promises that no more facts of that business day follow. A period close relies on these marks.
 
 use stockmesh_proto::feed::v1::PeriodMarked;
 use stockmesh_types::{BusinessDate, Reason, Reject};
@@ -6,7 +6,7 @@ use stockmesh_types::{BusinessDate, Reason, Reject};
 use super::incoming::{Incoming, writer};
 use crate::tables::{Nodes, Posted};
 
-/// Feeds are taken without a gap: everything up to the mark is in the books, or named in suspense.
+/// Feeds are read without gaps, so every fact up to the mark is posted or in suspense.
 pub(super) fn period_marked<B: Nodes>(books: &mut B, incoming: &Incoming<'_>, fact: &PeriodMarked) -> Posted<(), B> {
     let (node, record) = writer(books, incoming)?;
     let day = BusinessDate::parse(&fact.business_date)?;

@@ -1,11 +1,11 @@
 //! Posting: one fact in, entries and changed records out.
 //!
-//! A fact that lacks its partner (a shipment before its order), or that can't be posted as it is, goes to *suspense* and never blocks its
-//! feed. Once its partner is known, waiting facts are tried again in the order of their arrival, each with all facts that it releases in
-//! turn, before anything else is posted.
+//! A fact goes to *suspense* if it can't be posted as it is, or lacks its *partner*, the fact that it depends on (a shipment needs its order). It
+//! never blocks its feed. Once the partner is known, waiting facts are retried in order of arrival, before anything else is posted. Each retried fact
+//! is followed by all facts that it releases in turn.
 //!
-//! Movements of a node take effect in the order of its feed. Only parts that depend on other feeds wait (revenue on the order, a return's
-//! cost on its sale), so that cost and quantities don't depend on how feeds interleave. All facts of a node wait until it is registered.
+//! A node's movements take effect in the order of its feed. Only parts that depend on other feeds wait: revenue waits for the order, and a return's
+//! cost for its sale. So costs and quantities don't depend on how feeds interleave. All facts of a node wait until the node is registered.
 //!
 //! One file for each kind of fact: `orders`, `order_payments`, `charges`, `shipments`, `counter`, `returns`, `inspections`, `refunds`, `credits`,
 //! `drawers`, `receipts`, `stock`,
@@ -95,9 +95,8 @@ impl<R: Records> Books<R> {
         Ok(())
     }
 
-    /// Retries suspended facts whose partner became known, depth first: facts that one of them releases are posted
-    /// before the next one. So a fact that waited longer for something else goes before a later one that waited for
-    /// this.
+    /// Retries suspended facts whose partner became known, depth first: the facts that a retry releases are posted before the next retry. So an older
+    /// fact released that way precedes a newer fact that waited for the original partner.
     fn post_waiting(&mut self) -> Read<(), Self> {
         let mut stack: Vec<(String, u64)> = Vec::new();
         loop {
@@ -126,7 +125,7 @@ impl<R: Records> Books<R> {
         }
     }
 
-    /// The day on which a fact arrived that is stamped later than it did.
+    /// Day of arrival of a fact whose timestamp is later than its arrival.
     fn ahead_of(&self, body: &EntryBody, arrived_time_ms: i64) -> Option<BusinessDate> {
         let ahead = arrived_time_ms > 0 && body.time_ms > arrived_time_ms.saturating_add(CLOCK_TOLERANCE_MS);
         let told = ahead && self.settings().practice >= NOT_BEFORE_THEIR_TIME;
@@ -236,8 +235,7 @@ impl<R: Records> Books<R> {
         }
     }
 
-    /// Takes a document that is handed in, or refuses it and changes nothing. `source` is the place that its entry would
-    /// have in the office's feed.
+    /// Accepts a submitted document, or refuses it and changes nothing. `source` is the position that its entry would have in the office's feed.
     ///
     /// # Errors
     /// The inner error is a fault found in the document, the outer one a fault of the books.

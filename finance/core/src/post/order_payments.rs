@@ -6,8 +6,8 @@
 //!   owed to the customer ◀── paid back ──┘
 //! ```
 //!
-//! The desk reports totals for each payment. So a movement that a later incarnation of the desk repeats posts nothing. Payouts of such
-//! orders clear the money in transit, in either order of arrival (`office/payouts`).
+//! The desk reports running totals for each payment. So a movement posts nothing if a later incarnation of the desk repeats it. Payouts of such
+//! orders clear the money in transit, whether they arrive before or after the desk's report (`office/payouts`).
 
 use std::collections::BTreeMap;
 
@@ -25,15 +25,15 @@ use crate::rules::{Account, Line, Rule};
 use crate::settings::practice;
 use crate::tables::{Banking, Documents, Ledger, Nodes, Posted, Read, Sales, Stock};
 
-/// A desk keeps the payments of an order: payouts that came before are held against it.
+/// A desk begins to track an order's payments: earlier payouts are moved to payments in transit.
 static FOLLOWED: Rule = Rule { name: "payment.followed/1", title: "Paid out before its capture was told:", lines: &[] };
 /// A customer paid.
 static CAPTURED: Rule = Rule { name: "payment.captured/1", title: "Captured for", lines: &[] };
 /// A refund was paid.
 static REFUNDED: Rule = Rule { name: "payment.refunded/1", title: "Paid back for", lines: &[] };
-/// A customer got money back that they had paid beyond the price.
+/// A customer's overpayment was returned.
 static RETURNED: Rule = Rule { name: "payment.returned/1", title: "Paid back, beyond the price of", lines: &[] };
-/// A refund goes back by the order whose goods had paid.
+/// A refund is paid through the order whose returned goods paid for this order.
 static FORWARDED: Rule = Rule { name: "payment.forwarded/1", title: "Owed on the exchanged order, for", lines: &[] };
 /// A customer disputes a payment, or lost the dispute.
 static DISPUTED: Rule = Rule { name: "payment.disputed/1", title: "Disputed for", lines: &[] };
@@ -71,8 +71,8 @@ pub(super) fn payment_moved<B: Banking + Documents + Ledger + Nodes + Sales + St
     Ok(())
 }
 
-/// Keeps the payments of an order from now on. Payouts that came before have cleared the customer's debt: their money is taken as on its way, until
-/// the desk tells of its capture.
+/// Begins to track an order's payments. Earlier payouts have cleared the customer's debt. Their money now counts as in transit until the desk reports
+/// its capture.
 fn follow<B: Banking + Ledger + Sales>(
     books: &mut B,
     time_ms: i64,
@@ -206,7 +206,7 @@ fn take<B: Banking + Ledger + Nodes + Sales + Stock>(
     Ok(())
 }
 
-/// Money goes back to an order whose refund had paid for this one: the customer is owed it there again.
+/// Moves money back to the order whose refund paid for this order. The customer is owed it on that order again.
 fn forward<B: Banking + Ledger + Sales + Stock>(
     books: &mut B,
     (what, fact): (PaymentMove, &PaymentMoved),
@@ -255,7 +255,7 @@ struct MoneyHolder {
     entity: LegalEntity,
     role: Role,
     node: Option<NodeId>,
-    /// Order that the account has it for; none: the order of the movement.
+    /// Order under which the account holds the money; none: the movement's order.
     order_id: Option<String>,
 }
 
@@ -281,7 +281,8 @@ struct Of<'a> {
     rule: &'static Rule,
 }
 
-/// Enters an amount that came in, or went out below 0, against a debt of the order's sellers: of each as far as it is open, the rest of the first.
+/// Posts an amount (positive in, negative out) against the debts of the order's sellers. Each seller takes up to its open amount, and the first
+/// seller takes the rest.
 fn settle_debt<B: Ledger + Sales + Stock>(
     books: &mut B,
     of: &Of<'_>,
@@ -307,7 +308,7 @@ fn settle_debt<B: Ledger + Sales + Stock>(
     Ok(())
 }
 
-/// Legal entities that an order's money may be of: the one that holds deposits, and those whose goods left.
+/// Legal entities that may own an order's money: the holder of deposits, and the entities whose goods left.
 fn sellers<B: Sales + Stock>(books: &mut B, key: &SaleId, sale: &Sale) -> Read<Vec<LegalEntity>, B> {
     let mut found = Vec::new();
     for number in &sale.lines {
@@ -326,7 +327,7 @@ fn sellers<B: Sales + Stock>(books: &mut B, key: &SaleId, sale: &Sale) -> Read<V
     Ok(found)
 }
 
-/// Enters an amount that came in, or went out below 0, against an account of an entity.
+/// Posts an amount (positive in, negative out) against an account of an entity.
 fn enter<B: Ledger>(
     books: &mut B,
     of: &Of<'_>,

@@ -105,7 +105,7 @@ fn enter_deposit<B: Currencies + Ledger>(
     Ok(books.note_paid_ahead(entity, currency, books.open_day_from(entity, stamp.posting), paid_minor)?)
 }
 
-/// Lines that came to an order after it was placed: paid and settled as its first ones, on the day on which they came.
+/// Posts lines added after an order was placed. They are paid and settled like its first lines, on the day they were added.
 fn lines_added<B: Currencies + Documents + Ledger + Sales + Suspense>(
     books: &mut B,
     incoming: &Incoming<'_>,
@@ -140,7 +140,7 @@ fn lines_added<B: Currencies + Documents + Ledger + Sales + Suspense>(
     Ok(())
 }
 
-/// Moves no amount. An order that a person lets go out on account is in the report of overrides.
+/// Posts no amount. An order that a person releases on account appears in the report of overrides.
 pub(super) fn order_hold_lifted<B: Customers + Sales>(
     books: &mut B,
     incoming: &Incoming<'_>,

@@ -88,7 +88,7 @@ fn keep_passage<B: Currencies + Stock>(
     Ok(())
 }
 
-/// Rule of earlier releases: units at a cost in another currency than their stock's wait for people.
+/// Rule of earlier releases: units costed in a currency other than their stock's wait for manual resolution.
 fn keep_passage_as_before<B: Stock>(books: &mut B, passage: &Passage, currency: Option<Currency>) -> Posted<(), B> {
     let arrived: Vec<_> =
         passage.parts.iter().filter(|part| part.layer.is_some()).map(|part| passage.cell(part)).collect();
@@ -106,7 +106,7 @@ fn keep_passage_as_before<B: Stock>(books: &mut B, passage: &Passage, currency: 
     Ok(())
 }
 
-/// Posts the cost of several passages of one fact, each as far as it can. An error is that of the first one that waits.
+/// Posts the cost of several passages of one fact, each as far as possible. The error comes from the first passage that waits.
 pub(crate) fn cost_passages<B: Costs>(books: &mut B, ids: &[PassageId], stamp: &Stamp) -> Posted<(), B> {
     let mut waits = None;
     for id in ids {

@@ -1,8 +1,8 @@
-//! Goods received and not invoiced, by line of their purchase order; and price differences that become known with the invoice.
+//! Goods received and not invoiced, by purchase order line, and the price differences that invoices reveal.
 //!
-//! A difference is split by *coverage*. The share of a receipt's units on hand goes to their layer. The share of units in transit travels
-//! with them. The share of units that arrived elsewhere goes to the layer there. The rest is the cost of units that are gone. The work
-//! grows with the layers and shipments concerned; nothing is posted anew.
+//! A difference is split by *coverage*: by where the receipt's units are now. The share of units on hand goes to their layer. The share of units in
+//! transit travels with them. The share of units that arrived elsewhere goes to the layer there. The rest is the cost of units that are gone. The
+//! work grows with the layers and shipments concerned; nothing is reposted.
 
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, StockKey, share};
 
@@ -44,7 +44,7 @@ impl PurchaseLine {
         self.received_minor += cost_minor;
     }
 
-    /// Clears billed units at their cost by the order, and those that had gone back before: the supplier owes for these.
+    /// Clears billed units at the order price, and billed units that were already sent back. The supplier owes for the units sent back.
     pub(super) fn bill(&mut self, (units, cost_minor): (i64, i64), (back, back_minor): (i64, i64)) {
         self.invoiced += units;
         self.invoiced_minor += cost_minor;
@@ -52,7 +52,7 @@ impl PurchaseLine {
         self.sent_back_minor -= back_minor;
     }
 
-    /// Takes off units that went back before they were billed. If they had ever come, a bill of them is a claim.
+    /// Removes units that were reversed before they were billed. If the units had really arrived, a bill for them becomes a claim.
     pub(super) fn unowe(&mut self, units: i64, cost_minor: i64, had_come: bool) {
         self.received -= units;
         self.received_minor -= cost_minor;
@@ -62,7 +62,7 @@ impl PurchaseLine {
         }
     }
 
-    /// Moves the start of the open slices behind one that is done, if it is the first.
+    /// Advances `first_open` past a finished slice, if that slice is the first open slice.
     pub(super) fn pass_slice(&mut self, id: &str, next: String) {
         if self.first_open == id {
             self.first_open = next;
@@ -76,7 +76,7 @@ impl Slice {
         self.quantity - self.reversed
     }
 
-    /// Takes units back from the receipt, the last ones. By mistake booked ones had never come: nothing more is expected of them.
+    /// Reverses the receipt's last units. Units booked by mistake never arrived, so their expected costs are dropped.
     pub(super) fn reverse(&mut self, units: i64, mistake: bool) {
         if mistake {
             let there = self.there();
@@ -87,7 +87,7 @@ impl Slice {
         self.reversed += units;
     }
 
-    /// Clears units that nobody has to invoice any more, and says their cost by the order.
+    /// Clears units that no longer need an invoice, and returns their cost at the order price.
     pub(super) fn clear(&mut self, units: i64) -> i64 {
         let cost_minor = share(self.cost_minor, self.invoiced, self.invoiced + units, self.quantity);
         self.invoiced += units;
@@ -95,7 +95,7 @@ impl Slice {
     }
 }
 
-/// The purchase order that a receipt belongs to: that of the expected receipt, or the one that it names.
+/// Purchase order of a receipt: the expected receipt's order, or the order that the receipt names.
 pub(super) fn purchase_order<'a>(inbound_id: &'a str, reference: &'a str) -> &'a str {
     inbound_id.strip_prefix("po/").unwrap_or(reference)
 }
@@ -122,7 +122,7 @@ pub(crate) fn purchase_line_of<B: Suppliers>(books: &mut B, ordered: &Ordered<'_
     }))
 }
 
-/// Goods that are held, of a purchase order line: its debt grows, or shrinks, by their cost.
+/// Adjusts a purchase order line's debt by the cost of held goods.
 pub(super) fn note_held<B: Suppliers>(books: &mut B, ordered: &Ordered<'_>, cost_minor: i64) -> Read<(), B> {
     let mut line = purchase_line_of(books, ordered)?;
     line.held_minor += cost_minor;
@@ -177,8 +177,7 @@ pub(super) fn note_received<B: Suppliers + Trails>(
     Ok(())
 }
 
-/// Notes a layer of refurbished goods, so that a bill for the work finds them as it finds receipts. Gives the id of
-/// their slice.
+/// Records a layer of refurbished goods like a receipt, so that a bill for the work finds them. Returns the id of their slice.
 pub(super) fn note_refurbished<B: Trails>(
     books: &mut B,
     finish_id: &str,
@@ -215,7 +214,7 @@ pub(super) fn note_refurbished<B: Trails>(
     Ok(id)
 }
 
-/// How much of a cost billed for a slice's goods may be part of theirs: all of it, but for refurbishing beyond their value.
+/// Part of a billed cost that may be capitalised in a slice's goods: everything except refurbishing beyond their net realisable value.
 pub(crate) fn take_worth<B: Trails>(books: &mut B, id: &str, amount_minor: i64) -> Read<i64, B> {
     let mut slice = books.slice(id)?;
     let Some(refurbishing) = &mut slice.refurbishing else { return Ok(amount_minor) };
@@ -239,7 +238,7 @@ pub(crate) fn kept_currency<B: Stock + Suppliers>(books: &mut B, slice: &Slice) 
     Ok(known.or(books.read_cell(&slice.cell, |cell| cell.currency)?))
 }
 
-/// The units that an invoice clears next: slice, units, and their cost by the order. Fewer when fewer are open.
+/// The units that an invoice clears next: slice, units, and their cost at the order price. Fewer when fewer are open.
 pub(crate) fn next_units<B: Trails>(
     books: &mut B,
     line: &PurchaseLine,
@@ -284,13 +283,13 @@ pub(crate) fn clear_units<B: Trails>(
     Ok(shares)
 }
 
-/// Spreads another cost than its invoice's over the places where a slice's units are.
+/// Spreads a cost other than the slice's own invoice over the places where its units are.
 pub(crate) fn spread_over<B: Trails>(books: &mut B, id: &str, amount_minor: i64) -> Read<Vec<CostShare>, B> {
     let slice = books.slice(id)?;
     spread(books, &slice, amount_minor)
 }
 
-/// Removes expected costs of a slice, and gives their sum; `names`: only these, or all.
+/// Removes a slice's expected costs, and returns their sum. `names` selects the costs; empty: all.
 pub(crate) fn take_expected<B: Trails>(books: &mut B, id: &str, names: &[String]) -> Read<i64, B> {
     let mut slice = books.slice(id)?;
     let before = slice.expected.values().sum::<i64>();
@@ -356,7 +355,7 @@ fn units_left<B: Stock>(books: &mut B, key: &CellKey, number: u64) -> Read<i64, 
     books.read_cell(key, |cell| cell.layers.get(number).filter(|layer| layer.settled).map_or(0, Layer::left))
 }
 
-/// Adds to the value of the units left in a layer, which stays at least 0. Gives the added amount.
+/// Adds to the value of a layer's remaining units, which never falls below 0. Returns the amount added.
 fn add_to_layer<B: Trails>(books: &mut B, key: &CellKey, number: u64, amount_minor: i64) -> Read<i64, B> {
     if books.settings().follows_goods() {
         follow_valuation(books, key)?;
@@ -402,7 +401,7 @@ fn add_to_arrived<B: Trails>(
     Ok(Some((cell, given)))
 }
 
-/// Units `from..to` of an issue, cut where arrivals begin and end; none: they are on their way.
+/// Splits units `from..to` of an issue at the bounds of its arrivals. A piece without an arrival is still in transit.
 fn pieces(arrivals: &[Arrival], from: i64, to: i64) -> Vec<(i64, i64, Option<Arrival>)> {
     let mut cuts: Vec<i64> = arrivals.iter().flat_map(|one| [one.from, one.to]).chain([from, to]).collect();
     cuts.retain(|cut| (from..=to).contains(cut));

@@ -1,5 +1,5 @@
-//! Receipts of purchased goods and of opening stock. Goods that differ from their order may be held in receiving: they are not stock yet,
-//! and have an account of their own until somebody decides. Refused goods were never owed.
+//! Receipts of purchased goods and of opening stock. Goods that differ from their order may be held in receiving. Held goods are not stock yet, and
+//! stay on a separate account until somebody decides. Nothing is owed for refused goods.
 //!
 //! The debt is in the currency of the order; goods whose stock has another currency are converted (`abroad`). Opening stock and a
 //! supplier's own goods cause no debt: their cost is converted at once.
@@ -176,7 +176,7 @@ fn convert_line<B: Currencies + Stock>(
     Ok(())
 }
 
-/// Rule of earlier releases: only goods of orders are converted, and only into the entity's own currency. Others wait for people.
+/// Rule of earlier releases: only goods of orders are converted, and only into the entity's own currency. Other goods wait for manual resolution.
 fn convert_line_as_before<B: Currencies + Stock>(
     books: &mut B,
     key: &CellKey,
@@ -355,7 +355,7 @@ pub(super) fn receipt_difference_resolved<B: Costs + Documents + Suppliers>(
     Ok(())
 }
 
-/// Posts the refusal of held goods whose order has another currency than their stock: both the debt and their value end.
+/// Posts the refusal of held goods whose order and stock differ in currency. Both the debt and the goods' value are reversed.
 fn refuse_from_abroad<B: Currencies + Ledger>(
     books: &mut B,
     entity: &LegalEntity,

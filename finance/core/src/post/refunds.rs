@@ -1,11 +1,11 @@
 //! Refunds: committed by the coordinator, paid at tills.
 //!
-//! The debt for returned goods arises on their arrival, at the sale price (`returns`). A lower committed refund leaves the rest as a fee.
-//! For goods that the customer keeps, the committed refund makes the amount payable. If a till paid it without asking, its report does both
-//! at once, because the coordinator commits no other refund for it. The seller of the units owes the refund; a till of another entity that
-//! pays it has a claim on the seller.
+//! The debt for returned goods arises on their arrival, at the sale price (`returns`). If the committed refund is lower, the rest is a fee. For goods
+//! that the customer keeps, the committed refund makes the amount payable. If a till paid without asking the coordinator, the till's report posts
+//! both the debt and the payment, because the coordinator commits no other refund for it. The seller of the units owes the refund. If another
+//! entity's till pays it, that entity has a claim on the seller.
 //!
-//! Facts arrive in any order. So each of them posts its own amount, and the change of the credit for returned goods (`write_line`).
+//! Facts arrive in any order. So each fact posts its own amount, plus the change in the credit for returned goods (`write_line`).
 
 mod charges;
 mod counter;
@@ -275,8 +275,8 @@ pub(super) fn counter_refund_paid<B: Customers + Documents + Ledger + Nodes + Sa
     Ok(())
 }
 
-/// Notes a refund that stands for a voucher, which is in the books, and on the customer's bill: from now on it counts in the account of the
-/// order. False: none does.
+/// Marks a voucher's refund as counted in the order's account. The voucher is already in the books and on the customer's bill. Returns false if the
+/// refund belongs to no voucher.
 fn note_counted<B: Customers>(books: &mut B, fact: &RefundCommitted) -> Posted<bool, B> {
     if fact.voucher_id.is_empty() {
         return Ok(false);
@@ -287,7 +287,7 @@ fn note_counted<B: Customers>(books: &mut B, fact: &RefundCommitted) -> Posted<b
     Ok(true)
 }
 
-/// Books money that a till gave back for a sale or shipment that never becomes known: an allowance, of which no tax is taken back.
+/// Books a till's refund for a sale or shipment that never becomes known. The refund is an allowance, and reverses no tax.
 pub(in crate::post) fn allow_refund<B: Documents + Ledger + Nodes>(
     books: &mut B,
     refund: &Unmatched<'_>,
@@ -349,7 +349,8 @@ fn refundable<B: Sales + Stock>(
     Ok((sale, line, seller))
 }
 
-/// Restocking fee of a refund. If the coordinator's release does not name it, it is the difference to the refund due, beyond rounding.
+/// Restocking fee of a refund. If the coordinator's release does not state the fee, it is the shortfall against the refund due, unless rounding
+/// explains that.
 fn fee_of(settings: &Settings, fact: &RefundCommitted, line: &SaleLine, given: &Price) -> Result<Price, Reject> {
     if let Some(fee) = &fact.fee {
         let mut parts = fee.taxes.iter().map(|tax| tax.tax_minor).chain([fee.net_minor]);
@@ -370,7 +371,7 @@ fn fee_of(settings: &Settings, fact: &RefundCommitted, line: &SaleLine, given: &
     Ok(if fee.owed_minor() > rounding(&line.price) { fee } else { Price::default() })
 }
 
-/// Rule of earlier releases: all that the amount lacks of the units' price is a fee.
+/// Rule of earlier releases: any shortfall against the units' price is a fee.
 fn fee_by_units(fact: &RefundCommitted, own: &Price, given: &Price) -> Result<Price, Reject> {
     let fee = less(own, given);
     if fee.owed_minor() < 0 { Err(too_much(fact, own, given)) } else { Ok(fee) }
@@ -386,8 +387,7 @@ fn too_much(fact: &RefundCommitted, own: &Price, given: &Price) -> Reject {
     Reject::new(Reason::AmountTooLarge, message).field("amount")
 }
 
-/// By how much two ways to split a line may differ for the same number of units: a minor unit for each of its amounts, and one for
-/// their sum.
+/// Largest difference between two ways to split the same number of units off a line: one minor unit for each of its amounts, and one for their sum.
 fn rounding(line: &Price) -> i64 {
     let amounts = [line.sales_minor, line.discount_minor, line.coupon_minor].into_iter();
     let amounts = amounts.chain(line.taxes.iter().map(|tax| tax.tax_minor)).filter(|minor| *minor != 0);

@@ -57,7 +57,7 @@ fn keep_return<B: Currencies + Stock>(
     Ok(())
 }
 
-/// Rule of earlier releases: goods that come back to stock in another currency wait for people.
+/// Rule of earlier releases: goods returned to stock in another currency wait for manual resolution.
 fn keep_return_as_before<B: Stock>(books: &mut B, record: &Return, cell_key: &CellKey) -> Posted<(), B> {
     let mut known = books.read_cell(cell_key, |cell| cell.currency)?;
     for segment in &record.segments {

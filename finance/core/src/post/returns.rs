@@ -1,9 +1,9 @@
 //! Returns: the refund at the prices and tax rates of the sale, the goods at the cost at which they left.
 //!
-//! A return uses up the expected returns of its channel (`estimates`); further returns reduce revenue and cost of goods sold on arrival. A
-//! return names a line of an order, or a till document, and may name the parcel. Its goods are units of that parcel, else the shipped units
-//! of the line in the order of posting. The seller, which is the entity of the node that shipped, pays the refund. Another entity that
-//! takes the goods in owes them to the seller at cost.
+//! A return first consumes the expected returns of its channel (`estimates`); further returns reduce revenue and cost of goods sold on arrival. A
+//! return names an order line or a till document, and may name the parcel. Its goods are units of that parcel, else the line's shipped units in
+//! posting order. The seller, the entity of the shipping node, pays the refund. If another entity takes the goods in, it owes their cost to the
+//! seller.
 
 use std::collections::BTreeMap;
 
@@ -161,8 +161,8 @@ fn return_origin<B: Costs + Customers + Documents + Pools + Sales>(
     return_cost(books, id, stamp)
 }
 
-/// Supplies of a line that may have brought the goods to the customer: those of the parcel that the return names; of the
-/// item that came back, which is another than the line's where goods were substituted.
+/// Supplies of a line that may have delivered the returned goods. They must match the parcel that the return names, and the returned item. After a
+/// substitution, that item differs from the line's.
 fn supplies_of<B: Stock>(
     books: &mut B,
     line: &SaleLine,
@@ -180,8 +180,8 @@ fn supplies_of<B: Stock>(
     Ok(from)
 }
 
-/// Lets no return of a line pass another one of the same node and goods that waits for more to be shipped: which units each brought
-/// back would follow from when the shipments arrived here.
+/// Stops a return from overtaking an earlier return of the same line, node and goods that waits for more shipments. Otherwise the units of each
+/// return would depend on when the shipments reached finance.
 fn check_first_in_line<B: Suspense>(
     books: &mut B,
     sale_id: &SaleId,
@@ -258,8 +258,8 @@ fn check_returnable<B: Documents + Sales>(
     Err(Wait::person(Stage::ReturnOrigin, reason.code(), message).into())
 }
 
-/// Puts lines of a till in the order in which their units come back. Nobody can tell two lines of the same goods apart: tills pay for the
-/// dearest first.
+/// Sorts a till's lines into the order in which their units come back. Two lines of the same goods can't be told apart, so tills refund the dearest
+/// first.
 fn dearest_first(lines: &mut [(u32, SaleLine, Vec<usize>)]) {
     let each = |of: &SaleLine, other: &SaleLine| i128::from(of.price.owed_minor()) * i128::from(other.quantity);
     lines.sort_by(|(_, a, _), (_, b, _)| each(b, a).cmp(&each(a, b)));
@@ -277,7 +277,7 @@ fn returned_sale(fact: &ReturnReceived) -> Result<(SaleId, &'static str), Reject
     }
 }
 
-/// The parcel that a return names, as the issues of its goods begin; `None`: it names none.
+/// Prefix of the issue ids of the parcel that a return names; `None`: it names no parcel.
 fn parcel(fact: &ReturnReceived) -> Option<String> {
     (!fact.shipment_id.is_empty()).then(|| format!("shipment:{}:{}:", fact.shipment_node, fact.shipment_id))
 }

@@ -7,7 +7,8 @@
 //!   by mistake ──────────> expected landed costs are reversed too; any remainder is cost of sales
 //! ```
 //!
-//! A supplier may bill goods that went back, and credit them later: such a bill is matched with them, and is a claim.
+//! A supplier may bill goods that were sent back, and credit them later. Such a bill is matched with those goods, and becomes a claim on the
+//! supplier.
 
 use stockmesh_proto::convert::currency;
 use stockmesh_proto::feed::v1::{ReversalReason, ReversedReceipt, StockWrittenOff};
@@ -27,16 +28,17 @@ use crate::tables::{Currencies, Documents, Ledger, Posted, Read, Suppliers, Trai
 
 rules! {
     REVERSAL_RULES;
-    /// A receipt is taken back: nothing is owed for its goods, or their supplier owes. The difference to their cost in stock is cost of sales.
+    /// A receipt is reversed: the debt for its goods ends, or becomes a claim on the supplier. The difference from their cost in stock is cost of
+    /// sales.
     RECEIPT_REVERSED "receipt.reversed/1" "Receipt taken back:" [
         dr_expense(Amount::Cost), cr(Role::Inventory, Amount::Carried), cr(Role::CostOfGoodsSold, Amount::WrittenDown),
         dr(Role::CostOfGoodsSold, Amount::Provisional), cr(Role::UnreceivedStock, Amount::Provisional),
     ];
-    /// The same on an order in a foreign currency: what was owed in it.
+    /// The same for an order in a foreign currency: the debt, in that currency.
     OWED_REVERSED "receipt.owed-reversed/1" "Not owed in a foreign currency:" [
         dr_expense(Amount::Cost), cr_general(CURRENCY_EXCHANGE, Amount::Cost),
     ];
-    /// And its goods, at the rate of their receipt.
+    /// The goods of that order, at the rate of their receipt.
     CONVERTED_REVERSED "receipt.converted-reversed/1" "Receipt from abroad taken back:" [
         dr_general(CURRENCY_EXCHANGE, Amount::Cost), cr(Role::Inventory, Amount::Carried),
         cr(Role::CostOfGoodsSold, Amount::WrittenDown),
@@ -98,7 +100,7 @@ pub(super) fn receipt_reversed<B: Currencies + Documents + Ledger + Suppliers + 
     Ok(())
 }
 
-/// Slices of a receipt that are of some goods, the last first; those of the named line before others.
+/// A receipt's slices of the given goods, last first. Slices of the named line precede the others.
 fn slices_to_reverse<B: Suppliers + Trails>(
     books: &mut B,
     cell: &CellKey,
@@ -171,8 +173,8 @@ fn reverse_slice<B: Currencies + Ledger + Suppliers + Trails>(
     books.note_goods_debt(entity, (order_currency, kept_before), stamp.posting, (-debt_minor, -worth_minor))
 }
 
-/// Units that no bill cleared are not owed any more: those of the slice, else others of the same purchase line. For the
-/// rest the supplier owes the billed amount.
+/// Cancels the debt for unbilled units: the slice's units first, then others of the same purchase line. For the remaining units, the supplier owes
+/// the billed amount.
 fn unowe<B: Suppliers + Trails>(
     books: &mut B,
     purchase: &mut PurchaseLine,
@@ -208,9 +210,8 @@ fn unowe<B: Suppliers + Trails>(
     Ok(Debts { owed_minor, claimed_minor })
 }
 
-/// Takes units of a receipt out of stock: of its own layer, from its end; at the weighted average at their own cost,
-/// whichever layer they are in. Gives the units that were there, and their value. `layer`: its number, and the units
-/// that it had.
+/// Takes a receipt's units out of stock, from the end of its own layer. At the weighted average they leave at their own cost, from any layer. Returns
+/// the number of units found, and their value. `layer`: the layer's number and original quantity.
 fn take_off<B: Trails>(
     books: &mut B,
     key: &CellKey,
@@ -231,7 +232,7 @@ fn take_off<B: Trails>(
     Ok((taken, out_minor))
 }
 
-/// Units that leave in the place of those that count as sold: their cost is part of the difference.
+/// Takes out other units in place of the reversed units that count as sold. Their cost is part of the difference.
 fn take_others<B: Trails>(books: &mut B, back: &Back<'_>, id: &str, quantity: i64) -> Read<Taken, B> {
     if quantity == 0 {
         return Ok(Taken::default());
@@ -240,7 +241,7 @@ fn take_others<B: Trails>(books: &mut B, back: &Back<'_>, id: &str, quantity: i6
     take_units(books, back.cell, &id.to_owned(), quantity, issue)
 }
 
-/// Units of a receipt of which no purchase order line is known: opening stock, a supplier's goods, what an earlier release booked.
+/// Reverses units without a known purchase order line: opening stock, a supplier's goods, or receipts booked by an earlier release.
 fn reverse_untraced<B: Ledger + Trails>(
     books: &mut B,
     back: &Back<'_>,

@@ -1,7 +1,7 @@
-//! Shipments: cost when goods leave, in the order of the node's feed; revenue as soon as the order is known too.
+//! Shipments. Cost is posted when goods leave, in the order of the node's feed. Revenue is posted once the order is known too.
 //!
-//! The seller is the entity of the shipping node, unless settings name another entity for the channel. That entity then has the revenue,
-//! and pays for the goods (`markups`). If a third entity holds the customer's deposit, it owes the deposit to the seller from then on.
+//! The seller is the entity of the shipping node, unless settings name another entity for the channel. The named entity then gets the revenue, and
+//! pays for the goods (`markups`). If a third entity holds the customer's deposit, it owes the deposit to the seller from then on.
 
 use std::collections::BTreeMap;
 
@@ -79,7 +79,7 @@ pub(super) fn shipment_dispatched<B: Costs + Customers + Documents + Pools + Sal
     cost_passages(books, &sales, &stamp)
 }
 
-/// Posts the revenue of a shipment, and returns whether another entity than its shipper sold it.
+/// Posts the revenue of a shipment, and returns whether the seller differs from the shipper.
 fn shipment_revenue<B: Customers + Documents + Ledger + Pools + Sales + Stock + Suspense>(
     books: &mut B,
     fact: &ShipmentDispatched,
@@ -291,12 +291,12 @@ pub(super) struct Leave<'a> {
     pub rule: &'a Rule,
     pub expense: Expense,
     pub channel: &'a str,
-    /// Of goods that leave for another node; empty: none.
+    /// Lane of goods that leave for another node; empty: none.
     pub lane: &'a str,
     pub about: &'a str,
 }
 
-/// Names the passage of units on a shipment line that another entity than the shipper sold.
+/// Passage id for the units of a shipment line whose seller differs from the shipper.
 fn sale_key(node: &NodeId, shipment: &OrderId, n: usize) -> PassageId {
     passage_key("shipment", node.as_str(), shipment.as_str(), n)
 }

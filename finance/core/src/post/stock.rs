@@ -181,7 +181,7 @@ fn find<B: Costs>(
     Ok(())
 }
 
-/// Goods that came back are inspected, which says where their value goes; no other movement may.
+/// Refuses movements of return-pending goods. Only their inspection may decide where their value goes.
 fn check_condition(condition: i32, field: &str) -> Result<(), Reject> {
     if specified::<Condition>(condition, field)? != Condition::ReturnPending {
         return Ok(());

@@ -1,8 +1,8 @@
 //! Transfers: goods leave one node, are in transit, and arrive at another, at the value with which they left.
 //!
-//! A receipt books the units of its line in the order in which they left. So the result does not depend on how the feeds of the two nodes
-//! interleave. The entity that sent the goods bears missing units. Recalled goods arrive back at their source, as the units that left last.
-//! A consignor's goods stay the consignor's: only their losses are posted.
+//! A receipt books the units of its line in the order in which they left. So the result does not depend on how the two nodes' feeds interleave. The
+//! sending entity bears the loss of missing units. Recalled goods return to their source, and count as the last units that left. Consigned goods stay
+//! the consignor's, so only their losses are posted.
 
 use stockmesh_proto::feed::v1::{TransferReceived, TransferReceivedLine, TransferShipped};
 use stockmesh_types::quantity::positive;
@@ -30,7 +30,7 @@ use crate::wakes;
 struct Line {
     number: u32,
     stock_key: StockKey,
-    /// Arrived, in order or damaged.
+    /// Units that arrived, intact or damaged.
     arrived: i64,
     short: i64,
     /// Units of the transfer's line that were booked before.

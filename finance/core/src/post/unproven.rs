@@ -1,4 +1,4 @@
-//! Returned goods of an unknown sale: without a receipt, or cleared from suspense by people.
+//! Returned goods of an unknown sale: returned without a receipt, or cleared from suspense manually.
 //!
 //! Their value is the cost of the item's last receipt at the node, or 0 without one.
 

@@ -8,7 +8,7 @@ use stockmesh_types::{BusinessDate, Currency, LegalEntity, Reason, Reject, count
 
 use super::Price;
 
-/// Somebody whom invoices name, as tax law wants it (Directive 2006/112/EC, article 226).
+/// A party named on invoices, with the details that tax law requires (Directive 2006/112/EC, article 226).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Party {
@@ -22,7 +22,7 @@ pub struct Party {
     pub postal_code: String,
     /// ISO 3166-1 alpha-2 code.
     pub country_code: String,
-    /// Number for VAT, with its country's letters; empty: none.
+    /// VAT number, with its country prefix; empty: none.
     pub vat_id: String,
     /// Number in the register of companies; empty: none.
     pub company_id: String,
@@ -75,8 +75,7 @@ impl Party {
 }
 
 impl Party {
-    /// Fills empty fields from `known`. An address is taken as a whole; neither it nor numbers are taken from another
-    /// country.
+    /// Fills empty fields from `known`. An address is copied as a whole. Neither address nor numbers are copied from another country.
     #[must_use]
     pub fn or(&self, known: &Self) -> Self {
         let or = |own: &String, known: &String| if own.is_empty() { known.clone() } else { own.clone() };
@@ -122,7 +121,7 @@ impl Issuer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Untaxed {
-    /// The customer owes it (article 196).
+    /// The customer owes the VAT (article 196).
     ReverseCharge,
     /// Goods go to a business in another member state (article 138).
     IntraCommunity,
@@ -156,9 +155,9 @@ impl Buyer {
 /// First and present details of a customer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BuyerRecord {
-    /// First details given. Documents written before them have these.
+    /// First details given. They apply to documents written before any details were known.
     pub first: Buyer,
-    /// Present details. New documents have these.
+    /// Current details, used for new documents.
     pub present: Buyer,
 }
 
@@ -175,9 +174,9 @@ pub enum BillKind {
 /// A line of a document.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BillLine {
-    /// Item, or the name of a charge; empty: it is about money only.
+    /// Item, or the name of a charge; empty: a line with only an amount.
     pub item: String,
-    /// Units; 1 where it is about money only.
+    /// Units; 1 on a line with only an amount.
     pub quantity: i64,
     /// Price of all of them.
     pub price: Price,
@@ -189,7 +188,7 @@ pub struct Bill {
     /// Invoice, or credit note. Its record has a `kind` already.
     #[serde(rename = "document")]
     pub kind: BillKind,
-    /// Number within its entity, from 1, gapless: both kinds have one series.
+    /// Number within its entity, from 1, gapless. Invoices and credit notes share one series.
     pub number: u64,
     /// Legal entity that sold.
     pub entity: LegalEntity,
@@ -209,7 +208,7 @@ pub struct Bill {
     pub entry_number: u64,
     /// Subject, for people: `shipment S1 from dc-1`.
     pub about: String,
-    /// Of a credit note: the invoices of its order that were written before it.
+    /// On a credit note: the earlier invoices of its order.
     pub corrects: Vec<String>,
     /// Lines.
     pub lines: Vec<BillLine>,
@@ -253,12 +252,12 @@ pub struct Invoiced {
 /// Documents of an order on account, of one legal entity and currency.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderBills {
-    /// Customer of an invoice from before these books, whose order they do not know; else empty.
+    /// Customer of an invoice that predates these books and whose order is unknown; else empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub customer: String,
     /// Invoices, in the order of their numbers.
     pub invoices: Vec<Invoiced>,
-    /// Something was refunded: debts both ways are set off.
+    /// The order has a refund, so the debts in both directions are set off.
     pub refunded: bool,
     /// Refunds set off against the receivable so far, minor units.
     pub set_off_minor: i64,
@@ -280,25 +279,25 @@ pub struct Unbilled {
     pub entry_number: u64,
 }
 
-/// Names the id of an invoice or credit note.
+/// Record key of an invoice or credit note.
 #[must_use]
 pub fn bill_key(entity: &LegalEntity, number: u64) -> String {
     format!("bill:{entity}:{number}")
 }
 
-/// Names the id of the series of an entity's invoices.
+/// Record key of the series of an entity's invoices.
 #[must_use]
 pub fn bill_series_key(entity: &LegalEntity) -> String {
     format!("series:bill:{entity}")
 }
 
-/// Names the id of a customer's details.
+/// Record key of a customer's details.
 #[must_use]
 pub fn buyer_key(customer: &str) -> String {
     format!("buyer:{customer}")
 }
 
-/// Names the id of an order's documents on account.
+/// Record key of an order's documents on account.
 #[must_use]
 pub fn order_bills_key(entity: &str, currency: &str, order_id: &str) -> String {
     format!("order-bills:{entity}:{currency}:{order_id}")

@@ -1,4 +1,4 @@
-//! Charges of orders beside their goods, and refunds: both are parts of the account of an order.
+//! Order charges other than goods, and refunds. Both are part of an order's account.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{LegalEntity, SoldLine};
@@ -23,7 +23,7 @@ pub enum ChargeState {
 pub struct SaleCharge {
     /// Number within the order.
     pub charge: u32,
-    /// As invoices name it: `delivery`.
+    /// Name on invoices: `delivery`.
     pub name: String,
     /// Price.
     pub price: Price,
@@ -56,7 +56,7 @@ impl LineRefunds {
 }
 
 impl SaleCharge {
-    /// A charge is a line of one unit that leaves with the first goods.
+    /// The charge as a line of one unit, which ships with the first goods.
     pub(crate) fn account(&self) -> SoldLine {
         let charge = self.price.charge();
         SoldLine {

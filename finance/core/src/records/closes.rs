@@ -12,7 +12,7 @@ pub enum CloseState {
     /// Everybody may post into it.
     #[default]
     Open,
-    /// Named people may.
+    /// Only named people may post.
     Soft,
     /// Nobody may.
     Hard,
@@ -29,7 +29,7 @@ pub struct Waiver {
     pub reason: String,
 }
 
-/// A feed that a close does not wait for, on a signed accrual.
+/// A feed that a close does not wait for, because a signed accrual covers it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Accrual {
     /// Participant of the feed: `node/st-1`.
@@ -45,7 +45,7 @@ pub struct Accrual {
 /// The close of one period of one entity.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Close {
-    /// Entry of the office's feed that began it: the order of lists.
+    /// Sequence number in the office's feed; lists are sorted by it.
     pub seq: u64,
     /// Legal entity.
     pub entity: LegalEntity,
@@ -53,13 +53,13 @@ pub struct Close {
     pub period: Period,
     /// How closed it is.
     pub state: CloseState,
-    /// Person who closed it softly; empty: nobody, since it was opened again.
+    /// Person who soft-closed the period; empty: nobody since it was last reopened.
     pub soft_by: String,
     /// People who may still post into it after a soft close.
     pub still_posting: Vec<String>,
-    /// Items accepted as they are, since it was opened again.
+    /// Checklist items waived since the period was last reopened.
     pub waivers: Vec<Waiver>,
-    /// Feeds that it does not wait for, since it was opened again.
+    /// Feeds replaced by accruals since the period was last reopened.
     #[serde(default)]
     pub accruals: Vec<Accrual>,
     /// Versions of its trial balance; 0: it was never closed.
@@ -78,7 +78,7 @@ pub enum ItemOutcome {
     Pass,
     /// It does not.
     Fail,
-    /// It does not, and a person accepted that.
+    /// The item fails, and a person waived it.
     Waived,
 }
 
@@ -121,7 +121,7 @@ pub struct CloseVersion {
     pub version: u64,
     /// Person who closed the period.
     pub closed_by: String,
-    /// Time of that, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time of that action, milliseconds since 1970-01-01T00:00:00Z.
     pub closed_time_ms: i64,
     /// Last entry of the ledger at that moment.
     pub ledger_number: u64,
@@ -133,13 +133,13 @@ pub struct CloseVersion {
     pub balances: Vec<FrozenBalance>,
 }
 
-/// Names the id of a period's close.
+/// Record key of a period's close.
 #[must_use]
 pub fn close_key(entity: &LegalEntity, period: Period) -> String {
     format!("close:{entity}:{period}")
 }
 
-/// Names the id of a version of it.
+/// Record key of a version of a close.
 #[must_use]
 pub fn close_version_key(entity: &LegalEntity, period: Period, version: u64) -> String {
     format!("close-version:{entity}:{period}:{version}")

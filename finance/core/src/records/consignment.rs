@@ -14,14 +14,13 @@ pub struct ConsignedGoods {
     pub supplier: String,
     /// Item.
     pub item: ItemId,
-    /// Units that left for good, less returned and billed units. Negative: units that were billed came back.
+    /// Units that left for good, less returned and billed units. Negative: billed units came back.
     pub units: i64,
-    /// Unbilled units by the day on which they left, as many as `units`. Billed and returned units are those that left
-    /// first.
+    /// Unbilled units by the day on which they left; they sum to `units`. Bills and returns take the oldest units first.
     pub left: BTreeMap<BusinessDate, i64>,
     /// Debt for them by currency, minor units.
     pub owed: BTreeMap<Currency, i64>,
-    /// Invoices that wait until more of them leave, as many as [`super::MAX_WAITING`].
+    /// Invoices that wait until more of them leave, at most [`super::MAX_WAITING`].
     pub waiting: Vec<String>,
 }
 
@@ -40,7 +39,7 @@ impl ConsignedGoods {
         }
     }
 
-    /// Units left on a day; negative: they came back, or were billed.
+    /// Counts units that left on a day; negative: they came back, or were billed.
     pub fn count(&mut self, day: BusinessDate, units: i64) {
         self.units += units;
         if units > 0 {
@@ -57,7 +56,7 @@ impl ConsignedGoods {
         }
     }
 
-    /// More is owed for them, or less.
+    /// Adds to the debt; the amount may be negative.
     pub fn owe(&mut self, currency: Currency, minor: i64) {
         *self.owed.entry(currency).or_default() += minor;
         self.owed.retain(|_, minor| *minor != 0);
@@ -70,10 +69,10 @@ impl ConsignedGoods {
     }
 }
 
-/// How the ids of such goods begin.
+/// Key prefix of consigned goods.
 const PREFIX: &str = "consigned:";
 
-/// Names the id of a supplier's goods that left.
+/// Record key of a supplier's goods that left.
 #[must_use]
 pub fn consigned_key(entity: &LegalEntity, supplier: &str, item: &ItemId) -> String {
     format!("{PREFIX}{entity}:{supplier}:{item}")

@@ -1,5 +1,5 @@
-//! Records of units whose cost follows from an earlier issue (returns and their outcome, transfers, conversions, voided sales), and of
-//! units that are held in receiving.
+//! Records of units whose cost comes from an earlier issue: returns and their outcome, transfers, conversions, voided sales. Also records of units
+//! held in receiving.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{Currency, LegalEntity, NodeId, StockKey, share};
@@ -15,12 +15,12 @@ pub struct Supply {
     pub issue: IssueId,
     /// Units.
     pub quantity: i64,
-    /// Units of those that were returned, from the first on.
+    /// Number of these units that were returned, counted from the first.
     #[serde(default)]
     pub returned: i64,
 }
 
-/// Units `from..to` of `supplies`, by the issues that took them out; fewer when fewer left.
+/// Units `from..to` of `supplies`, grouped by the issues that took them out. The result is shorter if fewer units left.
 pub(crate) fn segments_of(supplies: &[Supply], from: i64, to: i64) -> Vec<Segment> {
     let mut start = 0;
     let mut segments = Vec::new();
@@ -39,9 +39,9 @@ pub(crate) fn segments_of(supplies: &[Supply], from: i64, to: i64) -> Vec<Segmen
 pub struct Segment {
     /// Issue.
     pub issue: IssueId,
-    /// First of its units.
+    /// Start of the range of the issue's units.
     pub from: i64,
-    /// End of its units.
+    /// End of that range, exclusive.
     pub to: i64,
     /// Cost posted, minor units of the currency that they left in.
     pub value_minor: i64,
@@ -74,7 +74,7 @@ pub enum Disposal {
 }
 
 impl Disposal {
-    /// Account of goods that wait for it; none: it is done at once.
+    /// Account of goods that await this disposition; none: it completes at once.
     #[must_use]
     pub fn set_aside(self) -> Option<Role> {
         match self {
@@ -100,18 +100,18 @@ pub enum Outcome {
     WrittenOff,
 }
 
-/// Units of a return that were inspected alike, and had the same fate since.
+/// Units of a return that share an inspection result and all later steps.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inspection {
-    /// First of the return's units.
+    /// Start of the range of the return's units.
     pub from: i64,
-    /// End of the return's units.
+    /// End of that range, exclusive.
     pub to: i64,
-    /// The layer that they are, or were, when they became sellable.
+    /// Layer that the units became, if they became sellable.
     pub layer: Option<u64>,
     /// Cost posted, minor units.
     pub value_minor: i64,
-    /// Disposition. None: written by an earlier release, which knew resale (with a layer) and writing off.
+    /// Disposition. None: written by an earlier release, which knew only resale (with a layer) and write-off.
     #[serde(default)]
     pub disposal: Option<Disposal>,
     /// Net realisable value, parts per million of the cost, as stated when they were set aside.
@@ -120,7 +120,7 @@ pub struct Inspection {
     /// Carrying amount, minor units.
     #[serde(default)]
     pub carried_minor: i64,
-    /// Final outcome of units that were set aside; none: they still are, or never were.
+    /// Final outcome of set-aside units; none: they are still set aside, or never were.
     #[serde(default)]
     pub outcome: Option<Outcome>,
     /// Carrying amount of refurbished units in the currency of their stock, if the return has another one.
@@ -141,7 +141,7 @@ impl Inspection {
         self.kept.as_ref().map_or(self.carried_minor, |kept| kept.cost_minor)
     }
 
-    /// Whether they wait for something.
+    /// Whether the units are still set aside.
     #[must_use]
     pub fn waits(&self) -> bool {
         self.outcome.is_none() && self.decided().set_aside().is_some()
@@ -165,11 +165,11 @@ pub struct Return {
     pub quantity: i64,
     /// Issues that they come from; empty until the sale is known.
     pub segments: Vec<Segment>,
-    /// Whether the cost was posted; it is once the issues' currency is known.
+    /// Whether the cost was posted, which happens once the issues' currency is known.
     pub costed: bool,
     /// Cost posted, minor units: the sum of the segments'.
     pub value_minor: i64,
-    /// Whether that is final.
+    /// Whether that amount is final.
     pub settled: bool,
     /// Units inspected.
     pub inspected: i64,
@@ -184,7 +184,7 @@ pub struct Return {
 }
 
 impl Return {
-    /// The stock that its units were.
+    /// Cell of the returned units.
     #[must_use]
     pub fn cell(&self) -> CellKey {
         CellKey { node: self.node.clone(), stock_key: self.stock_key.clone() }
@@ -197,11 +197,11 @@ impl Return {
 pub enum PassageKind {
     /// Another node sent them.
     Transfer,
-    /// They were made of others, or others of them.
+    /// Kits were assembled or disassembled.
     Conversion,
-    /// Their sale was taken back.
+    /// Their sale was voided.
     Void,
-    /// Another entity sold them to a customer: they arrive nowhere, and are its cost.
+    /// Another entity sold them to a customer: they join no stock, and become that entity's cost.
     Sale,
 }
 
@@ -210,11 +210,11 @@ pub enum PassageKind {
 pub struct PassagePart {
     /// Stock key at the destination.
     pub stock_key: StockKey,
-    /// Start of their share of the value, of the passage's whole.
+    /// Start of the part's share of the value, within the passage's `whole`.
     pub from: i64,
     /// End of it.
     pub to: i64,
-    /// The layer that they are; none: they were lost on the way.
+    /// Layer that the units became; none: they were lost in transit.
     pub layer: Option<u64>,
     /// Value posted, minor units of the passage's currency.
     pub value_minor: i64,
@@ -247,7 +247,7 @@ pub struct Passage {
     pub entity: LegalEntity,
     /// Node that they left.
     pub source_node: NodeId,
-    /// Entity of that node; that of `node` while it is not known.
+    /// Entity of the source node; while that is unknown, the entity of `node`.
     pub source_entity: LegalEntity,
     /// Lane; empty: none.
     pub lane: String,
@@ -261,11 +261,11 @@ pub struct Passage {
     pub whole: i64,
     /// Parts of the units, by their stock at the destination.
     pub parts: Vec<PassagePart>,
-    /// Whether the value was posted; it is once the issues' currency is known.
+    /// Whether the value was posted, which happens once the issues' currency is known.
     pub costed: bool,
     /// Value posted, minor units: the sum of the segments'.
     pub value_minor: i64,
-    /// Whether that is final.
+    /// Whether that amount is final.
     pub settled: bool,
     /// Markup that another entity of the group pays on the sender's cost, parts per million of it.
     #[serde(default)]
@@ -326,7 +326,7 @@ impl Passage {
         self.markup_ppm > 0 || self.markup_paid_minor > 0
     }
 
-    /// How much more, when they cost the group `cost_minor`.
+    /// Markup on units that cost the group `cost_minor`.
     #[must_use]
     pub fn markup_minor(&self, cost_minor: i64) -> i64 {
         let paid_minor = cost_minor + self.markup_paid_minor;
@@ -334,7 +334,7 @@ impl Passage {
     }
 }
 
-/// Units that left for a line of a transfer, and the number of them that was booked.
+/// Units shipped on a transfer line, and how many of them were booked.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transit {
     /// Lane.
@@ -343,7 +343,7 @@ pub struct Transit {
     pub supplies: Vec<Supply>,
     /// Units that the destination has booked: arrived, damaged, missing.
     pub booked: i64,
-    /// Units that its source has booked since it was called back: the last that left.
+    /// Units that the source has booked back since the recall: the last units that left.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub back: i64,
 }
@@ -357,7 +357,7 @@ pub struct HeldGoods {
     pub quantity: i64,
     /// Their value, minor units of the currency of that stock.
     pub value_minor: i64,
-    /// The purchase order line that they are owed on; empty: none, or an earlier release took them in.
+    /// Purchase order line that they are owed on; none: there is no line, or an earlier release took them in.
     #[serde(default)]
     pub purchase_line: Option<HeldOrder>,
     /// Debt for them, if it is in another currency.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Where a document that takes two people stands.
+/// State of a document that needs two people.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Approval {
@@ -19,7 +19,7 @@ pub enum Approval {
 pub struct Decision {
     /// The person who decided.
     pub by: String,
-    /// When, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time, milliseconds since 1970-01-01T00:00:00Z.
     pub time_ms: i64,
     /// Note of that person.
     pub note: String,

@@ -14,11 +14,11 @@ pub struct GroupLot {
     pub passage: PassageId,
     /// Units.
     pub quantity: i64,
-    /// Units of those that left, from the first on.
+    /// Number of these units that left, counted from the first.
     pub gone: i64,
     /// Markup of all of them, minor units.
     pub markup_minor: i64,
-    /// Whether that is final.
+    /// Whether that amount is final.
     pub settled: bool,
 }
 
@@ -40,13 +40,13 @@ pub struct GroupStock {
     pub currency: Currency,
     /// Markup of the units that are still there, minor units.
     pub held_minor: i64,
-    /// Units, oldest first; those that are gone, while their markup is not final.
+    /// Lots, oldest first. A lot whose units are gone stays until its markup is final.
     pub lots: VecDeque<GroupLot>,
 }
 
 impl GroupStock {
-    /// Sets the markup of units that came by a passage; `gone`: those of them that had left when it was first known.
-    /// Gives the rise of the markup, and the part of it that belongs to units that left.
+    /// Sets the markup of units that came by a passage. `gone`: how many had left when the markup first became known. Returns the increase in markup,
+    /// and the part of the increase that belongs to departed units.
     pub(crate) fn mark_up(
         &mut self,
         passage: &PassageId,
@@ -68,8 +68,7 @@ impl GroupStock {
         (more, more - more_held)
     }
 
-    /// Takes units out, oldest first, and gives their markup. Units beyond those that were bought within the group have
-    /// none.
+    /// Takes units out, oldest first, and returns their markup. Only units bought within the group have a markup.
     pub(crate) fn take(&mut self, mut quantity: i64) -> i64 {
         let mut taken_minor = 0;
         for lot in &mut self.lots {

@@ -1,4 +1,4 @@
-//! Names of records: the keys under which they are kept, and how people read them.
+//! Record keys, and their human-readable forms.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{ItemId, NodeId, StockKey};
@@ -6,19 +6,19 @@ use stockmesh_types::{ItemId, NodeId, StockKey};
 /// A sale: an order (`order:<id>`) or a till document (`sale:<node>:<id>`).
 pub type SaleId = String;
 
-/// Names the id of an order's sale.
+/// Record key of an order's sale.
 #[must_use]
 pub fn order_key(order_id: &str) -> SaleId {
     format!("order:{order_id}")
 }
 
-/// Names the id of a till document's sale.
+/// Record key of a till document's sale.
 #[must_use]
 pub fn counter_key(node: &str, sale_id: &str) -> SaleId {
     format!("sale:{node}:{sale_id}")
 }
 
-/// A document's key as people say it: `order O1`, `counter sale C1 at st-1`, `receipt R1 at dc-1`.
+/// Human-readable form of a document's key: `order O1`, `counter sale C1 at st-1`, `receipt R1 at dc-1`.
 #[must_use]
 pub fn spoken(key: &str) -> String {
     let (kind, rest) = key.split_once(':').unwrap_or((key, ""));
@@ -55,7 +55,7 @@ impl CellKey {
     }
 }
 
-/// One taking of units from stock: a shipment's or counter sale's line, a loss. `<document>:<n>`.
+/// An issue, one removal of units from stock: a line of a shipment or counter sale, or a loss. `<document>:<n>`.
 pub type IssueId = String;
 
 #[allow(clippy::trivially_copy_pass_by_ref)] // As serde asks.
@@ -66,7 +66,7 @@ pub(crate) fn is_zero(number: &i64) -> bool {
 /// A return: `return:<node>:<id>`.
 pub type ReturnId = String;
 
-/// Names the id of a return.
+/// Record key of a return.
 #[must_use]
 pub fn return_key(node: &str, return_id: &str) -> ReturnId {
     format!("return:{node}:{return_id}")
@@ -75,7 +75,7 @@ pub fn return_key(node: &str, return_id: &str) -> ReturnId {
 /// A passage: `passage:<kind>:<node>:<document>:<n>`.
 pub type PassageId = String;
 
-/// Names the id of a passage. No kind is that of a return's id.
+/// Record key of a passage. It never collides with a return's key.
 #[must_use]
 pub fn passage_key(kind: &str, node: &str, document: &str, line: usize) -> PassageId {
     format!("passage:{kind}:{node}:{document}:{line}")
@@ -84,7 +84,7 @@ pub fn passage_key(kind: &str, node: &str, document: &str, line: usize) -> Passa
 /// A line of a transfer: `<source node>:<transfer>:<line>`.
 pub type TransitId = String;
 
-/// Names the id of a line of a transfer.
+/// Record key of a line of a transfer.
 #[must_use]
 pub fn transit_key(source: &NodeId, transfer_id: &str, line: u32) -> TransitId {
     format!("{source}:{transfer_id}:{line}")
@@ -93,7 +93,7 @@ pub fn transit_key(source: &NodeId, transfer_id: &str, line: u32) -> TransitId {
 /// Goods held in receiving: `<node>:<exception>`.
 pub type HeldId = String;
 
-/// Names the id of held goods.
+/// Record key of held goods.
 #[must_use]
 pub fn held_key(node: &NodeId, exception_id: &str) -> HeldId {
     format!("{node}:{exception_id}")

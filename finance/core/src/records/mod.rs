@@ -68,7 +68,7 @@ pub struct Meta {
     pub last_suspense: u64,
     /// Facts in suspense now.
     pub suspended: u64,
-    /// Last day of the periods that are closed, of entities that closed any: nothing is posted up to it.
+    /// Last closed day of each entity that has closed a period. Nothing is posted up to that day.
     pub closed: BTreeMap<LegalEntity, BusinessDate>,
 }
 
@@ -103,7 +103,7 @@ pub trait Records {
     fn held(&self, id: &HeldId) -> Result<Option<HeldGoods>, Self::Error>;
     /// Last entry of a feed that took effect; 0: none.
     fn feed_seq(&self, feed: &FeedId) -> Result<u64, Self::Error>;
-    /// Number of the next entry that a rule makes of a fact. There are several when costs become known bit by bit.
+    /// Number of the next entry that a rule makes for a fact. A fact has several such entries when costs become known in steps.
     ///
     /// # Errors
     /// Errors of the store.
@@ -131,7 +131,7 @@ pub trait Records {
     -> Result<Vec<(String, Currency, i64)>, Self::Error>;
     /// Record of an office document.
     fn office(&self, key: &str) -> Result<Option<OfficeRecord>, Self::Error>;
-    /// A suspended fact, by where it stands.
+    /// A suspended fact, by its position in its feed.
     fn suspended(&self, source: &Source) -> Result<Option<Suspended>, Self::Error>;
     /// The first suspended fact after `after` that waits for `key`.
     fn waiting(&self, key: &str, after: u64) -> Result<Option<Suspended>, Self::Error>;

@@ -10,7 +10,7 @@ pub struct Sealed {
     pub epoch: u64,
     /// Its last entry.
     pub seq: u64,
-    /// The last of its entries that another service has. Later entries are lost.
+    /// Last entry of the epoch that another service has. Later entries are lost.
     pub expected_seq: u64,
 }
 
@@ -19,10 +19,10 @@ pub struct Sealed {
 pub struct Node {
     /// Legal entity that has its stock in the books.
     pub entity: LegalEntity,
-    /// Life of its history that is open.
+    /// The open epoch.
     #[serde(default = "first_epoch")]
     pub epoch: u64,
-    /// Lives before it, as many as the node was restored.
+    /// Earlier epochs, one for each restore of the node.
     #[serde(default)]
     pub sealed: Vec<Sealed>,
     /// The last business day that it marked as complete.

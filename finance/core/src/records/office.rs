@@ -28,7 +28,7 @@ pub struct ManualLine {
 /// A manual journal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Journal {
-    /// Entry of the office's feed that brought it: the order of lists.
+    /// Sequence number in the office's feed; lists are sorted by it.
     pub seq: u64,
     /// Id that its preparer gave it.
     pub journal_id: String,
@@ -44,19 +44,19 @@ pub struct Journal {
     pub reason: String,
     /// Lines, which sum to 0.
     pub lines: Vec<ManualLine>,
-    /// The journal that it takes back; empty: none.
+    /// The journal that this journal reverses; empty: none.
     pub reverses: String,
     /// State.
     pub state: Approval,
     /// Person who wrote it.
     pub prepared_by: String,
-    /// Time of that, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time of that action, milliseconds since 1970-01-01T00:00:00Z.
     pub prepared_time_ms: i64,
-    /// Decision of the second person, if there is one.
+    /// Decision of the second person, if any.
     pub decision: Option<Decision>,
-    /// The ledger's entry that it became; 0: none.
+    /// Number of the resulting journal entry; 0: none.
     pub entry_number: u64,
-    /// The journal that takes this one back; empty: none.
+    /// The journal that reverses this journal; empty: none.
     pub reversed_by: String,
 }
 
@@ -67,7 +67,7 @@ pub struct Series {
     pub last: u64,
 }
 
-/// Anything that the office's documents leave behind.
+/// Any record that office documents produce.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 // They are read and written one at a time: none is kept in number.
@@ -79,7 +79,7 @@ pub enum OfficeRecord {
     Series(Series),
     /// A line of a purchase order.
     PurchaseLine(PurchaseLine),
-    /// A receipt of one.
+    /// A received line of a purchase order.
     Slice(Slice),
     /// Slices of a receipt.
     Receipt(Receipt),
@@ -93,15 +93,15 @@ pub enum OfficeRecord {
     Payout(Payout),
     /// A bank statement.
     Statement(Statement),
-    /// How far a bank's statements have come.
+    /// Last statement of a bank account.
     BankAccount(BankAccount),
     /// The close of a period.
     Close(Close),
-    /// A trial balance that stands, or stood.
+    /// A current or superseded trial balance.
     CloseVersion(CloseVersion),
     /// A voucher.
     Voucher(Voucher),
-    /// Goods of a channel's sales that are expected back.
+    /// Expected returns of a channel's sales.
     ReturnsPool(ReturnsPool),
     /// Goods on their way to a channel's customers.
     Undelivered(ReturnsPool),
@@ -127,28 +127,28 @@ pub enum OfficeRecord {
     OrderBills(OrderBills),
     /// Details of a customer who gets invoices.
     Buyer(BuyerRecord),
-    /// An order that went out on account on a person's word.
+    /// An order that a person released on account.
     CreditApproval(CreditApproval),
-    /// A refund that was given on the word of people.
+    /// A refund granted by a person's decision.
     JudgedRefund(JudgedRefund),
-    /// A refund that stands for a voucher.
+    /// A refund that mirrors a voucher in the order's account.
     VoucherRefund(VoucherRefund),
     /// A decision about a fact in suspense.
     SuspenseCase(SuspenseCase),
     /// Whereabouts of a layer's units.
     Trail(Trail),
-    /// Issues of a pool whose units went on.
+    /// Issues of a pool that late costs must follow.
     PoolNotes(PoolNotes),
     /// Late costs of a pool.
     PoolLates(PoolLates),
-    /// Payments of an order that a desk keeps.
+    /// Payments of an order that a desk tracks.
     OrderPayments(OrderPayments),
-    /// The order that a provider's reference is of.
+    /// The order that a provider's reference belongs to.
     PaymentReference(PaymentReference),
 }
 
 impl OfficeRecord {
-    /// The word of its kind, as stores keep it.
+    /// Name of its kind, as stored.
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match self {
@@ -235,7 +235,7 @@ impl OfficeRecord {
         }
     }
 
-    /// Whether something is still to be done about it.
+    /// Whether the record still needs action.
     #[must_use]
     pub fn is_open(&self) -> bool {
         match self {
@@ -282,13 +282,13 @@ impl OfficeRecord {
     }
 }
 
-/// Names the id of a manual journal's record.
+/// Record key of a manual journal's record.
 #[must_use]
 pub fn journal_key(journal_id: &str) -> String {
     format!("journal:{journal_id}")
 }
 
-/// Names the id of the series of manual journals of an entity.
+/// Record key of the series of manual journals of an entity.
 #[must_use]
 pub fn journal_series_key(entity: &LegalEntity) -> String {
     format!("series:journal:{entity}")

@@ -11,25 +11,25 @@ use super::{PayoutKind, is_zero};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SaleMoney {
-    /// Price as it was placed; 0: an earlier release did not keep it.
+    /// Price when the order was placed; 0: an earlier release did not record it.
     #[serde(skip_serializing_if = "is_zero")]
     pub placed_minor: i64,
     /// Part of the price that refunds of other orders paid.
     #[serde(skip_serializing_if = "is_zero")]
     pub credit_minor: i64,
-    /// Refunds that no payment gives back: paid at tills, for other orders, or by vouchers.
+    /// Refunds not paid back through a payment: paid at tills, applied to other orders, or paid by vouchers.
     #[serde(skip_serializing_if = "is_zero")]
     pub elsewhere_minor: i64,
-    /// Payments at the desk that keeps them; none: they follow from the terms.
+    /// Payments as the desk tracks them; none: they are derived from the payment terms.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at_desk: Option<DeskMoney>,
-    /// Payouts that came before a desk told of the order.
+    /// Payouts that arrived before a desk reported the order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub payouts: Vec<PaidOut>,
 }
 
 impl SaleMoney {
-    /// Nothing is kept of it.
+    /// Whether nothing is recorded.
     #[must_use]
     pub fn is_none(&self) -> bool {
         *self == Self::default()
@@ -45,7 +45,7 @@ pub struct DeskMoney {
     pub refunded_minor: i64,
 }
 
-/// Part of a payout that is money of an order.
+/// Part of a payout that belongs to an order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PaidOut {
     /// Payout.
@@ -60,12 +60,12 @@ pub struct PaidOut {
     pub fee_minor: i64,
 }
 
-/// Amounts of a payment as its desk told them last, minor units.
+/// Amounts of a payment as its desk last reported them, minor units.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderPayment {
     /// Payment at the desk.
     pub payment_id: String,
-    /// Last part of the provider's accounts; empty: none takes part.
+    /// Last part of the provider's account names; empty: no provider is involved.
     pub provider: String,
     /// The provider's reference.
     pub reference: String,
@@ -82,7 +82,7 @@ pub struct OrderPayment {
 /// Payments of an order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderPayments {
-    /// When a desk first told of them, milliseconds since 1970-01-01T00:00:00Z: the order of lists.
+    /// Time of the desk's first report, milliseconds since 1970-01-01T00:00:00Z; lists are sorted by it.
     pub time_ms: i64,
     /// Order.
     pub order_id: String,
@@ -90,11 +90,11 @@ pub struct OrderPayments {
     pub entity: LegalEntity,
     /// Currency.
     pub currency: Currency,
-    /// Day since which a desk keeps them.
+    /// Day since which a desk tracks them.
     pub since: BusinessDate,
     /// Payments, the earliest first.
     pub payments: Vec<OrderPayment>,
-    /// Refunds that went back by orders whose goods had paid, by those orders, minor units.
+    /// Refunds forwarded to the orders whose returned goods paid for this order, by order, minor units.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub forwards: BTreeMap<String, i64>,
     /// Payouts, the earliest first.
@@ -104,7 +104,7 @@ pub struct OrderPayments {
 }
 
 impl OrderPayments {
-    /// Fees that a desk told, and no payout had yet, minor units; below 0: payouts had them first.
+    /// Fees that a desk reported and no payout has deducted yet, minor units; below 0: payouts deducted them first.
     #[must_use]
     pub fn untaken_fee_minor(&self) -> i64 {
         let told: i64 = self.payments.iter().map(|payment| payment.fee_minor).sum();
@@ -113,7 +113,7 @@ impl OrderPayments {
         told - captures.map(|paid| paid.fee_minor.max(0)).sum::<i64>()
     }
 
-    /// Whether a payout to this entity, in this currency, can have money of them.
+    /// Whether a payout to this entity, in this currency, can contain these payments.
     #[must_use]
     pub fn are_paid_to(&self, entity: &LegalEntity, currency: Currency) -> bool {
         self.entity == *entity && self.currency == currency
@@ -126,20 +126,20 @@ impl OrderPayments {
     }
 }
 
-/// The order that a provider's reference is of.
+/// The order that a provider's reference belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PaymentReference {
     /// Order.
     pub order_id: String,
 }
 
-/// Names the id of an order's payments.
+/// Record key of an order's payments.
 #[must_use]
 pub fn order_payments_key(order_id: &str) -> String {
     format!("order-payments:{order_id}")
 }
 
-/// Names the id of the order that a provider's reference is of.
+/// Record key of a provider's payment reference.
 #[must_use]
 pub fn payment_reference_key(provider: &str, reference: &str) -> String {
     format!("payment-reference:{provider}:{reference}")

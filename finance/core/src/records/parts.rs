@@ -1,4 +1,4 @@
-//! Cost layers of a cell, in parts of bounded size. A receipt or a sale changes few parts: only these are copied in memory, and written.
+//! Cost layers of a cell, in parts of bounded size. A receipt or a sale changes few parts, and only changed parts are copied in memory and written.
 //!
 //! Must not know: how layers are valued (`layers`), where they are kept.
 
@@ -15,14 +15,14 @@ use super::{IssueId, is_zero};
 pub struct Taker {
     /// Issue.
     pub issue: IssueId,
-    /// First of its units.
+    /// Start of the range of the issue's units.
     pub from: i64,
-    /// End of its units.
+    /// End of that range, exclusive.
     pub to: i64,
-    /// The layer's unit that its unit `from` is.
+    /// Position in the layer of the issue's unit `from`.
     pub at: i64,
-    /// Cost posted so far, of units that left before this layer came and whose own cost is final: a later difference
-    /// goes to the expense of their issue, and no further. None: the issue's cost follows the layer.
+    /// Cost posted so far, for units that left before this layer arrived and whose own cost is final. A later difference goes to their issue's
+    /// expense account, and is not passed on. None: the issue's cost follows the layer.
     #[serde(default)]
     pub posted_minor: Option<i64>,
 }
@@ -38,14 +38,14 @@ pub struct Layer {
     pub value_minor: i64,
     /// Units that left, from the first on.
     pub taken: i64,
-    /// Whether the value is final. It is not, while goods came back whose original cost is not known.
+    /// Whether the value is final. It is not final while the original cost of returned goods is unknown.
     pub settled: bool,
     /// Takers of its units while it is not settled.
     pub takers: Vec<Taker>,
     /// The day on which its units came into this stock. None: an earlier release took them in.
     #[serde(default)]
     pub since: Option<BusinessDate>,
-    /// Units that had left when the layer was cut down to the rest.
+    /// Units that had left when the layer was restarted with its remaining units.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub base: i64,
     /// Costs that came after its value was final, minor units.
@@ -61,7 +61,7 @@ const SIZE: u64 = 64;
 struct Part {
     number: u64,
     layers: Arc<Vec<Layer>>,
-    /// Whether it differs from what the store has.
+    /// Whether the part differs from the stored version.
     changed: bool,
 }
 
@@ -69,7 +69,7 @@ struct Part {
 #[derive(Clone, Debug, Default)]
 pub struct Layers {
     parts: VecDeque<Part>,
-    /// Whether the store has a record for each part, instead of one for all.
+    /// Whether the store has a record for each part, instead of one record for all layers.
     apart: bool,
 }
 
@@ -112,7 +112,7 @@ impl Layers {
         Arc::make_mut(&mut part.layers).get_mut(at)
     }
 
-    /// The first layer behind `after` that is wanted, to be changed.
+    /// The first layer after `after` that satisfies `wanted`, to be changed.
     pub fn next_mut(&mut self, after: u64, wanted: impl Fn(&Layer) -> bool) -> Option<&mut Layer> {
         let (Ok(first) | Err(first)) = self.place(after / SIZE);
         let mut behind = self.parts.range(first..).flat_map(|part| part.layers.iter());
@@ -120,7 +120,7 @@ impl Layers {
         self.get_mut(number)
     }
 
-    /// Puts other layers in the place of those for which `change` gives one.
+    /// Replaces each layer for which `change` returns a new layer.
     pub fn replace(&mut self, mut change: impl FnMut(&Layer) -> Option<Layer>) {
         for part in &mut self.parts {
             for at in 0..part.layers.len() {
@@ -144,7 +144,7 @@ impl Layers {
         }
     }
 
-    /// Keeps those of the layers changed since the last write that are wanted. Others are kept unseen.
+    /// Drops layers that changed since the last write and fail `wanted`. Unchanged layers are kept unchecked.
     pub fn retain_changed(&mut self, wanted: impl Fn(&Layer) -> bool) {
         for part in self.parts.iter_mut().filter(|part| part.changed) {
             if !part.layers.iter().all(&wanted) {
@@ -153,7 +153,7 @@ impl Layers {
         }
     }
 
-    /// Whether the store is to have a record for each part: where there are several.
+    /// Whether the store should have a record for each part: true when there are several parts.
     #[must_use]
     pub fn is_apart(&self) -> bool {
         self.parts.iter().filter(|part| !part.layers.is_empty()).nth(1).is_some()
@@ -165,13 +165,13 @@ impl Layers {
         self.apart
     }
 
-    /// Parts that the store lacks, by number. Of an empty one it is to have no record.
+    /// Unwritten parts, by number. The store must keep no record of an empty part.
     pub fn unwritten(&self) -> impl Iterator<Item = (u64, &[Layer])> {
         let unwritten = self.parts.iter().filter(|part| part.changed || !self.apart);
         unwritten.map(|part| (part.number, part.layers.as_slice()))
     }
 
-    /// Notes that the store has them as they are.
+    /// Marks all parts as written.
     pub fn note_written(&mut self) {
         self.apart = self.is_apart();
         self.parts.retain(|part| !part.layers.is_empty());

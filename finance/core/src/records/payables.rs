@@ -1,7 +1,7 @@
 //! Debts to suppliers: goods received and not invoiced, invoices, payments.
 //!
-//! A receipt's line is a *slice* of its purchase order line. Slices of one line form a list, oldest first, and invoices clear it from the
-//! front. So the work of an invoice grows with the slices that it clears, not with earlier ones.
+//! A receipt's line is a *slice* of its purchase order line. Slices of one line form a list, oldest first, and invoices clear it from the front. So
+//! the work for an invoice grows with the slices that it clears, not with earlier slices.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -26,11 +26,11 @@ pub struct PurchaseLine {
     pub currency: Currency,
     /// Units that became stock.
     pub received: i64,
-    /// Their cost by the order, minor units.
+    /// Their cost at the order price, minor units.
     pub received_minor: i64,
     /// Units that invoices cleared.
     pub invoiced: i64,
-    /// Their cost by the order, minor units.
+    /// Their cost at the order price, minor units.
     pub invoiced_minor: i64,
     /// Cost of units that are held in receiving, minor units: owed unless they are refused.
     pub held_minor: i64,
@@ -38,12 +38,12 @@ pub struct PurchaseLine {
     pub first_open: String,
     /// The newest slice; empty: none.
     pub last: String,
-    /// Invoices that wait for units of this line, as many as [`MAX_WAITING`].
+    /// Invoices that wait for units of this line, at most [`MAX_WAITING`].
     pub waiting: Vec<String>,
-    /// Units that went back to the supplier before they were billed: a bill of them is a claim.
+    /// Units sent back to the supplier before they were billed. A bill for them becomes a claim.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub sent_back: i64,
-    /// Their cost by the order, minor units.
+    /// Their cost at the order price, minor units.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub sent_back_minor: i64,
 }
@@ -51,7 +51,7 @@ pub struct PurchaseLine {
 /// Invoices that may wait for units of one purchase order line.
 pub const MAX_WAITING: usize = 64;
 
-/// Notes in a list of waiting invoices whether one waits. Says whether the list may be another one now.
+/// Adds an invoice to a list of waiting invoices, or removes it. Returns whether the list may have changed.
 pub(crate) fn note_waiting(waiting: &mut Vec<String>, invoice_id: &str, waits: bool) -> bool {
     let before = waiting.len();
     waiting.retain(|id| id != invoice_id);
@@ -80,38 +80,38 @@ impl PurchaseLine {
 pub struct Moved {
     /// The issue that took them.
     pub issue: IssueId,
-    /// First of its units.
+    /// Start of the range of the issue's units.
     pub from: i64,
-    /// End of its units.
+    /// End of that range, exclusive.
     pub to: i64,
 }
 
 /// Cost of goods in the currency that they are kept in, when they came at a cost in another one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeptCost {
-    /// Units of that currency for one of the other, on the day on which the goods came.
+    /// Units of the stock's currency for one unit of the original currency, on the day on which the goods arrived.
     pub rate: String,
     /// Minor units.
     pub cost_minor: i64,
-    /// That currency. None: an earlier release kept it; it is that of the stock.
+    /// Currency of this cost. None: written by an earlier release; the stock's currency applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub currency: Option<Currency>,
 }
 
-/// Cost of refurbishing goods, and the part of it that may be in their cost (IAS 2.9, 2.28).
+/// Cost of refurbishing goods, and the part that may be capitalised (IAS 2.9, 2.28).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refurbishing {
-    /// Between their cost and their net realisable value, minor units; none: the settings state no such value.
+    /// Net realisable value less cost, minor units; none: the settings state no such value.
     pub room_minor: Option<i64>,
     /// Billed so far, minor units.
     pub billed_minor: i64,
-    /// Currency that the goods were kept in. None: an earlier release kept them; it is that of the stock.
+    /// Currency that the goods were kept in. None: written by an earlier release; the stock's currency applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub currency: Option<Currency>,
 }
 
 impl Refurbishing {
-    /// Bills more of it, or less, and says how much of that the goods are worth.
+    /// Adds a billed amount, which may be negative. Returns the part that is capitalised.
     pub fn bill(&mut self, minor: i64) -> i64 {
         let worth = |billed: i64| self.room_minor.map_or(billed, |room| billed.min(room));
         let before = worth(self.billed_minor);
@@ -147,11 +147,11 @@ pub struct Slice {
     pub layer: u64,
     /// Units.
     pub quantity: i64,
-    /// Their cost by the order, minor units.
+    /// Their cost at the order price, minor units.
     pub cost_minor: i64,
     /// Units that invoices cleared, from the first on.
     pub invoiced: i64,
-    /// Units that left for other nodes: costs that come late find them by it.
+    /// Units that left for other nodes. Late costs find them through this list.
     pub moved: Vec<Moved>,
     /// Expected landed costs of its units that are not billed yet.
     #[serde(default)]
@@ -165,13 +165,13 @@ pub struct Slice {
     /// Billed amounts of its units; none: nothing was billed, or an earlier release did not keep it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub billed: Option<Billed>,
-    /// Expected costs that bills took the place of, minor units.
+    /// Expected costs that bills replaced, minor units.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub replaced_minor: i64,
     /// Units that were taken back from the receipt.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub reversed: i64,
-    /// The part of them that had never come.
+    /// Number of reversed units that never arrived.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub never_came: i64,
 }
@@ -180,20 +180,20 @@ pub struct Slice {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum BlockReason {
-    /// More units are invoiced than were received and not invoiced; of consigned goods, than were sold.
+    /// More units are invoiced than were received and not yet invoiced. For consigned goods: more than were sold.
     NotReceived,
     /// The price differs from the order's by more than the tolerance.
     PriceDifference,
     /// It looks like another invoice of the same supplier.
     DuplicateInvoice,
-    /// A line is no goods of a purchase order: a second person must accept it.
+    /// A line is not for goods of a purchase order: a second person must accept it.
     NoPurchaseOrder,
-    /// It is in another currency than the goods, and no rate of its day is known: it is tried again when it is released.
+    /// The invoice and its goods differ in currency, and no rate is known for its day. It is retried when released.
     UnknownExchangeRate,
 }
 
 impl BlockReason {
-    /// As people and programs read it.
+    /// Code shown to people and programs.
     #[must_use]
     pub fn code(self) -> &'static str {
         match self {
@@ -221,7 +221,7 @@ pub struct Block {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LandedBasis {
-    /// Their cost by the order.
+    /// Their cost at the order price.
     Value,
     /// Units.
     Quantity,
@@ -238,7 +238,7 @@ pub struct Landed {
     pub receipts: Vec<(String, String)>,
     /// Weight of a unit of each item, grams; only for the basis of weight.
     pub unit_grams: BTreeMap<String, i64>,
-    /// Expected costs that this one replaces, by name; none: all that are expected of the receipts.
+    /// Names of the expected costs that this cost replaces; empty: all expected costs of the receipts.
     #[serde(default)]
     pub replaces: Vec<String>,
 }
@@ -248,7 +248,7 @@ pub struct Landed {
 pub struct Receipt {
     /// Its slices.
     pub slices: Vec<String>,
-    /// Invoices that wait for it, as many as [`MAX_WAITING`].
+    /// Invoices that wait for it, at most [`MAX_WAITING`].
     pub waiting: Vec<String>,
 }
 
@@ -311,19 +311,19 @@ pub enum InvoiceState {
 /// A supplier's invoice.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invoice {
-    /// Entry of the office's feed that brought it: the order of lists.
+    /// Sequence number in the office's feed; lists are sorted by it.
     pub seq: u64,
-    /// The office's id of it.
+    /// Id assigned by the office.
     pub invoice_id: String,
     /// Supplier.
     pub supplier: String,
-    /// The supplier's number of it.
+    /// The supplier's invoice number.
     pub invoice_number: String,
     /// Legal entity that owes.
     pub entity: LegalEntity,
     /// Currency.
     pub currency: Currency,
-    /// The supplier's date of it.
+    /// The supplier's invoice date.
     pub invoice_date: BusinessDate,
     /// To be paid by this day.
     pub due_date: BusinessDate,
@@ -342,13 +342,13 @@ pub struct Invoice {
     pub state: InvoiceState,
     /// Reasons that block it now.
     pub blocks: Vec<Block>,
-    /// Person who handed it in.
+    /// Person who submitted it.
     pub received_by: String,
-    /// Time of that, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time of that action, milliseconds since 1970-01-01T00:00:00Z.
     pub received_time_ms: i64,
     /// Release or rejection, if there was one.
     pub decision: Option<Decision>,
-    /// The ledger's entry that it became; 0: none.
+    /// Number of the resulting journal entry; 0: none.
     pub entry_number: u64,
     /// The difference to the order's cost that was posted, minor units.
     pub difference_minor: i64,
@@ -375,10 +375,10 @@ impl Invoice {
     }
 }
 
-/// An invoice, as far as duplicates are told by it.
+/// The fields of an invoice that duplicate detection compares.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeenInvoice {
-    /// The office's id of it.
+    /// Id assigned by the office.
     pub invoice_id: String,
     /// The supplier's number, as it is compared: letters and digits only, capitals, without leading zeros.
     pub number: String,
@@ -390,7 +390,7 @@ pub struct SeenInvoice {
     pub total_minor: i64,
 }
 
-/// A supplier's last invoices, as many as [`MAX_SEEN`].
+/// A supplier's last invoices, at most [`MAX_SEEN`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Supplier {
     /// Oldest first.
@@ -412,9 +412,9 @@ pub struct PaymentLine {
 /// A payment to a supplier.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Payment {
-    /// Entry of the office's feed that brought it: the order of lists.
+    /// Sequence number in the office's feed; lists are sorted by it.
     pub seq: u64,
-    /// The office's id of it.
+    /// Id assigned by the office.
     pub payment_id: String,
     /// Supplier.
     pub supplier: String,
@@ -424,7 +424,7 @@ pub struct Payment {
     pub currency: Currency,
     /// Day.
     pub date: BusinessDate,
-    /// Last part of the bank's account.
+    /// Last part of the bank account's name.
     pub bank: String,
     /// Invoices that it pays.
     pub lines: Vec<PaymentLine>,
@@ -434,18 +434,18 @@ pub struct Payment {
     pub state: Approval,
     /// Person who wrote it.
     pub prepared_by: String,
-    /// Time of that, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time of that action, milliseconds since 1970-01-01T00:00:00Z.
     pub prepared_time_ms: i64,
-    /// Decision of the second person; none: the amount takes no second person, or nobody has decided yet.
+    /// Decision of the second person; none: the amount needs no second person, or nobody has decided yet.
     pub decision: Option<Decision>,
-    /// The ledger's entry that it became; 0: none.
+    /// Number of the resulting journal entry; 0: none.
     pub entry_number: u64,
-    /// Bank statement that has it; empty: none yet.
+    /// Bank statement that shows it; empty: none yet.
     #[serde(default)]
     pub statement_id: String,
 }
 
-/// Names the id of a purchase order line's record.
+/// Record key of a purchase order line's record.
 #[must_use]
 pub fn purchase_line_key(
     entity: &LegalEntity,
@@ -457,38 +457,37 @@ pub fn purchase_line_key(
     format!("purchase:{entity}:{currency}:{purchase_order}:{line}:{stock_key}")
 }
 
-/// Names the id of the slice that a layer is.
+/// Record key of a layer's slice.
 #[must_use]
 pub fn slice_key(cell: &CellKey, layer: u64) -> String {
     format!("slice:{}:{}:{layer}", cell.node, cell.stock_key)
 }
 
-/// Names the id of a receipt's slices.
+/// Record key of a receipt's slices.
 #[must_use]
 pub fn receipt_slices_key(node: &str, receipt_id: &str) -> String {
     format!("receipt:{node}:{receipt_id}")
 }
 
-/// Names refurbished goods as if they were a receipt's. Receipts' ids have no slash; a receipt with the same id goes
-/// first.
+/// Pseudo receipt id for refurbished goods. Real receipt ids have no slash; a receipt with the same id takes precedence.
 #[must_use]
 pub fn refurbished_receipt(finish_id: &str) -> String {
     format!("refurbished/{finish_id}")
 }
 
-/// Names the id of a supplier's invoice.
+/// Record key of a supplier's invoice.
 #[must_use]
 pub fn invoice_key(invoice_id: &str) -> String {
     format!("invoice:{invoice_id}")
 }
 
-/// Names the id of a supplier's record.
+/// Record key of a supplier's record.
 #[must_use]
 pub fn supplier_key(supplier: &str) -> String {
     format!("supplier:{supplier}")
 }
 
-/// Names the id of a payment.
+/// Record key of a payment.
 #[must_use]
 pub fn payment_key(payment_id: &str) -> String {
     format!("payment:{payment_id}")

@@ -12,7 +12,7 @@ pub struct Tax {
     pub vat: bool,
     /// Rate, parts per million.
     pub rate_ppm: u32,
-    /// Taxable amount, minor units; 0 with a tax: an earlier release kept the line, and it was taxed as a whole.
+    /// Taxable amount, minor units. 0 despite a tax: an earlier release wrote the line, and the whole line was taxed.
     #[serde(default)]
     pub taxable_minor: i64,
     /// Tax, minor units.
@@ -43,7 +43,7 @@ impl Price {
         self.sales_minor - self.discount_minor - self.coupon_minor + taxes
     }
 
-    /// Whether it says nothing: no amount, and no tax.
+    /// Whether the price has no amount and no tax.
     #[must_use]
     pub fn is_zero(&self) -> bool {
         (self.sales_minor, self.discount_minor, self.coupon_minor) == (0, 0, 0)
@@ -63,7 +63,7 @@ impl Price {
         }
     }
 
-    /// Its net and taxes, as many as a line has. More taxes than that count as net.
+    /// Net and taxes, fitted to the number of taxes that `line` has. Surplus taxes count as net.
     #[must_use]
     pub fn as_part_of(&self, line: &Self) -> Charge {
         let mut part = self.charge();

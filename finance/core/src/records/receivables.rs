@@ -6,9 +6,9 @@ use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 /// Days to pay, and credit limit of a customer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Terms {
-    /// Days after the posting of a sale on which it is due.
+    /// Days from the posting of a sale until it is due.
     pub payment_days: u32,
-    /// The most that may be open, minor units.
+    /// Maximum open balance, minor units.
     pub credit_limit_minor: i64,
 }
 
@@ -35,7 +35,7 @@ pub struct Notice {
 /// A customer of one legal entity, in one currency.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Customer {
-    /// Entry of the office's feed that first named them: the order of lists.
+    /// Sequence number of the first entry in the office's feed that named the customer; lists are sorted by it.
     pub seq: u64,
     /// Legal entity that sells.
     pub entity: LegalEntity,
@@ -43,7 +43,7 @@ pub struct Customer {
     pub customer: String,
     /// Currency.
     pub currency: Currency,
-    /// Terms; none: those of the settings.
+    /// Terms; none: the default terms of the settings.
     pub terms: Option<Terms>,
     /// Person who approved them; empty: nobody.
     pub approved_by: String,
@@ -53,30 +53,30 @@ pub struct Customer {
     pub notice: Option<Notice>,
 }
 
-/// Names the id of a customer's record.
+/// Record key of a customer's record.
 #[must_use]
 pub fn customer_key(entity: &LegalEntity, customer: &str, currency: Currency) -> String {
     format!("customer:{entity}:{currency}:{customer}")
 }
 
-/// A person let an order go out on account: finance had not found that its customer may owe so much, or had found otherwise.
+/// A person released an order on account although finance's credit check had not passed, or had failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CreditApproval {
-    /// Time of that, milliseconds since 1970-01-01T00:00:00Z: the order of lists.
+    /// Time of that action, milliseconds since 1970-01-01T00:00:00Z; lists are sorted by it.
     pub time_ms: i64,
     /// The coordinator's feed.
     pub feed: String,
-    /// Its entry that says so.
+    /// Entry of that feed that records the approval.
     pub feed_seq: u64,
     /// Order.
     pub order_id: String,
     /// Person who approved it.
     pub by: String,
-    /// The order; none: a restored group found only its work.
+    /// The order; none: a restored group found only the order's work.
     pub order: Option<ApprovedOrder>,
 }
 
-/// An order that went out on a person's word.
+/// An order that a person released on account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApprovedOrder {
     /// Legal entity that sells.
@@ -89,7 +89,7 @@ pub struct ApprovedOrder {
     pub amount_minor: i64,
 }
 
-/// Names the id of an approval.
+/// Record key of an approval.
 #[must_use]
 pub fn credit_approval_key(order_id: &str, time_ms: i64) -> String {
     format!("credit-approval:{order_id}:{time_ms}")

@@ -3,12 +3,12 @@
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{Currency, LegalEntity};
 
-/// A refund that was given on the word of people. Names are those of certificates; a system has its kind before it.
+/// A refund granted by a person's decision. Names come from certificates; a system's name is prefixed with its kind.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JudgedRefund {
-    /// When, milliseconds since 1970-01-01T00:00:00Z: the order of lists.
+    /// Time, milliseconds since 1970-01-01T00:00:00Z; lists are sorted by it.
     pub time_ms: i64,
-    /// Feed that says so.
+    /// Feed that records the refund.
     pub feed: String,
     /// Its entry.
     pub feed_seq: u64,
@@ -34,20 +34,20 @@ pub struct JudgedRefund {
     pub amount_minor: i64,
 }
 
-/// Names the id of such a refund.
+/// Record key of such a refund.
 #[must_use]
 pub fn judged_refund_key(node: &str, refund_id: &str) -> String {
     format!("judged-refund:{node}:{refund_id}")
 }
 
-/// A refund that stands for a part of a voucher. The coordinator commits it, so that it counts in the account of its order.
+/// A refund that mirrors part of a voucher. The coordinator commits it, so that it counts in the account of its order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VoucherRefund {
     /// Refund.
     pub refund_id: String,
     /// Voucher.
     pub voucher_id: String,
-    /// Place of the voucher in the office's feed: the order of lists.
+    /// Place of the voucher in the office's feed; lists are sorted by it.
     pub seq: u64,
     /// Order.
     pub order_id: String,
@@ -62,11 +62,11 @@ pub struct VoucherRefund {
     pub amount_minor: i64,
     /// The voucher paid the refund of goods that came back. False: it lowered the price of goods that the customer keeps.
     pub settled: bool,
-    /// The coordinator has it.
+    /// The coordinator has committed the refund.
     pub counted: bool,
 }
 
-/// Names the id of such a refund.
+/// Record key of such a refund.
 #[must_use]
 pub fn voucher_refund_key(refund_id: &str) -> String {
     format!("voucher-refund:{refund_id}")

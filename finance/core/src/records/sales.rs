@@ -65,10 +65,9 @@ pub struct Sale {
 
 /// A line of a sale.
 ///
-/// Its units are numbered `0..quantity`. Supplies take them from the bottom in the order in which they are posted,
-/// cancellations from the top: so shipped and cancelled units have the same amounts in any order of arrival, and both
-/// add up to the line when nothing is left. Refunds take the amounts of units from the bottom, however many supplies
-/// there were; the goods of a return are those of the parcel that it names, or of the first ones.
+/// The line's units are numbered `0..quantity`. Supplies take the lowest units, in posting order, and cancellations take the highest. So shipped and
+/// cancelled units have the same amounts in any order of arrival, and both add up to the line when nothing is left. Refunds take the amounts of the
+/// lowest units, however many supplies there were. A return takes the goods of the parcel that it names, else of the first parcels.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SaleLine {
     /// Goods that were sold.
@@ -97,7 +96,7 @@ impl SaleLine {
         self.supplies.push(Supply { issue, quantity, returned: 0 });
     }
 
-    /// Takes back the next units of the supplies `from`, each from its first unit that is not back. Says which issues had taken them.
+    /// Takes back the next unreturned units of the supplies in `from`. Returns the issues that had taken them.
     pub(crate) fn take_back(&mut self, from: &[usize], quantity: i64) -> Vec<Segment> {
         let mut left = quantity;
         let mut segments = Vec::new();
@@ -114,13 +113,13 @@ impl SaleLine {
         segments
     }
 
-    /// Takes back all of its units, as their sale is.
+    /// Takes back all units, because their sale is voided.
     pub(crate) fn take_back_all(&mut self) {
         self.returned = self.quantity;
         self.place_returns();
     }
 
-    /// Moves returned units from the line, where an earlier release kept them, to its supplies, the first one first.
+    /// Moves returned units from the line, where an earlier release kept them, to its supplies, oldest first.
     pub fn place_returns(&mut self) {
         let mut left = self.returned - self.supplies.iter().map(|supply| supply.returned).sum::<i64>();
         for supply in &mut self.supplies {
@@ -148,8 +147,7 @@ impl Sale {
         }
     }
 
-    /// Account of the sale with these lines of it. Where a desk keeps the payments, received and refunded are the
-    /// amounts that changed hands.
+    /// Account of the sale with the given lines. If a desk tracks the payments, the received and refunded amounts are the money that changed hands.
     #[must_use]
     pub fn account(&self, lines: &[SaleLine]) -> OrderAccount {
         let by_terms = self.account_by_terms(lines);
@@ -162,7 +160,7 @@ impl Sale {
         }
     }
 
-    /// The same with payments as its terms say, and with all refunds that were committed.
+    /// The same, but with payments derived from the terms, and with all committed refunds.
     #[must_use]
     pub fn account_by_terms(&self, lines: &[SaleLine]) -> OrderAccount {
         let charges = self.charges.iter().map(SaleCharge::account);
@@ -172,7 +170,7 @@ impl Sale {
 }
 
 impl SaleLine {
-    /// As the account of its order has it.
+    /// The line as the order's account sees it.
     #[must_use]
     pub fn account(&self) -> SoldLine {
         let LineRefunds { units, given, fees, allowed } = &self.refunds;
@@ -189,7 +187,7 @@ impl SaleLine {
         }
     }
 
-    /// Credit for the goods that came back: their price, as far as it did not go back before. Restocking fees are part of it.
+    /// Credit for returned goods: the part of their price that was not refunded earlier. It includes restocking fees.
     #[must_use]
     pub fn credited(&self) -> Charge {
         let own = self.price.charge().part(0, self.returned, self.quantity);
@@ -207,7 +205,7 @@ impl SaleLine {
         self.price.with(&self.credited().less(&before))
     }
 
-    /// Notes a refund for units that came back, and the fee that was kept of it.
+    /// Records a refund for returned units, and the fee withheld from it.
     pub fn refund(&mut self, units: i64, given: &Price, fee: &Price) {
         self.refunds.units = (self.refunds.units + units).min(self.quantity);
         self.refunds.given = self.sum(&self.refunds.given, given);

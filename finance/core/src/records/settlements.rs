@@ -11,18 +11,18 @@ pub enum Mismatch {
     NothingOpen,
     /// More is paid than is open for the order.
     MoreThanOpen,
-    /// The fee is another than the one agreed.
+    /// The fee differs from the agreed fee.
     FeeDiffers,
     /// A bank's line names no payment or payout that is in the books.
     NotMatched,
-    /// A bank's line has another amount than the payment or payout that it names.
+    /// A bank line's amount differs from the payment or payout that it names.
     AmountDiffers,
     /// The payment or payout that a bank's line names was on a statement already.
     BookedTwice,
 }
 
 impl Mismatch {
-    /// As people and programs read it.
+    /// Code shown to people and programs.
     #[must_use]
     pub fn code(self) -> &'static str {
         match self {
@@ -41,11 +41,11 @@ impl Mismatch {
 pub struct Resolution {
     /// Person who decided.
     pub by: String,
-    /// Time of that, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time of that action, milliseconds since 1970-01-01T00:00:00Z.
     pub time_ms: i64,
     /// Reason.
     pub note: String,
-    /// Account that the amount went to; empty: a document.
+    /// Account that the amount went to; empty: it was matched with a document.
     pub account: String,
 }
 
@@ -56,7 +56,7 @@ pub struct Exception {
     pub line: u32,
     /// Reason.
     pub reason: Mismatch,
-    /// Amount in question, minor units, with the line's sign; of a fee, the excess.
+    /// Amount in question, minor units, with the line's sign. For a fee, the excess.
     pub amount_minor: i64,
     /// Details, for people.
     pub detail: String,
@@ -98,7 +98,7 @@ pub struct PayoutItem {
     /// The provider's reference of the payment; empty: the file has none.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub reference: String,
-    /// A desk keeps the payments of the order: it clears money on its way from the provider.
+    /// A desk tracks the order's payments, so the line clears money in transit from the provider.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub at_desk: bool,
 }
@@ -106,11 +106,11 @@ pub struct PayoutItem {
 /// A payout of a provider.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Payout {
-    /// Entry of the office's feed that brought it: the order of lists.
+    /// Sequence number in the office's feed; lists are sorted by it.
     pub seq: u64,
     /// The provider's id of it.
     pub payout_id: String,
-    /// Last part of the provider's accounts.
+    /// Last part of the provider's account names.
     pub provider: String,
     /// Legal entity that is paid.
     pub entity: LegalEntity,
@@ -118,21 +118,21 @@ pub struct Payout {
     pub currency: Currency,
     /// Day on which it is posted.
     pub date: BusinessDate,
-    /// Last part of the bank's account.
+    /// Last part of the bank account's name.
     pub bank: String,
     /// Lines.
     pub lines: Vec<PayoutItem>,
     /// Amount that reaches the bank, minor units.
     pub total_minor: i64,
-    /// Person who handed it in.
+    /// Person who submitted it.
     pub received_by: String,
-    /// Time of that, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time of that action, milliseconds since 1970-01-01T00:00:00Z.
     pub received_time_ms: i64,
     /// Mismatches.
     pub exceptions: Vec<Exception>,
-    /// The ledger's entry that it became.
+    /// Number of the resulting journal entry.
     pub entry_number: u64,
-    /// Bank statement that has it; empty: none yet.
+    /// Bank statement that shows it; empty: none yet.
     pub statement_id: String,
 }
 
@@ -147,18 +147,18 @@ pub struct BankItem {
     pub reference: String,
     /// Text of the bank.
     pub text: String,
-    /// Record of the payment or payout that it is; empty: none.
+    /// Record key of the matched payment or payout; empty: none.
     pub document: String,
 }
 
 /// A bank statement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Statement {
-    /// Entry of the office's feed that brought it: the order of lists.
+    /// Sequence number in the office's feed; lists are sorted by it.
     pub seq: u64,
-    /// The office's id of it.
+    /// Id assigned by the office.
     pub statement_id: String,
-    /// Last part of the bank's account.
+    /// Last part of the bank account's name.
     pub bank: String,
     /// Legal entity that owns the account.
     pub entity: LegalEntity,
@@ -168,24 +168,24 @@ pub struct Statement {
     pub from_date: BusinessDate,
     /// Last day.
     pub to_date: BusinessDate,
-    /// Balance before it, minor units.
+    /// Opening balance, minor units.
     pub opening_minor: i64,
-    /// Balance behind it, minor units.
+    /// Closing balance, minor units.
     pub closing_minor: i64,
     /// Lines.
     pub lines: Vec<BankItem>,
-    /// Person who handed it in.
+    /// Person who submitted it.
     pub received_by: String,
-    /// Time of that, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time of that action, milliseconds since 1970-01-01T00:00:00Z.
     pub received_time_ms: i64,
     /// Mismatches.
     pub exceptions: Vec<Exception>,
 }
 
-/// How far the statements of a bank's account have come.
+/// Position of a bank account's last statement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BankAccount {
-    /// Last day of the last one.
+    /// Last day of the last statement.
     pub to_date: BusinessDate,
     /// Balance then, minor units.
     pub closing_minor: i64,
@@ -194,7 +194,7 @@ pub struct BankAccount {
 /// One side of an exchange of currencies: money that left a bank's account, or came into one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExchangeSide {
-    /// Entry of the office's feed that brought it: the order of lists.
+    /// Sequence number in the office's feed; lists are sorted by it.
     pub seq: u64,
     /// Id of the exchange.
     pub exchange_id: String,
@@ -204,11 +204,11 @@ pub struct ExchangeSide {
     pub currency: Currency,
     /// Day.
     pub date: BusinessDate,
-    /// Last part of the bank's account.
+    /// Last part of the bank account's name.
     pub bank: String,
     /// Minor units: positive came in.
     pub total_minor: i64,
-    /// Bank statement that has it; empty: none yet.
+    /// Bank statement that shows it; empty: none yet.
     pub statement_id: String,
 }
 
@@ -218,25 +218,25 @@ pub fn has_open(exceptions: &[Exception]) -> bool {
     exceptions.iter().any(|exception| exception.resolution.is_none())
 }
 
-/// Names the id of a payout.
+/// Record key of a payout.
 #[must_use]
 pub fn payout_key(payout_id: &str) -> String {
     format!("payout:{payout_id}")
 }
 
-/// Names the ids of the two sides of an exchange: the sold currency, and the bought one.
+/// Record keys of the two sides of an exchange: the sold currency, and the bought one.
 #[must_use]
 pub fn exchange_keys(exchange_id: &str) -> [String; 2] {
     ["sold", "bought"].map(|side| format!("exchange:{exchange_id}:{side}"))
 }
 
-/// Names the id of a bank statement.
+/// Record key of a bank statement.
 #[must_use]
 pub fn statement_key(statement_id: &str) -> String {
     format!("statement:{statement_id}")
 }
 
-/// Names the id of a bank's account.
+/// Record key of a bank's account.
 #[must_use]
 pub fn bank_account_key(entity: &LegalEntity, bank: &str, currency: Currency) -> String {
     format!("bank:{entity}:{currency}:{bank}")

@@ -22,9 +22,9 @@ pub struct UnitCost {
 pub struct Unreceived {
     /// Issue.
     pub issue: IssueId,
-    /// First of its units.
+    /// Start of the range of the issue's units.
     pub from: i64,
-    /// End of its units.
+    /// End of that range, exclusive.
     pub to: i64,
     /// Provisional cost posted, minor units.
     pub value_minor: i64,
@@ -45,35 +45,35 @@ pub struct Cell {
     pub unreceived: VecDeque<Unreceived>,
     /// Units in layers.
     pub quantity: i64,
-    /// Value of those, minor units.
+    /// Their value, minor units.
     pub value_minor: i64,
     /// Units that came back and are not inspected.
     pub pending_quantity: i64,
-    /// Value of those, minor units.
+    /// Their value, minor units.
     pub pending_value_minor: i64,
     /// Units that are held in receiving.
     #[serde(default)]
     pub held_quantity: i64,
-    /// Value of those, minor units.
+    /// Their value, minor units.
     #[serde(default)]
     pub held_value_minor: i64,
     /// Units that came back and wait to be refurbished, sold off, or sent back.
     #[serde(default)]
     pub set_aside_quantity: i64,
-    /// Value of these, minor units.
+    /// Their value, minor units.
     #[serde(default)]
     pub set_aside_value_minor: i64,
-    /// Owner of the units until they are sold; empty: the legal entity. Layers of other owners have the future debt for
-    /// their units as value, which is on no account.
+    /// Owner of the units until they are sold; empty: the legal entity. For another owner, a layer's value is the future debt for its units, and is
+    /// on no account.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub supplier: String,
-    /// Of items at the weighted average.
+    /// Pool, for items at the weighted average.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pool: Option<Pool>,
 }
 
 impl Cell {
-    /// Value of its units in layers on accounts of stock, minor units.
+    /// Value that the cell's layers have on stock accounts, minor units.
     #[must_use]
     pub fn carried_minor(&self) -> i64 {
         if self.supplier.is_empty() { self.value_minor } else { 0 }
@@ -90,7 +90,7 @@ pub enum Expense {
     Shrinkage,
     /// Sent to another node.
     InTransit,
-    /// Taken to become other goods.
+    /// Consumed by a conversion.
     Conversion,
     /// Written off.
     WriteOff,
@@ -154,16 +154,16 @@ pub struct Issue {
     /// Units of it that arrived at another node, in the order in which that became known.
     #[serde(default)]
     pub arrivals: Vec<Arrival>,
-    /// The entity that sold them, when it is another one.
+    /// The entity that sold the units, if it differs from `entity`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sold_by: Option<LegalEntity>,
-    /// Amount that their entity had paid for them within the group beyond their cost to it, minor units.
+    /// Markup that the entity had paid for the units within the group, minor units.
     #[serde(default)]
     pub markup_paid_minor: i64,
     /// Owner of the units before they left; empty: the legal entity.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub supplier: String,
-    /// Late costs find it by where its units came from.
+    /// Whether the issue is registered with its units' origin, so that late costs find it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub noted: bool,
     /// Returns and passages that have units of it.
@@ -178,7 +178,7 @@ impl Issue {
         CellKey { node: self.node.clone(), stock_key: self.stock_key.clone() }
     }
 
-    /// The entity that sold the units: cost of sales and refund are its own.
+    /// The entity that sold the units. It bears the cost of sales and the refund.
     #[must_use]
     pub fn seller(&self) -> &LegalEntity {
         self.sold_by.as_ref().unwrap_or(&self.entity)

@@ -14,22 +14,22 @@ pub enum Settled {
     Retried,
     /// A return was assigned to a sale.
     Assigned,
-    /// Its partner never comes.
+    /// It was cleared, because its partner will never arrive.
     Cleared,
 }
 
 /// A decision about a fact in suspense.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SuspenseCase {
-    /// Entry of the office's feed that brought it: the order of lists.
+    /// Sequence number in the office's feed; lists are sorted by it.
     pub seq: u64,
     /// Id that its author gave it.
     pub resolution_id: String,
     /// Participant that wrote the fact.
     pub participant: String,
-    /// For whom; empty: everybody.
+    /// Destination of the feed; empty: everybody.
     pub destination: String,
-    /// Life of the writer's history.
+    /// Epoch of the writer.
     pub epoch: u64,
     /// Its entry.
     pub feed_seq: u64,
@@ -47,20 +47,20 @@ pub struct SuspenseCase {
     pub reason: String,
     /// Amount that the fact is about, minor units.
     pub amount_minor: i64,
-    /// Currency of that; none: the books can't tell.
+    /// Currency of the amount; none: the books can't tell.
     pub currency: Option<Currency>,
     /// State.
     pub state: Approval,
     /// Person who proposed it.
     pub prepared_by: String,
-    /// When, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time, milliseconds since 1970-01-01T00:00:00Z.
     pub prepared_time_ms: i64,
-    /// The second person's word; none: it took none, or none yet.
+    /// Decision of the second person; none: not needed, or not made yet.
     pub decision: Option<Decision>,
 }
 
 impl SuspenseCase {
-    /// Where the fact stands.
+    /// Position of the fact in its feed.
     #[must_use]
     pub fn source(&self) -> Source {
         let (participant, destination) = (self.participant.clone(), self.destination.clone());
@@ -68,7 +68,7 @@ impl SuspenseCase {
     }
 }
 
-/// Names the id of a decision about a fact in suspense.
+/// Record key of a decision about a fact in suspense.
 #[must_use]
 pub fn suspense_case_key(resolution_id: &str) -> String {
     format!("suspense-case:{resolution_id}")

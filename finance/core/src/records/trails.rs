@@ -1,6 +1,6 @@
-//! Whereabouts of goods that left stock: a late cost follows them.
+//! Whereabouts of goods that left stock, so that a late cost can follow them.
 //!
-//! A layer has a trail of its own. Items at the weighted average have a pool for each cell too. A cost of one receipt is spread over all
+//! Each layer has its own trail. Items at the weighted average also have a pool for each cell. There, a late cost of one receipt is spread over all
 //! units that were on hand since that receipt.
 
 use serde::{Deserialize, Serialize};
@@ -8,32 +8,32 @@ use stockmesh_types::share;
 
 use super::{CellKey, IssueId, is_zero};
 
-/// Where units of an issue came from, and which late costs their value has.
+/// Where units of an issue came from, and which late costs their value includes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Origin {
-    /// Units of one layer, from the first on.
+    /// Consecutive units of one layer.
     Layer {
         /// Its number.
         number: u64,
-        /// The layer's unit that the first of them is.
+        /// Position of the first unit in the layer.
         at: i64,
-        /// Late costs of the whole layer that their value has its share of, minor units.
+        /// Late costs of the whole layer whose share the units' value already includes, minor units.
         late_minor: i64,
     },
-    /// Units at the mean of all that were on hand.
+    /// Units valued at the mean of all units on hand.
     Pool {
         /// When they left.
         at: PoolPlace,
         /// Units that were on hand, these included.
         units: i64,
-        /// Late costs of the pool that their value has its share of: how many there were.
+        /// Number of the pool's late costs whose share the units' value already includes.
         lates: u64,
     },
 }
 
 impl Origin {
-    /// The same of units behind the first `skipped`.
+    /// Origin of the units after the first `skipped`.
     #[must_use]
     pub fn behind(self, skipped: i64) -> Self {
         match self {
@@ -43,9 +43,9 @@ impl Origin {
     }
 }
 
-/// All of a value that is in a pool.
+/// Fixed-point 100 % for shares of a pool's value.
 pub const WHOLE: u64 = 1_000_000_000_000_000_000;
-/// Share of a value at which a pool begins anew: a billionth.
+/// Remaining share at which a pool begins a new round: a billionth.
 const SPENT: u64 = WHOLE / 1_000_000_000;
 
 /// A moment in the life of a pool.
@@ -53,9 +53,9 @@ const SPENT: u64 = WHOLE / 1_000_000_000;
 pub struct PoolPlace {
     /// How often the pool had been empty before.
     pub round: u64,
-    /// Takings before it.
+    /// Number of earlier withdrawals.
     pub takings: u64,
-    /// Share of [`WHOLE`] that is left now of a value that was there when the round began.
+    /// Remaining share, out of [`WHOLE`], of a value that was in the pool when the round began.
     pub left: u64,
 }
 
@@ -68,11 +68,11 @@ pub struct Pool {
     pub value_minor: i64,
     /// Now.
     pub now: PoolPlace,
-    /// Issues that are noted in it.
+    /// Number of issues recorded for the pool.
     pub notes: u64,
-    /// Late costs that came to it.
+    /// Number of the pool's late costs.
     pub lates: u64,
-    /// The item is valued otherwise since: layers have their own values.
+    /// The item's valuation method changed: layers have their own values again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ended: bool,
 }
@@ -85,13 +85,13 @@ impl Default for Pool {
 }
 
 impl Pool {
-    /// Begins with no units. Late costs of goods that left before do not concern later ones.
+    /// Begins a new round with no units. Late costs of goods that left earlier do not affect later goods.
     pub fn begin(&mut self) {
         let now = PoolPlace { round: self.now.round + 1, left: WHOLE, ..self.now };
         *self = Self { units: 0, value_minor: 0, now, ended: false, ..*self };
     }
 
-    /// Takes units out at a value, of all that are on hand.
+    /// Removes units from the pool at the given value.
     pub fn take(&mut self, taken: i64, value_minor: i64) {
         if taken == 0 {
             return;
@@ -109,7 +109,7 @@ impl Pool {
 }
 
 impl PoolPlace {
-    /// Share of a value that came in at this moment which is left at a later one.
+    /// Part of a value added at this moment that remains at a later moment.
     #[must_use]
     pub fn left_at(&self, later: &Self, value_minor: i64) -> i64 {
         if self.round == later.round { scaled(value_minor, (later.left, self.left), (1, 1)) } else { 0 }
@@ -127,14 +127,14 @@ fn scaled(value: i64, (left, of): (u64, u64), (units, all): (i64, i64)) -> i64 {
 /// A late cost of a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PoolLate {
-    /// When the goods came that it is about.
+    /// When the goods concerned joined the pool.
     pub since: PoolPlace,
     /// Minor units.
     pub amount_minor: i64,
 }
 
 impl PoolLate {
-    /// The share of units that left at a moment, `all` being on hand.
+    /// Share of this cost for units that left at a moment when `all` units were on hand.
     #[must_use]
     pub fn part(&self, at: &PoolPlace, (units, all): (i64, i64)) -> i64 {
         let there = self.since.round == at.round && self.since.takings <= at.takings;
@@ -150,7 +150,7 @@ pub struct PoolLates {
 }
 
 impl PoolLates {
-    /// Share of units that left at a moment in late costs behind the first `known` of the page.
+    /// Share of this page's late costs, after the first `known`, for units that left at a given moment.
     #[must_use]
     pub fn part(&self, known: u64, at: &PoolPlace, units: (i64, i64)) -> i64 {
         let skipped = usize::try_from(known).unwrap_or(usize::MAX);
@@ -158,7 +158,7 @@ impl PoolLates {
     }
 }
 
-/// Issues of a pool whose units went on, in the order in which that became known: [`PAGE`] on a page.
+/// Issues of a pool that late costs must follow, in the order recorded: [`PAGE`] on a page.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PoolNotes {
     /// Issues.
@@ -173,9 +173,9 @@ pub const PAGE: u64 = 64;
 pub struct Joined {
     /// Time.
     pub at: PoolPlace,
-    /// The first of its units that did: those before it had left.
+    /// First unit of the layer that joined; earlier units had already left.
     pub from: i64,
-    /// Issues that were noted in the pool before.
+    /// Number of issues recorded for the pool before that.
     pub notes: u64,
 }
 
@@ -186,27 +186,27 @@ pub struct Trail {
     pub quantity: i64,
     /// Costs that came after its value was final, minor units.
     pub late_minor: i64,
-    /// Issues that took from it, and whose units went on.
+    /// Issues that took from the layer, and that late costs must follow.
     pub issues: Vec<IssueId>,
     /// Units at its end that were taken back from their receipt.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub back: i64,
-    /// The part of them that had never come: no cost is theirs.
+    /// Number of reversed units that never arrived. They bear no cost.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub never_came: i64,
-    /// Of items at the weighted average.
+    /// Where the layer joined its pool, for items at the weighted average.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub joined: Option<Joined>,
 }
 
 impl Trail {
-    /// Where its units end that are still there, or left as others do.
+    /// End of the layer's units, excluding units reversed from the receipt.
     #[must_use]
     pub fn end(&self) -> i64 {
         self.quantity - self.back
     }
 
-    /// A cost of the units that came, as it is of all of them: so that the share of each unit is right.
+    /// Scales a cost of the units that really arrived up to all of the layer's units, so that each unit's share is right.
     #[must_use]
     pub fn over_all(&self, amount_minor: i64) -> i64 {
         let came = i128::from(self.quantity - self.never_came);
@@ -217,7 +217,7 @@ impl Trail {
         i64::try_from((2 * exact + came).div_euclid(2 * came)).unwrap_or(amount_minor)
     }
 
-    /// The share of units `from..to` in late costs beyond those that they have.
+    /// Share of units `from..to` in the late costs beyond `known_minor`, which their value already includes.
     #[must_use]
     pub fn part(&self, from: i64, to: i64, known_minor: i64) -> i64 {
         if self.quantity == 0 || to > self.quantity {
@@ -230,25 +230,25 @@ impl Trail {
 /// A return or passage of an issue's units.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Follower {
-    /// Its place among all of them: goods that it brought are followed by later ones.
+    /// Sequence number among all followers. Goods that this follower brought can only have later followers.
     pub number: u64,
     /// Its id.
     pub id: String,
 }
 
-/// Names the id of a layer's trail.
+/// Record key of a layer's trail.
 #[must_use]
 pub fn trail_key(cell: &CellKey, layer: u64) -> String {
     format!("trail:{}:{}:{layer}", cell.node, cell.stock_key)
 }
 
-/// Names the id of a page of a pool's issues.
+/// Record key of a page of a pool's issues.
 #[must_use]
 pub fn pool_notes_key(cell: &CellKey, page: u64) -> String {
     format!("pool-notes:{}:{}:{page}", cell.node, cell.stock_key)
 }
 
-/// Names the id of a page of a pool's late costs.
+/// Record key of a page of a pool's late costs.
 #[must_use]
 pub fn pool_lates_key(cell: &CellKey, page: u64) -> String {
     format!("pool-lates:{}:{}:{page}", cell.node, cell.stock_key)

@@ -21,7 +21,7 @@ pub enum VoucherTender {
     Receivable,
     /// The refund due for an order.
     Refund,
-    /// The time before these books.
+    /// An opening balance from before these books.
     Opening,
 }
 
@@ -47,7 +47,7 @@ pub struct VoucherItem {
     pub kind: VoucherKind,
     /// Minor units, tax included.
     pub amount_minor: i64,
-    /// The second amount of kinds that have one, minor units.
+    /// The second amount, for kinds that have one, minor units.
     pub second_minor: i64,
     /// Order or till document; empty: none.
     pub order_id: String,
@@ -65,7 +65,7 @@ pub struct VoucherItem {
     pub tender: Option<VoucherTender>,
     /// Tax in the amount.
     pub tax: Option<Tax>,
-    /// Of an opening receivable: the day on which it is due; none: as the customer's terms say.
+    /// Due date of an opening receivable; none: the customer's terms apply.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub due: Option<BusinessDate>,
     /// Charge of the order whose price was lowered; 0: its goods.
@@ -81,9 +81,9 @@ fn is_none(charge: &u32) -> bool {
 /// A voucher.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Voucher {
-    /// Entry of the office's feed that brought it: the order of lists.
+    /// Sequence number in the office's feed; lists are sorted by it.
     pub seq: u64,
-    /// The office's id of it.
+    /// Id assigned by the office.
     pub voucher_id: String,
     /// Legal entity.
     pub entity: LegalEntity,
@@ -91,7 +91,7 @@ pub struct Voucher {
     pub currency: Currency,
     /// Day on which it is posted.
     pub date: BusinessDate,
-    /// Last part of the bank's account; empty: none.
+    /// Last part of the bank account's name; empty: none.
     pub bank: String,
     /// Reason.
     pub reason: String,
@@ -101,43 +101,43 @@ pub struct Voucher {
     pub bank_minor: i64,
     /// State.
     pub state: Approval,
-    /// Person who handed it in.
+    /// Person who submitted it.
     pub recorded_by: String,
-    /// Time of that, milliseconds since 1970-01-01T00:00:00Z.
+    /// Time of that action, milliseconds since 1970-01-01T00:00:00Z.
     pub recorded_time_ms: i64,
-    /// Decision of the second person, if there is one.
+    /// Decision of the second person, if any.
     pub decision: Option<Decision>,
-    /// The last entry of the ledger that it became; 0: none.
+    /// Number of the last resulting journal entry; 0: none.
     pub entry_number: u64,
-    /// Bank statement that has it; empty: none yet.
+    /// Bank statement that shows it; empty: none yet.
     pub statement_id: String,
 }
 
-/// Names the id of a voucher.
+/// Record key of a voucher.
 #[must_use]
 pub fn voucher_key(voucher_id: &str) -> String {
     format!("voucher:{voucher_id}")
 }
 
-/// Names the id of a channel's expected returns.
+/// Record key of a channel's expected returns.
 #[must_use]
 pub fn returns_pool_key(entity: &LegalEntity, channel: &str, currency: Currency) -> String {
     format!("returns-pool:{entity}:{currency}:{channel}")
 }
 
-/// Names the id of the goods on their way to a channel's customers.
+/// Record key of the goods on their way to a channel's customers.
 #[must_use]
 pub fn undelivered_key(entity: &LegalEntity, channel: &str, currency: Currency) -> String {
     format!("undelivered:{entity}:{currency}:{channel}")
 }
 
-/// Names the id of a program of gift cards.
+/// Record key of a program of gift cards.
 #[must_use]
 pub fn gift_cards_key(entity: &LegalEntity, program: &str, currency: Currency) -> String {
     format!("gift-cards:{entity}:{currency}:{program}")
 }
 
-/// Names the id of a program of loyalty points.
+/// Record key of a program of loyalty points.
 #[must_use]
 pub fn loyalty_key(entity: &LegalEntity, program: &str, currency: Currency) -> String {
     format!("loyalty:{entity}:{currency}:{program}")

@@ -19,7 +19,7 @@ pub(crate) trait Banking: Keeper {
         write(self, payment_key(&payment.payment_id), payment);
     }
 
-    /// Payments of an order; `None`: no desk keeps them.
+    /// Payments of an order; `None`: no desk tracks them.
     fn order_payments(&mut self, order_id: &str) -> Read<Option<OrderPayments>, Self> {
         read(self, &order_payments_key(order_id))
     }
@@ -33,7 +33,7 @@ pub(crate) trait Banking: Keeper {
         read_record(self, key)
     }
 
-    /// Notes the order that a provider's reference is of.
+    /// Records the order that a provider's reference belongs to.
     fn put_payment_reference(&mut self, provider: &str, reference: &str, order_id: &str) {
         let order_id = order_id.to_owned();
         write(self, payment_reference_key(provider, reference), PaymentReference { order_id });
@@ -88,7 +88,7 @@ pub(crate) trait Banking: Keeper {
         write(self, bank_account_key(&statement.entity, &statement.bank, statement.currency), reached);
     }
 
-    /// Notes the statement that has a document, which is named by the id of its record.
+    /// Records the statement that shows a document. `key` is the document's record key.
     fn note_booked(&mut self, key: &str, statement_id: &str) -> Read<(), Self> {
         let mut record = read_record(self, key)?;
         let booked = match &mut record {

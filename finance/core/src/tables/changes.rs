@@ -23,7 +23,7 @@ pub struct Changes {
     pub periods: BTreeMap<(BalanceKey, Period), Balance>,
     /// Sums to add to the tax ledger.
     pub taxes: BTreeMap<TaxKey, TaxSums>,
-    /// The books' place.
+    /// State of the books, beside their records.
     pub meta: Meta,
     /// Nodes.
     pub nodes: Vec<(NodeId, Node)>,
@@ -49,6 +49,6 @@ pub struct Changes {
     pub documents: Vec<(String, [u8; 32])>,
     /// Records that documents of the office left behind.
     pub office: Vec<(String, OfficeRecord)>,
-    /// Suspended facts by number; `None`: no longer.
+    /// Suspended facts by number; `None`: no longer in suspense.
     pub suspense: BTreeMap<u64, Option<Suspended>>,
 }

@@ -19,7 +19,7 @@ pub(crate) trait Closes: Keeper {
         write(self, close_key(&close.entity, close.period), close);
     }
 
-    /// Keeps a trial balance that stands.
+    /// Stores a version of the trial balance.
     fn put_close_version(&mut self, version: CloseVersion) {
         write(self, close_version_key(&version.entity, version.period, version.version), version);
     }

@@ -1,4 +1,4 @@
-//! Debts for suppliers' goods that left, by supplier and item, until their bill comes. Their account is tied to units, so that a bill can be
+//! Debts for suppliers' goods that left and are not billed yet, by supplier and item. Each debt is tracked with its units, so that a bill can be
 //! matched with the sales.
 
 use stockmesh_types::{BusinessDate, Currency, ItemId, LegalEntity, StockKey};
@@ -16,7 +16,7 @@ pub(crate) trait Consignment: Keeper {
         read(self, key)
     }
 
-    /// Notes that units of a supplier left for good; negative: that they are the supplier's again.
+    /// Records that a supplier's units left for good; negative: they belong to the supplier again.
     fn count_consigned(
         &mut self,
         entity: &LegalEntity,
@@ -66,8 +66,7 @@ pub(crate) trait Consignment: Keeper {
         Ok(())
     }
 
-    /// Notes with a supplier's goods whether an invoice waits until more of them are sold, or until their cost is
-    /// known.
+    /// Records on a supplier's goods whether an invoice waits for more sales, or for their cost.
     fn wait_for_consigned(&mut self, invoice: &Invoice, line: &InvoiceLine, waits: bool) -> Read<(), Self> {
         let Some(StockKey { owner, item, .. }) = &line.stock_key else { return Ok(()) };
         let supplier = if owner.is_empty() { &invoice.supplier } else { owner };
@@ -77,7 +76,7 @@ pub(crate) trait Consignment: Keeper {
         Ok(())
     }
 
-    /// Goods that the present fact changed, each once, with the day of it.
+    /// Next goods that the current fact changed, with the day of the change. Each is returned once.
     fn next_consigned(&mut self) -> Option<(String, BusinessDate)> {
         self.rows_mut().0.consigned.pop_first()
     }

@@ -26,7 +26,7 @@ pub(crate) trait Currencies: Keeper {
         write(self, rate_key(rate.currency, rate.date), rate);
     }
 
-    /// The rate of a day, or the last one before it that may stand in.
+    /// Rate of a day, or the latest earlier rate that is recent enough to substitute.
     fn latest_rate(&mut self, from: Currency, to: Currency, date: BusinessDate) -> Read<Option<Decimal>, Self> {
         let table = rates_between(self, [from, to], date.days() - MAX_AGE_DAYS..=date.days())?;
         Ok(table.latest(from, to, date))
@@ -48,7 +48,7 @@ pub(crate) trait Currencies: Keeper {
         write(self, position_key(&position.entity, position.currency), position);
     }
 
-    /// Notes that an amount in a foreign currency stands against one in the entity's own, from that day on.
+    /// Records an exchange between a foreign amount and an amount in the entity's own currency, effective from `day`.
     fn note_exchange(
         &mut self,
         entity: &LegalEntity,
@@ -62,8 +62,8 @@ pub(crate) trait Currencies: Keeper {
         Ok(())
     }
 
-    /// Notes the value of a debt for goods in the entity's own currency: its value is their cost. Other debts are worth
-    /// the mean rate of their month.
+    /// Records a debt for goods kept in the entity's own currency. The debt is valued at their cost; other debts are valued at the mean rate of their
+    /// month.
     fn note_goods_debt(
         &mut self,
         entity: &LegalEntity,
@@ -83,8 +83,8 @@ pub(crate) trait Currencies: Keeper {
         Ok(())
     }
 
-    /// Notes a prepayment in a foreign currency with its day. The rate of that day holds for the revenue that it pays,
-    /// whenever that is earned (IFRIC 22.8).
+    /// Records a prepayment in a foreign currency, with its day. That day's rate applies to the revenue that it pays for, whenever the revenue is
+    /// earned (IFRIC 22.8).
     fn note_paid_ahead(
         &mut self,
         entity: &LegalEntity,

@@ -41,12 +41,12 @@ pub(crate) trait Customers: Keeper {
         write(self, order_bills_key(entity.as_str(), currency.code(), order_id), bills);
     }
 
-    /// Something of an order is refunded, or that is taken back: it is set off once the present fact is posted.
+    /// Marks an order whose refund was granted or reversed. The set-off runs once the current fact is posted.
     fn mark_refunded(&mut self, entity: &LegalEntity, currency: Currency, order_id: &str, day: BusinessDate) {
         self.rows_mut().0.refunded.insert((entity.clone(), currency, order_id.to_owned()), day);
     }
 
-    /// Orders with refunds that are to be set off, each once, with the day of it.
+    /// Next order whose refunds must be set off, with the day of the refund. Each order is returned once.
     fn next_refunded(&mut self) -> Option<((LegalEntity, Currency, String), BusinessDate)> {
         self.rows_mut().0.refunded.pop_first()
     }
@@ -55,7 +55,7 @@ pub(crate) trait Customers: Keeper {
         write(self, credit_approval_key(&approval.order_id, approval.time_ms), approval);
     }
 
-    /// A refund that stands for a voucher.
+    /// A refund that mirrors a voucher in the order's account.
     fn voucher_refund(&mut self, refund_id: &str) -> Read<Option<VoucherRefund>, Self> {
         read(self, &voucher_refund_key(refund_id))
     }

@@ -27,7 +27,7 @@ pub(crate) trait Documents: Keeper {
         Ok(number)
     }
 
-    /// Lets a series go on behind a number.
+    /// Makes a series continue after a number.
     fn continue_behind(&mut self, series: String, last: u64) {
         write(self, series, Series { last });
     }

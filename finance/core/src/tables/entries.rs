@@ -14,12 +14,12 @@ use crate::period::Period;
 use crate::records::Stage;
 use crate::taxes::TaxLedger;
 
-/// Numbers of the next entry that each rule makes of a fact.
+/// For each rule, the number of its next entry for a fact.
 type Parts = BTreeMap<&'static str, u32>;
 
 pub(super) struct Entries {
     head: LedgerHead,
-    /// Last day of the periods that are closed, of entities that closed any.
+    /// Last closed day of each entity that has closed a period.
     closed: BTreeMap<LegalEntity, BusinessDate>,
     entries: Vec<Entry>,
     /// Their amounts, by order.
@@ -27,11 +27,11 @@ pub(super) struct Entries {
     balances: BTreeMap<BalanceKey, Balance>,
     periods: BTreeMap<(BalanceKey, Period), Balance>,
     pub(super) taxes: TaxLedger,
-    /// Of the present fact.
+    /// Next entry numbers of the current fact.
     parts: Parts,
-    /// Whether something of the present fact was posted before, so that numbers go on.
+    /// Whether part of the current fact was posted earlier, so that numbering continues.
     goes_on: bool,
-    /// Of facts that wait for more, since the last write.
+    /// Next entry numbers of partly posted facts, since the last write.
     unfinished: BTreeMap<Source, Parts>,
 }
 
@@ -51,12 +51,12 @@ impl Entries {
         }
     }
 
-    /// Last entry, those not yet written included.
+    /// Last entry, including unwritten entries.
     pub(super) fn head(&self) -> LedgerHead {
         self.head
     }
 
-    /// Last entry that is not written yet.
+    /// Last unwritten entry.
     pub(super) fn last(&self) -> Option<&Entry> {
         self.entries.last()
     }
@@ -73,20 +73,20 @@ impl Entries {
         };
     }
 
-    /// Begins a fact, or another stage of one: its entries are numbered on from those that it has.
+    /// Begins a fact, or a further stage of a fact. Its entries are numbered after its existing entries.
     pub(super) fn begin_fact(&mut self, source: &Source, stage: Stage) {
         self.goes_on = stage != Stage::Whole;
         self.parts = self.unfinished.remove(source).unwrap_or_default();
     }
 
-    /// Keeps the numbers of a fact that waits for more.
+    /// Saves the entry numbers of a partly posted fact.
     pub(super) fn pause_fact(&mut self, source: &Source) {
         if !self.parts.is_empty() {
             self.unfinished.insert(source.clone(), std::mem::take(&mut self.parts));
         }
     }
 
-    /// Number of the next entry that a rule makes of the present fact; `None`: the store knows it.
+    /// Number of a rule's next entry for the current fact; `None`: ask the store.
     pub(super) fn next_part(&self, rule: &str) -> Option<u32> {
         self.parts.get(rule).copied().or_else(|| (!self.goes_on).then_some(0))
     }

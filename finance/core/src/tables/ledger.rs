@@ -13,17 +13,17 @@ use crate::records::{Records, Stage};
 use crate::rules::{Line, Rule};
 
 pub(crate) trait Ledger: Consignment {
-    /// Begins a fact, or another stage of one: its entries are numbered on from those that it has.
+    /// Begins a fact, or a further stage of a fact. Its entries are numbered after its existing entries.
     fn begin_fact(&mut self, source: &Source, stage: Stage) {
         self.rows_mut().0.entries.begin_fact(source, stage);
     }
 
-    /// Last entry, those not yet written included.
+    /// Last entry, including unwritten entries.
     fn head(&self) -> LedgerHead {
         self.rows().0.entries.head()
     }
 
-    /// Last entry that is not written yet.
+    /// Last unwritten entry.
     fn last_entry(&self) -> Option<&Entry> {
         self.rows().0.entries.last()
     }
@@ -49,8 +49,8 @@ pub(crate) trait Ledger: Consignment {
         self.enter_postings(rule.name, entity, currency, stamp, about, postings)
     }
 
-    /// Posts one entry of postings that were made elsewhere than by a rule's lines. In a period that is closed nothing is
-    /// posted: the entry goes to the first open day, and says for which day it is late.
+    /// Posts one entry from ready-made postings instead of a rule's lines. An entry for a closed period goes to the first open day, and records its
+    /// intended day.
     fn enter_postings(
         &mut self,
         rule: &'static str,
@@ -125,7 +125,7 @@ pub(crate) trait Ledger: Consignment {
         self.closed_until(entity).map(|day| BusinessDate::from_days(day.days() + 1))
     }
 
-    /// A day, or the first one behind it on which an entity's books take entries.
+    /// `day`, or the first later day on which an entity's books accept entries.
     fn open_day_from(&self, entity: &LegalEntity, day: BusinessDate) -> BusinessDate {
         self.open_from(entity).map_or(day, |open_from| open_from.max(day))
     }

@@ -22,7 +22,7 @@ pub(crate) trait Nodes: Keeper {
         rows.nodes.put(id, Node { entity, epoch: 1, sealed: Vec::new(), marked: None, drop_ship });
     }
 
-    /// Seals an epoch of a node, and goes on with a later one.
+    /// Seals a node's epoch, and opens a later epoch.
     fn open_epoch(&mut self, id: NodeId, node: Node, sealed: Sealed, epoch: u64) -> Node {
         let mut node = Node { epoch, ..node };
         node.sealed.push(sealed);
@@ -30,7 +30,7 @@ pub(crate) trait Nodes: Keeper {
         node
     }
 
-    /// Notes the last business day of which nothing more is to come.
+    /// Records the last business day that the node marked as complete.
     fn mark_day(&mut self, id: NodeId, node: Node, day: Option<BusinessDate>) {
         self.rows_mut().0.nodes.put(id, Node { marked: day, ..node });
     }

@@ -11,7 +11,7 @@ use crate::records::{OfficeRecord, gift_cards_key, loyalty_key, returns_pool_key
 /// One estimate.
 #[derive(Clone)]
 pub(crate) enum Pooled {
-    /// Goods of a channel's sales that are expected back.
+    /// Expected returns of a channel's sales.
     Returns(ReturnsPool),
     /// Goods on their way to a channel's customers.
     Undelivered(ReturnsPool),
@@ -55,7 +55,7 @@ pub(crate) trait Pools: Keeper {
         write_record(self, key, record);
     }
 
-    /// Goods of a channel's sales that are expected back.
+    /// Expected returns of a channel's sales.
     fn expected_returns(
         &mut self,
         entity: &LegalEntity,

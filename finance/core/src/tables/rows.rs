@@ -19,7 +19,7 @@ use crate::records::{
 };
 use crate::settings::Settings;
 
-/// Books, as a posting function gets them. Tables add to it what may be read and changed.
+/// The books, as a posting function sees them. Each table trait adds methods to read and change its rows.
 pub(crate) trait Keeper: Sized {
     type Store: Records;
 
@@ -33,7 +33,7 @@ type ErrorOf<B> = <<B as Keeper>::Store as Records>::Error;
 pub(crate) type Read<T, B> = Result<T, Fault<ErrorOf<B>>>;
 pub(crate) type Posted<T, B> = Result<T, Stop<ErrorOf<B>>>;
 
-/// Rows between two writes of the store. Only tables see into them.
+/// Rows between two writes of the store. Only tables access them.
 pub(crate) struct Rows {
     pub(super) entries: Entries,
     pub(super) waiting: Waiting,
@@ -50,13 +50,13 @@ pub(crate) struct Rows {
     pub(super) helds: Shelf<HeldId, HeldGoods>,
     pub(super) documents: Shelf<String, [u8; 32]>,
     office: Shelf<String, OfficeRecord>,
-    /// Suppliers' goods of which the present fact changed the units or the debt, by id, with the day of it.
+    /// Suppliers' goods whose units or debt the current fact changed, by id, with the day of the change.
     pub(super) consigned: BTreeMap<String, BusinessDate>,
-    /// Orders on account that the present fact refunds, with the day of it.
+    /// Orders on account that the current fact refunds, with the day of the refund.
     pub(super) refunded: BTreeMap<(LegalEntity, Currency, String), BusinessDate>,
-    /// Returns and passages that a late cost reaches, those first that came first.
+    /// Returns and passages that a late cost reaches, oldest first.
     pub(super) reached: BTreeSet<Follower>,
-    /// Returns and passages that are worked out for the present cost.
+    /// Returns and passages already recomputed for the current cost.
     pub(super) worked_out: BTreeSet<String>,
 }
 
@@ -114,7 +114,7 @@ impl Rows {
     }
 }
 
-/// A kind of row on the shelf that documents of the office share.
+/// A kind of row in the cache that office documents share.
 pub(super) trait Kind: Clone {
     fn of(record: &OfficeRecord) -> Option<&Self>;
     fn record(self) -> OfficeRecord;

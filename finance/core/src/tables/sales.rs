@@ -13,7 +13,7 @@ pub(crate) trait Sales: Keeper {
         self.rows_mut().0.sales.put(id, sale);
     }
 
-    /// Writes a sale with more lines: the first ones, or those that came later.
+    /// Writes a sale with new lines: its first lines, or lines added later.
     fn add_lines(&mut self, id: &SaleId, mut sale: Sale, lines: Vec<(u32, SaleLine)>) {
         for (number, line) in lines {
             sale.lines.push(number);

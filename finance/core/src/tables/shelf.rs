@@ -1,5 +1,4 @@
-//! Cache of one kind of record between two writes of the store. Records are read on first use, kept while they are few,
-//! and handed over when changed.
+//! Cache of one kind of record between two writes of the store. Records are read on first use, cached up to a limit, and handed over when changed.
 //!
 //! Must not know: the meaning of records.
 
@@ -47,7 +46,7 @@ impl<K: Ord + Clone, V: Clone> Shelf<K, V> {
         }
     }
 
-    /// One that is there, to be changed.
+    /// A cached record, to be changed.
     pub(super) fn edit(&mut self, key: &K) -> Option<&mut V> {
         let slot = self.slots.get_mut(key)?;
         if !std::mem::replace(&mut slot.dirty, true) {
@@ -60,7 +59,7 @@ impl<K: Ord + Clone, V: Clone> Shelf<K, V> {
         self.take_noted(|_| {})
     }
 
-    /// The same. `note_written` hears of each that the store has from here on.
+    /// Takes the changed records, and calls `note_written` on each.
     pub(super) fn take_noted(&mut self, note_written: impl Fn(&mut V)) -> Vec<(K, V)> {
         let mut changed = Vec::with_capacity(self.dirty.len());
         for key in std::mem::take(&mut self.dirty) {

@@ -35,7 +35,7 @@ pub(crate) trait Stock: Nodes {
         })
     }
 
-    /// Changes a cell where it is, without a copy: it may have tens of thousands of layers.
+    /// Changes a cell in place, because it may have tens of thousands of layers.
     fn edit_cell<T>(&mut self, key: &CellKey, edit: impl FnOnce(&mut Cell) -> T) -> Read<T, Self> {
         let (rows, store) = self.rows_mut();
         if rows.cells.get(key, || store.cell(key))?.is_none() {
@@ -87,7 +87,7 @@ pub(crate) trait Stock: Nodes {
         self.rows_mut().0.passages.put(id, record);
     }
 
-    /// A line of a transfer; an empty one when nothing is known of it.
+    /// A line of a transfer; empty if nothing is known about it.
     fn transit(&mut self, id: &TransitId) -> Read<Transit, Self> {
         let (rows, store) = self.rows_mut();
         Ok(rows.transits.get(id, || store.transit(id))?.cloned().unwrap_or_default())

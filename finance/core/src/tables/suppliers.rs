@@ -30,7 +30,7 @@ pub(crate) trait Suppliers: Keeper {
         Ok(())
     }
 
-    /// Lets a receipt know whether an invoice waits for it.
+    /// Records on a receipt whether an invoice waits for it.
     fn wait_for_receipt(&mut self, node: &str, receipt_id: &str, invoice_id: &str, waits: bool) -> Read<(), Self> {
         let mut receipt = self.receipt(node, receipt_id)?;
         if note_waiting(&mut receipt.waiting, invoice_id, waits) {

@@ -10,7 +10,7 @@ use crate::outcome::Fault;
 use crate::records::{Records, Suspended};
 
 pub(crate) trait Suspense: Keeper {
-    /// Something became known: facts that wait for it are tried again once the present one is posted.
+    /// Announces a key. Facts that wait for it are retried once the current fact is posted.
     fn wake(&mut self, key: String) {
         self.rows_mut().0.waiting.known.push_back(key);
     }
@@ -25,12 +25,12 @@ pub(crate) trait Suspense: Keeper {
         self.rows().0.waiting.count() > 0
     }
 
-    /// Number of the next fact that is set apart.
+    /// Number of the next suspended fact.
     fn next_suspended(&self) -> u64 {
         self.rows().0.waiting.last() + 1
     }
 
-    /// Sets a fact apart: a new one, or one that waits on.
+    /// Suspends a new fact, or updates a fact that keeps waiting.
     fn suspend(&mut self, suspended: Suspended) {
         let rows = self.rows_mut().0;
         rows.entries.pause_fact(&suspended.source);
@@ -42,7 +42,7 @@ pub(crate) trait Suspense: Keeper {
         self.rows_mut().0.waiting.release(id);
     }
 
-    /// A fact in suspense, by where it stands.
+    /// A suspended fact, by its position in its feed.
     fn suspended(&self, source: &Source) -> Read<Option<Suspended>, Self> {
         let (rows, store) = self.rows();
         if let Some(one) = rows.waiting.unwritten(0).find(|one| one.source == *source) {
@@ -52,7 +52,7 @@ pub(crate) trait Suspense: Keeper {
         Ok(stored.filter(|one| !rows.waiting.has_changed(one.id)))
     }
 
-    /// The next suspended fact after `after` that waits for `key`: of the store, or of what is not yet written.
+    /// The next suspended fact after `after` that waits for `key`, whether stored or unwritten.
     fn next_waiting(&self, key: &str, after: u64) -> Read<Option<Suspended>, Self> {
         let (rows, store) = self.rows();
         let mut stored = after;

@@ -1,5 +1,5 @@
-//! Whereabouts of units, for costs that come late: trails of layers, pages of pools, slices of receipts, and the returns and passages that a
-//! cost reaches. Goods that an entity bought within the group, with their markup.
+//! Whereabouts of units, for late costs: trails of layers, pages of pools, slices of receipts, and the returns and passages that a cost reaches. Also
+//! goods that an entity bought within the group, with their markup.
 
 use stockmesh_types::{ItemId, LegalEntity};
 
@@ -12,7 +12,7 @@ use crate::records::{
 };
 
 pub(crate) trait Trails: Stock {
-    /// Trail of a layer; an empty one when nothing is known of it.
+    /// Trail of a layer; empty if nothing is known about it.
     fn trail(&mut self, cell: &CellKey, layer: u64) -> Read<Trail, Self> {
         Ok(self.known_trail(cell, layer)?.unwrap_or_default())
     }
@@ -25,7 +25,7 @@ pub(crate) trait Trails: Stock {
         write(self, trail_key(cell, layer), trail);
     }
 
-    /// A page of the issues of a pool whose units went on.
+    /// A page of the pool's issues that late costs must follow.
     fn pool_notes(&mut self, cell: &CellKey, page: u64) -> Read<PoolNotes, Self> {
         Ok(read(self, &pool_notes_key(cell, page))?.unwrap_or_default())
     }
@@ -43,19 +43,19 @@ pub(crate) trait Trails: Stock {
         write(self, pool_lates_key(cell, page), lates);
     }
 
-    /// Place of the next return or passage among all that follow issues.
+    /// Sequence number of the next follower: a return or passage of an issue's units.
     fn next_follower(&mut self) -> Read<u64, Self> {
         let number = read(self, FOLLOWERS)?.map_or(0, |Series { last }| last) + 1;
         write(self, FOLLOWERS.to_owned(), Series { last: number });
         Ok(number)
     }
 
-    /// A late cost reaches returns and passages. They are worked out one after the other, those first that came first.
+    /// Queues the returns and passages that a late cost reaches. They are recomputed one at a time, oldest first.
     fn reach(&mut self, followers: Vec<Follower>) {
         self.rows_mut().0.reached.extend(followers);
     }
 
-    /// The next one that is to be worked out, each once for a cost.
+    /// Next return or passage to recompute. Each is returned once for a cost.
     fn next_reached(&mut self) -> Option<String> {
         let rows = self.rows_mut().0;
         while let Some(Follower { id, .. }) = rows.reached.pop_first() {
@@ -67,8 +67,8 @@ pub(crate) trait Trails: Stock {
         None
     }
 
-    /// Whether a return or passage was recomputed for the present cost. Where goods came back before they had left, a
-    /// cost may reach it again: that part stays with the expense of their issue.
+    /// Whether a return or passage was recomputed for the current cost. If goods came back before they had left, a cost may reach it again. That part
+    /// stays on their issue's expense account.
     fn is_worked_out(&self, id: &str) -> bool {
         self.rows().0.worked_out.contains(id)
     }
@@ -82,7 +82,7 @@ pub(crate) trait Trails: Stock {
         write(self, slice_key(&slice.cell, slice.layer), slice);
     }
 
-    /// Units of a layer left for another node: an invoice that is still to come must find them.
+    /// Records that units of a layer left for another node, so that a later invoice finds them.
     fn note_moved(&mut self, cell: &CellKey, layer: u64, moved: Moved) -> Read<(), Self> {
         let slice: Option<Slice> = read(self, &slice_key(cell, layer))?;
         let late_costs = self.settings().late_costs;

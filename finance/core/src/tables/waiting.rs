@@ -37,7 +37,7 @@ impl Waiting {
         self.count
     }
 
-    /// Adds a new fact, or one that waits on.
+    /// Adds a new fact, or updates a fact that keeps waiting.
     pub(super) fn suspend(&mut self, suspended: Suspended) {
         if suspended.id > self.last {
             self.last = suspended.id;
@@ -56,7 +56,7 @@ impl Waiting {
         self.changed.contains_key(&id)
     }
 
-    /// Changed facts that wait, behind `after`.
+    /// Changed waiting facts with numbers after `after`.
     pub(super) fn unwritten(&self, after: u64) -> impl Iterator<Item = &Suspended> {
         self.changed.range(after + 1..).filter_map(|(_, one)| one.as_ref())
     }

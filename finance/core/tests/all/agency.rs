@@ -9,8 +9,8 @@ use stockmesh_proto::common::v1::PaymentTerms::OnShipment;
 use stockmesh_proto::feed::v1::VoucherLine;
 use stockmesh_proto::feed::v1::VoucherLineKind::Undelivered;
 
-/// IFRS 15, Illustrative Example 45 (IE231 to IE233): a website on which others sell, for 10 % of the price. Of 100, revenue is 10; the
-/// same goods of one's own are revenue of 100, and their cost is cost of sales.
+/// IFRS 15, Illustrative Example 45 (IE231 to IE233): a website on which others sell, for 10 % of the price. A sale of 100 is revenue of 10. A sale
+/// of the retailer's own goods is revenue of 100, and their cost is cost of sales.
 #[test]
 fn example_45_an_agent_earns_its_commission() {
     for (agent, revenue, cost, owed) in [(true, -10, 0, -90), (false, -100, 60, 0)] {
@@ -44,8 +44,8 @@ fn example_45_an_agent_earns_its_commission() {
     }
 }
 
-/// Where goods are the customer's on delivery, what is on its way at the end of a month is neither sold nor gone: 100 that cost 60. It
-/// was delivered by the end of the next one.
+/// When control passes on delivery, goods in transit at the end of a month are neither sold nor gone. Here they sell for 100, cost 60, and are
+/// delivered by the end of the next month.
 #[test]
 fn what_is_on_its_way_is_not_sold_yet() {
     let (mut ledger, mut desk) = (Ledger::new(), Desk::default());

@@ -1,5 +1,5 @@
-//! The account of an order does not depend on the order in which its facts arrive. The coordinator commits refunds by the facts that it has
-//! so far, tills pay some without asking, and finance hears of all of it in another order.
+//! The account of an order does not depend on the order in which its facts arrive. The coordinator commits refunds based on the facts that it has so
+//! far. Tills pay some refunds without asking, and finance receives everything in a different order.
 
 use crate::common;
 
@@ -14,7 +14,7 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::prices::terms;
 use stockmesh_types::{Charge, OrderAccount, SoldLine};
 
-/// The coordinator's feed, that of the site that ships, and that of the store that takes goods back.
+/// Feeds of the coordinator, the site that ships, and the store that takes goods back.
 const FEEDS: [&str; 3] = ["coordinator/1", "node/dc-1", "node/st-1"];
 
 #[derive(Clone, Copy, Debug)]
@@ -193,7 +193,7 @@ impl Shop {
         }
     }
 
-    /// Books that hear of everything, feeds mixed as `choices` say.
+    /// Books that receive every fact, with feeds interleaved according to `choices`.
     fn books(&self, choices: &[usize]) -> Ledger {
         let mut ledger = Ledger::new();
         let mut queues: Vec<_> = self.facts.iter().map(|facts| facts.iter()).collect();
@@ -252,8 +252,8 @@ proptest! {
     }
 }
 
-/// A set of glasses for 72.00, of which a till gave 10.00 back. It returned, and the coordinator committed 62.00. Finance hears of the refund first, then of
-/// the till, then of the return.
+/// A set of glasses sold for 72.00, of which a till refunded 10.00. The set was returned, and the coordinator committed 62.00. Finance receives the
+/// refund first, then the till's payment, then the return.
 #[test]
 fn a_refund_that_is_known_before_the_return_is_no_fee() {
     let mut shop = Shop::new(1, vat_price(6_000, 0, 0).unwrap(), PaymentTerms::Prepaid);

@@ -170,7 +170,7 @@ fn what_is_refunded_for_other_reasons_is_documented_and_set_off_too() {
     assert!(bills(&mut ledger).iter().flat_map(|bill| &bill.lines).all(|line| line.price.taxes[0].vat));
 }
 
-/// A refund of all that goods had cost keeps nothing: no document, whatever was posted before it.
+/// A full refund withholds nothing, so it gets no document, whatever was posted before it.
 #[test]
 fn what_moves_no_money_has_no_document() {
     let mut ledger = ledger();
@@ -228,7 +228,7 @@ fn a_voucher_may_come_before_its_order() {
     assert_eq!((refused.reason, refused.field.as_str()), (Reason::CurrencyMismatch, "voucher.lines[0].order_id"));
 }
 
-/// Details on a document stay; missing ones are taken from the details known now.
+/// Details on a document never change; missing details are filled from the details known now.
 #[test]
 fn details_are_completed_and_never_changed() {
     let party = |texts: [&str; 5]| {

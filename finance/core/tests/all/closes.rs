@@ -1,4 +1,4 @@
-//! Closes: a repeated request gets its first answer, whatever became of the period since.
+//! Closes: a repeated request gets its first answer, whatever has happened to the period since.
 
 use crate::common;
 

@@ -1,6 +1,5 @@
-//! Goods that a supplier owns until they are sold, with amounts computed by hand: on hand they cost nothing, and their
-//! sale makes cost and debt at once (IFRS 15.B77: goods on consignment are not controlled by their holder, and so are
-//! no asset).
+//! Goods that a supplier owns until they are sold, with amounts computed by hand. They have no book value while on hand, and their sale posts cost
+//! and debt together. IFRS 15.B77: the holder does not control consigned goods, so they are not its asset.
 
 use crate::common;
 
@@ -81,8 +80,8 @@ fn consigned_goods_are_owed_when_they_are_sold_and_no_sooner() {
     assert!(!balances.keys().any(|account| account.contains("Inventory") || account.contains("Consignment")));
 }
 
-/// Goods of a consignor are nobody's asset here, wherever they are (IFRS 15.B77): of ten that move on, one is lost on the way, for which the
-/// sender answers, and what the other node sells is owed there.
+/// Consigned goods are no entity's asset here, wherever they are (IFRS 15.B77). Ten are transferred and one is lost on the way, which the sender pays
+/// for. The other node owes for the units that it sells.
 #[test]
 fn consigned_goods_move_without_an_entry_until_they_are_lost_or_sold() {
     let mut ledger = books();
@@ -121,7 +120,7 @@ fn consigned_goods_move_without_an_entry_until_they_are_lost_or_sold() {
     assert_eq!(balances["uk Liabilities:ConsignmentPayable:ACME GBP"], -150);
 }
 
-/// Sold by the other node before they arrive there, they are owed once, at their final cost.
+/// Units that the other node sells before they arrive are owed once, at their final cost.
 #[test]
 fn consigned_goods_that_are_sold_ahead_of_their_transfer_are_owed_once() {
     let mut ledger = books();
@@ -146,8 +145,8 @@ fn blocks(ledger: &mut Ledger, id: &str) -> Vec<(&'static str, i64)> {
     }
 }
 
-/// ACME's bill against sold units at the agreed price: four sold at 0.50, one of them back. A bill for four waits until
-/// another one is sold.
+/// ACME's bill is matched with sold units at the agreed price: four sold at 0.50, one of them returned. A bill for four waits until another unit is
+/// sold.
 #[test]
 fn a_consignors_bill_is_matched_with_what_was_sold() {
     let (mut ledger, mut desk) = (books(), Desk::default());
@@ -179,8 +178,8 @@ fn a_consignors_bill_is_matched_with_what_was_sold() {
     assert_eq!(balances["uk Expenses:CostOfGoodsSold GBP"], 204 + 60);
 }
 
-/// One of ACME's A, at 0.50, is sold before anybody knows what it cost: its bill waits for that, or is what it cost once somebody has let it
-/// pass. Either way one unit is paid for, once.
+/// One of ACME's A, at 0.50, is sold before its cost is known. The bill waits for the cost, or sets the cost if somebody releases it. Either way one
+/// unit is paid for, once.
 #[test]
 fn a_bill_may_come_before_the_cost_of_what_it_bills() {
     for released in [false, true] {
@@ -202,7 +201,7 @@ fn a_bill_may_come_before_the_cost_of_what_it_bills() {
     }
 }
 
-/// Both lines of a sale are one A of ACME's at 0.50. A bill for one of them was there before.
+/// A sale has two lines, each one of ACME's A at 0.50. A bill for one unit arrived earlier.
 #[test]
 fn a_sale_is_in_the_books_as_a_whole_before_bills_for_it_are_matched() {
     let (mut ledger, mut desk) = (books(), Desk::default());
@@ -230,7 +229,7 @@ fn what_is_owed_in_one_currency_is_not_billed_in_another_nor_as_an_expense() {
     assert_eq!(ledger.balances()["uk Liabilities:ConsignmentPayable:ACME GBP"], -200);
 }
 
-/// A kit of the retailer's takes one of ACME's A, at 0.50, and one of its own B, at 0.30: from then on A is bought.
+/// The retailer's kit takes one of ACME's A, at 0.50, and one of its own B, at 0.30. From then on, A counts as bought.
 #[test]
 fn a_consigned_component_is_owed_when_it_becomes_part_of_a_kit() {
     let mut ledger = books();
@@ -271,7 +270,7 @@ fn what_comes_back_is_the_suppliers_again_once_it_is_sellable() {
     assert_eq!(ledger.balances()["uk Liabilities:ConsignmentPayable:ACME GBP"], -50);
 }
 
-/// Sold ahead of their receipt they have a provisional cost; their final cost is owed.
+/// Consigned goods sold ahead of their receipt have a provisional cost; their final cost is owed.
 #[test]
 fn consigned_goods_that_are_sold_before_they_are_received_are_trued_up() {
     let mut ledger = books();

@@ -1,5 +1,5 @@
-//! Errors that the release before left in the books are corrected once, when the present rules begin, by entries that
-//! state the reason. Amounts are computed by hand: ten cups for 100.00, and freight of 50.00.
+//! Errors that the previous release left in the books are corrected once, when the present rules begin, by entries that state the reason. Amounts are
+//! computed by hand: ten cups for 100.00, and freight of 50.00.
 
 use crate::common;
 
@@ -15,7 +15,7 @@ use stockmesh_proto::feed::v1::{
 };
 use stockmesh_types::Reason;
 
-/// The same days in books by the rules of before, and by the present ones.
+/// The same history in two books: under the previous rules, and under the present rules.
 struct Both([(Ledger, Desk); 2]);
 
 impl Both {
@@ -54,13 +54,13 @@ impl Both {
         }
     }
 
-    /// The present rules begin on the books of before, and nothing is corrected yet.
+    /// Switches the old books to the present rules, without correcting them yet.
     fn go_on_uncorrected(&mut self) {
         let present = self.0[1].0.books.settings().clone();
         self.0[0].0.books.keep_by(present);
     }
 
-    /// The present rules begin on the books of before.
+    /// Switches the old books to the present rules.
     fn begin(self) -> (Ledger, Desk, StoredValuesCorrected) {
         let [(mut kept, desk), (mut right, _)] = self.0;
         let fact = found(&mut kept, &mut right);
@@ -94,8 +94,8 @@ fn goods_that_came_back_are_worth_their_freight() {
     assert_eq!(correct(&mut ledger, &mut desk, fact), (Offered::Repeated, Vec::new()));
 }
 
-/// Six were sold, and billed, before the present rules began: three had come back and wait for their inspection, three come back later. Each brings
-/// 15.00, so that nothing is left of the cost of sales.
+/// Six were sold and billed before the present rules began. Three had come back and await inspection; three come back later. Each comes back at
+/// 15.00, so no cost of sales remains.
 #[test]
 fn goods_that_come_back_later_bring_their_freight() {
     let mut both = Both::new(&Settings::default());
@@ -119,8 +119,8 @@ fn goods_that_come_back_later_bring_their_freight() {
     assert_eq!(balances.keys().find(|name| name.contains("CostOfGoods") || name.contains("Pending")), None);
 }
 
-/// The first start under the present rules had too little disk: six were sold and billed before the correction came. They bring 15.00 each when
-/// they come back.
+/// The first start under the present rules had too little disk space, so six were sold and billed before the correction. They come back at 15.00
+/// each.
 #[test]
 fn a_late_correction_counts_no_cost_twice() {
     let mut both = Both::new(&Settings::default());
@@ -160,8 +160,8 @@ fn freight_of_goods_that_came_back_elsewhere_is_the_sellers() {
     );
 }
 
-/// Opening stock in euros waited until now, and is the second layer by the present rules: neither the goods behind it nor those that were sold of
-/// them have its cost.
+/// Opening stock in euros was in suspense until now, and is the second layer under the present rules. Its cost goes neither to later goods nor to the
+/// units sold from them.
 #[test]
 fn neighbours_of_a_receipt_that_waited_keep_their_cost() {
     let mut both = Both::new(&Settings::default());
@@ -181,7 +181,8 @@ fn neighbours_of_a_receipt_that_waited_keep_their_cost() {
     assert_eq!(ledger.balances()["uk Assets:Inventory:Dc-1 GBP"], 15_000 + 16_000);
 }
 
-/// Five at 10.00 and five at 12.00, one sold at the mean, and freight of 10.00 for the first five: 8.00 of it stood in stock, and 9.00 belong there.
+/// Five at 10.00 and five at 12.00, one sold at the mean, and freight of 10.00 for the first five. The stock carried 8.00 of the freight, and should
+/// carry 9.00.
 #[test]
 fn the_average_gets_its_share_of_a_late_cost() {
     let class = ItemClass { valuation: Valuation::WeightedAverage, items: vec!["CUP".into()] };
@@ -200,7 +201,7 @@ fn the_average_gets_its_share_of_a_late_cost() {
     );
 }
 
-/// A refund of 3.84 was set apart, since the books expected 3.82 for that unit; one of 3.83 was booked with a fee of 0.01.
+/// A refund of 3.84 was suspended, because the books expected 3.82 for that unit. A refund of 3.83 was booked with a fee of 0.01.
 #[test]
 fn refunds_that_waited_are_posted_and_a_penny_is_no_fee() {
     let mut both = Both::new(&Settings::default());

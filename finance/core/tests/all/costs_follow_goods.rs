@@ -1,5 +1,5 @@
-//! Costs that come after goods were sold, moved or returned, with amounts computed by hand: ten cups for 100.00, and freight of 50.00.
-//! IAS 2.10: it is part of their cost, wherever they are.
+//! Costs that come after goods were sold, moved or returned, with amounts computed by hand: ten cups for 100.00, and freight of 50.00. IAS 2.10: the
+//! freight is part of their cost, wherever they are.
 
 use crate::common;
 
@@ -162,8 +162,8 @@ fn goods_in_kits_and_of_voided_sales_get_it_too() {
     assert_eq!(standing(&mut ledger), (7_500, 0, 7_500));
 }
 
-/// Five at 10.00 and five at 12.00; one is sold at the mean of 11.00. Freight of 10.00 for the first five makes the mean 12.00: 1.00 of it is
-/// what was sold, 9.00 is what is here.
+/// Five at 10.00 and five at 12.00; one is sold at the mean of 11.00. Freight of 10.00 for the first five makes the mean 12.00. The sold unit bears
+/// 1.00 of the freight, and the stock 9.00.
 #[test]
 fn the_weighted_average_shares_a_late_cost_by_the_average() {
     let mut ledger = Ledger::new();
@@ -185,8 +185,8 @@ fn the_weighted_average_shares_a_late_cost_by_the_average() {
     assert_eq!(standing(&mut ledger), (12_000, 0, 0));
 }
 
-/// Ten cups at the mean of 12.00, after the freight above, all of them here. Four go to st-1, two of which are sold there; then 10.00 more are billed
-/// for the first receipt, and 5.00 credited. Each cup has its share, wherever it is: 0.50.
+/// Ten cups on hand at the mean of 12.00, after the freight above. Four go to st-1, where two are sold. Then 10.00 more is billed for the first
+/// receipt, and 5.00 credited. Each cup gets its share of 0.50, wherever it is.
 #[test]
 fn the_weighted_average_follows_goods_to_other_nodes() {
     let mut ledger = Ledger::new();
@@ -212,7 +212,7 @@ fn the_weighted_average_follows_goods_to_other_nodes() {
     assert_eq!(standing(&mut ledger), (7_500, 5_000, 0));
 }
 
-/// A hundred bills of 0.10 for ten cups, five of which were sold before the first one: each cup has a hundredth of a pound of each.
+/// A hundred bills of 0.10 for ten cups, five of which were sold before the first bill. Each cup bears 0.01 of each bill.
 #[test]
 fn the_weighted_average_forgets_no_late_cost() {
     let mut ledger = Ledger::new();

@@ -88,7 +88,7 @@ fn a_unit_that_comes_back_twice_waits_for_people() {
     assert_eq!(ledger.balances()["uk Liabilities:RefundsPayable GBP"], 120, "paid once too often");
 }
 
-/// One unit was sold for 1.20, the other one for 2.40. One comes back: the till pays 2.40, because nobody can tell them apart.
+/// One unit was sold for 1.20, the other for 2.40. One comes back: the till pays 2.40, because the units can't be told apart.
 #[test]
 fn the_dearest_of_the_same_goods_comes_back_first() {
     let mut ledger = Ledger::new();
@@ -129,7 +129,7 @@ fn the_customer_keeps_goods_of_a_till() {
     assert!(ledger.reasons().is_empty(), "{:?}", ledger.reasons());
 }
 
-/// Goods are worth what the last receipt cost, 0.70 a unit; 0.80 go back, and no VAT is taken back. Nothing is in suspense.
+/// The goods are valued at the last receipt's cost, 0.70 a unit. The refund is 0.80, and reverses no VAT. Nothing is in suspense.
 #[test]
 fn goods_come_back_without_a_receipt() {
     let mut ledger = Ledger::new();
@@ -158,7 +158,7 @@ fn goods_come_back_without_a_receipt() {
     assert_eq!(judged.count(), 1, "it is in the report of overrides");
 }
 
-/// Books of an earlier release, recomputed, are what they were.
+/// Recomputing the books of an earlier release leaves them unchanged.
 #[test]
 fn earlier_books_leave_goods_without_a_receipt_to_people() {
     let settings = Settings { practice: practice::RETURNS_BY_TERMS - 1, ..Settings::default() };

@@ -46,8 +46,8 @@ fn books() -> (Ledger, Desk) {
     (ledger, Desk::default())
 }
 
-/// IAS 21.21 and 22: what happens in a month is worth the mean rate of its days, 0.85. 21.23: what is owed at its end is worth the
-/// closing rate, 0.86. 21.28: the difference is gain or loss.
+/// IAS 21.21 and 22: a month's business is valued at the mean of its daily rates, 0.85. 21.23: debts at its end are valued at the closing rate, 0.86.
+/// 21.28: the difference is a gain or loss.
 #[test]
 fn receivables_are_valued_and_money_is_exchanged() {
     let (mut ledger, mut desk) = books();
@@ -101,9 +101,9 @@ fn receivables_are_valued_and_money_is_exchanged() {
     assert_eq!(desk.offer(&mut ledger, "ann", revalued("2026-01")).unwrap_err().reason, Reason::PeriodState);
 }
 
-/// IFRIC 22.8: the rate of what is earned by an advance payment is that of the day of the payment. A customer pays 1,000.00 euros on
-/// 7 January, at 0.80; the month's mean is 0.85. The provider owes them 870.00 pounds at its end, at 0.87: 70.00 are gained. That the
-/// goods leave in February, at 0.90, changes nothing but what the provider owes: 30.00 more.
+/// IFRIC 22.8: revenue from an advance payment takes the rate of the payment day. A customer pays 1,000.00 euros on 7 January, at 0.80; the month's
+/// mean is 0.85. At the end of the month, at 0.87, the provider owes 870.00 pounds: a gain of 70.00. The goods leave in February, at 0.90. That
+/// changes only the provider's debt, by 30.00 more.
 #[test]
 fn a_deposit_keeps_the_rate_of_its_payment_until_it_is_earned() {
     let mut ledger = Ledger::new();
@@ -156,10 +156,9 @@ fn stocked_in_pounds() -> (Ledger, Desk) {
     (ledger, desk)
 }
 
-/// IAS 21.21: goods are measured at the rate of the day on which they came, 0.80, and 21.23b: keep it. The debt for
-/// them is money, and worth the closing rate, 0.86 (21.23a); the difference is a loss (21.28). 1,010.00 euros are
-/// billed: the 10.00 more are the goods' as well, 8.00 pounds. 1,010.00 owed were 808.00, and are 868.60 at the end of
-/// the month.
+/// IAS 21.21 and 21.23b: goods are measured at the rate of their arrival day, 0.80, and keep it. Their debt is monetary, and valued at the closing
+/// rate, 0.86 (21.23a); the difference is a loss (21.28). The bill is for 1,010.00 euros, and the extra 10.00 (8.00 pounds) goes to the goods too.
+/// The debt of 1,010.00 was worth 808.00, and is worth 868.60 at the end of the month.
 #[test]
 fn goods_keep_the_rate_of_their_receipt_and_the_debt_does_not() {
     let (mut ledger, mut desk) = stocked_in_pounds();

@@ -233,7 +233,7 @@ fn kits_take_the_value_of_their_components_and_give_it_back() {
     assert_eq!(ledger.balances().get("uk Assets:Conversion:Dc-1 GBP"), None);
 }
 
-/// The goods came back to another store, and the till of the sale had not heard of it: both paid the customer.
+/// The goods came back to another store, and the selling till did not know. Both tills paid the customer.
 #[test]
 fn a_sale_that_is_voided_after_its_goods_came_back_is_reversed_once() {
     let mut ledger = Ledger::new();

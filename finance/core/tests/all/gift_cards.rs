@@ -12,7 +12,7 @@ use stockmesh_proto::feed::v1::VoucherLineKind::*;
 use stockmesh_proto::feed::v1::{VoucherLine, VoucherTender};
 use stockmesh_types::{Currency, LegalEntity, Reason};
 
-/// Books in which `ppm` of the program `Main` are never asked for, with prepaid orders of these amounts, without tax.
+/// Books in which the program `Main` has a breakage of `breakage_ppm`, with prepaid orders of these amounts, without tax.
 fn books(breakage_ppm: u32, orders: &[(&str, i64)]) -> Ledger {
     let mut ledger = Ledger::new();
     expect_breakage(&mut ledger, breakage_ppm);
@@ -27,8 +27,8 @@ fn expect_breakage(ledger: &mut Ledger, breakage_ppm: u32) {
     ledger.books.keep_by(Settings { programs, ..Settings::default() });
 }
 
-/// Sold cards are deferred (B44), and breakage is earned in proportion to use (B46). Of 100.00, 10 % are breakage.
-/// 45.00 used are half of the other 90.00, so that half of the 10.00 is earned as well.
+/// Sold cards are deferred (B44), and breakage is earned in proportion to use (B46). Of 100.00, 10 % is breakage. Using 45.00 is half of the other
+/// 90.00, so half of the 10.00 is earned as well.
 #[test]
 fn breakage_is_earned_in_proportion() {
     let mut ledger = books(100_000, &[("O1", 4_500), ("O2", 9_000)]);
@@ -60,7 +60,7 @@ fn breakage_is_earned_in_proportion() {
     }
 }
 
-/// A balance that lapses is earned when nobody can ask for it; one that the state gets never is (B47).
+/// A lapsed balance is earned once nobody can claim it. A balance that goes to the state is never earned (B47).
 #[test]
 fn balances_lapse_or_go_to_the_state() {
     let mut ledger = books(0, &[]);
@@ -129,9 +129,9 @@ fn a_refund_becomes_store_credit() {
     );
 }
 
-/// IFRS 15, Illustrative Example 52 (IE267 to IE270): purchases of 100,000 give 10,000 points, each worth a discount of 1; 9,500 are
-/// expected to be used, so that they would be sold for 0.95 each. 91,324 belong to the products and 8,676 to the points. 4,500 used in
-/// the first period: 4,110 are earned; 4,000 more in the second, when 9,700 are expected in all: 3,493; 1,073 are left.
+/// IFRS 15, Illustrative Example 52 (IE267 to IE270). Purchases of 100,000 give 10,000 points, each worth a discount of 1. 9,500 are expected to be
+/// used, so a point would sell for 0.95. The products get 91,324 of the price, and the points 8,676. In the first period 4,500 points are used, which
+/// earns 4,110. In the second, 4,000 more are used and 9,700 are expected in all. That earns 3,493, and leaves 1,073.
 #[test]
 fn example_52_customer_loyalty_programme() {
     let mut ledger = books(50_000, &[("O1", 450_000), ("O2", 400_000)]);

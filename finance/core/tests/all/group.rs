@@ -27,7 +27,7 @@ fn rows(ledger: &mut Ledger) -> Vec<Moved> {
     ledger.balances().into_iter().map(row).collect()
 }
 
-/// Of what the group has, and what it earned. Both statements tie only when what is left out comes to zero.
+/// The group's inventory and gross profit. Both statements tie only when the eliminated accounts sum to zero.
 fn group(ledger: &mut Ledger) -> (i64, i64) {
     let rows = consolidated(rows(ledger));
     let sheet = balance_sheet(&rows).unwrap();
@@ -37,8 +37,7 @@ fn group(ledger: &mut Ledger) -> (i64, i64) {
     (inventory, amount_of(&income_statement(&rows).unwrap(), Total::GrossProfit))
 }
 
-/// IAS 2.10: the buyer's cost is what it paid. IFRS 10.B86(c): profits of transactions within the group that are recognised in its
-/// inventory are eliminated in full.
+/// IAS 2.10: the buyer's cost is the price that it paid. IFRS 10.B86(c): intra-group profits recognised in inventory are eliminated in full.
 #[test]
 fn a_markup_is_the_buyers_cost_and_never_the_groups() {
     let mut ledger = books();
@@ -123,8 +122,8 @@ fn units_that_left_before_their_price_was_known_are_charged_with_it() {
     assert_eq!(group(&mut ledger), (0, 150));
 }
 
-/// The second entity sells on the web, and the first one ships: what the customer pays is the seller's revenue (IFRS 15.B34: it is the
-/// principal), and what it pays the shipper is its cost. Of both together the group has the cost of the goods alone (IFRS 10.B86c).
+/// The second entity sells on the web, and the first ships. The customer's payment is the seller's revenue (IFRS 15.B34: the seller is the
+/// principal). The price paid to the shipper is the seller's cost. The group has only the cost of the goods (IFRS 10.B86c).
 #[test]
 fn one_entity_sells_what_another_one_ships() {
     let mut ledger = books();

@@ -1,5 +1,5 @@
-//! VAT on goods that entities of one group sell to each other, with amounts computed by hand. Directive 2006/112/EC: article 73 (the
-//! taxable amount is what is paid), 184 and 185 (what changes later is adjusted), 194 (reverse charge).
+//! VAT on goods that entities of one group sell to each other, with amounts computed by hand. Directive 2006/112/EC: article 73 (the taxable amount
+//! is the price paid), 184 and 185 (later changes are adjusted), 194 (reverse charge).
 
 use crate::common;
 
@@ -13,7 +13,7 @@ fn entity(name: &str) -> LegalEntity {
     LegalEntity::new(name).unwrap()
 }
 
-/// `uk` charges a fifth of what it sells to `ie`; of what it buys there it owes the tax itself.
+/// `uk` charges 20 % on its sales to `ie`, and owes the tax itself on its purchases from `ie`.
 fn settings() -> Settings {
     let tax = |from, to, jurisdiction: &str, rate_ppm, reverse_charge| GroupTax {
         from: entity(from),
@@ -32,7 +32,7 @@ fn books() -> Ledger {
     ledger
 }
 
-/// The entries of a rule and those behind it.
+/// The entries of a rule, and all later entries.
 fn from(lines: Vec<String>, rule: &str) -> Vec<String> {
     let at = lines.iter().position(|line| line.starts_with(rule)).unwrap_or_else(|| panic!("no {rule}: {lines:#?}"));
     lines[at..].to_vec()

@@ -1,4 +1,4 @@
-//! Manual journals: two people, gapless numbers, reversals; each document once; the feed alone gives the books again.
+//! Manual journals: approval by a second person, gapless numbers, and reversals. Each document counts once, and the feed alone rebuilds the books.
 
 use crate::common;
 

@@ -188,7 +188,7 @@ fn goods_come_back_to_stock_in_another_currency() {
     assert_eq!(balances.keys().find(|name| name.contains("CostOfGoodsSold")), None, "{balances:?}");
 }
 
-/// Without a currency of the entity's own, stock keeps that of its first goods until it is sold out: 100.00 pounds, and 100.00 euros at
+/// If the entity has no currency of its own, stock keeps the currency of its first goods until it is sold out: 100.00 pounds, and 100.00 euros at
 /// 0.80.
 #[test]
 fn an_item_that_is_bought_in_two_currencies_is_kept_in_the_first() {

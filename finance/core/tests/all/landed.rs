@@ -217,8 +217,8 @@ fn billed(id: &str, net_minor: i64, replaces: &[&str]) -> SupplierInvoiceReceive
     invoiced(id, vec![line])
 }
 
-/// IAS 2.10 and 2.11: goods cost what it takes to bring them here from the day on which they are here, not from that of the bill. Ten
-/// units for 10.00 are expected to take 1.00 of freight and 0.50 of duty: 1.15 each.
+/// IAS 2.10 and 2.11: the cost of goods includes landed costs from the day of arrival, not from the day of the bill. Ten units for 10.00 expect 1.00
+/// of freight and 0.50 of duty: 1.15 each.
 #[test]
 fn what_goods_will_cost_is_expected_when_they_arrive_and_the_bill_takes_its_place() {
     let (mut ledger, mut desk) = expecting();
@@ -277,7 +277,7 @@ fn what_goods_will_cost_is_expected_when_they_arrive_and_the_bill_takes_its_plac
     );
 }
 
-/// Nobody will bill it: what was expected is taken back from where the goods are, and nothing is owed.
+/// An expected cost will never be billed. It is removed from the goods, wherever they are, and nothing is owed.
 #[test]
 fn a_cost_that_never_comes_is_billed_as_nothing() {
     let (mut ledger, mut desk) = expecting();
@@ -309,9 +309,9 @@ fn a_cost_that_never_comes_is_billed_as_nothing() {
     assert_eq!(ledger.balances()["uk Assets:Inventory:Dc-1 GBP"], 100);
 }
 
-/// IAS 21.21: what is billed in a foreign currency is worth the rate of its day, and 21.23 (b): goods keep that cost, whatever comes of
-/// the rate. 1.00 euro is 0.80 pounds when the carrier bills 5.00 for ten units: 4.00, of which six on hand have 2.40. At the end of the
-/// month it is 0.90: 5.00 owed are 4.50, and 0.50 is lost (21.28).
+/// IAS 21.21: a bill in a foreign currency is valued at the rate of its day. 21.23 (b): goods keep that cost, however the rate moves. The carrier
+/// bills 5.00 euros for ten units at 0.80 pounds: 4.00, of which the six on hand bear 2.40. At the end of the month the rate is 0.90, so the debt is
+/// 4.50: a loss of 0.50 (21.28).
 #[test]
 fn freight_is_billed_in_another_currency_than_the_goods() {
     let (mut ledger, mut desk) = (Ledger::new(), Desk::default());

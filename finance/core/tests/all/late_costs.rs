@@ -25,8 +25,8 @@ fn carry(ledger: &mut Ledger, id: &str, (from, to): (&str, &str), units: i64) {
     ledger.send(&format!("node/{to}"), receipt);
 }
 
-/// Four units leave `dc-0` ahead of their receipt. They go out from `dc-1` and back again, each time in other groups: one to `st-2`, three to `st-1`. A layer of three
-/// goes on as one and two, so that the ways from the first layer to the last are as many as Fibonacci numbers say, 10^8 here.
+/// Four units leave `dc-0` ahead of their receipt. They go out from `dc-1` and back again, regrouped each time: one to `st-2`, three to `st-1`. A
+/// layer of three splits into one and two. So the number of paths from the first layer to the last grows like the Fibonacci numbers, to 10^8 here.
 fn to_and_fro(ledger: &mut Ledger) {
     carry(ledger, "", ("dc-0", "dc-1"), 4);
     for round in 0..ROUNDS {
@@ -75,8 +75,8 @@ fn a_first_cost_that_comes_last_is_spread_at_once() {
     assert_eq!(ledger.reasons(), [""; 0]);
 }
 
-/// Two units of an order left; four are booked as back, and two of these leave for the same order: what came back would be worth
-/// what left of it.
+/// Two units of an order left, and four are booked as returned. Two of those leave for the same order, so the cost of the return would depend on
+/// itself.
 #[test]
 fn units_are_never_worth_themselves() {
     let mut ledger = nodes();

@@ -1,5 +1,5 @@
-//! Inventory against a valuation that knows every cost from the start. It values one unit after the other, or the mean
-//! of all, in fractions of a penny, and shares no code with the books.
+//! Checks inventory against a reference valuation that knows every cost from the start. The reference values units one by one, or at their mean, in
+//! fractions of a penny. It shares no code with the books.
 
 use crate::common;
 
@@ -17,7 +17,7 @@ use stockmesh_proto::feed::v1::{
 
 const NODES: [&str; 2] = ["dc-1", "st-1"];
 
-/// Something that happens; picks are taken modulo what there is.
+/// One event; picks are taken modulo the number of choices.
 #[derive(Clone, Copy, Debug)]
 enum Step {
     Receive { node: usize, quantity: i64, cost: i64 },
@@ -75,7 +75,7 @@ struct Document {
     node: usize,
     quantity: i64,
     returned: i64,
-    /// Of a receipt: by its order, and with all that was billed and credited.
+    /// Cost of a receipt: at the order price, and with all bills and credits.
     cost: i64,
     whole_cost: i64,
 }
@@ -272,7 +272,7 @@ proptest! {
         prop_assert_eq!(cost_in, -owed);
     }
 
-    /// The release before kept the books; what it left wrong is corrected when the present rules begin, and everything that was sold comes back.
+    /// The previous release kept the books. Its errors are corrected when the present rules begin, and then all sold goods come back.
     #[test]
     fn stock_is_worth_what_it_cost_once_earlier_books_are_corrected(
         steps in proptest::collection::vec(step(), 1..40),

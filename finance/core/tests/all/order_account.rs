@@ -223,7 +223,7 @@ fn an_invoice_names_the_charges_of_its_order_once() {
     assert_eq!(shown, [("A delivery".to_owned(), 1_599), ("A".to_owned(), 1_200)]);
 }
 
-/// 34 of the 100 prices in .99 up to 99.99 could not be entered before.
+/// Of the 100 prices that end in .99, up to 99.99, 34 could not be entered before.
 #[test]
 fn a_till_sale_and_its_return_are_what_the_customer_saw() {
     let mut ledger = stocked();
@@ -244,8 +244,8 @@ fn a_till_sale_and_its_return_are_what_the_customer_saw() {
     );
 }
 
-/// A set of glasses for 72.00, VAT of 12.00 in it: 10.00 back for a broken one, later the whole set returns. Finance owed 82.00 before, and
-/// took back 13.67 of VAT.
+/// A set of glasses for 72.00, including VAT of 12.00. A broken glass gets a refund of 10.00, and later the whole set is returned. Finance used to
+/// owe 82.00, and to reverse 13.67 of VAT.
 #[test]
 fn what_was_given_back_for_goods_is_not_owed_again_when_they_return() {
     let set = || {
@@ -316,7 +316,7 @@ fn a_refund_that_pays_for_another_order_is_not_paid_out() {
     }
 }
 
-/// A till gave 10.00 back while nobody could be asked. The coordinator hears of it after it committed the price of the whole set.
+/// A till refunded 10.00 while offline. The coordinator learns of it after committing the price of the whole set.
 #[test]
 fn a_refund_beyond_what_was_owed_is_booked_as_it_was_committed() {
     let mut ledger = stocked();
@@ -367,7 +367,7 @@ fn returns_and_refunds_wait_for_a_line_that_was_added() {
     assert_eq!((account.charged_minor, account.returned_minor, account.refunded_minor), (1_800, 600, 600));
 }
 
-/// Books of an earlier release, recomputed, are what they were.
+/// Recomputing the books of an earlier release leaves them unchanged.
 #[test]
 fn earlier_books_leave_unknown_lines_to_people() {
     let mut ledger = stocked();

@@ -27,7 +27,7 @@ impl Paid {
         Self { order, tender: PaymentTender::Card, site: "", told: 0 }
     }
 
-    /// `total_minor`: of the payment, after the movement.
+    /// `total_minor`: the payment's total after the movement.
     fn moved(&mut self, what: PaymentMove, total_minor: i64) -> PaymentMoved {
         self.told += 1;
         let is_card = self.tender == PaymentTender::Card;
@@ -102,7 +102,7 @@ fn assert_even(ledger: &mut Ledger) {
     assert_eq!(ledger.reasons(), Vec::<String>::new());
 }
 
-/// Two parcels, each captured when it leaves. The payout of the second one comes before its capture is told, and 3.00 go back.
+/// Two parcels, each captured when it leaves. The second parcel's payout arrives before its capture is reported, and 3.00 is refunded.
 #[test]
 fn captures_and_payouts_meet_whichever_comes_first() {
     let (mut ledger, mut desk, mut paid) = (ordered_two(), Desk::default(), Paid::card("O1"));
@@ -358,7 +358,7 @@ fn a_refund_pays_for_an_order_of_an_earlier_release() {
     assert_eq!(balances.get("uk Liabilities:RefundsPayable GBP"), None);
 }
 
-/// A payout clears O2, a refund of O1 pays for O2 as well, and the desk tells of O2 first, between them, last, or never.
+/// A payout clears O2, and a refund of O1 pays for O2 as well. The desk reports O2 first, between the two, last, or never.
 #[test]
 fn a_refund_pays_for_an_order_whenever_the_desk_tells_of_it() {
     let after = |followed_at: usize| {

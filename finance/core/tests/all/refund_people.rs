@@ -65,7 +65,7 @@ fn those_that_somebody_may_ask_about_are_remembered() {
     assert!(found.iter().all(|refund| refund.asked_by == "system/till" && refund.cashier == "maya"));
 }
 
-/// Books of an earlier release, recomputed, are what they were.
+/// Recomputing the books of an earlier release leaves them unchanged.
 #[test]
 fn earlier_books_do_not_keep_them() {
     assert!(judged(practice::CREDIT_APPROVALS).is_empty());

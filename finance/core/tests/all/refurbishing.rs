@@ -1,6 +1,5 @@
-//! Cost of refurbishing returned goods, with amounts computed by hand. IAS 2.10: the cost of inventories has all costs
-//! of bringing them to their present condition. IAS 2.28 and 2.34: they are not carried above net realisable value, and
-//! the excess is an expense of the period.
+//! Cost of refurbishing returned goods, with amounts computed by hand. IAS 2.10: the cost of inventories includes all costs of bringing them to their
+//! present condition. IAS 2.28 and 2.34: inventories are not carried above net realisable value, and the excess is an expense of the period.
 
 use crate::common;
 
@@ -39,8 +38,8 @@ fn refurbished() -> Fact {
     finished("F1", "T1", "A", 4, (Disposition::Refurbish, DispositionOutcome::Refurbished))
 }
 
-/// Their value is 115 % of 4.00: of the workshop's 1.00, 0.60 are part of their cost, and 0.40 are not. One of the four was sold since: its
-/// quarter of the 0.60 is cost of sales.
+/// The goods' net realisable value is 115 % of 4.00. So 0.60 of the workshop's 1.00 is capitalised, and 0.40 is not. One of the four was sold since:
+/// its quarter of the 0.60 is cost of sales.
 #[test]
 fn refurbishing_is_capitalised_up_to_net_realisable_value() {
     let (mut ledger, mut desk) = returned(Some(1_150_000));
@@ -99,7 +98,7 @@ fn a_workshops_bill_waits_for_what_it_refurbishes() {
     assert_eq!(bill.state, InvoiceState::Payable);
 }
 
-/// A bill means a receipt before refurbished goods of the same id.
+/// When a receipt and refurbished goods share an id, a bill refers to the receipt.
 #[test]
 fn a_receipt_goes_before_what_was_refurbished_under_its_id() {
     let (mut ledger, mut desk) = returned(None);

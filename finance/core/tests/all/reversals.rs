@@ -1,4 +1,4 @@
-//! Receipts that are taken back, with amounts computed by hand: the postings of exactly their units are reversed, at their own cost.
+//! Receipt reversals, with amounts computed by hand: the postings of exactly the reversed units are undone, at their own cost.
 
 use crate::common;
 
@@ -122,7 +122,7 @@ fn a_bill_of_goods_that_went_back_before_it_is_a_claim() {
     assert_eq!(of(&mut ledger, "Liabilities:Grni"), 0);
 }
 
-/// One delivery of ten was booked twice, and the bill cleared the first: the second, or the first, is what is not owed.
+/// One delivery of ten was booked twice, and the bill cleared the first booking. Reversing either booking leaves nothing owed.
 #[test]
 fn a_receipt_that_was_booked_twice_leaves_nothing_owed() {
     for wrong in ["R1", "R2"] {
@@ -140,7 +140,7 @@ fn a_receipt_that_was_booked_twice_leaves_nothing_owed() {
     }
 }
 
-/// Freight of 0.10 a unit was expected of 240, and 24 came: 21.60 of 24.00 are not. The bill of 3.00 is 0.60 more than the rest.
+/// Freight of 0.10 a unit was expected for 240 units, but 24 came, so 21.60 of the 24.00 is reversed. The bill of 3.00 is 0.60 more than the rest.
 #[test]
 fn expected_costs_go_with_the_units_and_late_ones_are_of_those_that_came() {
     let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
@@ -172,7 +172,7 @@ fn expected_costs_go_with_the_units_and_late_ones_are_of_those_that_came() {
     assert_eq!(of(&mut ledger, "Assets:Inventory:Dc-1"), 5_100);
 }
 
-/// Ten at 1.00 were there: after the mistake is reversed the mean is that of these and of 24 at 2.00.
+/// Ten units at 1.00 were on hand. After the mistake is reversed, the mean covers those ten and 24 at 2.00.
 #[test]
 fn the_weighted_average_is_as_if_the_units_had_never_come() {
     let mut ledger = Ledger::new();
@@ -230,7 +230,7 @@ fn a_receipt_from_abroad_is_reversed_at_its_own_rate() {
     );
 }
 
-/// December is closed for good: what is reversed in it is posted on the first open day.
+/// December is hard-closed: a reversal dated in December is posted on the first open day.
 #[test]
 fn a_closed_period_stays_as_it_was() {
     let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
@@ -266,7 +266,7 @@ fn a_reversal_waits_for_its_receipt_and_takes_effect_once() {
     assert_eq!(of(&mut ledger, "Assets:Inventory:Dc-1"), 600);
 }
 
-/// Books that are kept by the rules of before know a write-off.
+/// Books under the earlier rules post a write-off.
 #[test]
 fn an_earlier_practice_writes_off() {
     let mut ledger = Ledger::new();

@@ -14,7 +14,7 @@ use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{BankStatementReceived, PayoutReceived};
 use stockmesh_types::Reason;
 
-/// Orders of 12.00 and 6.00, VAT of 20 % included, prepaid; of the second one all is cancelled.
+/// Prepaid orders of 12.00 and 6.00, including VAT of 20 %. The second order is cancelled in full.
 fn ordered_two() -> Ledger {
     let mut ledger = Ledger::new();
     let mut settings = Settings::default();
@@ -37,8 +37,8 @@ fn exceptions(ledger: &mut Ledger, key: &str) -> Vec<(u32, String, i64, bool)> {
     found.into_iter().map(shown).collect()
 }
 
-/// IFRS 15.105: what customers paid for and did not get is a contract liability; what the provider owes is a receivable (IFRS
-/// 9.3.1.1) until it pays. Fees are an expense of the sale (IFRS 15.94 where they are incurred only if the sale is made).
+/// IFRS 15.105: payment for undelivered goods is a contract liability. The provider's debt is a receivable until it pays (IFRS 9.3.1.1). Fees are an
+/// expense of the sale (IFRS 15.94 where they are incurred only if the sale is made).
 #[test]
 fn a_payout_clears_the_orders_that_it_is_for() {
     let mut ledger = ordered_two();
@@ -254,7 +254,7 @@ fn a_line_may_be_matched_by_hand_and_statements_follow_each_other() {
     desk.take(&mut ledger, "ann", Document::BankStatementReceived(february));
 }
 
-/// The reference of a bank is often another number, and the id stands in its text.
+/// A bank's reference is often a different number, and the document's id is in the line's text.
 #[test]
 fn a_line_is_matched_with_the_document_of_its_amount_that_its_text_names() {
     let mut ledger = ordered_two();

@@ -1,4 +1,4 @@
-//! Facts that can't be posted: their stated reason, when they post after all, and that they block nothing else.
+//! Facts that can't be posted: each states its reason, posts once it can, and blocks nothing else.
 
 use crate::common;
 
@@ -182,8 +182,8 @@ fn a_return_that_came_first_takes_the_first_unit_though_its_partners_come_late()
     assert_eq!(balances["uk Assets:ReturnsPending:St-1 GBP"], 7);
 }
 
-/// Without a parcel's name a return brings back the first units of its line: a later one does not overtake it because fewer units
-/// are known to have been shipped.
+/// A return that names no parcel brings back the first units of its line. A later return must not overtake it while too few units are known to have
+/// shipped.
 #[test]
 fn a_return_waits_behind_an_earlier_one_of_its_line() {
     let mut ledger = Ledger::new();
@@ -203,8 +203,8 @@ fn a_return_waits_behind_an_earlier_one_of_its_line() {
     assert_eq!(ledger.reasons(), Vec::<String>::new());
 }
 
-/// Goods that left at a provisional cost were moved on fifteen hundred times before their receipt: the cost goes after them, on
-/// the stack that any thread has.
+/// Goods that left at a provisional cost were moved fifteen hundred times before their receipt. The cost follows them within an ordinary thread's
+/// stack.
 #[test]
 fn a_late_cost_goes_as_far_as_goods_were_moved() {
     const MOVES: usize = 1_500;
@@ -227,7 +227,7 @@ fn a_late_cost_goes_as_far_as_goods_were_moved() {
     assert_eq!(ledger.balances().get(&last), Some(&150));
 }
 
-/// Stores refuse a part of a fact's entries that they have already: what is posted of a fact later has numbers of its own.
+/// Stores refuse a duplicate part number among a fact's entries, so entries posted later for the same fact get new numbers.
 #[test]
 fn entries_of_a_fact_that_is_posted_bit_by_bit_are_told_apart() {
     let mut ledger = Ledger::new();

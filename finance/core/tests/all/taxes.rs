@@ -15,7 +15,7 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use world::{World, steps};
 
-/// `kind jurisdiction rate channel: base tax`, without what comes to nothing.
+/// `kind jurisdiction rate channel: base tax`, omitting rows that sum to zero.
 fn shown(ledger: &mut Ledger) -> Vec<String> {
     let taxes = &ledger.books.records().taxes;
     let rows = taxes.iter().filter(|(_, sums)| (sums.base_minor, sums.tax_minor) != (0, 0));
@@ -64,7 +64,7 @@ fn sales_are_told_apart_by_jurisdiction_and_rate() {
     assert!(negative.contains(&"returns US-OH 57500 store: -1200 -70".to_owned()), "{negative:#?}");
 }
 
-/// Programs say `UK` to the API as people do, and a sale of an earlier release keeps the account that it went to.
+/// Callers send `UK` to the API, as people do. A sale from an earlier release keeps its original account.
 #[test]
 fn an_authority_has_one_account_whatever_its_country_is_called() {
     let taxed = |country: &str| price(1_000, 0, 0, &[(country, TaxRegime::Vat, 200_000)]);

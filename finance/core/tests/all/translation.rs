@@ -76,8 +76,8 @@ fn section(lines: &[StatementLine], code: &str) -> i64 {
     lines.iter().rfind(|line| line.code == code).map_or(0, |line| line.amount_minor)
 }
 
-/// IAS 21.39: assets at the closing rate, results at that of their dates (21.40: the mean of the month), the difference in other
-/// comprehensive income. 21.41 says what it is made of, and so do these figures.
+/// IAS 21.39: assets are translated at the closing rate, and results at the rates of their dates (21.40: the monthly mean). The difference is other
+/// comprehensive income. The figures below show its components, as 21.41 describes them.
 ///
 /// Capital of 1,000.00 euros was paid in at 0.80. January earns 300.00 at a mean of 0.86, and closes at 0.88: 1,000.00 gained 0.08 each,
 /// 300.00 gained 0.02 each, 86.00 together. February earns 100.00 at a mean of 0.88, and closes at 0.86: 1,300.00 and 100.00 lose 0.02
@@ -122,11 +122,11 @@ fn a_subsidiary_is_translated_at_the_rates_of_its_dates() {
     assert_eq!((amount_of(&income, Total::Profit), amount_of(&income, Total::ComprehensiveIncome)), (34_600, 40_400));
 }
 
-/// IAS 21.23: of what is bought abroad, the debt is worth the closing rate, and the goods what they were worth when they came; so is
-/// what they cost when they are sold. 21.28: what the debt gained is profit, whether it is on an account yet or not.
+/// IAS 21.23: for goods bought abroad, the debt is valued at the closing rate. The goods keep their value on arrival, which is also their cost when
+/// sold. 21.28: a gain on the debt is profit, whether it is posted yet or not.
 ///
-/// 100 units come for 1,000.00 dollars in January, at 0.80. Half of them is sold in February at a mean of 0.90, for 600.00 pounds: they had
-/// cost 400.00. The debt is 900.00 then: 100.00 are lost. 100.00 is what remains, and no rate made more of the group's equity.
+/// 100 units arrive for 1,000.00 dollars in January, at 0.80. Half are sold in February, at a mean of 0.90, for 600.00 pounds; they had cost 400.00.
+/// The debt is then 900.00, a loss of 100.00. A profit of 100.00 remains, and no rate adds to the group's equity.
 #[test]
 fn goods_bought_abroad_cost_what_they_were_worth_when_they_came() {
     let rates = rates(&[
@@ -162,8 +162,8 @@ fn goods_bought_abroad_cost_what_they_were_worth_when_they_came() {
     assert_eq!(amount_of(&income_statement(&rows).unwrap(), Total::Profit), 10_000);
 }
 
-/// IFRS 10.B86(c): what entities owe each other is left out, and so is what they earn by it. 300.00 of goods were sold on for 330.00
-/// pounds, to books in euros. They cost the group 300.00 when it had them at 0.80, which are 375.00 euros; at 0.88 these are 330.00.
+/// IFRS 10.B86(c): debts and profits between entities are eliminated. Goods that cost 300.00 pounds were sold on for 330.00, to an entity with books
+/// in euros. At 0.80 the group's cost of 300.00 is 375.00 euros, which at 0.88 is 330.00 pounds.
 #[test]
 fn entities_of_two_currencies_owe_each_other_nothing() {
     let rates = rates(&[("GBP", "2026-01-30", "0.80"), ("GBP", "2026-02-27", "0.88")]);
@@ -232,7 +232,7 @@ fn what_can_not_be_translated_is_refused_and_what_does_not_balance_shows() {
     assert_eq!(balance_sheet(&rows).unwrap().difference_minor, 800);
 }
 
-/// The month that is not over has the rates of today: what was earned at a mean of 0.84 and 0.88, which is 0.86, is worth 0.88.
+/// An unfinished month closes at today's rate. Earnings at 0.86, the mean of 0.84 and 0.88, are valued at 0.88.
 #[test]
 fn a_month_that_is_not_over_closes_today() {
     let rates = rates(&[("GBP", "2026-01-05", "0.84"), ("GBP", "2026-01-12", "0.88")]);
@@ -260,8 +260,8 @@ const ACCOUNTS: [&str; 9] = [
 const DAYS: [&str; 4] = ["2025-12-20", "2026-01-10", "2026-01-31", "2026-03-02"];
 
 proptest! {
-    /// With rates that never change, nothing is gained by them: every account is its amount at that rate, and the reserve is what
-    /// rounding leaves. With any rates, statements tie, and the result of several months is the sum of theirs.
+    /// Constant rates cause no gain: every account is its amount at that rate, and the reserve holds only rounding. With any rates the statements
+    /// tie, and the result of several months is the sum of the monthly results.
     #[test]
     fn statements_tie_at_any_rates(
         entries in proptest::collection::vec(

@@ -49,7 +49,7 @@ fn what_a_wrong_clock_stamps_is_of_the_day_on_which_it_arrived() {
     assert_eq!(node.marked.unwrap().to_string(), "2026-01-04");
 }
 
-/// Earlier releases took a receipt in `GPB`, and every right one of that item was set apart from then on.
+/// Earlier releases accepted a receipt in `GPB`, and then suspended every correct receipt of that item.
 #[test]
 fn a_mistyped_currency_ends_with_the_goods() {
     let mut ledger = Ledger::new();
@@ -140,7 +140,7 @@ fn a_return_without_a_receipt_is_cleared_by_two_people() {
     assert_eq!(desk.offer(&mut ledger, "bob", agreed("X1")).unwrap_err().reason, Reason::NothingToResolve);
 }
 
-/// A till gave 5.00 back for an order that nobody knows. The money is gone, and is in the books once two people agree that the order never comes.
+/// A till refunded 5.00 for an unknown order. The money is gone, and is booked once two people agree that the order will never arrive.
 #[test]
 fn money_that_a_till_gave_back_for_an_unknown_order_is_an_allowance() {
     let (mut ledger, mut desk) = (Ledger::new(), Desk::default());

@@ -12,7 +12,7 @@ use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{Disposition, VoucherLine, VoucherRecorded, VoucherTender};
 use stockmesh_types::Reason;
 
-/// Hands a voucher in, has it approved where that takes another person, and shows what was posted, on 2026-01-12 in `uk`.
+/// Submits a voucher, has it approved if it needs a second person, and shows the postings, on 2026-01-12 in `uk`.
 fn posted(ledger: &mut Ledger, desk: &mut Desk, id: &str, bank: &str, lines: Vec<VoucherLine>) -> Vec<String> {
     let at_once = desk.take(ledger, "ann", recorded_voucher(id, bank, lines));
     if at_once.is_empty() { desk.take(ledger, "bob", approved_voucher(id)) } else { at_once }
@@ -57,7 +57,7 @@ fn a_return_that_is_rejected_leaves_the_sale_as_it_was() {
     assert_eq!(ledger.balances(), sold);
 }
 
-/// IAS 1.32: what a till lacks is an expense, and not less sales. IAS 7.9: moving cash between places is none either.
+/// IAS 1.32: a till shortage is an expense, not a reduction of sales. IAS 7.9: moving cash between places is neither.
 #[test]
 fn tills_are_counted_and_banked() {
     let mut ledger = Ledger::new();
@@ -104,8 +104,8 @@ fn invoiced_order() -> Ledger {
     ledger
 }
 
-/// IFRS 9.3.2.3: a receivable ends when it is paid. 5.5.15: losses are expected over its whole life; 5.4.4: it is written off when
-/// nobody expects to collect it. IFRS 15.70: what a customer takes off lowers revenue.
+/// IFRS 9.3.2.3: a receivable ends when it is paid. 5.5.15: losses are expected over its whole life. 5.4.4: it is written off when nobody expects to
+/// collect it. IFRS 15.70: a customer's deduction lowers revenue.
 #[test]
 fn receivables_are_paid_deducted_and_lost() {
     let (mut ledger, mut desk) = (invoiced_order(), Desk::default());
@@ -178,7 +178,7 @@ fn receivables_are_paid_deducted_and_lost() {
     );
 }
 
-/// The old system had 12.00 of an open order, and declared the VAT of 2.00: neither the provider owes the money, nor is the tax due again.
+/// The old system received 12.00 for an open order, and declared the VAT of 2.00. The provider owes nothing, and the tax is not due again.
 #[test]
 fn an_order_that_was_paid_before_these_books_leaves_its_deposit_alone() {
     let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
@@ -207,7 +207,7 @@ fn an_order_that_was_paid_before_these_books_leaves_its_deposit_alone() {
     }
 }
 
-/// IFRS 15.87 and 88: a price that changes after the sale changes revenue. A dispute that is lost is a loss on what was claimed.
+/// IFRS 15.87 and 88: a price that changes after the sale changes revenue. A lost dispute is a loss on the claim.
 #[test]
 fn prices_are_lowered_and_disputes_lost() {
     let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
@@ -238,8 +238,8 @@ fn prices_are_lowered_and_disputes_lost() {
     );
 }
 
-/// IFRS 15.B26: an exchange for the same kind, quality, condition and price is no return: revenue stays as it was, and so does cost,
-/// but for what the new unit cost more. B27: a defective unit is replaced under warranty, which IAS 37 provides for.
+/// IFRS 15.B26: an exchange for the same kind, quality, condition and price is not a return. Revenue is unchanged, and cost changes only by the new
+/// unit's extra cost. B27: a defective unit is replaced under warranty, with a provision under IAS 37.
 #[test]
 fn goods_are_exchanged() {
     let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
@@ -341,7 +341,7 @@ fn freight_claims_and_goods_below_their_cost() {
     );
 }
 
-/// IFRS 15.47: what is collected for others is no revenue; it is owed until it is remitted.
+/// IFRS 15.47: amounts collected for others are not revenue; they are owed until remitted.
 #[test]
 fn tax_is_remitted() {
     let (mut ledger, mut desk) = (invoiced_order(), Desk::default());

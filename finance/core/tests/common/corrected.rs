@@ -1,4 +1,4 @@
-//! Comparison of books by earlier rules with books of the same facts by the present ones.
+//! Compares books kept under earlier rules with books of the same facts under the present rules.
 
 use std::collections::BTreeMap;
 

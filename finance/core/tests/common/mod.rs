@@ -322,7 +322,7 @@ pub fn declined(n: u32, item: &str, lost: i64, reason: feed::DeclineReason) -> F
     })
 }
 
-/// Compares lines with a text that has one on each line.
+/// Compares lines with the lines of an expected text.
 pub fn expect(got: Vec<String>, expected: &str) {
     let lines: Vec<&str> = expected.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
     let got: Vec<&str> = got.iter().map(|line| line.trim()).collect();

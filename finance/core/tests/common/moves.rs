@@ -37,7 +37,7 @@ pub fn written_off(id: &str, item: &str, quantity: i64, reason: feed::MoveReason
     })
 }
 
-/// Units that a receipt of PO-1 is taken back of.
+/// A reversal of units from a receipt of PO-1.
 pub fn taken_back(id: &str, receipt: &str, item: &str, quantity: i64, cost: i64, reason: feed::ReversalReason) -> Fact {
     let Fact::StockWrittenOff(fact) = written_off(&format!("{id}/1"), item, quantity, feed::MoveReason::Correction)
     else {
@@ -83,7 +83,7 @@ pub fn transfer_shipped(id: &str, transfer: &str, destination: &str, lines: &[(u
     })
 }
 
-/// Units of one line of a transfer in order, damaged and missing, behind those that were booked before.
+/// Receipt of one transfer line: intact, damaged and missing units, after the units booked earlier.
 pub fn transfer_received(
     id: &str,
     transfer: &str,
@@ -119,7 +119,7 @@ pub fn converted(id: &str, kit: &str, kits: i64, components: &[(&str, i64)]) -> 
     Fact::KitsConverted(feed::KitsConverted { conversion_id: id.into(), kit: key(kit), kits, components })
 }
 
-/// Takes a sale of the same arguments back.
+/// Voids the sale that has the same arguments.
 pub fn voided(id: &str, sale: &str, tender: wire::Tender, lines: &[(&str, i64, Option<wire::LinePrice>)]) -> Fact {
     let Fact::SoldAtCounter(sale) = sold(sale, tender, lines) else { unreachable!("a sale") };
     Fact::SaleVoided(feed::SaleVoided { void_id: id.into(), sale: Some(sale), reason: "wrong item".into() })

@@ -1,4 +1,4 @@
-//! Documents of the office, handed in as the service does.
+//! Office documents, submitted the way the service submits them.
 
 use prost::Message;
 use stockmesh_finance_core::{Offered, Settings, Source};
@@ -32,7 +32,7 @@ pub fn document_body(principal: Principal, request_id: String, document: Documen
     }
 }
 
-/// The office's desk of books in memory: what was taken, in order.
+/// The office's desk for in-memory books: the accepted documents, in order.
 #[derive(Default)]
 pub struct Desk {
     pub taken: Vec<Sent>,
@@ -58,7 +58,7 @@ impl Desk {
         Ok(offered)
     }
 
-    /// Hands a document in that must be taken, and shows the entries that it made.
+    /// Submits a document that must be accepted, and shows the entries that it made.
     pub fn take(&mut self, ledger: &mut Ledger, person: &str, document: Document) -> Vec<String> {
         let before = ledger.books.records().entries.len();
         assert_eq!(self.offer(ledger, person, document), Ok(Offered::Taken));

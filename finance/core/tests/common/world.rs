@@ -1,4 +1,4 @@
-//! Random histories of a small network that could have happened: facts by feed, in the order of each feed.
+//! Random but plausible histories of a small network: facts by feed, in the order of each feed.
 
 use std::collections::BTreeMap;
 
@@ -71,7 +71,7 @@ struct Moving {
     destination: usize,
     item: &'static str,
     shipped: i64,
-    /// In order, damaged, missing.
+    /// Intact, damaged, missing.
     booked: [i64; 3],
 }
 
@@ -128,14 +128,13 @@ impl World {
         *self.on_hand.entry((NODES[node].to_owned(), item.to_owned())).or_default() += change;
     }
 
-    /// Every order line is supplied by one node, and what is sold together comes back to one node: which units a return
-    /// brings back is then the same however feeds interleave. `finish`: in the end all orders are shipped or cancelled.
+    /// Every order line is supplied by one node, and goods sold together come back to one node. So a return brings back the same units however feeds
+    /// interleave. `finish`: all orders end up shipped or cancelled.
     pub fn of(steps: &[Step], finish: bool) -> Self {
         Self::default().after(steps, finish)
     }
 
-    /// Order lines are supplied by several nodes: what a return brings back depends on which shipment is known first, and may
-    /// have left after it.
+    /// Order lines are supplied by several nodes. A return's units then depend on which shipment is known first, and may have left after the return.
     #[allow(dead_code)] // Other tests share this file, and let each order ship from one node.
     pub fn scattered(steps: &[Step]) -> Self {
         Self { scattered: true, ..Self::default() }.after(steps, false)

@@ -1,6 +1,5 @@
-//! Bank statements. A line is matched with a payment, payout, voucher or exchange by its reference, or by its text when
-//! the amount is the same. Unmatched lines are exceptions, which a second person resolves. A matched line posts
-//! nothing, because its document already posted the amount.
+//! Bank statements. A line is matched with a payment, payout, voucher or exchange by its reference, or by its text if the amounts agree. Unmatched
+//! lines are exceptions, which a second person resolves. A matched line posts nothing, because its document already posted the amount.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency};
 use stockmesh_proto::feed::v1::{BankLine, BankLineResolved, BankStatementReceived};
@@ -98,7 +97,7 @@ fn match_bank_line<B: Banking>(books: &mut B, statement: &mut Statement, n: usiz
     Ok(exception(Mismatch::AmountDiffers, amount_minor - expected.amount_minor, detail))
 }
 
-/// The only document of a line's amount that its reference or text names among other words.
+/// The document that has the line's amount and is named within its reference or text, if there is exactly one.
 fn named_in_text<B: Banking>(books: &mut B, statement: &Statement, n: usize) -> Posted<Option<Expected>, B> {
     let BankItem { amount_minor, reference, text, .. } = &statement.lines[n];
     let mut found: Option<Expected> = None;
@@ -229,7 +228,7 @@ pub(super) fn known_statement<B: Banking>(books: &mut B, statement_id: &str) -> 
     Ok(books.statement(statement_id)?.ok_or_else(unknown)?)
 }
 
-/// Checks a statement by itself.
+/// Validates a statement without the books.
 fn read_statement(handed: &Handed<'_>, fact: &BankStatementReceived) -> Result<Statement, Reject> {
     let within = |field: &'static str| move |reject: Reject| reject.field(format!("statement.{field}"));
     let statement_id = OrderId::new(&fact.statement_id).map_err(within("statement_id"))?.to_string();

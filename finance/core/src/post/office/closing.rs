@@ -1,11 +1,11 @@
-//! The close of periods: soft, then hard, each by a different person. Failed items are waived by name. Reopening a period takes two people,
-//! and the former close stays readable as a version.
+//! Period closes: a soft close, then a hard close by a different person. Failed checklist items are waived by name. Reopening a hard-closed period
+//! takes two people, and the former close stays readable as a version.
 //!
-//! The checklist is computed from the whole file of books, and comes in with the fact. This module checks that no item fails, that the
-//! waivers match the record, and that nothing was posted since.
+//! The checklist is computed from the whole ledger file, and arrives with the fact. This module checks that no item fails, that the waivers match the
+//! record, and that nothing was posted since.
 //!
-//! A step that changes nothing is still accepted under a new request id. Only accepted requests are remembered, so a late repeat would
-//! otherwise be refused after the period was reopened.
+//! A step that changes nothing is still accepted under a new request id. Only accepted requests are remembered. Without this rule, a late repeat
+//! would be refused after the period was reopened.
 
 use stockmesh_proto::convert::{currency, specified};
 use stockmesh_proto::feed::v1::{
@@ -20,7 +20,7 @@ use crate::records::{Close, CloseState, CloseVersion, ClosedItem, FrozenBalance,
 use crate::settings::practice::SOFT_CLOSES_END;
 use crate::tables::{Closes, Ledger, Posted};
 
-/// People who may still post into a period that is closed softly.
+/// Maximum number of people who may still post after a soft close.
 const MAX_STILL: usize = 50;
 
 pub(super) fn period_soft_closed<B: Closes + Ledger>(
@@ -204,7 +204,7 @@ pub(super) fn close_of<B: Closes + Ledger>(
     Ok(close)
 }
 
-/// Only the last period that is closed is opened again: those behind it rest on it.
+/// Checks that the period is the last closed period. Earlier periods can't be reopened, because later periods build on them.
 fn check_last<B: Ledger>(books: &B, close: &Close) -> Result<(), Reject> {
     let last = books.closed_until(&close.entity);
     if close.state == CloseState::Hard && last == Some(close.period.last_day()) {

@@ -1,5 +1,5 @@
-//! Foreign currencies: rates with date and source, exchanges between banks, valuation at closing rates. An exchange is an entry in each of
-//! its two currencies, through one account. The change of that account's value in the entity's own currency is the exchange difference.
+//! Foreign currencies: rates with date and source, exchanges between banks, valuation at closing rates. An exchange posts one entry in each of its
+//! two currencies, through one account. The exchange difference is the change in that account's value in the entity's own currency.
 
 use std::collections::BTreeSet;
 
@@ -19,9 +19,9 @@ use crate::settings::practice::EXCHANGES_AT_BANKS;
 use crate::tables::{Banking, Closes, Currencies, Documents, Ledger, Posted, Suspense};
 use crate::wakes;
 
-/// Currencies of a document of rates.
+/// Maximum number of currencies in a document of rates.
 const MAX_RATES: usize = 200;
-/// Longest name of who publishes rates.
+/// Maximum length of a rate publisher's name.
 const MAX_SOURCE: usize = 40;
 
 pub(super) fn rates_received<B: Currencies + Suspense>(

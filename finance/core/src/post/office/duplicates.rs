@@ -3,12 +3,12 @@
 
 use crate::records::SeenInvoice;
 
-/// Days between two invoices with near numbers that may be one.
+/// Maximum days between two invoices with similar numbers that may be duplicates.
 const NEAR_DAYS: i64 = 31;
-/// Parts per million by which amounts may differ that are near.
+/// Maximum difference between similar amounts, parts per million.
 const NEAR_PPM: i128 = 10_000;
 
-/// A supplier's number as it is compared: letters and digits, capitals, without leading zeros.
+/// Normalises a supplier's invoice number: only letters and digits, upper case, no leading zeros.
 pub(super) fn normalised(number: &str) -> String {
     let plain: String = number.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_uppercase()).collect();
     let significant = plain.trim_start_matches('0');
@@ -16,7 +16,7 @@ pub(super) fn normalised(number: &str) -> String {
 }
 
 impl SeenInvoice {
-    /// Why this one may be the other one, with the strength of that, 0 the strongest; none: it is not.
+    /// Why this invoice may duplicate `other`, with the rank of that reason (0 is strongest); none: not a duplicate.
     pub(super) fn like(&self, other: &Self) -> Option<(u8, String)> {
         let days = (self.date.days() - other.date.days()).abs();
         let same_amount = (self.currency, self.total_minor) == (other.currency, other.total_minor);
@@ -42,7 +42,7 @@ impl SeenInvoice {
     }
 }
 
-/// One character more, less or other, or two neighbours swapped.
+/// Whether two texts differ by one inserted, deleted or replaced character, or by two swapped neighbours.
 fn near(one: &str, other: &str) -> bool {
     let (short, long) = if one.len() <= other.len() { (one, other) } else { (other, one) };
     let (short, long) = (short.as_bytes(), long.as_bytes());

@@ -19,16 +19,16 @@ use crate::tables::{Closes, Ledger, Posted};
 /// Longest reason or note, characters.
 const MAX_REASON: usize = 500;
 
-/// Outcome of a document that was handed in.
+/// Outcome of a submitted document.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Offered {
-    /// It is posted: its entry belongs into the feed.
+    /// Posted: its entry must be appended to the feed.
     Taken,
-    /// It was taken before, with the same content: there is nothing to write.
+    /// Accepted earlier with the same content: there is nothing to write.
     Repeated,
 }
 
-/// The person who handed a document in.
+/// The person who submitted a document.
 pub(super) struct Author {
     /// As records name them: `alice`, `system/erp`.
     pub name: String,
@@ -36,18 +36,18 @@ pub(super) struct Author {
     pub standing: Standing,
 }
 
-/// Where a document comes from. Earlier releases compared people's names letter by letter: documents that they took are
-/// taken again when books are recomputed.
+/// Origin of a document. Earlier releases compared people's names letter by letter. Documents that they accepted are still accepted when the books
+/// are recomputed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Standing {
-    /// Somebody hands it in now.
+    /// Submitted now.
     New,
-    /// It is an entry of the feed.
+    /// Already an entry of the feed.
     Taken,
 }
 
 impl Author {
-    /// Reads the author of a document. People and systems hand documents in; finance hands in its own corrections.
+    /// Reads the author of a document: a person, a system, or finance itself for its own corrections.
     pub(super) fn of(body: &EntryBody, document: Option<&Document>, standing: Standing) -> Result<Self, Reject> {
         let nobody = || Reject::new(Reason::MissingField, "nobody is named who hands this in").field("person");
         let Principal { kind, id } = body.principal.as_ref().ok_or_else(nobody)?;
@@ -70,7 +70,7 @@ impl Author {
         }
     }
 
-    /// The second person of a document that takes two.
+    /// Checks the second person of a document that needs two people.
     pub(super) fn check_second(&self, first: &str, what: &str) -> Result<(), Reject> {
         if !self.is_person {
             let message = format!("{} may not approve {what}: a person must", self.name);
@@ -103,7 +103,7 @@ impl Handed<'_> {
         self.incoming.source.seq
     }
 
-    /// Dates of entries that belong to a day which the document names.
+    /// Entry dates for a day that the document names.
     pub(super) fn stamp_on(&self, day: BusinessDate) -> Stamp {
         Stamp { source: self.incoming.source.clone(), effective: day, posting: day }
     }
@@ -123,8 +123,8 @@ pub(super) fn open_day<B: Closes + Ledger>(
     Ok(day)
 }
 
-/// Refuses to approve a document of a closed period. After a soft close it is enough that either its author or its
-/// approver may still post: where only one person may, another one must be able to approve.
+/// Refuses to approve a document of a closed period. After a soft close, either the author or the approver must still be allowed to post. If only one
+/// person is allowed, someone else must still be able to approve.
 pub(super) fn check_may_approve<B: Closes + Ledger>(
     books: &mut B,
     day: BusinessDate,
@@ -142,7 +142,7 @@ pub(super) fn check_may_approve<B: Closes + Ledger>(
     check_may_post(books, day, entity, author, field)
 }
 
-/// Refuses a day in a period that is closed, or closed softly to all but others.
+/// Refuses a day in a closed period, or in a soft-closed period into which this person may not post.
 pub(super) fn check_may_post<B: Closes + Ledger>(
     books: &mut B,
     day: BusinessDate,
@@ -168,7 +168,7 @@ pub(super) fn check_open<B: Ledger>(books: &B, day: BusinessDate, entity: &Legal
     }
 }
 
-/// A text that a person must give.
+/// Reads a required text.
 pub(super) fn reason(text: &str, field: &str) -> Result<String, Reject> {
     if text.trim().is_empty() {
         return Err(Reject::new(Reason::MissingField, format!("{field} is missing: say why")).field(field));
@@ -176,7 +176,7 @@ pub(super) fn reason(text: &str, field: &str) -> Result<String, Reject> {
     note(text, field)
 }
 
-/// A text that a person may give.
+/// Reads an optional text.
 pub(super) fn note(text: &str, field: &str) -> Result<String, Reject> {
     if text.chars().count() > MAX_REASON {
         let message = format!("{field} is longer than {MAX_REASON} characters");
@@ -185,7 +185,7 @@ pub(super) fn note(text: &str, field: &str) -> Result<String, Reject> {
     Ok(text.trim().to_owned())
 }
 
-/// Refuses people's documents into a period that is closed softly, unless they may still post.
+/// Refuses a person's document for a soft-closed period, unless that person may still post.
 pub(super) fn check_soft<B: Closes>(
     books: &mut B,
     day: BusinessDate,

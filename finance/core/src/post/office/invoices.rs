@@ -211,7 +211,7 @@ fn check_blocked(invoice: &Invoice) -> Result<(), Reject> {
     Err(Reject::new(Reason::InvoiceDecided, message).field("invoice_id"))
 }
 
-/// Checks an invoice by itself.
+/// Validates an invoice without the books.
 fn read(handed: &Handed<'_>, fact: &SupplierInvoiceReceived) -> Result<Invoice, Reject> {
     let within = |field: &'static str| move |reject: Reject| reject.field(format!("invoice.{field}"));
     let supplier = PartyId::new(&fact.supplier).map_err(within("supplier"))?.to_string();
@@ -297,7 +297,7 @@ fn lines(
         .collect()
 }
 
-/// A landed cost, checked by itself. The names of expected costs are checked where the settings are at hand.
+/// Validates a landed cost without the books. The names of expected costs are checked where the settings are available.
 fn landed(wire: &LandedCost) -> Result<Landed, Reject> {
     let LandedCost { basis, receipts, weights, replaces } = wire;
     let basis = match specified::<LandedCostBasis>(*basis, "landed_cost.basis")? {

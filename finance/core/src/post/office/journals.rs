@@ -1,5 +1,5 @@
-//! Manual journals, for business that no document of the network covers. One person prepares, another approves. Numbers are gapless by
-//! legal entity, so that a missing one shows; rejected journals keep their number.
+//! Manual journals, for business that no document of the network covers. One person prepares, another approves. Numbers are gapless within each legal
+//! entity, so that a missing journal shows. Rejected journals keep their number.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency};
 use stockmesh_proto::feed::v1::{JournalApproved, JournalLine, JournalPrepared, JournalRejected};
@@ -137,7 +137,7 @@ pub(super) fn known_journal<B: Closes>(books: &mut B, journal_id: &str) -> Poste
     Ok(books.journal(journal_id)?.ok_or_else(unknown)?)
 }
 
-/// A journal that may be taken back.
+/// Looks up a journal that may be reversed.
 fn reversible<B: Closes>(books: &mut B, journal_id: &str) -> Posted<Journal, B> {
     let field = "journal.reverses_journal_id";
     let journal = match known_journal(books, journal_id) {
@@ -154,7 +154,7 @@ fn reversible<B: Closes>(books: &mut B, journal_id: &str) -> Posted<Journal, B> 
     Ok(journal)
 }
 
-/// A second word on a journal that is decided: the same one again changes nothing, another is refused.
+/// Handles a second decision on a journal: the same decision changes nothing, and a different decision is refused.
 fn decided_alike(journal: &Journal, handed: &Handed<'_>, state: Approval) -> Result<Option<Offered>, Reject> {
     let Some(decision) = &journal.decision else { return Ok(None) };
     if journal.state == state && decision.by == handed.author.name {
@@ -165,7 +165,7 @@ fn decided_alike(journal: &Journal, handed: &Handed<'_>, state: Approval) -> Res
     Err(Reject::new(Reason::JournalDecided, message).field("journal_id"))
 }
 
-/// A reversal says nothing that the journal which it takes back says already.
+/// Checks that a reversal gives no lines, and no entity or currency other than the reversed journal's.
 fn check_reversal(fact: &JournalPrepared, reversed: &Journal) -> Result<(), Reject> {
     if !fact.lines.is_empty() {
         let message = "a reversal has the lines of the journal that it takes back: give none";

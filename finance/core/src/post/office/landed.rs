@@ -1,8 +1,8 @@
 //! Landed costs (freight, duty, insurance) and suppliers' credits on received goods. These amounts are spread over the goods of receipts,
 //! and follow the goods like price differences. A bill that names an unknown receipt waits for it.
 //!
-//! The cost of refurbishing returned goods comes the same way, with the id of the finished work instead of a receipt's. Cost beyond the
-//! goods' net realisable value is expensed at once (IAS 2.28).
+//! The cost of refurbishing returned goods is billed the same way, with the id of the finished work in place of a receipt id. Cost beyond the goods'
+//! net realisable value is expensed at once (IAS 2.28).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -132,7 +132,7 @@ fn landed_goods<B: Currencies + Suppliers + Trails>(
     Ok(Ok(goods))
 }
 
-/// In whose books the goods of a slice are, and in which currency; none: they have no cost yet.
+/// Entity and currency in which a slice's goods are booked; none: they have no cost yet.
 fn slice_books<B: Stock + Suppliers>(
     books: &mut B,
     id: &str,
@@ -171,9 +171,8 @@ pub(super) fn check_landed<B: Currencies + Suppliers + Trails>(
     Ok(Some(Block { reason, amount_minor: line.net_minor, detail: format!("line {}: {detail}", n + 1) }))
 }
 
-/// Spreads a line's amount over its goods, wherever they are now, and returns the excess over the expected cost. The
-/// goods carry the expected cost already: only the excess is added. Postings in another currency than the bill's go to
-/// the second list.
+/// Spreads a line's amount over its goods, wherever they are now, and returns the excess over the expected cost. Only the excess is added, because
+/// the goods already carry the expected cost. Postings in a currency other than the bill's go to the second list.
 pub(super) fn post_landed<B: Currencies + Suppliers + Trails>(
     books: &mut B,
     invoice: &Invoice,
@@ -240,7 +239,7 @@ fn spread_landed<B: Trails>(
     Ok(difference_minor)
 }
 
-/// Posts a debt in the bill's currency for goods in another one, in which it is worth `worth_minor`.
+/// Posts a debt in the bill's currency for goods kept in another currency. `worth_minor` is the debt's value in the goods' currency.
 pub(super) fn owe_abroad<B: Currencies>(
     books: &mut B,
     invoice: &Invoice,
@@ -257,7 +256,7 @@ pub(super) fn owe_abroad<B: Currencies>(
     books.note_goods_debt(entity, (invoice.currency, kept_in), day, (amount_minor, worth_minor))
 }
 
-/// Lets receipts know whether an invoice waits for them.
+/// Records on each receipt whether the invoice waits for it.
 pub(super) fn note_waiting_landed<B: Suppliers>(books: &mut B, invoice: &Invoice, waits: bool) -> Read<(), B> {
     let landed = invoice.lines.iter().filter_map(|line| line.landed.as_ref());
     let receipts: Vec<_> = landed.flat_map(|landed| landed.receipts.clone()).collect();

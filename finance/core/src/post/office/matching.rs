@@ -1,5 +1,5 @@
-//! The three-way match: an invoice against the receipts at the order's price, or against sales when the goods were the supplier's until
-//! then. Tolerances are settings.
+//! The three-way match: compares an invoice with the receipts, at the order's price. An invoice for consigned goods is compared with the sales
+//! instead. Tolerances come from the settings.
 
 use stockmesh_types::{BusinessDate, Currency, Reject, share};
 
@@ -20,9 +20,9 @@ use crate::trails::follow_costs;
 struct Cleared {
     units: i64,
     cost_minor: i64,
-    /// Slice, units, cost by the order.
+    /// Slice, units, cost at the order price.
     slices: Vec<(String, i64, i64)>,
-    /// Units that went back before they were billed, and their cost by the order: the supplier owes for them.
+    /// Units sent back before they were billed, and their cost at the order price. The supplier owes for them.
     claimed: (i64, i64),
 }
 
@@ -80,7 +80,7 @@ fn goods_of<B: Consignment + Suppliers + Trails>(
     Ok(Cleared { units: units + back, cost_minor, slices, claimed: (back, back_minor) })
 }
 
-/// Worth of an amount on the order of a slice where its goods are kept, at the rate of their receipt.
+/// Converts an amount on a slice's order to the currency of its goods, at the rate of their receipt.
 fn worth_kept<B: Stock + Suppliers>(
     books: &mut B,
     slice: &Slice,
@@ -110,7 +110,7 @@ fn check_kept<B: Suppliers + Trails>(
     Ok(None)
 }
 
-/// Lets the purchase order lines know whether an invoice waits for their goods.
+/// Records on each purchase order line whether the invoice waits for its goods.
 pub(super) fn wait_for_goods<B: Consignment + Suppliers>(
     books: &mut B,
     invoice: &Invoice,
@@ -135,13 +135,13 @@ pub(super) fn wait_for_goods<B: Consignment + Suppliers>(
     Ok(())
 }
 
-/// Goods of a purchase order line arrived: invoices that wait for them are matched again, the first one first.
+/// Rematches the invoices that wait for a purchase order line whose goods arrived, oldest first.
 pub(crate) fn match_waiting<B: Costs + Suppliers>(books: &mut B, purchase_line: &str, stamp: &Stamp) -> Read<(), B> {
     let purchase = books.purchase_line(purchase_line)?;
     match_again(books, purchase.map(|purchase| purchase.waiting).unwrap_or_default(), stamp)
 }
 
-/// Matches invoices again that are still blocked, by id.
+/// Rematches the given invoices if they are still blocked.
 pub(crate) fn match_again<B: Costs + Suppliers>(books: &mut B, invoices: Vec<String>, stamp: &Stamp) -> Read<(), B> {
     for id in invoices {
         let blocked = books.invoice(&id)?.filter(|invoice| invoice.state == InvoiceState::Blocked);
@@ -214,7 +214,7 @@ fn post_invoice<B: Costs + Suppliers>(
     Ok(())
 }
 
-/// Clears the debt for consigned goods that were sold. They are gone: a difference is cost of sales.
+/// Clears the debt for sold consigned goods. The goods are gone, so any difference is cost of sales.
 fn post_consigned<B: Consignment>(
     books: &mut B,
     invoice: &Invoice,
@@ -292,7 +292,7 @@ fn post_expense(line: &InvoiceLine, amount_minor: i64, postings: &mut Vec<Postin
     }
 }
 
-/// Reason to block a line of goods: more units than were received, or another price than the order's.
+/// Reason to block a line of goods: more units than were received, or a price that differs from the order's.
 fn check_line(
     n: usize,
     line: &InvoiceLine,
@@ -342,8 +342,8 @@ fn part_of(amount: i64, ppm: u32) -> i64 {
     i64::try_from(part).unwrap_or(i64::MAX)
 }
 
-/// Matches invoices again that wait for consigned goods, the oldest first, once all of a fact is posted. A debt that is
-/// left when all goods are billed became known after the bill. It is reversed: the bill says what the goods cost.
+/// Rematches the invoices that wait for consigned goods, oldest first, once the whole fact is posted. A debt that remains after all goods are billed
+/// became known after the bill. That debt is reversed, because the bill determines the cost.
 pub(crate) fn settle_consigned<B: Costs + Suppliers>(books: &mut B, source: &Source) -> Read<(), B> {
     while let Some((key, day)) = books.next_consigned() {
         let stamp = Stamp { source: source.clone(), effective: day, posting: day };
@@ -359,7 +359,7 @@ pub(crate) fn settle_consigned<B: Costs + Suppliers>(books: &mut B, source: &Sou
     Ok(())
 }
 
-/// A receipt arrived: bills that wait for it are matched again, the first one first.
+/// Rematches the bills that wait for a receipt that has arrived, oldest first.
 pub(crate) fn match_waiting_receipt<B: Costs + Suppliers>(
     books: &mut B,
     node: &str,

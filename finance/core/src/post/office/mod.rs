@@ -1,8 +1,8 @@
 //! Documents that people and their systems submit, as facts of finance's own feed.
 //!
-//! [`Books::offer`] checks a document against the books and posts it in one step, or refuses it with nothing changed. Only accepted
-//! documents become entries of the feed. So a document of the feed always posts, and the archive alone is enough to rebuild the books. A
-//! document counts once: its id and its request's id are remembered with their content.
+//! [`Books::offer`] checks a document against the books and posts it in one step, or refuses it and changes nothing. Only accepted documents become
+//! feed entries. So a document in the feed always posts, and the archive alone is enough to rebuild the books. A document counts only once, because
+//! its id and its request id are stored with their content.
 
 mod accruals;
 mod bank;

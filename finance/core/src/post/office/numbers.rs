@@ -1,5 +1,4 @@
-//! Numbering of invoices and manual journals after a restore that lost some of them. Numbering resumes after the last
-//! number that people have.
+//! Numbering of invoices and manual journals after a restore that lost some of them. Numbering resumes after the last number already issued.
 
 use stockmesh_proto::feed::v1::NumbersContinued;
 use stockmesh_types::{LegalEntity, Reason, Reject};
@@ -8,7 +7,7 @@ use super::handed::Offered;
 use crate::records::{bill_series_key, journal_series_key};
 use crate::tables::{Documents, Posted};
 
-/// Numbers that one restore may pass over: a typing error is refused, not followed for ever.
+/// Most numbers that one restore may skip, so that a typo is refused instead of shifting the series for ever.
 const MAX_PASSED_OVER: u64 = 10_000_000;
 
 pub(super) fn numbers_continued<B: Documents>(books: &mut B, fact: &NumbersContinued) -> Posted<Offered, B> {

@@ -1,5 +1,5 @@
-//! Payments to suppliers: written by one person; above a threshold another must approve. Amounts in payments that wait
-//! for approval are reserved, so that no invoice is paid twice.
+//! Payments to suppliers. One person prepares a payment; above a threshold, another must approve it. Amounts in payments that await approval are
+//! reserved, so that no invoice is paid twice.
 
 use std::collections::BTreeSet;
 
@@ -192,7 +192,7 @@ pub(super) fn known_payment<B: Banking>(books: &mut B, payment_id: &str) -> Post
     Ok(books.payment(payment_id)?.ok_or_else(unknown)?)
 }
 
-/// A second word on a payment that is decided: the same one again changes nothing, another is refused.
+/// Handles a second decision on a payment: the same decision changes nothing, and a different decision is refused.
 fn decided_alike(payment: &Payment, handed: &Handed<'_>, state: Approval) -> Result<Option<Offered>, Reject> {
     if payment.state == Approval::Pending {
         return Ok(None);

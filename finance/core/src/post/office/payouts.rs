@@ -1,5 +1,5 @@
-//! Payouts of payment providers and marketplaces clear the orders that they name. Differences go to an account of their own, with an
-//! exception, until a second person resolves them.
+//! Payouts of payment providers and marketplaces. A payout clears the orders that it names. Each difference raises an exception, and stays on a
+//! separate account until a second person resolves it.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, specified};
 use stockmesh_proto::feed::v1::{PayoutLine, PayoutLineKind, PayoutLineResolved, PayoutReceived};
@@ -130,7 +130,7 @@ fn posting(account: String, amount_minor: i64, order_id: &str) -> Posting {
     Posting { account, amount_minor, order_id: order_id.to_owned(), ..Posting::default() }
 }
 
-/// Notes at each order what a payout has of its payments. Gives the part of each line's fee that a desk told before: it is in the books.
+/// Records each payout line on its order. Returns the part of each line's fee that a desk reported earlier, and that is already posted.
 fn note_paid_out<B: Banking + Sales>(books: &mut B, payout: &Payout, settled: &[Settled]) -> Read<Vec<i64>, B> {
     let (mut told, notes) = (vec![0; settled.len()], books.settings().practice >= practice::PAYMENTS_AT_DESK);
     for ((line, settled), told_minor) in payout.lines.iter().zip(settled).zip(&mut told) {
@@ -161,7 +161,7 @@ fn note_paid_out<B: Banking + Sales>(books: &mut B, payout: &Payout, settled: &[
     Ok(told)
 }
 
-/// The account that a line of a payout clears, where no desk keeps the payments of its order.
+/// Account that a payout line clears when no desk tracks the order's payments.
 pub(in crate::post) fn cleared(kind: PayoutKind, provider: &str) -> String {
     match kind {
         PayoutKind::Sale => chart_line(Role::PspClearing).name.to_owned(),
@@ -172,7 +172,7 @@ pub(in crate::post) fn cleared(kind: PayoutKind, provider: &str) -> String {
     }
 }
 
-/// `told`: part of each line's fee that is in the books.
+/// `told`: the part of each line's fee that is already posted.
 fn postings(payout: &Payout, settled: &[Settled], told: &[i64]) -> Vec<Posting> {
     let differences = chart_line(Role::SettlementDifferences).name;
     let (provider, mut postings) = (&payout.provider, Vec::new());
@@ -197,7 +197,7 @@ fn postings(payout: &Payout, settled: &[Settled], told: &[i64]) -> Vec<Posting> 
     postings
 }
 
-/// Checks a payout by itself. Its day is to be checked against the books.
+/// Validates a payout without the books. Its date must still be checked against them.
 ///
 /// # Errors
 /// A reject that names the wrong field.

@@ -1,4 +1,4 @@
-//! Customers who buy on account: one person proposes their terms, another approves them; reminders are kept.
+//! Customers who buy on account. One person proposes their terms, and another approves them. Reminders are recorded.
 //!
 //! A proposal that changes nothing is also stored with its request, so that a late repeat cannot undo later terms.
 
@@ -109,7 +109,7 @@ fn known_customer<B: Customers>(
     }))
 }
 
-/// Details as a message has them, when invoices can be written to them.
+/// Reads customer details from a message, and checks that they suffice for an invoice.
 fn buyer(details: &CustomerDetails) -> Result<Buyer, Reject> {
     let CustomerDetails {
         name,

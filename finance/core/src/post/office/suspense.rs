@@ -125,7 +125,7 @@ fn pending_case<B: Closes>(books: &mut B, id: &str) -> Posted<SuspenseCase, B> {
     Err(Reject::new(Reason::NothingToResolve, message).field("resolution_id").into())
 }
 
-/// The fact that a decision is about, as it waits now.
+/// Current state of the suspended fact that a decision concerns.
 fn waiting_fact<B: Suspense>(books: &mut B, case: &SuspenseCase) -> Posted<(Suspended, EntryBody), B> {
     let Some(waiting) = books.suspended(&case.source())? else {
         let message = format!("entry {} of {} is not in suspense", case.feed_seq, case.participant);
@@ -190,7 +190,7 @@ fn settle_suspended<B: Costs + Documents>(
     Ok(())
 }
 
-/// Goods that came back without a sale are worth what the last receipt cost, as goods that are found.
+/// Values goods returned without a sale at the cost of the last receipt, like found goods.
 fn take_as_found<B: Costs>(books: &mut B, waiting: &Suspended, fact: &ReturnReceived, stamp: &Stamp) -> Posted<(), B> {
     let node = waiting.source.feed.participant.strip_prefix("node/").unwrap_or_default();
     let id = return_key(node, &fact.return_id);
@@ -203,7 +203,7 @@ fn take_as_found<B: Costs>(books: &mut B, waiting: &Suspended, fact: &ReturnRece
     take_at_last_cost(books, &id, (Expense::Shrinkage, ""), currency, stamp)
 }
 
-/// A return as if it had named the sale that it is assigned to.
+/// Rewrites a return to name the sale that it is assigned to.
 fn assigned(case: &SuspenseCase, waiting: &Suspended, body: &EntryBody) -> Result<EntryBody, Reject> {
     let Some(Fact::ReturnReceived(fact)) = body.fact.as_ref().filter(|_| waiting.stage == Stage::ReturnOrigin) else {
         let message = "only a return whose sale is not known can be assigned to one";

@@ -97,8 +97,8 @@ pub(super) fn plan_voucher<B: Customers + Ledger + Pools + Sales>(
     Ok(planned)
 }
 
-/// Part of a charge by which a voucher lowers it; `None`: the line names no charge. The inner error says why it can't.
-/// `before`: the lines above it, which may lower the same charge.
+/// Amount by which a voucher line lowers a charge; `None`: the line names no charge. The inner error says why the charge can't be lowered. `before`:
+/// the preceding lines, which may lower the same charge.
 fn lowered_charge<B: Sales>(
     books: &mut B,
     voucher: &Voucher,
@@ -244,7 +244,7 @@ pub(super) fn post_voucher<B: Customers + Documents + Ledger + Pools + Sales>(
     Ok(())
 }
 
-/// An open invoice from before these books keeps its customer, and the day on which it is due.
+/// Records the customer and due date of an open invoice that predates these books.
 fn note_invoice<B: Customers>(
     books: &mut B,
     (entity, currency): (&LegalEntity, Currency),
@@ -258,7 +258,7 @@ fn note_invoice<B: Customers>(
     Ok(())
 }
 
-/// Refuses a change of a known order's price in another currency than the order's. The inner error says so.
+/// Refuses a price change in a currency other than the known order's. The refusal is the inner error.
 fn check_priced_alike<B: Sales>(books: &mut B, voucher: &Voucher, item: &VoucherItem) -> Posted<Result<(), Reject>, B> {
     if billed_as(item.kind).is_none() || books.settings().practice < practice::REFUNDS_SET_OFF {
         return Ok(Ok(()));
@@ -269,7 +269,7 @@ fn check_priced_alike<B: Sales>(books: &mut B, voucher: &Voucher, item: &Voucher
     Ok(Err(Reject::new(Reason::CurrencyMismatch, message).field("order_id")))
 }
 
-/// Estimate of a channel: as a voucher has left it, or the books.
+/// A channel's estimate: as the voucher has changed it so far, else from the books.
 fn estimated<B: Pools>(books: &mut B, key: &str, pools: &BTreeMap<String, Pooled>) -> Posted<Option<ReturnsPool>, B> {
     let known = match pools.get(key) {
         Some(record) => Some(record.clone()),
@@ -282,7 +282,7 @@ fn estimated<B: Pools>(books: &mut B, key: &str, pools: &BTreeMap<String, Pooled
     }
 }
 
-/// A program of gift cards or points: as a voucher has left it, or the books.
+/// A program of gift cards or points: as the voucher has changed it so far, else from the books.
 fn known_program<B: Pools>(
     books: &mut B,
     entity: &LegalEntity,

@@ -1,9 +1,8 @@
 //! Vouchers that change the refund of an order. The coordinator commits a corresponding refund for each, so that every
 //! service counts the voucher once.
 //!
-//! A lowered price becomes a refund without return: of the order's goods first, then of its charges; or of the one
-//! charge that the voucher names. An exchange, or a gift card in place of money, pays the refund of returned goods,
-//! whole units at a time.
+//! A lowered price becomes a refund without return. It applies to the charge that the voucher names, else to the order's goods first and then to its
+//! charges. An exchange, or a gift card in place of money, pays the refund of returned goods, in whole units.
 //!
 //! Must not know: postings.
 
@@ -29,7 +28,7 @@ struct Part {
     amount_minor: i64,
 }
 
-/// Whether a line of a voucher pays refunds that are due; `None`: it changes none.
+/// Whether a voucher line pays refunds that are due; `None`: the line changes no refund.
 fn pays_refunds(item: &VoucherItem) -> Option<bool> {
     match item.kind {
         VoucherKind::PriceAdjusted => Some(false),
@@ -39,7 +38,7 @@ fn pays_refunds(item: &VoucherItem) -> Option<bool> {
     }
 }
 
-/// Spreads a lowered price over goods that the customer has, as far as something is left of their price.
+/// Spreads a price reduction over goods that the customer has, up to their remaining price.
 fn lowered(lines: &mut [(Place, SoldLine)], charge: u32, mut left_minor: i64) -> Vec<Part> {
     let mut parts = Vec::new();
     for (place, sold) in lines.iter_mut().filter(|(place, _)| charge == 0 || place.1 == charge) {
@@ -55,7 +54,7 @@ fn lowered(lines: &mut [(Place, SoldLine)], charge: u32, mut left_minor: i64) ->
     parts
 }
 
-/// Units that came back and whose refund an amount pays whole.
+/// Returned units whose refund an amount pays in full.
 fn paid(lines: &mut [(Place, SoldLine)], mut left_minor: i64) -> Vec<Part> {
     let mut parts = Vec::new();
     for (place, sold) in lines {
@@ -75,7 +74,7 @@ fn paid(lines: &mut [(Place, SoldLine)], mut left_minor: i64) -> Vec<Part> {
     parts
 }
 
-/// Refunds that stand for a voucher, by the lines of its orders as they are now.
+/// Refunds that mirror a voucher, computed from the current lines of its orders.
 pub(super) fn refunds_of<B: Sales>(books: &mut B, voucher: &Voucher) -> Read<Vec<VoucherRefund>, B> {
     let mut refunds = Vec::new();
     if books.settings().practice < practice::REFUNDS_BY_ACCOUNT {

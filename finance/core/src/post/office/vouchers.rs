@@ -1,5 +1,5 @@
-//! Vouchers: tills, customers' payments, tax, gift cards, points, estimates. The kind of a line gives its rule. Records of events are
-//! posted at once, judgements wait for a second person.
+//! Vouchers: tills, customers' payments, tax, gift cards, points, estimates. A line's kind selects its posting rule. Lines that record events are
+//! posted at once; judgements wait for a second person.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, specified};
 use stockmesh_proto::feed::v1::{
@@ -104,7 +104,7 @@ pub(super) fn known_voucher<B: Banking>(books: &mut B, voucher_id: &str) -> Post
     Ok(books.voucher(voucher_id)?.ok_or_else(unknown)?)
 }
 
-/// A second word on a voucher that is decided: the same one again changes nothing, another is refused.
+/// Handles a second decision on a voucher: the same decision changes nothing, and a different decision is refused.
 fn decided_alike(voucher: &Voucher, handed: &Handed<'_>, state: Approval) -> Result<Option<Offered>, Reject> {
     if voucher.state == Approval::Pending {
         return Ok(None);
@@ -118,7 +118,7 @@ fn decided_alike(voucher: &Voucher, handed: &Handed<'_>, state: Approval) -> Res
     Err(Reject::new(Reason::VoucherDecided, message).field("voucher_id"))
 }
 
-/// Checks a voucher by itself. Its day is to be checked against the books.
+/// Validates a voucher without the books. Its date must still be checked against them.
 fn read_voucher(fact: &VoucherRecorded) -> Result<Voucher, Reject> {
     let within = |field: &'static str| move |reject: Reject| reject.field(format!("voucher.{field}"));
     let voucher_id = OrderId::new(&fact.voucher_id).map_err(within("voucher_id"))?.to_string();
@@ -268,7 +268,7 @@ fn voucher_item(wire: &VoucherLine) -> Result<VoucherItem, Reject> {
     })
 }
 
-/// The tax in a line's amount; of kinds that are about a tax, the amount itself.
+/// Tax included in a line's amount. For the kinds that post a tax, this is the whole amount.
 fn tax_of_line(
     kind: VoucherKind,
     amount_minor: i64,

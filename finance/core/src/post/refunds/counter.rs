@@ -1,5 +1,4 @@
-//! Refunds at tills that are more, or less, than the price of returned goods: a restocking fee, goods that the customer keeps, goods without a
-//! receipt.
+//! Till refunds that differ from the price of returned goods: restocking fees, goods that the customer keeps, goods without a receipt.
 //!
 //! The tax paid on goods without a receipt is unknown, so no tax is reversed: the whole amount reduces sales.
 
@@ -21,7 +20,7 @@ const CHANNEL: &str = "store";
 
 rules! {
     COUNTER_RULES;
-    /// Goods came back without a receipt: what is given back for them.
+    /// Refund for goods returned without a receipt.
     RETURN_UNPROVEN "return.unproven/1" "Refund without a receipt:" [
         dr(Role::SalesReturns, Amount::NetSales), cr(Role::RefundsPayable, Amount::Gross),
     ];
@@ -59,7 +58,7 @@ pub(super) fn refund_unproven<B: Customers + Documents + Ledger + Nodes>(
     Ok(())
 }
 
-/// The fee that was kept of a refund, or the price that was given back for goods that the customer keeps.
+/// Posts the fee withheld from a refund, or the refund for goods that the customer keeps.
 pub(super) fn refund_terms<B: Customers + Ledger + Nodes + Sales>(
     books: &mut B,
     incoming: &Incoming<'_>,
@@ -95,7 +94,7 @@ pub(super) fn refund_terms<B: Customers + Ledger + Nodes + Sales>(
     Ok(())
 }
 
-/// Goods that come back after all are worth that much less.
+/// Records allowances on their lines, so that the goods are credited that much less if they come back later.
 fn note_allowed<B: Ledger + Sales>(
     books: &mut B,
     key: &SaleId,
@@ -149,7 +148,7 @@ fn remember_at_till<B: Customers>(books: &mut B, incoming: &Incoming<'_>, fact: 
     remember_people(books, incoming, &judged);
 }
 
-/// An amount as parts of the prices of lines, with the taxes in it.
+/// Splits an amount over the prices of lines, including their taxes.
 fn split(lines: &[(u32, SaleLine, i64)], minor: i64) -> Vec<Price> {
     let prices: Vec<Price> = lines.iter().map(|(_, line, units)| line.price.part(0, *units, line.quantity)).collect();
     let owed = |price: &Price| price.owed_minor().max(0);

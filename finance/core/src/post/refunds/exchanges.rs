@@ -10,10 +10,10 @@ use crate::rules::{Line, REFUND_OWED_TO_PAYER, REFUND_PAID_FOR};
 use crate::tables::{Ledger, Read, Sales};
 use crate::voucher_rules::{ORDER_EXCHANGED, REFUND_EXCHANGED};
 
-/// A refund pays another order up to its price, as the desk counts it. The rest stays payable. Gives the amount.
+/// Applies a refund to another order, up to that order's price as the desk counts it. The rest stays payable. Returns the amount applied.
 ///
-/// A card may have paid that order too: the customer is owed the surplus there. The books are then the same whichever of payout, refund and the
-/// desk's word comes first.
+/// A card may have paid that order too: the customer is then owed the surplus on that order. So the books are the same whether the payout, the refund
+/// or the desk's report arrives first.
 pub(super) fn pay_other_order<B: Ledger + Sales>(
     books: &mut B,
     fact: &RefundCommitted,

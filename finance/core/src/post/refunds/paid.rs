@@ -73,7 +73,7 @@ pub(super) fn pay<B: Ledger>(
     books.enter(&REFUND_OWED_TO_PAYER, seller, currency, stamp, about, &[line(payer)])
 }
 
-/// Notes a refund that no payment of the order gives back.
+/// Records a refund that is not paid back through any payment of the order.
 pub(super) fn note_elsewhere<B: Sales>(books: &mut B, key: &SaleId, minor: i64) -> Read<(), B> {
     if let Some(mut sale) = books.sale(key)?.filter(|_| minor != 0) {
         sale.money.elsewhere_minor += minor;
@@ -82,7 +82,7 @@ pub(super) fn note_elsewhere<B: Sales>(books: &mut B, key: &SaleId, minor: i64) 
     Ok(())
 }
 
-/// Refunds for goods that customers keep, and those that took a second person, are in the report of overrides.
+/// Records refunds for the report of overrides: refunds for goods that customers keep, and refunds that needed a second person.
 pub(super) fn remember_people<B: Customers>(books: &mut B, incoming: &Incoming<'_>, judged: &Judged<'_>) {
     let Judged { node, refund_id, order_id, with_return, people, seller, currency, amount_minor } = *judged;
     let Incoming { source, body, ahead_of: _ } = incoming;
@@ -122,7 +122,7 @@ pub(super) fn refunded(net_minor: i64, taxes: &[TaxLine]) -> Price {
     Price { sales_minor: net_minor, taxes: taxes.iter().map(tax).collect(), ..Price::default() }
 }
 
-/// Amount that a refund gives back, as a price: net, and each tax. Its parts must be the whole.
+/// Amount of a refund as a price: net, and each tax. The parts must add up to the amount.
 pub(super) fn price_of(fact: &RefundCommitted, amount_minor: i64) -> Result<Price, Reject> {
     let parts = fact.taxes.iter().map(|tax| tax.tax_minor).chain([fact.net_minor]);
     let sum: i128 = parts.clone().map(i128::from).sum();
@@ -137,7 +137,7 @@ pub(super) fn price_of(fact: &RefundCommitted, amount_minor: i64) -> Result<Pric
     Ok(refunded(fact.net_minor, &fact.taxes))
 }
 
-/// Names each tax as the sale did: a sale that an earlier release posted has the code that its caller gave.
+/// Names each tax as the sale did. A sale posted by an earlier release keeps the code that its caller gave.
 pub(super) fn name_as_sold(settings: &Settings, refunded: &mut Price, sold: &Price) {
     for tax in &mut refunded.taxes {
         let levied_by = settings.levied_by(&tax.jurisdiction);
