@@ -94,10 +94,10 @@ pub struct Config {
     /// Treatment of orders whose prices the desk did not sign.
     #[serde(default)]
     pub prices: crate::prices::PriceSettings,
-    /// Days to keep feed entries after finance has acknowledged them. This bounds the age of a backup that finance can be restored from.
+    /// Days to keep feed entries after finance or a desk has acknowledged them. This bounds the age of a backup that they can be restored from.
     #[serde(default = "default_feed_retention_days")]
     pub feed_retention_days: u32,
-    /// Most MiB of such entries kept for one finance service.
+    /// Most MiB of such entries kept for one finance service or desk.
     #[serde(default = "default_feed_retention_mib")]
     pub feed_retention_mib: u64,
 }

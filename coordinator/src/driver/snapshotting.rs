@@ -3,8 +3,9 @@
 //! A snapshot is written on its own thread, from a clone of the state that shares all unchanged records. The log is compacted only after the
 //! snapshot is synced, and keeps a tail.
 //!
-//! The next snapshot waits until the log has grown by as many bytes as the previous snapshot wrote. Cheap snapshots do not wait ([`CHEAP`]), and a
-//! long log is compacted at any cost ([`LONGEST`]).
+//! The next snapshot waits until the log has grown by as many bytes as the previous snapshot wrote. Cheap snapshots do not wait ([`CHEAP`]).
+//! A snapshot of pieces waits no longer than the configured log size: it writes only changes, so waiting would just enlarge the next one, and
+//! a restart replays the log. A whole snapshot costs the same however long it waits, and waits up to [`LONGEST_WHOLE`] times that size.
 //!
 //! Replicas apply the same log at the same time, so they stagger their snapshots. After a start, the first snapshots are spread over one snapshot
 //! interval, and later snapshots stay apart. So snapshots never slow orders on a majority at once by competing for processors and disks.
@@ -15,8 +16,8 @@ use crate::storage::snapshots::{Manifest, Place, ROOT, Snapshots};
 
 /// Snapshots that write at most this many bytes count as free.
 const CHEAP: u64 = 4 << 20;
-/// A log this many times its configured size is compacted at any cost, because a restart replays it.
-const LONGEST: u64 = 4;
+/// A log this many times its configured size is compacted even by a whole snapshot, because a restart replays it.
+const LONGEST_WHOLE: u64 = 4;
 
 /// Bytes that snapshots write.
 #[derive(Clone, Copy, Debug, Default)]
@@ -25,12 +26,15 @@ pub(super) struct Costs {
     last: Option<u64>,
     /// Total bytes of pieces written when the snapshot began.
     before: u64,
+    /// The last snapshot wrote the whole state, as groups below feature level 4 do.
+    whole: bool,
 }
 
 impl Costs {
     fn taken(&mut self, manifest: &Manifest, snapshots: &Snapshots) {
         let files: u64 = manifest.files.iter().map(|file| file.bytes).sum();
-        let pieces = if manifest.has(ROOT) { snapshots.pieces().written().saturating_sub(self.before) } else { 0 };
+        self.whole = !manifest.has(ROOT);
+        let pieces = if self.whole { 0 } else { snapshots.pieces().written().saturating_sub(self.before) };
         self.last = Some(files + pieces);
     }
 }
@@ -46,7 +50,8 @@ impl SnapshotPolicy {
     fn is_due(&self, entries: u64, bytes: u64, costs: Costs) -> bool {
         let asked = entries >= self.every_entries || bytes >= self.every_bytes;
         let last = costs.last.unwrap_or(0);
-        asked && (last <= CHEAP || bytes >= last.min(self.every_bytes.saturating_mul(LONGEST)))
+        let longest = self.every_bytes.saturating_mul(if costs.whole { LONGEST_WHOLE } else { 1 });
+        asked && (last <= CHEAP || bytes >= last.min(longest))
     }
 }
 
@@ -120,14 +125,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_writes_no_more_than_was_logged_unless_the_log_grows_too_long() {
+    fn a_whole_snapshot_writes_no_more_than_was_logged_unless_the_log_grows_too_long() {
         let policy = SnapshotPolicy { every_entries: 100, every_bytes: 64 << 20, keep_entries: 10 };
-        let costs = |last: u64| Costs { last: Some(last << 20), before: 0 };
+        let costs = |last: u64| Costs { last: Some(last << 20), before: 0, whole: true };
         let due = |entries, mib: u64, last| policy.is_due(entries, mib << 20, costs(last));
         assert!(due(100, 0, 0) && due(100, 0, 4) && !due(99, 63, 0), "as often as asked for while it is cheap");
         assert!(due(1, 64, 0));
         assert!(!due(1_000, 19, 20) && due(1_000, 20, 20), "as much was logged as it writes");
         assert!(!due(1_000, 255, 10_000) && due(1_000, 256, 10_000), "however much it writes");
+    }
+
+    /// New orders take more bytes in a snapshot than in the log, so each snapshot writes more than was logged for it.
+    #[test]
+    fn snapshots_of_pieces_do_not_drift_apart_under_steady_orders() {
+        let policy = SnapshotPolicy { every_entries: 100, every_bytes: 64 << 20, keep_entries: 10 };
+        let mut costs = Costs::default();
+        let mut logged = Vec::new();
+        for _ in 0..6 {
+            let mib = (1..).find(|mib| policy.is_due(mib * 20, mib << 20, costs)).unwrap();
+            costs.last = Some((3 * mib) << 20);
+            logged.push(mib);
+        }
+        assert_eq!(logged, [5, 15, 45, 64, 64, 64], "MiB of log that a restart replays at most");
     }
 
     #[test]

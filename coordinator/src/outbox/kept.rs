@@ -1,4 +1,4 @@
-//! Acknowledged entries, retained for a time so that finance can read them again after a restore from backup.
+//! Acknowledged entries, retained for a time so that finance and desks can read them again after a restore from backup.
 //!
 //! ```text
 //!   outbox/kept/<destination>/<first>-<last>-<acknowledged>.feed      numbers of 20 digits: first and last entry, log time in ms
