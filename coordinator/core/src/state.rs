@@ -179,8 +179,8 @@ impl State {
         self.feeds.get(self.feeds.find(destination)?).map(standing)
     }
 
-    /// Whether [`crate::decide::next_step`] may have something to propose: a stock key has both free rights and waiting units, or a shortfall is
-    /// unresolved. There is no proposal if network data or order terms keep all waiting lines from the free units.
+    /// Whether [`crate::decide::next_step`] may have something to propose: a stock key has both free rights and waiting units, or other work
+    /// is due. There is no proposal if network data or order terms keep all waiting lines from the free units.
     #[must_use]
     pub fn backlog_nonempty(&self) -> bool {
         !self.keys.ready().is_empty() || self.backlog_beyond_queues()
