@@ -23,7 +23,7 @@ use crate::capability::Desk;
 const INTERVAL: Duration = Duration::from_millis(250);
 /// Timeout of one attempt at a command.
 const PATIENCE: Duration = Duration::from_secs(45);
-/// How long a refund waits for the desk's copy. Together with [`PATIENCE`], this ends before the command is resent.
+/// How long a capture or refund waits for the desk's copy. Together with [`PATIENCE`], this ends before the command is resent.
 const COPYING: Duration = Duration::from_secs(10);
 /// Commands to the provider at a time.
 const TO_PROVIDER: usize = 16;
@@ -125,9 +125,11 @@ impl Worker {
                     Ok(provider) => provider,
                     Err(why) => return (task.command.number, Err(why), None),
                 };
-                // A copy that took over without the command might pay the refund again, from another payment of the order.
-                if task.command.verb == Verb::Refund && !desk.changes.reached(COPYING).await {
-                    tracing::info!(command = task.command.number, "a refund is sent that the copy of the desk lacks");
+                // A copy that took over without the command might pay a refund again, from another payment of the order. It might also
+                // lack the payment of a capture, such as a renewal, and would then never pay that money back.
+                let moves_money = matches!(task.command.verb, Verb::Capture | Verb::Refund);
+                if moves_money && !desk.changes.reached(COPYING).await {
+                    tracing::info!(command = task.command.number, "a command is sent that the copy of the desk lacks");
                 }
                 let answer = in_time(provider.carry_out(&task)).await;
                 let fee = fee_after(&*provider, &task, &answer).await;

@@ -122,36 +122,82 @@ async fn payments_take_effect_once_however_often_the_desk_is_killed() {
     assert_eq!(small.refunds.len() as u64, ORDERS);
 }
 
+/// A desk with a copy and one shipped order, and their provider.
+struct Pair {
+    small: Shared,
+    network: Network,
+    desk: Desk,
+    copy: Desk,
+    second: Machine,
+    _stop: watch::Sender<bool>,
+    _dir: tempfile::TempDir,
+}
+
+impl Pair {
+    async fn start() -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let (stop, stopping) = watch::channel(false);
+        let (small, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        tokio::spawn(web::serve(router(&small), listener, None, stopping));
+        let mut network = Network::start().await;
+        let first = Machine::new(&dir.path().join("first"), &network.address, None);
+        let second = Machine::new(&dir.path().join("second"), &network.address, Some(&first.address));
+        settle_on(&first, &url, &kept_address());
+        let (desk, copy) = (first.start(), second.start());
+        network.order(1);
+        wait_for_copy(&copy, stockmesh_service::clock::now_ms());
+        Self { small, network, desk, copy, second, _stop: stop, _dir: dir }
+    }
+
+    fn pay(&self) {
+        self.desk.json(&["payment", "add", "p-0", &order_id(0), "12.50", "--method", "pm_card_visa"]);
+    }
+
+    /// Kills the desk as soon as `seen` finds something at the provider, and lets the copy take over.
+    async fn lose_desk_once<T>(&mut self, seen: impl Fn(&Shared) -> Option<T>) -> T {
+        let end = Instant::now() + PATIENCE;
+        let found = loop {
+            if let Some(found) = seen(&self.small) {
+                break found;
+            }
+            assert!(Instant::now() < end, "{:#}", self.desk.json(&["payment", "show", &order_id(0)]));
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        };
+        self.desk.kill();
+        self.copy.json(&["take-over"]);
+        wait_until_desk(&self.copy);
+        found
+    }
+
+    /// A column of the copy's command with this verb.
+    fn copied(&self, column: &str, verb: &str) -> String {
+        let sql = format!("SELECT {column} FROM payment_command WHERE verb = ?1");
+        open_reader(&self.second.data()).unwrap().query_row(&sql, [verb], |row| row.get(0)).unwrap()
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_copy_has_a_refund_before_the_provider_pays_it() {
-    let dir = tempfile::tempdir().unwrap();
-    let (_stop, stopping) = watch::channel(false);
-    let (small, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
-    let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(web::serve(router(&small), listener, None, stopping));
-    let mut network = Network::start().await;
-    let first = Machine::new(&dir.path().join("first"), &network.address, None);
-    let second = Machine::new(&dir.path().join("second"), &network.address, Some(&first.address));
-    settle_on(&first, &url, &kept_address());
-    let mut desk = first.start();
-    let copy = second.start();
-    network.order(1);
-    desk.json(&["payment", "add", "p-0", &order_id(0), "12.50", "--method", "pm_card_visa"]);
-    wait_for_copy(&copy, stockmesh_service::clock::now_ms());
-
-    network.append(&to_desk(), &refund(0));
-    let end = Instant::now() + PATIENCE;
-    let key = loop {
-        if let Some(refund) = small.lock().unwrap().refunds.values().next() {
-            break refund["metadata"]["command"].as_str().unwrap().to_owned();
-        }
-        assert!(Instant::now() < end, "{:#}", desk.json(&["payment", "show", &order_id(0)]));
-        tokio::time::sleep(Duration::from_millis(2)).await;
+    let mut pair = Pair::start().await;
+    pair.pay();
+    pair.network.append(&to_desk(), &refund(0));
+    let key_of_refund = |small: &Shared| {
+        let small = small.lock().unwrap();
+        Some(small.refunds.values().next()?["metadata"]["command"].as_str()?.to_owned())
     };
-    desk.kill();
-    copy.json(&["take-over"]);
-    wait_until_desk(&copy);
-    let sql = "SELECT key FROM payment_command WHERE verb = 'refund'";
-    let kept: String = open_reader(&second.data()).unwrap().query_row(sql, [], |row| row.get(0)).unwrap();
-    assert_eq!(kept, key);
+    let key = pair.lose_desk_once(key_of_refund).await;
+    assert_eq!(pair.copied("key", "refund"), key);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_copy_has_a_payment_before_the_provider_captures_it() {
+    let mut pair = Pair::start().await;
+    pair.pay();
+    let captured = |small: &Shared| {
+        let small = small.lock().unwrap();
+        small.intents.values().find(|intent| intent.captured > 0).map(|intent| intent.payment_id.clone())
+    };
+    let payment_id = pair.lose_desk_once(captured).await;
+    assert_eq!(pair.copied("payment_id", "capture"), payment_id);
 }

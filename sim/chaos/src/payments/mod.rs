@@ -308,8 +308,12 @@ impl Payments {
         let Some(payment) = paid.payment(&command.payment_id).cloned() else { return false };
         let known = paid.refunds_beside(&command);
         let outcome = self.provider.carry_out(&command, &payment, &known, now_ms);
-        if command.verb == Verb::Refund {
-            self.copy_refund(order_id);
+        match command.verb {
+            Verb::Refund => self.copy_refund(order_id),
+            // The desk waits for its copy before every capture. Here other captures go ahead, as when the copy is silent: only a lost renewal
+            // is added again by nobody.
+            Verb::Capture if !payment.renews.is_empty() => self.copy = self.kept.clone(),
+            _ => {}
         }
         if faults && self.chance(200) {
             return true;
