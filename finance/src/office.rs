@@ -1,4 +1,4 @@
-//! Finance's own feed, of the "office": the people and systems that submit documents. Each document becomes an entry once the core accepts it.
+//! The office feed: finance's own feed of documents that people and systems submit. Each document becomes an entry once the core accepts it.
 //!
 //! Must not know: gRPC, the content of documents.
 

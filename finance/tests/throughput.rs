@@ -1,6 +1,7 @@
-//! Measures the writer: facts and postings per second from feeds into the file, compared with raw inserts of the same rows in the same run. Also
-//! measures the cost of receipts, sales and late costs for an item with many open receipts. `cargo test --release -p stockmesh-finance --test
-//! throughput -- --ignored --nocapture`
+//! Measures the writer's throughput from feeds to the database file, in facts and postings per second. The baseline is raw inserts of the same rows
+//! in the same run. Also times the booking of receipts, sales and late costs for an item with many open receipts.
+//!
+//! `cargo test --release -p stockmesh-finance --test throughput -- --ignored --nocapture`
 
 mod common;
 

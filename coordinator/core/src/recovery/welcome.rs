@@ -1,4 +1,4 @@
-//! The welcome: rights, work and settings with which a node starts a new epoch, in pages.
+//! The welcome: a paginated message with the rights, work and settings that a node needs to start a new epoch.
 //!
 //! Pages are read from the current state. The node also pulls our feed from the position at which the epoch was opened. Pages and feed both carry
 //! cumulative counters, so hearing a change twice does no harm. Until the node reports in the new epoch, only cancellation requests can change its

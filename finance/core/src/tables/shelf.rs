@@ -1,4 +1,4 @@
-//! Cache of one kind of record between two writes of the store. Records are read on first use, cached up to a limit, and handed over when changed.
+//! Write-back cache for one kind of record. Records are loaded on first use and cached up to a limit. Changed records go into the store's next write.
 //!
 //! Must not know: the meaning of records.
 
