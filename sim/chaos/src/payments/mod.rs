@@ -117,7 +117,7 @@ impl Payments {
         }
         let at = self.random.random_range(0..self.kept.orders.len());
         let Some(order_id) = self.kept.orders.keys().nth(at).cloned() else { return };
-        if !self.look(&order_id, facts, now_ms) && !self.send(&order_id, now_ms, faults) {
+        if !self.look(&order_id, facts, now_ms) && !self.send(&order_id, facts, now_ms, faults) {
             self.people_work(&order_id, facts, now_ms);
         }
     }
@@ -130,9 +130,12 @@ impl Payments {
     }
 
     /// A refund is sent once the copy has its command. An order with a single payment does not wait, as when the copy is silent, because the provider
-    /// recognises a repeat.
-    fn copy_refund(&mut self, order_id: &str) {
-        if self.kept.orders.get(order_id).is_some_and(|paid| paid.payments.len() > 1) {
+    /// recognises a repeat. A refund of a surplus always waits: lines that are added later use the surplus up, and nothing would repeat the refund.
+    fn copy_refund(&mut self, command: &Command, facts: &MemoryDesk) {
+        let Command { order_id, cause, .. } = command;
+        let grants = claims_of(facts, &self.kept, order_id).map(|claims| claims.grants).unwrap_or_default();
+        let is_surplus = !grants.iter().any(|grant| grant.cause == *cause && !grant.cancelled);
+        if is_surplus || self.kept.orders.get(order_id).is_some_and(|paid| paid.payments.len() > 1) {
             self.copy = self.kept.clone();
         }
     }
@@ -297,7 +300,7 @@ impl Payments {
     }
 
     /// Sends one of an order's commands; the answer may be lost. Returns false if no command waits.
-    fn send(&mut self, order_id: &str, now_ms: i64, faults: bool) -> bool {
+    fn send(&mut self, order_id: &str, facts: &MemoryDesk, now_ms: i64, faults: bool) -> bool {
         let Some(paid) = self.kept.orders.get_mut(order_id) else { return false };
         let waiting = paid.waiting();
         if waiting.is_empty() {
@@ -309,7 +312,7 @@ impl Payments {
         let known = paid.refunds_beside(&command);
         let outcome = self.provider.carry_out(&command, &payment, &known, now_ms);
         match command.verb {
-            Verb::Refund => self.copy_refund(order_id),
+            Verb::Refund => self.copy_refund(&command, facts),
             // The desk waits for its copy before every capture. Here other captures go ahead, as when the copy is silent: only a lost renewal
             // is added again by nobody.
             Verb::Capture if !payment.renews.is_empty() => self.copy = self.kept.clone(),
@@ -391,8 +394,9 @@ impl Payments {
                 self.forward(order_id, at, now_ms);
                 return true;
             }
-            let paid_back = Outcome::Refunded { reference: String::new(), minor: paid.commands[at].amount_minor };
-            self.copy_refund(order_id);
+            let command = paid.commands[at].clone();
+            let paid_back = Outcome::Refunded { reference: String::new(), minor: command.amount_minor };
+            self.copy_refund(&command, facts);
             self.answered(order_id, at, &paid_back, now_ms);
             return true;
         }
@@ -452,7 +456,7 @@ impl Payments {
     fn finish_order(&mut self, order_id: &str, facts: &MemoryDesk, now_ms: i64) -> Checked {
         for _ in 0..=PATIENCE {
             let has_worked = self.look(order_id, facts, now_ms)
-                || self.send(order_id, now_ms, false)
+                || self.send(order_id, facts, now_ms, false)
                 || self.people_work(order_id, facts, now_ms);
             if !has_worked {
                 return Ok(());
