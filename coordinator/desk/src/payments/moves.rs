@@ -5,7 +5,7 @@
 
 use prost::Message;
 use rusqlite::{Connection, params};
-use stockmesh_desk_core::payments::{Amounts, Payment, Refund, followed, moves};
+use stockmesh_desk_core::payments::{Amounts, Command, Outcome, Payment, Refund, followed, moves, restated};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, PaymentMoved};
 use stockmesh_service::clock::now_ms;
@@ -45,6 +45,21 @@ pub fn put(connection: &Connection, payment: &Payment, refund: Refund<'_>) -> Re
         return Ok(());
     }
     moves(&before, payment, refund).into_iter().try_for_each(|moved| keep(connection, moved))
+}
+
+/// Writes a payment that has heard the answer to a command.
+pub fn put_answered(
+    connection: &Connection,
+    payment: &Payment,
+    command: &Command,
+    outcome: &Outcome,
+) -> Result<(), StoreError> {
+    let reference = if let Outcome::Refunded { reference, .. } = outcome { reference } else { "" };
+    put(connection, payment, Refund { reference, cause: &command.cause })?;
+    match restated(payment, command, outcome) {
+        Some(moved) if is_told(connection, &payment.order_id)? => keep(connection, moved),
+        _ => Ok(()),
+    }
 }
 
 /// Records that the desk tracks the payments of a newly known order, and reports the payments that it already has.

@@ -98,8 +98,7 @@ pub fn finish(
     let outcome = if is_late && matches!(outcome, Outcome::Pending { .. }) { &given_up } else { outcome };
     if let Some(mut payment) = find(connection, &command.payment_id)? {
         payment.hear(&command, outcome);
-        let reference = if let Outcome::Refunded { reference, .. } = outcome { reference } else { "" };
-        moves::put(connection, &payment, Refund { reference, cause: &command.cause })?;
+        moves::put_answered(connection, &payment, &command, outcome)?;
     }
     command.hear(outcome, now_ms);
     update_command(connection, &command)?;

@@ -17,7 +17,7 @@ use rand::{RngExt, SeedableRng};
 use stockmesh_desk_core::memory::MemoryDesk;
 use stockmesh_desk_core::payments::{
     Amounts, Claims, Command, Grant, Kind, Outcome, Payment, Plan, Refund, Step, Verb, Wanted, followed, forwarded,
-    money, moves, pay_back, plan,
+    money, moves, pay_back, plan, restated,
 };
 use stockmesh_proto::common::v1::{Order, PaymentTerms};
 use stockmesh_proto::desk::v1::OrderMoney;
@@ -359,6 +359,11 @@ impl Payments {
         let reference = if let Outcome::Refunded { reference, .. } = outcome { reference.as_str() } else { "" };
         let refund = Refund { reference, cause: &command.cause };
         self.change(order_id, &command.payment_id, refund, now_ms, |payment| payment.hear(&command, outcome));
+        let paid = self.kept.orders.get_mut(order_id).filter(|paid| paid.is_told);
+        let payment = paid.and_then(|paid| paid.payment(&command.payment_id));
+        if let Some(moved) = payment.and_then(|payment| restated(payment, &command, outcome)) {
+            self.tell_later(moved, now_ms);
+        }
     }
 
     /// Handles a provider event, which may be a duplicate.

@@ -3,7 +3,7 @@
 use stockmesh_proto::feed::v1::{PaymentMove, PaymentMoved, PaymentTender};
 
 use super::forwards::arrived_minor;
-use super::ledger::{Amounts, Command, Kind, Payment};
+use super::ledger::{Amounts, Command, Kind, Outcome, Payment, Verb};
 use super::overpaid::OVERPAID;
 
 /// Refund that changed a payment.
@@ -77,6 +77,18 @@ pub fn moves(before: &Amounts, payment: &Payment, refund: Refund<'_>) -> Vec<Pay
             ..PaymentMoved::default()
         })
         .collect()
+}
+
+/// Restates a payment's refunded total after the provider refused a refund; `None` for any other answer. A lost desk may have reported that
+/// refund as paid before it bounced. Finance books by totals, so it reverses such a refund and otherwise books nothing.
+#[must_use]
+pub fn restated(payment: &Payment, command: &Command, outcome: &Outcome) -> Option<PaymentMoved> {
+    if command.verb != Verb::Refund || !matches!(outcome, Outcome::Refused { .. }) {
+        return None;
+    }
+    let if_paid = Amounts { refunded_minor: payment.amounts.refunded_minor + command.amount_minor, ..payment.amounts };
+    let moved = moves(&if_paid, payment, Refund { reference: "", cause: &command.cause }).pop()?;
+    Some(PaymentMoved { amount_minor: 0, ..moved })
 }
 
 #[cfg(test)]
