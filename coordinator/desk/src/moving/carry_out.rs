@@ -40,7 +40,7 @@ const PATIENCE: (Duration, Duration) = (Duration::from_secs(2), Duration::from_m
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Done {
     pub state: MoveState,
-    /// What the document is waiting for.
+    /// Reason why the document waits.
     pub message: String,
     /// Records that already existed.
     pub kept: Vec<String>,
