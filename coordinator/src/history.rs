@@ -1,4 +1,4 @@
-//! Fetches acknowledged entries of finance's feed that this replica lacks from other replicas. Snapshots do not contain these entries.
+//! Asks other replicas for the acknowledged entries of finance's feed that this replica lacks. Snapshots do not contain these entries.
 //!
 //! Without this, replacing each replica once would lose all such entries. A finance service restored from a backup could then not catch up. The
 //! entries are fetched in the background, one piece at a time.

@@ -2,7 +2,7 @@
 //!
 //! Rates are read when the replica starts. The file has future rates as well, each with its first day.
 //!
-//! Must not know: how an order is sourced.
+//! Must not know: sourcing.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! Accounts of orders: amounts charged, refundable and open.
+//! Accounts of orders: the charged, refundable and open amounts.
 //!
 //! [`stockmesh_types::account`] has the arithmetic, which finance uses too. This module feeds the coordinator's records of a line into that
 //! arithmetic. Refunds of charges and of cancelled units are stored with the refunds of the order's first line.

@@ -1,4 +1,4 @@
-//! Faults, on which the replica must stop. A refusal is an answer, not a fault.
+//! Faults: errors that force the replica to stop. A refusal is an answer, not a fault.
 
 /// The replica must stop: continuing would make it diverge from the other replicas or from the log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -8,7 +8,7 @@
 //!                                        read, snapshot <-- state (copy on write)
 //! ```
 //!
-//! The law: a unit is promised again only after the node that may ship it has said durably that it will not. `rights/promise-rights.md` is
+//! The central rule: a unit is promised again only after the node that may ship it has said durably that it will not. `rights/promise-rights.md` is
 //! the specification; comments cite its transitions and invariants by number.
 //!
 //! No clock, no randomness, no I/O, and only [`decide`] computes with floats: the same log gives the same bytes.

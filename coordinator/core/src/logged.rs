@@ -1,4 +1,4 @@
-//! Orders read from the log's own bytes.
+//! Reads orders directly from the log's bytes.
 //!
 //! Every replica applies every order and needs few of its fields. The state, nodes and finance get the logged bytes. Messages are decoded
 //! only on request, because decoding and re-encoding every order was the largest cost of applying it.

@@ -1,7 +1,7 @@
 //! Pieces: content-addressed bytes that the shell stores for as long as the core needs them.
 //!
 //! Evicted records and snapshots share their pieces. A chunk unchanged since the last snapshot is neither encoded nor written again.
-//! Must not know: what the bytes mean, where they are stored.
+//! Must not know: the meaning of the bytes, their location.
 
 use std::fmt::Debug;
 use std::sync::{Arc, OnceLock};

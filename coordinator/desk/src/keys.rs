@@ -1,7 +1,7 @@
 //! Keys for personal data: one per person, one for search words, one for badges, and one for the links and codes sent to customers. All derive from a
 //! master key, whose file is in no backup of the desk. A person's key also derives from a salt that is deleted with the person.
 //!
-//! Must not know: what is encrypted.
+//! Must not know: the encrypted data.
 
 use std::path::{Path, PathBuf};
 

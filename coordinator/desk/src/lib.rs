@@ -9,10 +9,10 @@
 //!   people, systems ── gRPC, web ──┘   capabilities        └─ readers ──▶ pages, JSON, command line
 //! ```
 //!
-//! Reading order: [`config`], [`store`], [`writer`], [`capability`], [`feeds`], then the capabilities ([`orders`], [`customers`],
-//! [`sites`], [`people`], [`payments`], [`decisions`]), [`outbox`], [`copy`], [`web`], [`serve`], [`cli`]. Pages of the office: [`today`],
-//! [`close`], [`figures`]. Customers get [`messages`], and see [`own_order`]. Parcels at carriers: [`shipping`]. Other systems meet the network in
-//! [`api`], [`webhooks`], [`files`], [`partners`] and [`shops`], by way of [`http`].
+//! Reading order: [`config`], [`store`], [`writer`], [`capability`], [`feeds`], then the capabilities ([`orders`], [`customers`], [`sites`],
+//! [`people`], [`payments`], [`decisions`]), [`outbox`], [`copy`], [`web`], [`serve`], [`cli`]. Office pages: [`today`], [`close`], [`figures`].
+//! Customers get [`messages`], and see [`own_order`]. Parcels at carriers: [`shipping`]. Other systems connect to the network through [`api`],
+//! [`webhooks`], [`files`], [`partners`] and [`shops`], by way of [`http`].
 
 pub mod alerts;
 pub mod api;

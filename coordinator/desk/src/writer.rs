@@ -2,7 +2,7 @@
 //!
 //! Each piece of work is independent: its refusal does not affect the others. A fault ends the thread, and with it the process.
 //!
-//! Must not know: the work.
+//! Must not know: the content of the work.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

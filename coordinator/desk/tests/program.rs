@@ -1,4 +1,4 @@
-//! The program itself, as an installation starts it.
+//! Tests the desk's binary, started as in an installation.
 
 use std::path::Path;
 use std::process::{Command, Output};

@@ -1,4 +1,4 @@
-//! Compares choices with an enumeration, bounds with the costs that they bound, and a re-solved model with a fresh model.
+//! Tests bid prices: choices against enumeration, bounds against actual costs, and a re-solved model against a fresh one.
 
 use proptest::prelude::*;
 use stockmesh_planner::bids::{Costs, Fluid, Kind, Model, NOBODY, choose};

@@ -1,4 +1,4 @@
-//! Compares plans with a brute-force model, and checks the rules that every plan must keep.
+//! Tests plans against a brute-force model, and checks the rules that every plan must keep.
 
 mod naive;
 

@@ -1,4 +1,4 @@
-//! Lists by name the changes that an import makes to the network data. An import replaces all of the data.
+//! Lists an import's changes to the network data, by name. An import replaces all of the data.
 
 use std::collections::{BTreeMap, BTreeSet};
 

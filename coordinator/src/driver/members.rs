@@ -1,4 +1,5 @@
-//! Raft membership changes. Operators request some. The leader makes others, to bind each member's id to the disk that it first saw the member on.
+//! Raft membership changes. Operators request some changes. The leader makes the others, to bind each member's id to the disk on which the member was
+//! first seen.
 
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::oneshot;

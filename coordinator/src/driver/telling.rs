@@ -1,4 +1,4 @@
-//! Delivers outcomes to callers. A call gets its own outcome. A stream gets all outcomes that landed together, so its writer wakes once for
+//! Delivers outcomes to callers. A call gets its own outcome. A stream gets all outcomes that were applied together, so its writer wakes once for
 //! hundreds of orders.
 
 use stockmesh_coordinator_core::Answer;

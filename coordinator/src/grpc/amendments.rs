@@ -1,4 +1,4 @@
-//! Changes of orders, decided and logged at the leader.
+//! Order amendments, decided and logged at the leader.
 
 use stockmesh_coordinator_core::{Answer, validate};
 use stockmesh_proto::common::v1::Order;

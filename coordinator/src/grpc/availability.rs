@@ -1,4 +1,4 @@
-//! Promise rights, and units that can be promised from these rights.
+//! gRPC methods for promise rights and the units available to promise.
 
 use stockmesh_coordinator_core::{Answer, validate};
 use stockmesh_proto::coordinator::v1::availability_service_client::AvailabilityServiceClient;

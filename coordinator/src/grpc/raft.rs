@@ -1,4 +1,4 @@
-//! Receives from other replicas: Raft messages, snapshots, and the acknowledgements of consumers that pull feeds from those replicas.
+//! Receives Raft messages and snapshots from other replicas, and the acknowledgements that they forward from feed consumers.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};

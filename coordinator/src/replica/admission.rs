@@ -1,4 +1,4 @@
-//! Validates a peer's message before it is stepped. raft-rs assumes honest, healthy peers and panics on an impossible message. One damaged
+//! Validates a peer's message before Raft processes it. raft-rs assumes honest, healthy peers and panics on an impossible message. One damaged
 //! message must not crash a replica.
 
 use raft::eraftpb::{Message, MessageType};

@@ -6,7 +6,7 @@
 //!   <data_dir>/log/                     raft-engine: entries, term, vote, commit, members      [`log`]
 //!   <data_dir>/snapshots/<index>-<term>/    the state at an index, in checksummed files        [`snapshots`]
 //!   <data_dir>/outbox/<destination>/    the coordinator's own feeds                            `crate::outbox`
-//!   <data_dir>/snapshots/pieces/        parts of snapshots, and records that left memory       [`pieces`]
+//!   <data_dir>/snapshots/pieces/        parts of snapshots, and records evicted to disk        [`pieces`]
 //! ```
 //!
 //! A restart loads the newest valid snapshot and replays the log after it. The state is stored nowhere else.

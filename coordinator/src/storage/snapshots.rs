@@ -4,7 +4,7 @@
 //!   snapshots/<index, 20 digits>-<term, 20 digits>/manifest     JSON, then its SHA-256 in hexadecimal, each on a line
 //!                                                 /<file>       as named in the manifest, with bytes, CRC-32, SHA-256
 //!                                                 /root         one of them: names the pieces of the state
-//!                                                 /outbox-*     of a received one: entries of our feeds that it may lack
+//!                                                 /outbox-*     in a received snapshot: feed entries that the replica may lack
 //!   snapshots/pieces/                                           the pieces: [`super::pieces`]
 //!   snapshots/<anything>.partial/                               being written, received or removed; removed at start
 //! ```

@@ -1,5 +1,5 @@
-//! Snapshots of pieces in real folders. Their cost follows the changes, a crash at any step loses nothing, and another replica gets the pieces that
-//! it lacks.
+//! Tests snapshots of pieces in real folders. Their cost follows the changes, a crash at any step loses nothing, and another replica gets the pieces
+//! that it lacks.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;

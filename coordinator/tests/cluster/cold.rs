@@ -1,5 +1,5 @@
-//! Orders that were evicted to disk can still be read, listed and resubmitted, even after crashes. Damage stops the replica with an error, and a
-//! restart repairs the damage.
+//! Tests that orders that were evicted to disk can still be read, listed and resubmitted, even after crashes. Damage stops the replica with an error,
+//! and a restart repairs the damage.
 
 use std::path::PathBuf;
 

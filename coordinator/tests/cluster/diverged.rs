@@ -1,4 +1,4 @@
-//! A replica whose state has diverged stops and refuses to reopen. The group keeps working.
+//! Tests that a replica whose state has diverged stops and refuses to reopen. The group keeps working.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! A replica with a full disk stops with an error, and the group keeps working. The replica comes back once there is space.
+//! Tests that a replica with a full disk stops with an error, and the group keeps working. The replica comes back once there is space.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

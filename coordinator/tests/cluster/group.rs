@@ -1,4 +1,4 @@
-//! A group of replicas in this process, over real sockets and disks, with the helpers of its tests.
+//! Test helpers that run a group of replicas in this process, over real sockets and disks.
 
 use std::sync::Arc;
 use std::time::Duration;

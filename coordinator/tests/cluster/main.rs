@@ -1,5 +1,5 @@
-//! Three replicas in one process, over real sockets and disks. Covers orders sent through followers, a killed leader, and a follower that returns so
-//! late that it needs a snapshot.
+//! Tests three replicas in one process, over real sockets and disks. Covers orders sent through followers, a killed leader, and a follower that
+//! returns so late that it needs a snapshot.
 
 mod cold;
 mod diverged;

@@ -1,4 +1,4 @@
-//! Membership changes while orders are placed, and the loss of a disk.
+//! Tests membership changes while orders are placed, and the loss of a disk.
 
 use stockmesh_coordinator::serve::Stop;
 use stockmesh_proto::coordinator::v1::member_service_client::MemberServiceClient;

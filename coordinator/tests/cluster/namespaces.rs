@@ -1,5 +1,5 @@
-//! A network partition leaves the leader in the minority. The majority keeps working, the old leader gives no stale answer, and the group reunites
-//! afterwards.
+//! Tests a network partition that leaves the leader in the minority. The majority keeps working, the old leader gives no stale answer, and the group
+//! reunites afterwards.
 //!
 //! Each replica has its own network namespace on one bridge, so that the kernel cuts their links, open connections included. The test's own link to
 //! each replica stays up. Needs root; without root the test reports that it did nothing.

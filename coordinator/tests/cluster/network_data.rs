@@ -1,4 +1,5 @@
-//! Network data over gRPC: validation, setting the data through a follower, and trial sourcing. Also covers the dates of orders, and an amendment.
+//! Tests network data over gRPC: validation, setting the data through a follower, and trial sourcing. Also covers the dates of orders, and an
+//! amendment.
 
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;

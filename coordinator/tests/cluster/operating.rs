@@ -1,4 +1,4 @@
-//! Operator commands during a fault, and in an idle group.
+//! Tests operator commands during a fault, and in an idle group.
 
 use std::process::Output;
 use std::time::Duration;

@@ -1,5 +1,4 @@
-//! Ten times as many requests as a replica's queue holds: excess requests are refused at once with a retry delay, and accepted ones are
-//! answered.
+//! Tests a load of ten times a replica's queue capacity: excess requests are refused at once with a retry delay, and accepted ones are answered.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Real processes: leaders are killed under load, and a paused leader resumes unaware of the pause.
+//! Tests leader failures with real processes: leaders are killed under load, and a paused leader resumes unaware of the pause.
 //!
 //! The long form: `STOCKMESH_KILLS=100 STOCKMESH_STOP_SECONDS=30 cargo test --release -p stockmesh-coordinator --test cluster
 //! processes -- --nocapture --test-threads 1`. It prints how long it took until the next order was accepted.

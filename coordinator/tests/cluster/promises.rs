@@ -1,4 +1,4 @@
-//! Many orders at once for scarce stock: exactly the available units are promised, and every caller gets a clean answer.
+//! Tests many concurrent orders for scarce stock: exactly the available units are promised, and every caller gets a clean answer.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Finance is restored from a backup that is some days old, and resumes its feed from there. This works at any replica, whichever replica leads or
+//! Tests that finance can resume its feed after a restore from a backup that is some days old. This works at any replica, whichever replica leads or
 //! was replaced meanwhile.
 
 use std::sync::{Arc, Mutex};

@@ -1,4 +1,4 @@
-//! Rolling restarts under load, with the same program and with the program of another release. Every call that is retried with its id succeeds.
+//! Tests rolling restarts under load, with the same program and with the program of another release. Every call that is retried with its id succeeds.
 //!
 //! The upgrade test needs the previous release's programs. `tests/released_programs.sh` builds them, and its header explains their use.
 //! `STOCKMESH_ROUNDS`: how often all replicas are restarted.

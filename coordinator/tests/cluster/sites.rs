@@ -1,4 +1,4 @@
-//! People and systems whose roles are limited to one site can act at that site and nowhere else, through any replica.
+//! Tests that people and systems whose roles are limited to one site can act at that site and nowhere else, through any replica.
 
 use std::collections::BTreeSet;
 

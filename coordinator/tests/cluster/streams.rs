@@ -1,4 +1,4 @@
-//! Orders and availability in bulk: streams that break, leaders that change, watchers that resume elsewhere.
+//! Tests orders and availability in bulk: streams that break, leaders that change, watchers that resume elsewhere.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Large work in small logged steps: how long the longest step blocks the apply thread, and the cost of orders decided and applied between
-//! steps. Measured by the wall clock, because a thread's processor time is too coarse.
+//! Measures large work that is split into small logged steps: how long the longest step blocks the apply thread, and the cost of orders decided and
+//! applied between steps. Measured by the wall clock, because a thread's processor time is too coarse.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! A group under measurement: items, nodes with rights, orders by Zipf's law.
+//! The group that the benchmarks measure: items, nodes with rights, and orders that follow Zipf's law.
 
 use std::time::Duration;
 

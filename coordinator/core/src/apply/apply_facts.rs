@@ -1,4 +1,4 @@
-//! `ApplyFacts`: a node's facts take effect, each once, together with the cursor (I7).
+//! `ApplyFacts`: applies each of a node's facts once, atomically with the feed's cursor (I7).
 //!
 //! Entries are logged as received and verified against the hash chain. Repeats are skipped. An entry that contradicts a promise is refused,
 //! as are all later entries. The cursor and effects of earlier entries stand. `facts` has the rules of each fact.

@@ -1,4 +1,4 @@
-//! `BringToPickups`: creates and releases, in one entry, the transfers to pickup nodes that lack the ordered goods.
+//! `BringToPickups`: transfers ordered goods to pickup nodes that lack them. One entry creates and releases the transfers.
 
 use std::collections::BTreeMap;
 

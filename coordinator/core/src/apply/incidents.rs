@@ -1,5 +1,5 @@
-//! Exceptions raised and resolved by nodes, exceptions that only the coordinator sees, and people's decisions about both. The labour that
-//! nodes report is stored here too; no decision uses it yet.
+//! Records exceptions and people's decisions about them. Nodes raise and resolve some exceptions; only the coordinator sees the others. The labour
+//! that nodes report is stored here too; no decision uses it yet.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

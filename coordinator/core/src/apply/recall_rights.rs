@@ -1,4 +1,4 @@
-//! `RecallRights`: free rights go back to a node, for its counter (transition 8).
+//! `RecallRights`: returns free rights to a node for its counter sales (transition 8).
 
 use stockmesh_proto::convert;
 use stockmesh_proto::raft::v1::RecallRights;

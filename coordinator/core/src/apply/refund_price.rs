@@ -1,4 +1,4 @@
-//! The amount of a refund and its inputs: shipped or returned units, the price, and limits of the callers.
+//! Computes the amount of a refund from the shipped or returned units, the price, and the caller's limit.
 //!
 //! The account of the line or charge ([`crate::account`]) says how much may go back to the customer.
 //!

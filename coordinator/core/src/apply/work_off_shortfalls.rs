@@ -1,4 +1,4 @@
-//! `WorkOffShortfalls`: continues to ask promises back when one entry could not ask for all of them.
+//! `WorkOffShortfalls`: continues asking nodes to cancel promises when the requests did not fit in one entry.
 
 use stockmesh_proto::raft::v1::WorkOffShortfalls;
 

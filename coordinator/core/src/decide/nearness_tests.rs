@@ -1,4 +1,4 @@
-//! Compares the search over a few nodes with the search over all nodes.
+//! Tests the search over a few nodes against the search over all nodes.
 
 use proptest::prelude::*;
 use stockmesh_proto::common::v1::Place;

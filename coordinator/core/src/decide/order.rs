@@ -1,4 +1,4 @@
-//! Where an order ships from.
+//! Decides where an order ships from.
 
 use stockmesh_proto::common::v1::{Order, OrderLine, ShortagePolicy};
 use stockmesh_proto::convert::required;

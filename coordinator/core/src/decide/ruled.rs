@@ -1,4 +1,5 @@
-//! Sourcing by network data: every node with stock gets a route, fences rule nodes out, and the search compares the remaining nodes.
+//! Sourcing by network data: every node with stock gets a route, fences (exclusion rules) remove some nodes, and the search compares the remaining
+//! nodes.
 
 use stockmesh_proto::coordinator::v1::SplitFallback;
 use stockmesh_types::Quantity;

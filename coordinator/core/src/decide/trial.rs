@@ -1,4 +1,4 @@
-//! Sources past orders under trial rules and under the current rules, for comparison. Changes nothing.
+//! Compares trial rules with the current rules by sourcing past orders under both. Changes nothing.
 
 use std::sync::Arc;
 

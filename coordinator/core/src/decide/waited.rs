@@ -1,4 +1,4 @@
-//! Waiting lines that could not use the free units. Each is sourced again only after a change that concerns it.
+//! Tracks waiting lines that could not use the free units. Each is sourced again only after a change that concerns it.
 //!
 //! ```text
 //!   waiting lines of a stock key ──> groups: the same channel, and places near each other ──> a group is looked at when a node that may

@@ -1,17 +1,17 @@
 //! Network data and planned shipments: when each node's part of an order leaves and arrives, and the daily load of each node.
 //!
 //! ```text
-//!   check      all faults of network data, before it is set
-//!   terms      the data as decisions ask it: collections, zones, rates, channels, profiles
+//!   check      finds all errors in network data before it is set
+//!   terms      queries for decisions: collections, zones, rates, channels, profiles
 //!   calendar   local days and minutes, from offsets that are data
 //!   commands   SetNetworkData, SetBidPrices
 //!   planned    shipments of open orders with their dates, counted by day and node
-//!   table      all of it
+//!   table      stores all of the above
 //!   missed     shipments that did not leave with their collection
 //! ```
 //!
 //! A group without network data has none of this: its orders are sourced, kept and answered as if this module were not there.
-//! Must not know: the search for a decision (`decide`).
+//! Must not know: the sourcing search (`decide`).
 
 mod calendar;
 mod check;

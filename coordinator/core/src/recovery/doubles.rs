@@ -1,5 +1,5 @@
-//! `AcceptDoubleDelivery`: an order moves, and its node does not answer. Two people accept that the customer may get the goods twice. The units
-//! reserved elsewhere then become work there. Promise rights allow no other way to ship without the node's answer.
+//! `AcceptDoubleDelivery`: handles an order that is moving away from a node that does not answer. Two people accept that the customer may get the
+//! goods twice. The units reserved elsewhere then become work there. Promise rights allow no other way to ship without the node's answer.
 //!
 //! The silent node keeps its units as work, so that no other order is promised them. The units become free once the node confirms their cancellation.
 //! If they had already shipped, the customer gets the goods twice.

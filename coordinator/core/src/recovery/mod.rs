@@ -1,4 +1,4 @@
-//! The rights of nodes in trouble: restored or replaced stores, lost nodes, substitutes that wait for a node's answer.
+//! Promise rights after a node fails: restored or replaced databases, lost nodes, and substitutes that wait for a node's answer.
 //!
 //! ```text
 //!   OpenNodeEpoch --> life + 1, fenced: O(1)          cells are restamped when they are next touched (`records`)

@@ -1,4 +1,4 @@
-//! Grant policies in force, and the counter sales that they are proposed from.
+//! Grant policies in force, and the counter sales on which policy proposals are based.
 
 use stockmesh_types::Quantity;
 

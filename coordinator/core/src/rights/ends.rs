@@ -3,7 +3,7 @@
 //! An order's record counts its ordered units that are neither shipped nor cancelled. Units in excess of the order can be live too, after two people
 //! accepted a double delivery or after a restore of the group. From feature level 4 on, excess units also count, line by line. At lower levels, an
 //! order could end while such units were still live, or never end.
-//! Must not know: why units beyond the order are live.
+//! Must not know: the cause of excess units.
 
 use stockmesh_types::Quantity;
 

@@ -8,7 +8,7 @@
 //! - `ends` tells when an order is over.
 //!
 //! Transitions and invariants have the numbers of the specification: `promise-rights.md` beside this file.
-//! Must not know: the command.
+//! Must not know: the calling command.
 
 mod allocations;
 mod cell;

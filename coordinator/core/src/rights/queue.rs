@@ -1,6 +1,6 @@
 //! The backorder queue of a stock key: lines that wait, in the order in which their orders were committed.
 //!
-//! `ready` names the keys where a waiting line can use free rights, which saves a search.
+//! `ready` lists the keys where a waiting line can use free rights, which saves a search.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_types::Quantity;

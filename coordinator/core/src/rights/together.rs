@@ -1,4 +1,4 @@
-//! Lines that leave together: nodes get their work once all of their units are promised.
+//! Lines that ship together: their work is released to nodes once all of the lines' units are promised.
 //!
 //! The units are promised like all others, and stay with the order while the rest is awaited. Released work continues: a group of lines
 //! that becomes short again waits only if no node is working on it.

@@ -8,8 +8,8 @@
 //!
 //!   feeds, items, nodes, keys, orders, lines, allocations       a piece is a chunk of the state: cut at fixed numbers of records
 //!   ids                                                         hashes of the ids of orders, by number
-//!   derived                                                     sums that would otherwise take a look at every order
-//!   all others                                                  cut where a record's first bytes say so: a change moves no other cut
+//!   derived                                                     sums that would otherwise require reading every order
+//!   all others                                                  cut by a record's first bytes, so a change moves no other cut
 //! ```
 //!
 //! Opening such a snapshot reads no order: records are loaded on demand.

@@ -1,4 +1,4 @@
-//! Documents with user-chosen names: purchase orders, transfers, return authorisations, pending refunds. All open documents are kept, and the most
+//! Documents with user-chosen names: purchase orders, transfers, return authorisations, pending refunds. All open documents are kept, as are the most
 //! recently ended ones.
 //!
 //! Documents are stored as shared API messages, and copied on write.

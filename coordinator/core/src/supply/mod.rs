@@ -3,17 +3,17 @@
 //! ```text
 //!   documents   purchase orders, transfers, return authorisations, by name
 //!   supplies    dated supply by stock key, earliest first
-//!   claims      claims of waiting lines on it (transition 12), worked out, never stored
-//!   fetched     customers who fetch at a node, and goods that arrive there
+//!   claims      claims of waiting lines on supply (transition 12): derived, never stored
+//!   fetched     pickup orders, and the goods that arrive at their node
 //!   items       attributes of items, and nodes that still have to hear of a change
 //!   incidents   exceptions that wait for a person
-//!   table       all of it
+//!   table       stores all of the above
 //! ```
 //!
 //! Claims are derived, not stored: the queue of a stock key claims its supplies in commit order, earliest supply first. A change of the queue or of a
 //! supply updates all claims at once, so they never disagree with the queue. A stock key has at most `MAX_SUPPLIES` open supplies, which bounds the
 //! work.
-//! Must not know: the command.
+//! Must not know: the calling command.
 
 mod checks;
 mod claims;

@@ -1,4 +1,4 @@
-//! Accounts of orders: charges, goods that customers keep at a lower price, cancelled units, exchanges. Amounts are worked out by hand.
+//! Tests accounts of orders: charges, goods that customers keep at a lower price, cancelled units, exchanges. Amounts are worked out by hand.
 
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::common::v1::ShortagePolicy::Backorder;

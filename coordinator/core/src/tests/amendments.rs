@@ -1,4 +1,4 @@
-//! Amendments of an order: units that one entry removes, adds and changes, and amendments that are refused whole.
+//! Tests order amendments: removing, adding and changing units in one entry, and refusing an amendment as a whole.
 
 use stockmesh_proto::common::v1::{self as wire, ShortagePolicy};
 use stockmesh_proto::coordinator::v1::{CancelLine, OrderState};

@@ -1,4 +1,4 @@
-//! Invariants of every committed state, worked out from the records alone.
+//! Checks the invariants of every committed state, using only the records.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Large work goes in steps: no command touches more than 256 cells, and an order that comes between two steps is promised
-//! by its own entry, however much of the work is left.
+//! Tests that large work runs in steps: no command touches more than 256 cells, and an order that comes between two steps is promised by its own
+//! entry, however much of the work is left.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Transition 6: the allocations that are asked to cancel, and the requests that an answer fills.
+//! Tests transition 6: which allocations get a cancellation request, and which requests a node's answer settles.
 
 use stockmesh_proto::common::v1::{AllocationId, CancelReason, ShortagePolicy};
 use stockmesh_proto::coordinator::v1::{CancelLine, OrderState};

@@ -1,4 +1,4 @@
-//! Records evicted to disk: answers stay the same, and the store keeps no piece that nothing needs.
+//! Tests records evicted to disk: answers stay the same, and the store keeps no piece that nothing needs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};

@@ -1,4 +1,4 @@
-//! Refunds of counter sales at another node, which are forwarded to the selling node, and restocking fees.
+//! Tests refunds of counter sales at another node, which are forwarded to the selling node, and restocking fees.
 
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::feed::v1::entry_body::Fact;

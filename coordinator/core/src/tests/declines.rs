@@ -1,5 +1,5 @@
-//! Declined work. A node without capacity is asked again on its next day, and its units are kept for the work until then. Missing and damaged units
-//! leave the node's stock, and do not exclude the node.
+//! Tests declined work. A node without capacity is asked again on its next day, and its units are kept for the work until then. Missing and damaged
+//! units leave the node's stock, and do not exclude the node.
 
 use stockmesh_proto::common::v1::ShortagePolicy::Backorder;
 use stockmesh_proto::common::v1::{DeliveryTerms, Order};

@@ -1,4 +1,4 @@
-//! Desks hear how orders ship, and groups without one pay nothing for it.
+//! Tests that desks are told how orders ship, and that this costs nothing in a group without a desk.
 
 use stockmesh_proto::common::v1::ShortagePolicy::Backorder;
 use stockmesh_proto::feed::v1::entry_body::Fact;

@@ -1,4 +1,4 @@
-//! The same log gives the same bytes, with or without a snapshot and a restore on the way.
+//! Tests that the same log gives the same bytes, with or without a snapshot and a restore in between.
 
 use proptest::prelude::*;
 use prost::Message;

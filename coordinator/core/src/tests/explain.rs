@@ -1,4 +1,5 @@
-//! Explanations: the answer is the decision, the runner-up is the best way without one of its nodes, and every other node is counted once.
+//! Tests explanations: the answer matches the decision, the runner-up is the best answer without one of the chosen nodes, and every other node is
+//! counted once.
 
 use stockmesh_proto::common::v1::ShortagePolicy;
 use stockmesh_proto::coordinator::v1::{ExplainOrderResponse, Fence};

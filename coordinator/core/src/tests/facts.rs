@@ -1,4 +1,4 @@
-//! Facts of nodes: each once, in order, and never against a promise.
+//! Tests that nodes' facts are applied once, in order, and never when they contradict a promise.
 
 use stockmesh_proto::common::v1::{AllocationId, ItemAttributes, ShortagePolicy, UnitGroup};
 use stockmesh_proto::coordinator::v1::Item;

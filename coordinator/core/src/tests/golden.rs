@@ -1,4 +1,4 @@
-//! Logs and snapshots of past formats: every later release reads them to the same state.
+//! Tests logs and snapshots of past formats: every later release reads them to the same state.
 //!
 //! `golden/format-N.log` holds log entries (index u64, length u32, bytes; big-endian) as a leader of that release wrote them.
 //! `golden/format-N.snapshot` holds the chunks of the state half-way (name length u32, name, version u32, checksum, length u32, bytes).

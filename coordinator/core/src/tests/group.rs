@@ -1,4 +1,4 @@
-//! The group's life, master data, the group's own feeds, reads.
+//! Tests the group's life cycle, master data, outgoing feeds and reads.
 
 use stockmesh_proto::FEATURE_LEVEL;
 use stockmesh_proto::common::v1::ShortagePolicy;

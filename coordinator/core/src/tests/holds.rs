@@ -1,4 +1,4 @@
-//! Order holds, told step by step.
+//! Tests order holds, step by step.
 
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::common::v1::HoldReason;

@@ -1,4 +1,4 @@
-//! Items that change, and nodes that are told of it in steps.
+//! Tests item updates, and the notification of nodes in steps.
 
 use stockmesh_proto::common::v1::{ItemAttributes, KitComponent, Pack, ScanCode};
 use stockmesh_proto::coordinator::v1 as api;

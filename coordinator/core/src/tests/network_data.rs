@@ -1,4 +1,4 @@
-//! Network data: three sites in three time zones, their collections, carriers, capacities, channels and profiles.
+//! Tests network data: three sites in three time zones, their collections, carriers, capacities, channels and profiles.
 
 use stockmesh_proto::common::v1::{self as wire, ShortagePolicy};
 use stockmesh_proto::coordinator::v1::{

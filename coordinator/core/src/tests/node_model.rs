@@ -1,4 +1,4 @@
-//! A naive node that does only what the specification says: the partner of the core under test.
+//! A naive node that does only what the specification says. Tests run the core against it.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Orders: promises, shortage policies, repeats, big orders, the queue.
+//! Tests orders: promises, shortage policies, repeats, big orders, the queue.
 
 use stockmesh_proto::common::v1::ShortagePolicy::{AllOrNothing, Backorder, Cancel};
 use stockmesh_proto::common::v1::{CancelReason, DeliveryTerms, Order};

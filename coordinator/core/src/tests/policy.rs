@@ -1,4 +1,4 @@
-//! Grant policy: messages to nodes, rights that a raised floor gives back, and the basis of proposals.
+//! Tests grant policy: messages to nodes, rights that a raised floor gives back, and the basis of proposals.
 
 use stockmesh_proto::common::v1::{NodeKind, ShortagePolicy};
 use stockmesh_proto::coordinator::v1::GrantPolicy;

@@ -1,4 +1,4 @@
-//! Epochs of nodes and their rejects, late facts, and a lost node that owes more than one step can ask for.
+//! Tests node epochs and their rejections, late facts, and a lost node with more promises than one step can ask it to cancel.
 
 use stockmesh_proto::common::v1::ShortagePolicy;
 use stockmesh_proto::coordinator::v1::GrantPolicy;

@@ -1,4 +1,4 @@
-//! Refunds above the limit of their caller: no caller exceeds the limit alone, however a refund is split, and a second person decides.
+//! Tests refunds above the limit of their caller: no caller exceeds the limit alone, however a refund is split, and a second person decides.
 
 use proptest::prelude::*;
 use stockmesh_proto::common::v1 as wire;

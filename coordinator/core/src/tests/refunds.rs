@@ -1,4 +1,4 @@
-//! Refunds and return authorisations: the refundable units and amounts of an order line, for every caller.
+//! Tests refunds and return authorisations: the refundable units and amounts of an order line, for every caller.
 
 use proptest::prelude::*;
 use stockmesh_proto::common::v1 as wire;

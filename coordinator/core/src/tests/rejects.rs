@@ -1,4 +1,4 @@
-//! Precedence of rejects: malformed orders before the log, and the same ones in it.
+//! Tests the precedence of rejections for malformed orders, both before they are logged and in the log.
 
 use stockmesh_proto::common::v1::{Order, Place, ShortagePolicy, StockKey};
 use stockmesh_proto::coordinator::v1::RequestRefundRequest;

@@ -1,4 +1,4 @@
-//! Remembered requests: each takes effect once, however often it is resent.
+//! Tests remembered requests: each takes effect once, however often it is resent.
 
 use stockmesh_proto::raft::v1 as log;
 use stockmesh_proto::raft::v1::command::Kind;

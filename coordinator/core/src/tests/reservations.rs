@@ -1,4 +1,4 @@
-//! Reservations, step by step: holding units, ordering without a gap, expiry by log time, and lapsing before promises are broken.
+//! Tests reservations, step by step: holding units, ordering without a gap, expiry by log time, and lapsing before promises are broken.
 
 use stockmesh_proto::common::v1::ShortagePolicy;
 use stockmesh_proto::coordinator::v1::{Reservation, ReservationState};

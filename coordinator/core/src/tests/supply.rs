@@ -1,4 +1,4 @@
-//! Purchase orders, the claims of waiting lines on them, and the effect of a receipt on claims.
+//! Tests purchase orders, the claims of waiting lines on them, and the effect of a receipt on claims.
 
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::common::v1::ShortagePolicy::Backorder;

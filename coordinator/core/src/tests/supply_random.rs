@@ -1,5 +1,5 @@
-//! Random histories of orders, purchase orders, transfers and receipts against nodes that keep the rules: after every step
-//! all invariants hold, claims follow the queue, and a snapshot is read to the same state.
+//! Tests random histories of orders, purchase orders, transfers and receipts against nodes that keep the rules: after every step all invariants hold,
+//! claims follow the queue, and a snapshot is read to the same state.
 
 use proptest::prelude::*;
 use stockmesh_proto::common::v1::ShortagePolicy::{Backorder, Cancel};

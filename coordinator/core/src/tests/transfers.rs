@@ -1,4 +1,4 @@
-//! Transfers: an allocation whose customer is a node, from draft to receipt.
+//! Tests transfers: an allocation whose customer is a node, from draft to receipt.
 
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::common::v1::ShortagePolicy::Backorder;

@@ -1,4 +1,4 @@
-//! The order that a fact belongs to, and whether its story needs it.
+//! Determines which order a fact belongs to, and whether the order's story needs the fact.
 //!
 //! Many facts name their order. Others name a document that belongs to one (an allocation, a return, a pickup, an exception). The fact that
 //! created the document comes earlier in the same feed, and is remembered under the document's name.

@@ -1,4 +1,4 @@
-//! Rules of sign-in: names, passwords, and the delay after failed attempts.
+//! Sign-in rules: names, passwords, and the delay after failed attempts.
 //!
 //! Must not know: the storage of passwords.
 

@@ -1,4 +1,4 @@
-//! Tables of alerts and of open exceptions.
+//! Tables of alerts and open exceptions.
 
 use rusqlite::{Connection, OptionalExtension, Row, params};
 use stockmesh_desk_core::alerts::Raised;

@@ -2,10 +2,10 @@
 //!
 //! ```text
 //!   /v1/… ── call (who, which method, JSON to message) ── keys (a repeat takes effect once) ── forward ──▶ the service
-//!   /v1/openapi.json, /api ── pages, of the same descriptors
+//!   /v1/openapi.json, /api ── pages, from the same descriptors
 //! ```
 //!
-//! The rules of JSON are in `stockmesh_desk_core::api`. Must not know: what methods do.
+//! The rules of JSON are in `stockmesh_desk_core::api`. Must not know: the methods' behaviour.
 
 mod call;
 mod forward;

@@ -1,4 +1,4 @@
-//! `decide`: decisions about matters that wait at a site.
+//! `decide`: decides requests that await approval at a site.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! `order`: stories of orders.
+//! `order`: shows order stories.
 
 use serde_json::json;
 use stockmesh_desk_core::story::day;

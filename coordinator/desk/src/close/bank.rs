@@ -1,5 +1,5 @@
-//! Bank lines beside their best match. Each line is a form: Enter accepts the selected match, and arrow keys select another. After the page
-//! reloads, the next line has the focus. No script is used.
+//! Shows each bank statement line beside its best match. Each line is a form: Enter accepts the selected match, and arrow keys select another. After
+//! the page reloads, the next line has the focus. No script is used.
 
 use maud::{Markup, html};
 use stockmesh_proto::finance::v1::{BankLineCandidate, OpenBankLine};

@@ -1,7 +1,7 @@
-//! Resolves two machines serving as the same desk. The machine that took over last continues; the other stops and stays down.
+//! Resolves a split brain, in which two machines serve as the same desk. The machine that took over last continues; the other stops and stays down.
 //!
-//! A lost machine may come back with its old file. That file holds data that people entered and the copy lacks, so it is left unchanged for a person
-//! to inspect.
+//! A lost machine may come back with its old file. That file holds user-entered data that the copy lacks, so it is left unchanged for a person to
+//! inspect.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

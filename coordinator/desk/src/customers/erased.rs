@@ -1,4 +1,4 @@
-//! The list of erased customers, kept beside the desk's file. It erases them again when a restored backup brings them back.
+//! The list of erased customers, kept beside the desk's file. The desk uses the list to erase them again when a restored backup brings them back.
 //!
 //! Each line holds milliseconds since 1970-01-01T00:00:00Z, a blank, and the reference. The line is written and synced before anything is deleted.
 

@@ -1,4 +1,4 @@
-//! Decisions that office staff make about matters waiting for a second person at a site: refunds, counts and reported losses.
+//! Office staff's decisions on "matters", the requests that await a second person's approval at a site: refunds, counts and reported losses.
 //!
 //! ```text
 //!   node ── what waits, outcomes (ReportMatters) ──▶ tables ──▶ lists

@@ -3,7 +3,7 @@
 //! ```text
 //!   person ── tables (once for each request) ── steps ──▶ coordinator: new order, return, refund
 //!                  ▲                              └─────▶ payments: the difference
-//!                  └── work: goes on after a crash, and when the old goods were inspected
+//!                  └── work: resumes after a crash, and when the old goods were inspected
 //! ```
 //!
 //! The new order starts on a payment hold. The desk lifts the hold, as for any order, once the refund and payments cover the price. Every step is

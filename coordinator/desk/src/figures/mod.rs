@@ -1,4 +1,4 @@
-//! Figures of sites, for the people responsible for them: finance's metrics by site, each with its definition and its trend.
+//! Site figures for the people responsible for each site: finance's metrics by site, each with its definition and its trend.
 //!
 //! Managers see their own sites, beside the figures for all sites. Finance enforces that access.
 //! Must not know: how a metric is computed.

@@ -1,4 +1,4 @@
-//! The page of sites.
+//! The page that shows the sites' figures.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

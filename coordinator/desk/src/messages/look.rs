@@ -1,7 +1,7 @@
 //! Writes the messages that are due for orders with new facts, in the transaction that moves the cursor.
 //!
-//! Facts are read in the order in which the desk stored them. Facts from before mail was set up get no message. After a restore, facts also get no
-//! message if the lost file may already have sent one for them.
+//! Facts are read in the order in which the desk stored them. Facts from before mail was set up get no message. After a restore, a fact is also
+//! skipped if the desk may have sent its message before the file was lost.
 
 use std::collections::BTreeSet;
 

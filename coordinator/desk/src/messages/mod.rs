@@ -3,7 +3,7 @@
 //! ```text
 //!   kept facts ── look ──▶ messages that wait ── content ──▶ letter ── html, outlet ──▶ mail server, or a folder
 //!                              ▲                                          │
-//!                              └───────── what became of it ◀─────────────┘
+//!                              └────────── delivery outcome ◀─────────────┘
 //! ```
 //!
 //! The rules for due messages and their texts are in `stockmesh_desk_core::messages`. A message is written once, and retried until a server accepts

@@ -1,4 +1,4 @@
-//! Pages of messages: texts that people write, with a preview, and messages that were not sent.
+//! Pages for customer messages: editable templates with a preview, and unsent messages.
 
 use std::sync::Arc;
 

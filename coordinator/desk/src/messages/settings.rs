@@ -1,4 +1,4 @@
-//! `[mail]` of the desk's settings: the sender, the server or a folder, and what customers may do by themselves.
+//! `[mail]` of the desk's settings: the sender, the server or a folder, and customers' self-service options.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

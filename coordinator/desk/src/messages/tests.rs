@@ -1,4 +1,5 @@
-//! Mails against a small server: accepted, refused permanently, refused temporarily, and a connection that breaks after the mail was sent.
+//! Tests sending mail to a small local server: accepted, refused permanently, refused temporarily, and a connection that breaks after the mail was
+//! sent.
 
 use stockmesh_types::Reason;
 

@@ -1,4 +1,4 @@
-//! Approves documents of a move as the second person, each through its ordinary public method.
+//! Approves the documents of a migration as the second person, each through its ordinary public method.
 
 use stockmesh_proto::desk::v1::move_document::Content;
 use stockmesh_proto::desk::v1::{DecidePriceChangeRequest, DecidePriceChangeResponse};

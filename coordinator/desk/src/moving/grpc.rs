@@ -1,4 +1,4 @@
-//! gRPC methods for moves: rows, documents and their outcomes.
+//! gRPC methods for migrations: rows, documents and their outcomes.
 
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};

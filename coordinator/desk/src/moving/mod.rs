@@ -1,5 +1,5 @@
-//! Migration from another system. The documents of a move are stored and then executed through the ordinary public methods. Each row is
-//! remembered, so a second run books nothing twice.
+//! Migration from another system. The documents of a migration (a "move") are stored and then executed through the ordinary public methods. Each row
+//! is remembered, so a second run books nothing twice.
 //!
 //! ```text
 //!   command line ── rows ──▶ tables: new, booked, changed

@@ -1,4 +1,4 @@
-//! Tables of moves: documents, and the rows that they were made of.
+//! Migration tables: documents and their source rows.
 //!
 //! Keys and contents of rows are kept as keyed hashes, since they name customers and gift cards. A document is kept sealed until it is done.
 

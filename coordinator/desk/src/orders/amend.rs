@@ -1,5 +1,5 @@
-//! Changes of an order that has not shipped in full: further goods, another delivery, another address. The coordinator amends the order
-//! atomically. The address itself is stored at the desk.
+//! Amends an order that has not shipped in full: additional goods, another delivery, another address. The coordinator amends the order atomically.
+//! The address itself is stored at the desk.
 
 use axum::extract::{Path, State};
 use axum::response::Response;

@@ -1,4 +1,4 @@
-//! Links of orders: tokens derived from the desk's key, and their hashes.
+//! Links to customers' order pages: tokens derived from the desk's key, and their hashes.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;

@@ -1,16 +1,16 @@
-//! Partners who exchange files: banks, shops and suppliers by folders, and warehouses whose only interface is files.
+//! Partners who exchange files: banks, shops and suppliers, which use folders, and warehouses whose only interface is files.
 //!
 //! ```text
 //!   folder ── watch ──▶ documents ── orders, payouts, statements, invoices ──▶ coordinator, finance
-//!                  └──▶ warehouse ── 945, 944 ──▶ commands of the node that stands for it
+//!                  └──▶ warehouse ── 945, 944 ──▶ commands of the warehouse's node
 //!                                 └─ 846 ──▶ compare ──▶ differences
-//!   open work of that node ── send ──▶ 940, and 997 for what came ──▶ folder
+//!   open work of that node ── send ──▶ 940, and 997 for received files ──▶ folder
 //! ```
 //!
 //! A warehouse is represented by an ordinary node, whose process runs alongside the other nodes. The desk calls that node on behalf of the partner's
 //! system. Each file is ingested once ([`watch`]). A part that needs a person is an exception until someone settles it.
 //!
-//! Must not know: rules of formats, posting rules, what a node does with a command.
+//! Must not know: format rules, posting rules, a node's handling of commands.
 
 mod booked;
 mod compare;

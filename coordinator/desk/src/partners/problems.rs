@@ -1,5 +1,4 @@
-//! Problems with partners that need a person: folders that can't be reached, files that wait, shipping orders without
-//! an answer, stock that differs.
+//! Partner problems that need a person: unreachable folders, waiting files, unanswered shipping orders and stock differences.
 
 use rusqlite::{Connection, params};
 use stockmesh_proto::coordinator::v1::NetworkException;

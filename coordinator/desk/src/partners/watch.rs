@@ -1,7 +1,7 @@
 //! Watches the folder of a partner.
 //!
 //! ```text
-//!   found twice alike ── register ──▶ moved to taken/ ── book ──▶ booked | waits | moved to refused/, with a text beside it
+//!   unchanged in two polls ── register ──▶ moved to taken/ ── book ──▶ booked | waits | moved to refused/, with a text beside it
 //! ```
 //!
 //! Each step is stored before the next begins, and can be repeated. So a file takes effect once, even after a crash at any point.

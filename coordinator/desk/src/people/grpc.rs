@@ -1,4 +1,4 @@
-//! Accounts for operators.
+//! gRPC methods with which operators manage accounts.
 
 use std::sync::Arc;
 

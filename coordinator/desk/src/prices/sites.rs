@@ -1,4 +1,4 @@
-//! Prices for counters. Each node fetches its channel's prices that were set since its last request, and reports manual price overrides.
+//! Prices for counters. Each node fetches the changes to its channel's prices since its last request, and reports manual price overrides.
 //!
 //! A position is the number of a change and its id. A file restored from a backup may have another change under that number: the node
 //! starts over.

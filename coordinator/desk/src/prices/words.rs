@@ -1,4 +1,4 @@
-//! Texts of the pages of prices.
+//! Texts of the price pages.
 
 use crate::web::words::count;
 

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   node ── RequestLabel ──▶ labels ──▶ carrier (EasyPost, simulated) ──▶ label, tracking number ──▶ node
-//!   carrier ── events ─────▶ track ◀── questions, in case an event got lost
+//!   carrier ── events ─────▶ track ◀── polling, in case an event got lost
 //!                              └──▶ stories, events for other systems, exceptions
 //! ```
 //!

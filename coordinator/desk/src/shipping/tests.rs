@@ -1,4 +1,4 @@
-//! Labels and carrier scans against a small EasyPost that is slow, busy, down and forgetful.
+//! Tests labels and carrier scans against a fake EasyPost that is slow, busy or down, or loses answers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

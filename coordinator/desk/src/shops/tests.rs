@@ -1,4 +1,4 @@
-//! Orders of a shop as requests of the network, and their rows.
+//! Tests the conversion of a shop's orders to network requests, and the orders' rows.
 
 use std::collections::BTreeMap;
 

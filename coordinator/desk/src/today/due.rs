@@ -1,5 +1,5 @@
-//! Parts of orders that sites still have to ship, and units that wait for stock. Both are derived from facts, so they are known when a site
-//! is silent.
+//! Parts of orders that sites still have to ship, and units that wait for stock. Both are derived from facts, so they are known even when a site is
+//! silent.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! State of pages that ask other services, and show their last content while those are silent.
+//! State of pages that query other services. Such a page shows its last content while a service does not answer.
 
 use std::sync::Arc;
 

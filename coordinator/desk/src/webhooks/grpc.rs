@@ -1,4 +1,4 @@
-//! Events for other systems to read, and the endpoints that people set up.
+//! gRPC methods for reading events and setting up webhook endpoints.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Backups are taken while the desk works, and restored. Facts come again; erased customers stay erased.
+//! Tests backing up a running desk, and restoring it. Facts are fetched again; erased customers stay erased.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -1,4 +1,4 @@
-//! A copy on another machine follows, and takes over.
+//! Tests that a copy on another machine follows the desk and takes over from it.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! The facts of orders, as the coordinator and the nodes send them, in feeds with hash chains.
+//! Test data: the facts of orders, as the coordinator and the nodes send them, in feeds with hash chains.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
-//! The desk is killed again and again, at any point, while orders run. In the end its stories equal, byte for byte, the stories of an
-//! undisturbed desk and the stories rebuilt from its facts.
+//! Tests killing the desk repeatedly, at any point, while orders run. In the end its stories equal, byte for byte, the stories of an undisturbed desk
+//! and the stories rebuilt from its facts.
 //!
-//! A few rounds in the test command; `STOCKMESH_KILL_ROUNDS=300` for more.
+//! Runs a few rounds by default; set `STOCKMESH_KILL_ROUNDS=300` for more.
 
 use std::time::Duration;
 

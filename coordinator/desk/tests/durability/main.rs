@@ -1,5 +1,5 @@
-//! The desk as a process, with small stand-ins for coordinator and archive: killed, backed up, restored, copied, filled
-//! with a million orders, asked for events.
+//! Tests the desk as a process, with small stand-ins for the coordinator and the archive. Covers kills, backups, restores, standby copies, a million
+//! orders, and events.
 
 mod backups;
 mod copies;

@@ -1,4 +1,4 @@
-//! Messages to customers: each goes once, whatever the mail server answers and however often the desk is killed. Exceptions reach the
+//! Tests that each message to a customer is sent once, whatever the mail server answers and however often the desk is killed. Exceptions reach the
 //! people who resolve them.
 
 use std::time::{Duration, Instant, SystemTime};

@@ -1,5 +1,4 @@
-//! The desk is killed again and again while it takes payments, and answers of the payment provider get lost: each order is captured and
-//! refunded once.
+//! Tests that each order is captured and refunded once, even when the desk is killed repeatedly and the payment provider's answers get lost.
 //!
 //! `tests/check_stripe.sh` runs it against the public double `localstripe` at `STOCKMESH_STRIPE`, in place of the small one here.
 

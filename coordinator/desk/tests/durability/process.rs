@@ -1,4 +1,4 @@
-//! A desk as a process of its own.
+//! Runs a desk as a separate process for tests.
 
 use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};

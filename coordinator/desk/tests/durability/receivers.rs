@@ -1,5 +1,5 @@
-//! Sends thousands of events to 20 receivers, of which one is slow and one fails. Measures how fast the others get their events, and how much memory
-//! the desk needs.
+//! Tests sending thousands of events to 20 receivers, of which one is slow and one fails. Measures how fast the others get their events, and how much
+//! memory the desk needs.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

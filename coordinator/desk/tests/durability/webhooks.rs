@@ -1,5 +1,4 @@
-//! Endpoints of other systems: a working endpoint gets all events in order, whatever other endpoints do and however often the desk is
-//! killed.
+//! Tests that a working webhook endpoint gets all events in order, whatever other endpoints do and however often the desk is killed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};

@@ -3,7 +3,7 @@
 //! Dynamic programming over the nodes: after each node, the cheapest way to ship every subset of the items is known. Exact, in O(nodes x
 //! 3^items).
 //!
-//! Must not know: why a unit has its price, or how many are left.
+//! Must not know: the origin of unit prices, the remaining stock.
 
 use super::{Kind, MAX_LINES, Model};
 

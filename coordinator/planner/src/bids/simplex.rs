@@ -4,7 +4,7 @@
 //! primal method finds the optimum over the current columns. After the right-hand side has changed, the dual method makes the last basis feasible
 //! again. The inverse is recomputed periodically, so that rounding errors do not accumulate.
 //!
-//! Must not know: what rows and columns stand for.
+//! Must not know: the meaning of rows and columns.
 
 /// Tolerance: smaller reduced costs, infeasibilities and pivots count as zero.
 const ZERO: f64 = 1e-9;

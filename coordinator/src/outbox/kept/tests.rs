@@ -1,4 +1,4 @@
-//! Retention of entries that finance acknowledged: across restarts, within age and size limits, and on every replica.
+//! Tests retention of entries that finance acknowledged: across restarts, within age and size limits, and on every replica.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! A follower that writes in the background acknowledges entries once they are durable, and heartbeats at once.
+//! Tests that a follower that writes in the background acknowledges entries once they are durable, and heartbeats at once.
 
 use raft::storage::MemStorage;
 

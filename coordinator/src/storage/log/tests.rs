@@ -1,4 +1,4 @@
-//! The log on real files: reopened, cut, compacted, purged, torn.
+//! Tests the log on real files: reopened, cut, compacted, purged, torn.
 
 use super::*;
 

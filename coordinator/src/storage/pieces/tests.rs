@@ -1,4 +1,4 @@
-//! Pieces on real files: kept once, found again, moved, removed, torn.
+//! Tests pieces on real files: kept once, found again, moved, removed, torn.
 
 use std::collections::BTreeSet;
 

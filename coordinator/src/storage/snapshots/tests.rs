@@ -1,4 +1,4 @@
-//! Snapshots in real folders: complete or absent, damaged, received in parts, held, removed.
+//! Tests snapshots in real folders: complete or absent, damaged, received in parts, held, removed.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! The bounded search, for orders that are too large for a proof: local search over sets of nodes.
+//! The bounded search, for orders that are too large to solve exactly: local search over sets of nodes.
 //!
 //! Lines take the cheapest units of the set. Nodes are dropped, added and swapped while that lowers the cost, up to a fixed effort.
 

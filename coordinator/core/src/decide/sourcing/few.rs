@@ -1,4 +1,4 @@
-//! Answers from a limited number of nodes: orders that ship complete, or in few shipments.
+//! Sourcing from a limited number of nodes, for orders that must ship complete or in few shipments.
 
 use stockmesh_types::Quantity;
 

@@ -1,17 +1,17 @@
-//! Sourcing: chooses the nodes that ship an order, and their units. Minimises short units first, then total cost.
+//! Sourcing: chooses the nodes that ship an order, and the units that each ships. Minimises unfilled units first, then total cost.
 //!
 //! ```text
 //!   problem   needs, nodes, available units, costs; prices any answer
-//!   polish    moves units where a weight step is saved
-//!   tariff    parcels whose price goes by weight steps
+//!   polish    moves units to save a weight step
+//!   tariff    parcel prices by weight steps
 //!   exact     branch and bound over sets of nodes, then over units: proven, for ordinary orders
 //!   few       the same from a limited number of nodes
-//!   refine    a second look at an answer that is not proven
+//!   refine    improves an answer that is not proven optimal
 //!   bounded   local search over sets of nodes with a fixed effort: its gap to a lower bound is reported
 //! ```
 //!
 //! Cost of a node that ships: handling per shipment + fixed parcel price + price per started kilogram + weight x distance + handling per unit + the
-//! unit's bid price at the node. A tariff by weight steps may replace the parcel terms. Units never stay short to save cost.
+//! unit's bid price at the node. A tariff by weight steps may replace the parcel terms. Units are never left unfilled to save cost.
 //!
 //! Must not know: orders, the state, the source of the numbers.
 

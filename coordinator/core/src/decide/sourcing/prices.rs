@@ -1,4 +1,4 @@
-//! Bounds by prices, for orders with too many sets of nodes to look at one by one.
+//! Price-based lower bounds, for orders with too many sets of nodes to enumerate.
 //!
 //! The costs of opening a node and of its first kilogram are spread over the units that the node could ship. For any spread, the cheapest units at
 //! these prices give a lower bound on every answer. The spread is improved until the gap is small (subgradient steps on the Lagrangian dual of `units

@@ -1,4 +1,4 @@
-//! Checks weight steps, bid prices and answers from few nodes against enumeration.
+//! Tests weight steps, bid prices and sourcing from few nodes against enumeration.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! The solvers against enumeration, and against each other.
+//! Tests the solvers against enumeration, and against each other.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! Transfers released after the backup. Their work is reattached to them and never mistaken for an order.
 //!
-//! A transfer that is a draft in the backup is released as it was. An unknown transfer is created from its source's report. Units that no
-//! work names count as cancelled: the goods stay where they are.
+//! A transfer that is a draft in the backup is released as it was. An unknown transfer is created from its source's report. Units that appear in no
+//! reported work count as cancelled: the goods stay where they are.
 
 use std::collections::BTreeMap;
 

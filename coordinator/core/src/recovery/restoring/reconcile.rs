@@ -1,4 +1,4 @@
-//! Reconciliation after the last report, in steps: unreported cells, units in excess of an order, and unexplained units.
+//! Reconciles the state in steps after the last report. Covers unreported cells, units in excess of an order, and unexplained units.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_proto::coordinator::v1::ReportedCell;

@@ -1,4 +1,4 @@
-//! Missing reports of a restore, as a snapshot holds them: tagged records, omitted if the group was never restored.
+//! Snapshot section for the reports that a restore still awaits: tagged records, omitted if the group was never restored.
 
 use stockmesh_types::{NodeId, Quantity};
 

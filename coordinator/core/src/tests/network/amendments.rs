@@ -1,4 +1,4 @@
-//! Amendments that race shipments, declines and restores: units are taken off, lines are added, both at once.
+//! Tests amendments that race shipments, declines and restores: units are taken off, lines are added, both at once.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Invariants after each step of the network, and when it is at rest.
+//! Checks the invariants after each step of the network, and when it is at rest.
 
 use super::*;
 use crate::records::AllocationRecord;

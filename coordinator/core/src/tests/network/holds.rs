@@ -1,4 +1,4 @@
-//! Orders on hold, while everything else goes on: no node hears of their work before the last hold is lifted.
+//! Tests held orders amid all other activity: no node hears of their work before the last hold is lifted.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Nodes that lost their store, or were given up, and come back.
+//! Tests nodes that come back after losing their database or being retired.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Random histories with sites that get their work two hours before the carrier comes: hours pass between steps.
+//! Tests random histories in which sites get their work two hours before the carrier comes. Hours pass between steps.
 
 use stockmesh_proto::raft::v1::SetNetworkData;
 

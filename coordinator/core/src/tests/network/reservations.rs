@@ -1,4 +1,4 @@
-//! Reservations that race orders: they are created, extended, ordered, released, or left to expire.
+//! Tests reservations that race orders: they are created, extended, ordered, released, or left to expire.
 
 use stockmesh_proto::coordinator::v1::{Reservation, ReservationLine, ReservationState};
 

@@ -1,4 +1,4 @@
-//! The group is lost and restored from a backup: finance hands back the tail of our feed, and nodes report in pages.
+//! Tests restoring a lost group from a backup: finance hands back the tail of our feed, and nodes report in pages.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! When orders leave and arrive: cut-offs, holidays and changes of the clocks, full days, late orders.
+//! Tests when orders leave and arrive: cut-offs, holidays and changes of the clocks, full days, late orders.
 
 use stockmesh_proto::feed::v1::CancellationAnswered;
 

@@ -1,4 +1,4 @@
-//! Pickups at a site that lacks the goods: they are brought there, and no other order gets them.
+//! Tests pickups at a site that lacks the goods: they are brought there, and no other order gets them.
 
 use stockmesh_proto::coordinator::v1::Transfer;
 

@@ -1,4 +1,4 @@
-//! Destinations without coordinates, and countries by their other codes: an unknown distance excludes no node.
+//! Tests destinations without coordinates, and countries by their other codes: an unknown distance excludes no node.
 
 use super::*;
 

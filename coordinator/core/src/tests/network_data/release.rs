@@ -1,4 +1,4 @@
-//! Work that reaches its node some time before the carrier comes: until then the coordinator may change it.
+//! Tests work that is released to its node some time before the carrier comes. Until the release, the coordinator may change the work.
 
 use stockmesh_proto::feed::v1::{AllocationOpened, ShortfallReported};
 use stockmesh_proto::raft::v1::{AddedPromise, CancelOrder, MoveOrder, ReleaseWork, RetireNode, RetirementStep};

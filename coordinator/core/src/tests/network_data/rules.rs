@@ -1,4 +1,4 @@
-//! Fences, ratings, channels, pickups: which node ships, and why the others do not.
+//! Tests fences, ratings, channels and pickups: which node ships, and why the others do not.
 
 use stockmesh_proto::common::v1::{DeliveryTerms, ItemAttributes, NodeKind};
 use stockmesh_proto::coordinator::v1::{BidPrice, Item};

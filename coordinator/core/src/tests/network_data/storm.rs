@@ -1,4 +1,4 @@
-//! A distribution center is lost with all its open orders: they are sourced anew by priority, and new orders go on in between.
+//! Tests the loss of a distribution center. Its open orders are sourced again by priority, while new orders continue.
 
 use stockmesh_proto::raft::v1::{RetireNode, RetirementStep};
 

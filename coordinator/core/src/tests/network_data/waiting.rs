@@ -1,4 +1,4 @@
-//! Waiting orders whose rules forbid the available stock. They cost nothing until a change concerns them.
+//! Tests waiting orders whose rules forbid the available stock. They cost nothing until a change concerns them.
 
 use stockmesh_proto::raft::v1::CancelOrder;
 

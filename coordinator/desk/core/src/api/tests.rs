@@ -1,4 +1,4 @@
-//! JSON of the real contract.
+//! Tests the JSON API against the real contract.
 
 use prost_reflect::prost::Message;
 use prost_reflect::{DynamicMessage, Kind};

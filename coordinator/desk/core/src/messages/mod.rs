@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   facts of an order, messages that were written ── due ──▶ further messages
-//!   text of people, values of the shell ── text ──▶ subject, plain part, blocks of the HTML part
+//!   people's template, the shell's values ── text ──▶ subject, plain part, blocks of the HTML part
 //! ```
 //!
 //! Must not know: mail, addresses, how days and money are written.

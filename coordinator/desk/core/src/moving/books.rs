@@ -1,7 +1,7 @@
 //! Splits the accounts of the old books in two. Some balances are posted in a journal; the rest are "explained", that is, itemised by other files.
 //!
 //! Stock, receivables, payables, gift cards and deposits are imported as documents, each posted against the opening balances account. The journal
-//! imports all other accounts, so that account ends at zero when the files agree.
+//! imports all other accounts, so the opening balances account ends at zero when the files agree.
 //!
 //! Must not know: rows of files, documents.
 

@@ -3,7 +3,7 @@
 //! ```text
 //!   files, settings ── read ──▶ Tables ──┬─ check ───▶ findings ─┐
 //!                                        ├─ totals ──▶ totals ───┴─▶ report
-//!                                        └─ pieces ──▶ rows that are booked already go ──▶ documents, in the order of booking
+//!                                        └─ pieces ──▶ booked rows are dropped ──▶ documents, in the order of booking
 //! ```
 //!
 //! Reading order: [`settings`], [`fields`], [`rows`], [`read`], [`check`], [`totals`], [`pieces`], [`documents`], [`report`].

@@ -1,7 +1,7 @@
 //! Turns rows into parts of documents. Each part has a key, so that it is booked only once. It also carries its content, so that a later change is
 //! detected.
 //!
-//! Must not know: rows that are booked already, the size of documents.
+//! Must not know: previously booked rows, the size of documents.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Tests of a whole folder, of each table in the formats that people save it in, and of impossible rows.
+//! Tests the import of a whole folder, of each table in the formats that people save it in, and of invalid rows.
 
 use stockmesh_proto::desk::v1::move_document::Content;
 use stockmesh_tables::again::hold;

@@ -1,4 +1,4 @@
-//! Files in a partner's folder: detects complete files, names the files that were taken, and numbers outgoing files.
+//! Files in a partner's folder: detects complete files, names ingested files, and numbers outgoing files.
 
 use std::collections::BTreeMap;
 

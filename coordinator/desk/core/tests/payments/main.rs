@@ -1,7 +1,7 @@
 //! Tests payments over random order histories, with a bank that remembers everything and answers that get lost.
 //!
-//! The bank panics when more is captured than it authorised, or more refunded than it captured. In the end customers have paid for what
-//! they keep, to the minor unit.
+//! The bank panics when captures exceed the authorised amount, or refunds exceed the captured amount. In the end customers have paid for what they
+//! keep, to the minor unit.
 
 mod world;
 

@@ -1,4 +1,4 @@
-//! A shop with one order, the customer's bank, and answers that get lost.
+//! Test fixture: a shop with one order, and a customer's bank whose answers may get lost.
 
 use std::collections::BTreeMap;
 

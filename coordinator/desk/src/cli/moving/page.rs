@@ -1,4 +1,4 @@
-//! The report as a page to print.
+//! Renders the report as a printable page.
 
 use maud::{DOCTYPE, html};
 use stockmesh_desk_core::moving::Section;

@@ -3,7 +3,7 @@
 //! Files are moved, never deleted: ingested files to `taken`, refused files to `refused`. An outgoing file is first written under a hidden name, so
 //! that nobody reads a partial file.
 //!
-//! Must not know: what files are about.
+//! Must not know: the content of files.
 
 mod local;
 mod sftp;

@@ -1,4 +1,4 @@
-//! Signatures of events: HMAC-SHA256 over time and body, with a time that is close to now.
+//! Event signatures: HMAC-SHA256 over timestamp and body. The timestamp must be close to the current time.
 
 use ring::hmac;
 

@@ -1,4 +1,4 @@
-//! A small Stripe in memory, for tests: PaymentIntents with one manual capture, refunds, disputes, idempotency keys.
+//! An in-memory fake of Stripe for tests: PaymentIntents with one manual capture, refunds, disputes, idempotency keys.
 //!
 //! It can be down, and answers can get lost after they took effect.
 

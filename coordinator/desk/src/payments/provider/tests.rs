@@ -1,4 +1,4 @@
-//! The Stripe adapter against a small Stripe.
+//! Tests the Stripe adapter against an in-memory fake of Stripe.
 
 use std::sync::PoisonError;
 

@@ -1,4 +1,4 @@
-//! The replacement of an exchange comes back, or is cancelled: its money goes back the way that the old order was paid.
+//! Tests that a returned or cancelled exchange replacement is refunded the way the old order was paid.
 
 use stockmesh_proto::feed::v1::ReturnReceived;
 

@@ -1,4 +1,4 @@
-//! A whole desk against a small identity provider on this machine.
+//! Tests sign-in at a whole desk against a small identity provider on this machine.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! A small EasyPost in memory, for tests, after its public documentation: shipments, rates, labels in two formats, refunds, trackers.
+//! An in-memory fake of EasyPost for tests, based on its public documentation: shipments, rates, labels in two formats, refunds, trackers.
 //!
 //! It can be down, ask for fewer requests, and lose answers after they took effect.
 

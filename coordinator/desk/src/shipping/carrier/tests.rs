@@ -1,4 +1,4 @@
-//! The EasyPost adapter against a small EasyPost.
+//! Tests the EasyPost adapter against an in-memory fake of EasyPost.
 
 use std::sync::PoisonError;
 

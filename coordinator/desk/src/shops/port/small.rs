@@ -1,4 +1,4 @@
-//! A small Medusa in memory, for tests, with the answers of version 2.21: orders, fulfillments, edits, refunds, stock at one place.
+//! An in-memory fake of Medusa for tests, with the answers of version 2.21: orders, fulfillments, edits, refunds, stock at one place.
 //!
 //! It can be down, and lose answers after they took effect.
 

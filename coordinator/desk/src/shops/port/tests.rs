@@ -1,4 +1,4 @@
-//! The adapter of Medusa against a small Medusa.
+//! Tests the Medusa adapter against an in-memory fake of Medusa.
 
 use std::collections::BTreeMap;
 use std::sync::PoisonError;

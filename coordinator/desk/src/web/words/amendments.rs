@@ -1,4 +1,4 @@
-//! Texts of changes of an order: further goods, delivery, address.
+//! Texts for order amendments: additional goods, delivery, address.
 
 use stockmesh_proto::common::v1::OrderLine;
 use stockmesh_proto::desk::v1::PostalAddress;

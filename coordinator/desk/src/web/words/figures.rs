@@ -1,4 +1,4 @@
-//! Texts of the page of sites: figures, their trend, and how a site compares.
+//! Texts of the sites page: figures, their trend, and how a site compares.
 
 pub const TITLE: &str = "Sites";
 pub const FINANCE: &str = "Finance";

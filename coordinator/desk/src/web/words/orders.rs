@@ -1,4 +1,4 @@
-//! Texts of the order's page: its money, and what may be done with it.
+//! Texts of the order's page: its money, and the available actions.
 
 use std::collections::BTreeMap;
 
