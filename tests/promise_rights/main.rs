@@ -1,5 +1,5 @@
-//! Exhaustive search of a small model of the promise rights protocol (`coordinator/core/src/rights/promise-rights.md`). Each deliberate bug must be
-//! found.
+//! Tests the promise rights protocol by exhaustive search of a small model (`coordinator/core/src/rights/promise-rights.md`). Each deliberate bug
+//! must be found.
 //!
 //! Longer: `cargo test --release -p stockmesh-promise-rights -- --ignored --nocapture`
 

@@ -1,5 +1,5 @@
-//! Allowed imports between packages. A core that knows a runtime, a store or a clock is no longer pure; services that
-//! know each other can no longer be upgraded one by one.
+//! Tests the allowed imports between packages. A core that knows a runtime, a store or a clock is no longer pure; services that know each other can
+//! no longer be upgraded one by one.
 
 use std::process::Command;
 

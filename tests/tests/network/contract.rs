@@ -1,4 +1,4 @@
-//! The contract for bad input: each request is refused with its reason, and nothing has changed afterwards.
+//! Tests the contract for bad input: each request is refused with its reason, and nothing has changed afterwards.
 
 use std::pin::Pin;
 

@@ -1,5 +1,4 @@
-//! Stock corrections over mTLS: each way to change stock without permission, tried with certificates of the roles that
-//! could try it.
+//! Tests stock corrections over mTLS. Every unauthorised way to change stock is tried, with a certificate for each role that could attempt it.
 
 use stockmesh_proto::common::v1::{Condition, Money};
 use stockmesh_proto::feed::v1::{AdjustReason, MoveReason, ReceiptKind, ReceiptLine};

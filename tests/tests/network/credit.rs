@@ -1,4 +1,4 @@
-//! Customers who buy on account: their orders wait for finance's credit decision, which is automatic and changes with their debt.
+//! Tests customers who buy on account: their orders wait for finance's credit decision, which is automatic and changes with their debt.
 
 use serde_json::Value;
 use stockmesh_proto::common::v1::PaymentTerms;

@@ -1,5 +1,5 @@
-//! Documents from end to end, through the command lines: items and purchase orders from files, an announced receipt that arrives short and damaged, a
-//! transfer, and refunds. The books are checked afterwards.
+//! Tests documents from end to end, through the command lines: items and purchase orders from files, an announced receipt that arrives short and
+//! damaged, a transfer, and refunds. The books are checked afterwards.
 
 use std::path::PathBuf;
 

@@ -1,5 +1,4 @@
-//! Access to the services: any gRPC client finds health and reflection on all three; none gets in without a
-//! certificate.
+//! Tests access to the services: all three offer health checks and reflection to any gRPC client, and admit no client without a certificate.
 
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::{GetOrderRequest, PlaceOrderRequest};

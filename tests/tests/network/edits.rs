@@ -1,4 +1,4 @@
-//! Editing the catalog by JSON over HTTP: no change is lost, and other systems are notified of each change.
+//! Tests editing the catalog by JSON over HTTP: no change is lost, and other systems are notified of each change.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Exchanges with real processes: the refund for the old goods pays for the new goods, and the desk collects or refunds the difference.
+//! Tests exchanges with real processes: the refund for the old goods pays for the new goods, and the desk collects or refunds the difference.
 
 use serde_json::Value;
 use stockmesh_proto::common::v1::{Order, PaymentTerms};

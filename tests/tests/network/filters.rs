@@ -1,4 +1,4 @@
-//! List filters at the command line: a typo is refused, never answered with an empty list.
+//! Tests list filters at the command line: a typo is refused, never answered with an empty list.
 
 use crate::desk::Desk;
 use crate::world::World;

@@ -1,4 +1,4 @@
-//! Two people retire a node that is still alive. The node reports this, and rejoins by a recovery of its existing store.
+//! Tests a node that two people retire while it is still alive. The node reports this, and rejoins by a recovery of its existing store.
 
 use serde_json::Value;
 use stockmesh_proto::node::v1::RecoveryStage;

@@ -1,5 +1,5 @@
-//! The coordinator group is lost with all disks, and is restored from a backup that lacks its latest work. Nodes and finance report their
-//! state to it. Nothing is promised twice, and everything can be shipped.
+//! Tests the loss of the coordinator group with all its disks, and its restore from a backup that lacks its latest work. Nodes and finance report
+//! their state to it. Nothing is promised twice, and everything can be shipped.
 
 use std::path::PathBuf;
 use std::process::{Command, Output};

@@ -1,4 +1,4 @@
-//! Folders and backups that a released build wrote (`tests/images/`) open in this build. They are complete, answer as before, and accept
+//! Tests that folders and backups that a released build wrote (`tests/images/`) open in this build. They are complete, answer as before, and accept
 //! new work.
 
 use std::path::{Path, PathBuf};

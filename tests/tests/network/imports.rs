@@ -1,4 +1,4 @@
-//! Imports the files of another shop and its payment provider through the command lines. Orders are placed once, and the payout clears them.
+//! Tests importing the files of another shop and its payment provider through the command lines. Orders are placed once, and the payout clears them.
 
 use serde_json::Value;
 

@@ -1,5 +1,4 @@
-//! `kill -9` of each process in turn while orders are placed and shipped: acknowledged work stays, and everybody
-//! catches up.
+//! Tests `kill -9` of each process in turn while orders are placed and shipped: acknowledged work survives, and every process catches up.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};

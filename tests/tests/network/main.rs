@@ -1,4 +1,4 @@
-//! The whole network in real processes: three coordinator replicas, two nodes and finance, over mTLS on loopback.
+//! Tests the whole network in real processes: three coordinator replicas, two nodes and finance, over mTLS on loopback.
 //!
 //! The tests see what a client sees: gRPC, and processes that they kill. They know nothing of how a service works inside.
 

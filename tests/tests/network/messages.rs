@@ -1,4 +1,4 @@
-//! Messages to customers with real processes: the page that they lead to, a return that is started there, and a code that opens a pickup.
+//! Tests messages to customers with real processes: the linked order page, a return started on that page, and the pickup code.
 
 use stockmesh_proto::common::v1::{DeliveryTerms, Order};
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;

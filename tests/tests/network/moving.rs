@@ -1,5 +1,5 @@
-//! Migrating a shop, with real processes. A mistake in the sample folder is fixed, the folder is booked by a command whose desk is killed midway, and
-//! the move is approved.
+//! Tests migrating a shop, with real processes. A mistake in the sample folder is fixed, the folder is booked by a command whose desk is killed
+//! midway, and the move is approved.
 
 use std::path::Path;
 

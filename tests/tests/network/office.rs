@@ -1,4 +1,4 @@
-//! The office reaches the sites: it issues badges for a store's staff, and decides on requests that wait there for a second person.
+//! Tests how the office reaches the sites: it issues badges for a store's staff, and decides on requests that wait there for a second person.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! One node at full speed: killed repeatedly under load, and cut off from its links for a week.
+//! Tests one node at full speed: killed repeatedly under load, and cut off from its links for a week.
 //!
 //! Full runs: `cargo test --release -p stockmesh-tests --test network one_node -- --ignored --nocapture`.
 

@@ -1,4 +1,4 @@
-//! Carriers' labels with real processes: the desk gets them, nodes print them, and the order ends when the carrier has delivered.
+//! Tests carriers' labels with real processes: the desk gets them, nodes print them, and the order ends when the carrier has delivered.
 
 use stockmesh_proto::desk::v1::parcel_service_client::ParcelServiceClient;
 use stockmesh_proto::desk::v1::{

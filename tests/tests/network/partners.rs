@@ -1,5 +1,5 @@
-//! A warehouse that only exchanges files, with real processes. It receives shipping orders, and its files become commands of the node that represents
-//! it. A partner's folder can deliver other documents as well.
+//! Tests a warehouse that only exchanges files, with real processes. It receives shipping orders, and its files become commands of the node that
+//! represents it. A partner's folder can deliver other documents as well.
 
 use std::path::{Path, PathBuf};
 

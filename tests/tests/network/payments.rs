@@ -1,4 +1,4 @@
-//! Payments with real processes: the desk places and lifts order holds at the coordinator, captures payment for shipped goods, and pays
+//! Tests payments with real processes: the desk places and lifts order holds at the coordinator, captures payment for shipped goods, and pays
 //! refunds.
 
 use stockmesh_proto::common::v1::{HoldReason, Money, Order, PaymentTerms};

@@ -1,4 +1,4 @@
-//! A reader that closes the pipe early, like `head`, does not make a command fail.
+//! Tests that a reader that closes the pipe early, like `head`, does not make a command fail.
 
 use std::process::{Command, Stdio};
 

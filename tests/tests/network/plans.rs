@@ -1,5 +1,5 @@
-//! A transfer plan from end to end, through the command lines. Proposals come from the coordinator's data and two files. They are approved once,
-//! shipped and received. A second plan then has no proposals.
+//! Tests a transfer plan from end to end, through the command lines. Proposals come from the coordinator's data and two files. They are approved
+//! once, shipped and received. A second plan then has no proposals.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Names and addresses at the sites: on labels, packing slips and pickups, with the desk up or down, until the customer is erased.
+//! Tests names and addresses at the sites: on labels, packing slips and pickups, with the desk up or down, until the customer is erased.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! A till may refund only small amounts alone, at either service. A second person approves larger refunds, and finance names both.
+//! Tests that a till may refund only small amounts alone, at either service. A second person approves larger refunds, and finance names both.
 
 use serde_json::{Value, json};
 use stockmesh_proto::coordinator::v1::OrderState;

@@ -1,4 +1,4 @@
-//! An order without a placed time stays the same order when any client sends it again.
+//! Tests that an order without a placed time stays the same order when any client sends it again.
 
 use std::ffi::OsStr;
 

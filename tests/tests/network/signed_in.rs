@@ -1,4 +1,4 @@
-//! Every method answers a store's staff as the access table prescribes, whether they sign in at the desk or use a certificate.
+//! Tests that every method answers a store's staff as the access table prescribes, whether they sign in at the desk or use a certificate.
 
 use stockmesh_proto::desk::v1::CreateAccountRequest;
 use stockmesh_proto::desk::v1::account_service_client::AccountServiceClient;

@@ -1,5 +1,5 @@
-//! A site's day at the command line of its node: opening stock from files, a walk with a pick list, parcels of goods with lots and
-//! serial numbers, their papers, a transfer.
+//! Tests a site's day at the command line of its node: opening stock from files, picking from a pick list, parcels of goods with lots and serial
+//! numbers, their papers, a transfer.
 
 use std::fmt::Write;
 

@@ -1,4 +1,4 @@
-//! A store's till files arrive late, overlapping and in any order. The books come out as if each file had arrived on time.
+//! Tests till files that arrive late, overlapping and in any order. The books come out as if each file had arrived on time.
 
 use serde_json::json;
 

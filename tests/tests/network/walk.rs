@@ -1,4 +1,4 @@
-//! The walk of an order through the whole network: master data, goods in, promise, work, shipment, counter, return, books.
+//! Tests an order's path through the whole network: master data, goods in, promise, work, shipment, counter, return, books.
 
 use stockmesh_proto::common::v1::Tender;
 use stockmesh_proto::coordinator::v1::{CancelOrderRequest, OrderState};
