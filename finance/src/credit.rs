@@ -1,5 +1,5 @@
 //! Credit checks of orders on hold. The coordinator withholds such an order's work from nodes. Finance knows the customer's debt, and either lifts
-//! the hold or notes the reason for refusal on it. Later payments, cancellations and approvals count at the next check.
+//! the hold or records on the hold why credit was refused. Later payments, cancellations and approvals count at the next check.
 //!
 //! [`judge`] decides from the books alone. [`judge_held_orders`] fetches held orders from the coordinator, and sends it the decisions.
 

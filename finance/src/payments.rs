@@ -1,4 +1,4 @@
-//! Follows the desk that keeps orders' payments. Captures, refunds, fees and disputes arrive in the desk's own feed.
+//! Follows the feed of the desk that manages order payments. Captures, refunds, fees and disputes arrive in the desk's own feed.
 //!
 //! Must not know: posting rules.
 

@@ -1,4 +1,4 @@
-//! Customer invoices at the command line, and as electronic invoices of every supported EN 16931 kind.
+//! Tests customer invoices at the command line, and as electronic invoices of every supported EN 16931 kind.
 //!
 //! `STOCKMESH_INVOICES_OUT=DIR` keeps the XML, for `tests/check_invoices.py`.
 

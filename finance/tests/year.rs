@@ -1,5 +1,5 @@
-//! A generated year of two legal entities in three currencies, with returns, transfers, landed costs, late invoices and taxes. Every month closes
-//! without a waiver, the books match the raw feeds, and exports are written for third-party programs.
+//! Tests a generated year of two legal entities in three currencies, with returns, transfers, landed costs, late invoices and taxes. Every month
+//! closes without a waiver, the books match the raw feeds, and exports are written for third-party programs.
 //!
 //! `STOCKMESH_YEAR_SCALE=50` makes it fifty times as large; `STOCKMESH_YEAR_OUT=DIR` keeps the exports, for
 //! `tests/check_books.py`.

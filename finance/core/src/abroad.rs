@@ -1,5 +1,5 @@
-//! Currency of stock. Stock keeps one currency until it is empty. That is the entity's own currency if a rate is known when the first goods arrive,
-//! else the currency of those goods.
+//! The currency in which stock is valued. Stock keeps one currency until it is empty. That currency is the entity's own currency if a rate is known
+//! when the first goods arrive, else the currency of those goods.
 //!
 //! Goods costed in another currency are measured at the rate of their arrival day, and keep that value (IAS 21.21, 21.23b). Without a rate, posting
 //! waits. The debt for the goods is a monetary item, revalued every month (21.23a, 21.28).

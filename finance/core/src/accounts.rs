@@ -1,8 +1,8 @@
-//! The chart of accounts, as data: the account for each role of a posting rule.
+//! The chart of accounts, as data: posting rules name roles, and the chart maps each role to an account.
 //!
-//! Names follow beancount's grammar, so that other tools can read the books: parts separated by colons, the first one of Assets,
-//! Liabilities, Equity, Income, Expenses, each other part `[A-Z0-9][A-Za-z0-9-]*`. The legal entity is not part of the name: every entry
-//! belongs to one entity, and exports put it second (`Assets:Retail-Uk:Inventory:Dc-1`).
+//! Names follow beancount's grammar, so that other tools can read the books: parts separated by colons, where the first part is Assets, Liabilities,
+//! Equity, Income or Expenses, and every other part matches `[A-Z0-9][A-Za-z0-9-]*`. The legal entity is not part of the name: every entry belongs to
+//! one entity, and exports put it second (`Assets:Retail-Uk:Inventory:Dc-1`).
 //!
 //! Most accounts that rules post to have a role. The others are general accounts, for manual journals and some rules. *Control accounts* have a
 //! sub-ledger (stock, debts for goods, deposits): only documents post to them.

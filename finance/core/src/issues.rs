@@ -1,4 +1,4 @@
-//! Issues: units that left stock, with the cost at which they left.
+//! Stock issues: records of units that left stock, and of their cost at that time.
 //!
 //! Must not know: layers, entries.
 

@@ -1,4 +1,4 @@
-//! Cost layers: the value of stock, first in, first out, and the cost of units that left.
+//! Cost layers value stock first in, first out, and give the cost of units that left.
 //!
 //! A cell's layers are created and consumed in the order of its node's feed. So the order in which feeds reach finance does not change the cost of
 //! any unit. Values that are not known yet are provisional, and corrected once:

@@ -11,10 +11,9 @@
 //!                                        +--> Changes --> store
 //! ```
 //!
-//! Reading order: [`accounts`] (chart, as data), [`sections`] and [`statements`], [`rules`] (posting rules, as data), [`journal`] (entries
-//! and their hash chain), [`records`], [`suspense`], [`taxes`], `tables` (all that may be changed, and how), [`books`], `cells`, `layers` and `averages`
-//! (valuation), `late` and `trails` (costs that become known late), [`post`] (one file for each kind of fact; documents of people in
-//! `post::office`).
+//! Reading order: [`accounts`] (chart, as data), [`sections`] and [`statements`], [`rules`] (posting rules, as data), [`journal`] (entries and their
+//! hash chain), [`records`], [`suspense`], [`taxes`], `tables` (the mutable state and its operations), [`books`], `cells`, `layers` and `averages`
+//! (valuation), `late` and `trails` (costs that become known late), [`post`] (one file for each kind of fact; office documents in `post::office`).
 //!
 //! Posting functions take `books: &mut B`, and their bounds name the tables that they touch.
 //!

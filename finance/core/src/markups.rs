@@ -7,7 +7,7 @@
 //! The same applies where settings name a seller for a channel. When another entity's node ships to that seller's customers, the seller buys and
 //! resells the goods at once.
 //!
-//! Must not know: facts, the search for layers.
+//! Must not know: facts, how layers are found.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,4 @@
-//! Early exits from posting: a fact waits, a document is refused, or the books fail.
+//! Early exits from posting: a fact has to wait, a document is refused, or the books have a fault.
 //!
 //! Must not know: facts, records.
 

@@ -1,4 +1,4 @@
-//! Passages: units that left stock and arrived in stock with their value, by transfers, conversions and voided sales.
+//! Passages: units that left stock and re-entered it with their value, through a transfer, a conversion or a voided sale.
 //!
 //! The units arrive in the order of their node's feed, as a layer without a value. Their cost comes from the issues that took them out of stock.
 //! However late that cost becomes known, it reaches every consumer of the layer.

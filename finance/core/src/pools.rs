@@ -1,4 +1,4 @@
-//! Estimates over many sales together: expected returns, and the remaining value of gift cards and points. Pure arithmetic.
+//! Portfolio estimates, made over many sales: expected returns, and the remaining value of gift cards and points. Pure arithmetic.
 //!
 //! Must not know: entries, accounts, documents.
 

@@ -1,4 +1,4 @@
-//! Changes in the cost of returned goods: posts the difference through every later step of those goods.
+//! Posts a change in the cost of returned goods, and carries the difference through every later step of those goods.
 //!
 //! Must not know: facts.
 

@@ -1,4 +1,4 @@
-//! A fact in suspense: its body as received, the part of it that waits, and the missing partner.
+//! A fact in suspense: its body as received, its unposted part, and the missing partner.
 //!
 //! Suspense is unbounded: a fact waits on disk until it posts. All facts that wait for the same partner post in one batch. So registering a node that
 //! has long been working needs memory for all of its facts, once.

@@ -1,4 +1,4 @@
-//! Costs that come after the value of goods was final: price differences, freight, duty, credits of suppliers.
+//! Costs that arrive after the goods' value was final: price differences, freight, duty, supplier credits.
 //!
 //! A cost belongs to the units of one layer, wherever they are by now. The share of units on hand goes to the layer. The share of units that are gone
 //! for good is cost of sales, in one amount. Each issue records the returns and passages that received its units. Those records are recomputed, and

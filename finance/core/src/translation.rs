@@ -6,7 +6,7 @@
 //! is other comprehensive income.
 //!
 //! ```text
-//!   moves of accounts --> Measured: an entity, month by month --> Cut: all entities at the end of a month --> lines of statements
+//!   account movements --> Measured: an entity, month by month --> Cut: all entities at the end of a month --> lines of statements
 //! ```
 //!
 //! None of this is posted, so no entity's books have the reserve. The reserve never absorbs an imbalance of the books. Prepayments in a foreign

@@ -1,6 +1,6 @@
 //! Candidate documents for a bank statement line, ranked by amount, text and date. Each candidate states why it matches.
 //!
-//! Must not know: the source of documents, the decisions of people.
+//! Must not know: the source of documents, people's decisions.
 
 use stockmesh_types::{BusinessDate, Currency, Money};
 

@@ -1,4 +1,4 @@
-//! Posting rules of estimates and vouchers: business that people and their systems submit, because no node or coordinator reports it.
+//! Posting rules for estimates and vouchers. People and their systems submit these transactions, because no node or coordinator reports them.
 //!
 //! Where a rule has a net amount, taxes and a cost, the cost is the second amount of its line. `vouchers` specifies this for each kind.
 //!

@@ -1,4 +1,5 @@
-//! Properties of every history: entries balance, layers equal the accounts, totals are the same however feeds interleave, and nothing posts twice.
+//! Tests properties of every history: entries balance, layers equal the accounts, totals are the same however feeds interleave, and nothing posts
+//! twice.
 
 mod common;
 #[path = "common/world.rs"]

@@ -1,4 +1,4 @@
-//! First in, first out, and the moving weighted average (IAS 2.25 to 2.27), with amounts computed by hand.
+//! Tests FIFO and moving weighted average valuation (IAS 2.25 to 2.27), with amounts computed by hand.
 
 mod common;
 

@@ -6,8 +6,8 @@
 //!         └──▶ keeper (thread) ──▶ log ──▶ sync ─┴─▶ answers
 //! ```
 //!
-//! The folder holds segments (`segment`), of which the last grows. [`replay`] reposts them, as [`crate::fold`] reposts the archive in the books. A
-//! new folder, or a folder after a disk error, is backfilled from that archive.
+//! The folder holds segments (`segment`); only the last segment grows. [`replay`] reposts them, as [`crate::fold`] reposts the archive in the books.
+//! A new folder, or a folder after a disk error, is backfilled from that archive.
 //!
 //! Must not know: posting rules, gRPC.
 

@@ -1,4 +1,4 @@
-//! Records the latest durable, verified backups. The second place (the copy of arrivals on another disk) may drop older arrivals.
+//! Records the latest durable, verified backups. The second place (the copy of arrivals on another disk) may drop arrivals older than those backups.
 
 use std::fs::File;
 use std::io::{ErrorKind, Write};

@@ -1,4 +1,4 @@
-//! `backup`, and `restore`.
+//! The `backup` and `restore` commands.
 
 use std::fs::File;
 use std::io::Write;

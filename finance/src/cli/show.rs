@@ -1,4 +1,4 @@
-//! Answers as tables for people and JSON for programs. JSON amounts are minor units, with the currency beside them.
+//! Prints answers as tables for people and JSON for programs. JSON amounts are minor units, with the currency beside them.
 
 use std::collections::BTreeMap;
 use std::path::Path;

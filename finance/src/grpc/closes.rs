@@ -1,4 +1,4 @@
-//! The close of periods.
+//! Period closes over gRPC.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Takes the documents that people submit. The certificate identifies the person. Only without authentication (--insecure-dev) does the request name
-//! the person. The core decides what a person may do with a document.
+//! Takes the documents that people submit. The certificate identifies the person. The request names the person only when authentication is off
+//! (--insecure-dev). The core decides what a person may do with a document.
 
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::OfficeRecord;

@@ -1,4 +1,4 @@
-//! Feeds into the books: nodes push theirs, and the coordinator's is pulled into the same sink.
+//! Receives feeds for the books. Nodes push their feeds, and the coordinator's feed is pulled into the same sink.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Rows of the books as messages.
+//! Converts rows of the books to messages.
 
 use stockmesh_finance_core::{Entry, Posting};
 use stockmesh_proto::entry::Head;

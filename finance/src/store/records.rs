@@ -1,4 +1,4 @@
-//! Records, read by key for the core.
+//! Reads records by key for the core.
 
 use rusqlite::{CachedStatement, Params, Row, params};
 use serde::de::DeserializeOwned;

@@ -1,4 +1,4 @@
-//! Queries of a close about vouchers and their records.
+//! Voucher queries that a period close needs.
 
 use rusqlite::params;
 use stockmesh_types::BusinessDate;

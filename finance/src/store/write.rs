@@ -1,4 +1,4 @@
-//! One batch of changes, in one transaction.
+//! Writes one batch of changes in one transaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! The archive of raw feeds behind the books. The feeds read back as received, and suffice to recompute the books. Changes to the feeds or to the
-//! books are detected.
+//! Tests the archive of raw feeds behind the books. The feeds read back as received, and suffice to recompute the books. Changes to the feeds or to
+//! the books are detected.
 
 use crate::common;
 

@@ -1,5 +1,5 @@
-//! Truncated or altered backups, incomplete copies, and a failing second storage location. Each fault is reported, and only safely stored data is
-//! acknowledged.
+//! Tests truncated or altered backups, incomplete copies, and a failure of the second place (the copy of arrivals on another disk). Each fault is
+//! reported, and only safely stored data is acknowledged.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! The books file matches the in-memory books, whatever the batches and restarts. Damage is detected.
+//! Tests that the books file matches the in-memory books, whatever the batches and restarts. Damage is detected.
 
 use crate::common;
 use crate::world;

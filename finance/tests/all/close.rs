@@ -1,5 +1,5 @@
-//! The month-end close on a real books file: a checklist that names each fault with its amount, a trial balance that stays fixed, late facts, and
-//! reopening.
+//! Tests the month-end close on a real books file: a checklist that names each fault with its amount, a trial balance that stays fixed, late facts,
+//! and reopening.
 
 use crate::common;
 

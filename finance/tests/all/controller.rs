@@ -1,5 +1,5 @@
-//! A controller's work at the command line: taxes, metrics, customers on account, overrides, a close without a node
-//! that can't be reached, queries and exports.
+//! Tests a controller's work at the command line: taxes, metrics, customers on account, overrides, a close while a node is unreachable, queries and
+//! exports.
 
 use crate::common;
 

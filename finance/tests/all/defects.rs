@@ -1,5 +1,5 @@
-//! Planted defects. A generator that shares no code with finance makes the counterparties' documents for a small month. A clean month closes. A month
-//! with defects fails on exactly those defects, each named with its amount.
+//! Tests the detection of planted defects. A generator that shares no code with finance makes the counterparties' documents for a small month. A
+//! clean month closes. A month with defects fails on exactly those defects, each named with its amount.
 
 use crate::common;
 #[path = "defects/month.rs"]

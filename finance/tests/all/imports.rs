@@ -1,4 +1,4 @@
-//! Command-line imports of files from payment providers, banks and suppliers. A file is previewed first, and booked once however often it is
+//! Tests command-line imports of files from payment providers, banks and suppliers. A file is previewed first, and booked once however often it is
 //! imported.
 
 use crate::common;

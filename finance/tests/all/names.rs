@@ -1,4 +1,4 @@
-//! A mistyped legal entity or currency does not open a second set of books.
+//! Tests that a mistyped legal entity or currency does not open a second set of books.
 
 use crate::common;
 

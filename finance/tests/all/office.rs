@@ -1,4 +1,4 @@
-//! Office documents are submitted over gRPC and the command line while the service is killed. Each document is booked once.
+//! Tests office documents submitted over gRPC and the command line while the service is killed. Each document is booked once.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Statements, gross margin and age of inventory over random histories: they tie with the entries, and with each other.
+//! Tests statements, gross margin and age of inventory over random histories: they tie with the entries, and with each other.
 
 use crate::common;
 use crate::world;

@@ -1,4 +1,4 @@
-//! The service as a process. It exchanges feeds over gRPC in both directions, is killed midway, and is read through its API and command line.
+//! Tests the service as a process. It exchanges feeds over gRPC in both directions, is killed midway, and is read through its API and command line.
 
 use crate::common;
 use crate::world;

@@ -1,5 +1,5 @@
-//! Payouts and bank statements, imported from users' files on the command line. A dry run changes nothing, and in the end the books agree with the
-//! bank.
+//! Tests payouts and bank statements, imported from users' files on the command line. A dry run changes nothing, and in the end the books agree with
+//! the bank.
 
 use crate::common;
 

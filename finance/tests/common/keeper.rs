@@ -1,5 +1,4 @@
-//! Books that a writer keeps in a real file, and helpers that feed them: facts on business days, documents of people,
-//! closes.
+//! Books that a writer keeps in a real file, and helpers that feed them: facts on business days, office documents, closes.
 #![allow(dead_code)]
 
 use std::cell::RefCell;

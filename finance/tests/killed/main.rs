@@ -1,5 +1,5 @@
-//! The service is killed repeatedly, at any point, while facts and documents arrive. Its books are lost with their disk, and restored. In the end
-//! they have the same bytes as the books of an undisturbed run.
+//! Tests crash recovery. The service is killed repeatedly, at any point, while facts and documents arrive. Its books are lost with their disk, and
+//! restored. In the end they have the same bytes as the books of an undisturbed run.
 //!
 //! A few rounds in the test command; `STOCKMESH_KILL_ROUNDS=300` for more.
 

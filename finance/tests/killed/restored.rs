@@ -1,5 +1,5 @@
-//! The disk of the books is lost repeatedly while facts and documents arrive. A backup plus the later arrivals gives the same books. If the arrivals
-//! are lost too, no invoice number is issued twice.
+//! Tests restores. The books' disk is lost repeatedly while facts and documents arrive. A backup plus the later arrivals gives the same books. If the
+//! arrivals are lost too, no invoice number is issued twice.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

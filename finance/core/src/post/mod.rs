@@ -8,8 +8,8 @@
 //! cost for its sale. So costs and quantities don't depend on how feeds interleave. All facts of a node wait until the node is registered.
 //!
 //! One file for each kind of fact: `orders`, `order_payments`, `charges`, `shipments`, `counter`, `returns`, `inspections`, `refunds`, `credits`,
-//! `drawers`, `receipts`, `stock`,
-//! `reversals`, `purchases`, `transfers`, `conversions`, `epochs`, `marks`, `billing`; documents of people in `office`.
+//! `drawers`, `receipts`, `stock`, `reversals`, `purchases`, `transfers`, `conversions`, `epochs`, `marks`, `billing`; office documents are in
+//! `office`.
 
 mod billing;
 mod charges;

@@ -1,7 +1,7 @@
 //! Payments of orders, as a desk reports them: captures, refunds, disputes, and the provider's fees.
 //!
 //! ```text
-//!   owed for the order ── captured ──▶ on its way from the provider ── payout ──▶ bank
+//!   owed for the order ── captured ──▶ in transit from the provider ── payout ──▶ bank
 //!                                        │ disputed, fees
 //!   owed to the customer ◀── paid back ──┘
 //! ```

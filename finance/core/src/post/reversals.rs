@@ -2,8 +2,8 @@
 //! reversed, at their own cost.
 //!
 //! ```text
-//!   not billed yet ──────> less is owed (GRNI)         stock ──> the receipt's own layer, from its end
-//!   billed already ──────> the supplier owes (claims)            where those units count as sold: others, in their place
+//!   not billed yet ──────> less is owed (GRNI)         stock ──> the receipt's own layer, last units first
+//!   billed already ──────> the supplier owes (claims)            if those units count as sold: other units instead
 //!   by mistake ──────────> expected landed costs are reversed too; any remainder is cost of sales
 //! ```
 //!

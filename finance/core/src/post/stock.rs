@@ -1,4 +1,4 @@
-//! Nodes, losses, finds and write-offs.
+//! Posts node registrations, stock losses, found stock and write-offs.
 //!
 //! Damaged units stay in inventory at their cost until they are disposed of. So an adjustment for
 //! damage, or an allocation declined as damaged, posts nothing.

@@ -1,4 +1,4 @@
-//! Suppliers' goods that were sold before they were bought: the debt for them until they are billed.
+//! Consigned goods that were sold: the debt to their supplier, until the supplier bills them.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Sales prices and taxes of a line, and their parts.
+//! Sales prices and taxes of a line, and the shares of these amounts.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{Charge, ChargedTax};

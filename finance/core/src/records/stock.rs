@@ -1,4 +1,4 @@
-//! Stock at its cost, and the units that left it.
+//! Records of stock at cost, and of units that left stock.
 
 use std::collections::VecDeque;
 

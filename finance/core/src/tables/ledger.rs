@@ -1,5 +1,5 @@
-//! Journal entries, and all that follows from them: balances, taxes, open items of orders, debts for consigned goods.
-//! Closed periods accept no entries.
+//! Journal entries, and the data derived from them: balances, taxes, open items of orders, debts for consigned goods. Closed periods accept no
+//! entries.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Tables of the books: rows between two writes of the store, and all ways to change them.
+//! Tables of the books: the rows held in memory between two writes of the store, and all operations on them.
 //!
 //! A function's trait bounds declare which tables it touches: `fn cancel<B: Ledger + Sales>(books: &mut B, …)` posts entries and changes sales, and
 //! nothing else. Rows are read on first use and cached up to a limit. [`crate::Books::take_changes`] returns the changed rows.

@@ -1,4 +1,4 @@
-//! Estimates over many sales together: expected returns, goods on their way to customers, gift cards and loyalty points.
+//! Portfolio estimates, made over many sales: expected returns, goods on their way to customers, gift cards and loyalty points.
 
 use stockmesh_types::{Currency, LegalEntity};
 

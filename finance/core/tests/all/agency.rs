@@ -1,4 +1,4 @@
-//! Principal and agent (IFRS 15.B34 to B38), and control that passes on delivery (IFRS 15.38), with amounts computed by hand.
+//! Tests principal versus agent (IFRS 15.B34 to B38) and the transfer of control on delivery (IFRS 15.38), with amounts computed by hand.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Invoices and credit notes to customers who buy on account, and refunds that are set off against their debts.
+//! Tests invoices and credit notes to customers who buy on account, and refunds that are set off against their debts.
 //!
 //! Amounts are computed by hand. Content of an invoice: Directive 2006/112/EC, article 226. Reference of a credit note to its invoice:
 //! article 219. Set-off: IAS 32.42.

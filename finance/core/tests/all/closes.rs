@@ -1,4 +1,4 @@
-//! Closes: a repeated request gets its first answer, whatever has happened to the period since.
+//! Tests period closes: a repeated request gets its original answer, whatever has happened to the period since.
 
 use crate::common;
 

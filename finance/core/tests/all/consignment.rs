@@ -1,5 +1,5 @@
-//! Goods that a supplier owns until they are sold, with amounts computed by hand. They have no book value while on hand, and their sale posts cost
-//! and debt together. IFRS 15.B77: the holder does not control consigned goods, so they are not its asset.
+//! Tests goods that a supplier owns until they are sold, with amounts computed by hand. They have no book value while on hand, and their sale posts
+//! cost and debt together. IFRS 15.B77: the holder does not control consigned goods, so they are not its asset.
 
 use crate::common;
 

@@ -1,5 +1,5 @@
-//! Costs that come after goods were sold, moved or returned, with amounts computed by hand: ten cups for 100.00, and freight of 50.00. IAS 2.10: the
-//! freight is part of their cost, wherever they are.
+//! Tests costs that come after goods were sold, moved or returned, with amounts computed by hand: ten cups for 100.00, and freight of 50.00. IAS
+//! 2.10: the freight is part of their cost, wherever they are.
 
 use crate::common;
 

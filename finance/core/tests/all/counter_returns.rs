@@ -1,4 +1,4 @@
-//! Returns and refunds at tills: in a store of another entity, with a fee, without a receipt, for goods that the customer keeps.
+//! Tests returns and refunds at tills: in a store of another entity, with a fee, without a receipt, and for goods that the customer keeps.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Foreign currencies, by IAS 21, with amounts computed by hand.
+//! Tests foreign currencies, by IAS 21, with amounts computed by hand.
 
 use crate::common;
 

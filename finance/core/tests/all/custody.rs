@@ -1,5 +1,4 @@
-//! Posting rules of goods that are held, set aside, written off, sent to other nodes, converted or refunded, with amounts
-//! computed by hand.
+//! Tests posting rules of goods that are held, set aside, written off, sent to other nodes, converted or refunded, with amounts computed by hand.
 
 use crate::common;
 

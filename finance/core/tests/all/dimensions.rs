@@ -1,4 +1,4 @@
-//! Descriptions of entries, and the dimensions that accountants sum by: tax rates, nodes and channels.
+//! Tests entry descriptions, and the dimensions that accountants sum by: tax rates, nodes and channels.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Drawers of tills: cash paid out, and cash over and short.
+//! Tests till drawers: cash paid out, and cash over and short.
 
 use crate::common;
 

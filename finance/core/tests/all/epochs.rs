@@ -1,4 +1,4 @@
-//! Node epochs: gaps of sealed epochs are listed until they are filled, and nothing is posted silently after a seal.
+//! Tests node epochs: gaps of sealed epochs are listed until they are filled, and nothing is posted silently after a seal.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Returns that are expected, by IFRS 15.B20 to B27, with amounts computed by hand.
+//! Tests expected returns (IFRS 15.B20 to B27), with amounts computed by hand.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Gift cards and loyalty points, by IFRS 15.B39 to B47, with amounts computed by hand.
+//! Tests gift cards and loyalty points, by IFRS 15.B39 to B47, with amounts computed by hand.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Every posting rule, with amounts computed by hand.
+//! Tests every posting rule, with amounts computed by hand.
 
 use crate::common;
 

@@ -1,5 +1,5 @@
-//! Goods that entities of one group sell to each other, with amounts computed by hand: earnings and stock of each, and
-//! zero for the group.
+//! Tests sales between entities of one group, with amounts computed by hand. Each entity has its own earnings and stock, and the effect on the group
+//! is zero.
 
 use crate::common;
 

@@ -1,5 +1,5 @@
-//! VAT on goods that entities of one group sell to each other, with amounts computed by hand. Directive 2006/112/EC: article 73 (the taxable amount
-//! is the price paid), 184 and 185 (later changes are adjusted), 194 (reverse charge).
+//! Tests VAT on goods that entities of one group sell to each other, with amounts computed by hand. Directive 2006/112/EC: article 73 (the taxable
+//! amount is the price paid), 184 and 185 (later changes are adjusted), 194 (reverse charge).
 
 use crate::common;
 

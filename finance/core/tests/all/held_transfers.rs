@@ -1,4 +1,4 @@
-//! Goods of a transfer that arrive before the news of their shipment, or in excess of it.
+//! Tests transferred goods that arrive before their shipment is reported, or that exceed the shipped quantity.
 
 use crate::common;
 

@@ -1,4 +1,5 @@
-//! Manual journals: approval by a second person, gapless numbers, and reversals. Each document counts once, and the feed alone rebuilds the books.
+//! Tests manual journals: approval by a second person, gapless numbers, and reversals. Each document counts once, and the feed alone rebuilds the
+//! books.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Goods at a cost in another currency than their stock's. They are measured at the rate of the day on which they came (IAS 21.21, 21.23b).
+//! Tests goods whose cost is in a different currency from their stock. They are measured at the rate of their arrival day (IAS 21.21, 21.23b).
 //! Amounts are computed by hand, at 0.80 pounds for a euro.
 
 use crate::common;

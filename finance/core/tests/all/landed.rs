@@ -1,5 +1,5 @@
-//! Landed costs and credit notes of suppliers, with amounts computed by hand. IAS 2.10 and 2.11: the cost of inventories includes the cost
-//! of bringing them to their location, less rebates; the share of sold goods is cost of sales.
+//! Tests landed costs and credit notes of suppliers, with amounts computed by hand. IAS 2.10 and 2.11: the cost of inventories includes the cost of
+//! bringing them to their location, less rebates; the share of sold goods is cost of sales.
 
 use crate::common;
 

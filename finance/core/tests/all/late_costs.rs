@@ -1,4 +1,4 @@
-//! Costs that become known late, where goods were moved to and fro, or came back before they had left.
+//! Tests costs that become known late, for goods that moved back and forth, or whose return arrived before their issue.
 
 use crate::common;
 

@@ -1,5 +1,5 @@
-//! Money of an order beside the price of its goods: charges, prices with tax in them, goods that customers keep at a lower price, exchanges.
-//! Amounts are worked out by hand.
+//! Tests an order's amounts beyond the plain price of its goods: charges, tax-inclusive prices, goods that customers keep at a lower price,
+//! exchanges. Amounts are worked out by hand.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Payments of orders, as a desk reports them, and the payouts that contain them. Amounts are worked out by hand.
+//! Tests payments of orders, as a desk reports them, and the payouts that contain them. Amounts are worked out by hand.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Suppliers' invoices: matched, blocked, released; where differences go; duplicates; payments. Amounts are computed by hand.
+//! Tests suppliers' invoices: matching, blocking, release, the posting of differences, duplicates and payments. Amounts are computed by hand.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! The people behind refunds: remembered where the customer keeps the goods, or where a second person approved.
+//! Tests that the books record who decided a refund, if the customer keeps the goods or a second person approved it.
 
 use crate::common;
 

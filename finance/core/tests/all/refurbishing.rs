@@ -1,5 +1,6 @@
-//! Cost of refurbishing returned goods, with amounts computed by hand. IAS 2.10: the cost of inventories includes all costs of bringing them to their
-//! present condition. IAS 2.28 and 2.34: inventories are not carried above net realisable value, and the excess is an expense of the period.
+//! Tests the cost of refurbishing returned goods, with amounts computed by hand. IAS 2.10: the cost of inventories includes all costs of bringing
+//! them to their present condition. IAS 2.28 and 2.34: inventories are not carried above net realisable value, and the excess is an expense of the
+//! period.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Receipt reversals, with amounts computed by hand: the postings of exactly the reversed units are undone, at their own cost.
+//! Tests receipt reversals, with amounts computed by hand: the postings of exactly the reversed units are undone, at their own cost.
 
 use crate::common;
 

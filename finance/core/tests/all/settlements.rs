@@ -1,4 +1,4 @@
-//! Payouts and bank statements, with amounts computed by hand.
+//! Tests payouts and bank statements, with amounts computed by hand.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Facts that can't be posted: each states its reason, posts once it can, and blocks nothing else.
+//! Tests facts that can't be posted: each states its reason, posts once it can, and blocks nothing else.
 
 use crate::common;
 

@@ -1,5 +1,5 @@
-//! The tax ledger, with amounts computed by hand, and over random histories: it equals the tax accounts, and no tax is
-//! off its rate by more than rounding.
+//! Tests the tax ledger, with amounts computed by hand, and over random histories: it equals the tax accounts, and no tax is off its rate by more
+//! than rounding.
 
 use crate::common;
 use crate::world;

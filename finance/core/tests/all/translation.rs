@@ -1,4 +1,4 @@
-//! Consolidated statements in one currency (IAS 21), with amounts computed by hand, and properties of any movements.
+//! Tests consolidated statements in one currency (IAS 21), with amounts computed by hand. Also tests properties that hold for arbitrary movements.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Mistyped codes, wrong clocks and documents that never come: the books come out right all the same, and say why.
+//! Tests a month with mistyped codes, wrong clocks and documents that never arrive. The books must still be correct, and state the reasons.
 
 use crate::common;
 

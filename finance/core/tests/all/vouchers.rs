@@ -1,4 +1,4 @@
-//! Vouchers of tills, customers, disputes, prices, exchanges, claims and tax, with amounts computed by hand.
+//! Tests vouchers for tills, customers, disputes, prices, exchanges, claims and tax, with amounts computed by hand.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Suppliers' invoices: taken in, released by a second person, or rejected. `matching` compares them with receipts.
+//! Suppliers' invoices are entered, released by a second person, or rejected. `matching` compares them with receipts.
 
 use std::collections::{BTreeMap, BTreeSet};
 

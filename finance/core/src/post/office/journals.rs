@@ -1,5 +1,5 @@
-//! Manual journals, for business that no document of the network covers. One person prepares, another approves. Numbers are gapless within each legal
-//! entity, so that a missing journal shows. Rejected journals keep their number.
+//! Manual journals, for transactions that the network's documents do not cover. One person prepares, another approves. Numbers are gapless within
+//! each legal entity, so that a missing journal shows. Rejected journals keep their number.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency};
 use stockmesh_proto::feed::v1::{JournalApproved, JournalLine, JournalPrepared, JournalRejected};

@@ -1,4 +1,4 @@
-//! Numbering of invoices and manual journals after a restore that lost some of them. Numbering resumes after the last number already issued.
+//! Resumes the numbering of invoices and manual journals after a restore that lost some of them. The next number follows the last number issued.
 
 use stockmesh_proto::feed::v1::NumbersContinued;
 use stockmesh_types::{LegalEntity, Reason, Reject};

@@ -1,5 +1,5 @@
-//! Vouchers: tills, customers' payments, tax, gift cards, points, estimates. A line's kind selects its posting rule. Lines that record events are
-//! posted at once; judgements wait for a second person.
+//! Posts vouchers for tills, customers' payments, tax, gift cards, points, estimates. A line's kind selects its posting rule. Lines that record
+//! events are posted at once; judgements wait for a second person.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, specified};
 use stockmesh_proto::feed::v1::{

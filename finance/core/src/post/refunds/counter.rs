@@ -1,4 +1,4 @@
-//! Till refunds that differ from the price of returned goods: restocking fees, goods that the customer keeps, goods without a receipt.
+//! Till refunds whose amount differs from the price of returned goods: restocking fees, goods that the customer keeps, goods without a receipt.
 //!
 //! The tax paid on goods without a receipt is unknown, so no tax is reversed: the whole amount reduces sales.
 

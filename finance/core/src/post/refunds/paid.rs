@@ -1,4 +1,4 @@
-//! Refund payouts and the people who decided them, shared by all kinds of refund.
+//! Code shared by all kinds of refund: posts the payout, and records the people who decided on it.
 
 use stockmesh_proto::common::v1::{RefundPeople, TaxLine, TaxRegime, Tender};
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, principal_text, specified};
