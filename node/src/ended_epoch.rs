@@ -2,7 +2,7 @@
 //! runs under its name.
 //!
 //! A node that was given up keeps selling its own stock, and its status says how to bring it back. Once reinstated, the node is fenced and begins a
-//! recovery. A node whose name another store uses is also fenced and recovers.
+//! recovery. If another store runs under the node's name, the node is also fenced and recovers.
 //!
 //! Must not know: the steps of a recovery.
 

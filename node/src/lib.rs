@@ -3,7 +3,7 @@
 //! ```text
 //!   gRPC ── parse ──┐                                     ┌──> sync thread: one sync, marker
 //!   links (pull) ───┼──> NodeActor ──> writer: Engine ────┤
-//!   pages of reads ─┘    (mailbox)     (NodeState, store) └──> then: answers leave, entries show to links (push)
+//!   pages of reads ─┘    (mailbox)     (NodeState, store) └──> then: answers are sent, entries are published to links (push)
 //! ```
 //!
 //! The writer drains the queue, runs all requests on the [core](stockmesh_node_core)'s state, and writes the changes as one group. No answer or feed

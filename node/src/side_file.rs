@@ -1,6 +1,6 @@
 //! SQLite files beside a node's store, for data that the desk also has. An unreadable file is recreated.
 //!
-//! Must not know: what is in them.
+//! Must not know: the content of the files.
 
 use std::fs::{OpenOptions, Permissions};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};

@@ -4,7 +4,7 @@
 //!   Command + Context ──> NodeState::handle ──> Effects { changes, entries, answer }
 //!                              │                    │
 //!                       a Draft over the      one durable batch,
-//!                       present state         then the answer
+//!                       current state         then the answer
 //! ```
 //!
 //! A command runs on a [`Draft`](draft) over the current state, so a reject leaves nothing behind. Its changes come back as data ([`Effects`]): typed
@@ -13,7 +13,7 @@
 //!
 //! Must never be here: a clock, randomness, I/O, hash maps, floats. Time and principals are passed in.
 //!
-//! Each layer knows those above it in this list, and none below:
+//! Each layer depends only on the layers above it in this list:
 //!
 //! 1. Records with their rules: [`item`], [`cell`], [`allocation`], [`policy`], [`site`], [`outbound`], [`documents`], [`meta`].
 //! 2. Their form in the store: [`keys`], [`change`], [`archive`], [`requests`]; and the [`effects`] of a command.

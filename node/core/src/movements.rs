@@ -1,4 +1,4 @@
-//! Movements of units from the feed's facts: person, units, time, reason, condition before and after.
+//! Derives stock movements from the feed's facts: person, units, time, reason, condition before and after.
 //!
 //! Must not know: state. A feed alone is enough.
 

@@ -1,6 +1,6 @@
 //! Compacts the store of a stopped node. The storage engine appends and reuses little space, so removed data occupies the disk until compaction.
 //!
-//! Must not know: what keys mean.
+//! Must not know: the meaning of keys.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -13,7 +13,7 @@
 //! | `NODE.compacting` | a copy of the store that is being made to replace it |
 //! | `NODE.before` | the store that the copy replaces |
 //!
-//! Must not know: what is in a store.
+//! Must not know: the content of a store.
 
 use std::path::{Path, PathBuf};
 

@@ -3,7 +3,7 @@
 //! The copy is synced, opened again and compared with the original, key by key, before it replaces the original. A crash at any point
 //! leaves either the original or the copy.
 //!
-//! Must not know: what keys mean.
+//! Must not know: the meaning of keys.
 
 use super::BackupError;
 use super::folder::{Folder, bytes_of};

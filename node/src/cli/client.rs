@@ -1,6 +1,6 @@
 //! The connection from client verbs to a node. It sends one request at a time, and retries with the same id until the request is answered.
 //!
-//! Must not know: what a verb means.
+//! Must not know: the meaning of a verb.
 
 use serde_json::{Value, json};
 use stockmesh_proto::node::v1::node_service_client::NodeServiceClient;

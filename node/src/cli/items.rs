@@ -1,7 +1,7 @@
 //! Items on the command line, given by stock key or by scanned code. The node resolves a code, which may also carry a pack, lot, expiry and serial
 //! number.
 //!
-//! Must not know: what happens to the item.
+//! Must not know: the use of the item.
 
 use stockmesh_proto::node::v1::stock_service_client::StockServiceClient;
 use stockmesh_proto::node::v1::{ResolveScanRequest, ResolveScanResponse};

@@ -1,6 +1,6 @@
 //! Operator verbs: store maintenance and node recovery.
 //!
-//! Must not know: how either is done.
+//! Must not know: how maintenance and recovery work.
 
 use std::path::PathBuf;
 

@@ -1,6 +1,6 @@
 //! Arguments of a counter return. The receipt number, the goods and the refund method are enough.
 //!
-//! Must not know: how it is carried out.
+//! Must not know: how a return is carried out.
 
 use clap::Args;
 use stockmesh_types::{Currency, NodeId, Reject};

@@ -1,6 +1,6 @@
 //! Verbs for a store's files. Backup runs while the node serves. Restore, compaction and verification need the node stopped.
 //!
-//! Must not know: how any of them is done.
+//! Must not know: how these operations work.
 
 use std::fs::File;
 use std::io::{IsTerminal, Write};

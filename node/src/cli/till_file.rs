@@ -3,7 +3,7 @@
 //! All parse errors are reported before anything is sent. The node deduplicates receipts by number, so a file may be imported again, and may overlap
 //! the previous file. Sales are sent first, because a return may be listed before its sale.
 //!
-//! Must not know: bookings.
+//! Must not know: how the node books them.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! The decisions file: the cursor in the desk's feed, pending decisions, and their outcomes.
 //!
-//! Must not know: what a decision does.
+//! Must not know: the effect of a decision.
 
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};

@@ -1,4 +1,4 @@
-//! Matters that wait for a second person at this node, read from the node's own lists.
+//! Items that await a second person's decision at this node. They are read from the node's own lists.
 //!
 //! Must not know: who may decide.
 

@@ -4,11 +4,11 @@
 //! ```text
 //!   desk ══ feed ══▶ file: cursor and decision in one write ──▶ carry_out ──▶ the API's own method, for the person ──▶ file: outcome
 //!     ▲                                                                                                                 │
-//!     └───────────────── report: outcomes, and what waits for a second person ◀── matters ◀─────────────────────────────┘
+//!     └───────────────── report: outcomes, and items awaiting a second person ◀── matters ◀─────────────────────────────┘
 //! ```
 //!
 //! A decision keeps the request id that this node assigns. After a crash the decision is resubmitted, and gets its original answer. Backups do not
-//! include the file. A node that lost its disk resumes after the last decision it had received, and the desk shows the decisions that lack an
+//! include the file. A node that lost its disk resumes after the last decision that it had received. The desk then shows the decisions that lack an
 //! outcome.
 //! Must not know: stock, rules of decisions.
 

@@ -7,7 +7,7 @@
 //! A handheld sends one step at a time, so it can repeat only its last step. A lower number, or the last number on a different step, comes from a
 //! second handheld with a copy of the first handheld's data ([`Taken::is_copied`]).
 //!
-//! Must not know: what a step does.
+//! Must not know: the effect of a step.
 
 use prost::Message;
 use stockmesh_node_core::command::Command;

@@ -6,7 +6,7 @@
 //! | 1 | the first |
 //! | 2 | work is found by its number, its order, and whether it is open, without reading all of it; the number of remembered requests; a checkpoint to fold the feed from |
 //!
-//! Must not know: what commands do.
+//! Must not know: the effect of commands.
 
 use prost::Message;
 use stockmesh_node_core::{Change, Key};

@@ -4,7 +4,7 @@
 //! Damage is a fault: the node does not start. A store that is behind its marker, because it was restored from an older copy or replaced, is not
 //! damaged. The node then starts RECOVERING, serves reads, and changes nothing.
 //!
-//! Must not know: how a node recovers; that takes the coordinator.
+//! Must not know: how a node recovers; recovery needs the coordinator.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

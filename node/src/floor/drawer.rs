@@ -1,6 +1,6 @@
 //! Pages for a till's drawer, which is opened with a float and counted at the end of the day. The expected amount is shown only after the count.
 //!
-//! Must not know: sums. The node works them out.
+//! Must not know: cash totals; the node computes them.
 
 use std::sync::Arc;
 

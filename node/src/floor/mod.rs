@@ -1,7 +1,7 @@
 //! The floor: web pages for staff who work with handhelds at a site. Every node serves them, even while its links are down.
 //!
 //! ```text
-//!   handheld ── pages, jobs ──> waiting, jobs: one look at the node's state
+//!   handheld ── pages, jobs ──> waiting, jobs: one read of the node's state
 //!            ── steps ────────> steps ──> inside: the node's own methods, as the person
 //! ```
 //!

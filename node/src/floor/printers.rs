@@ -1,7 +1,7 @@
 //! Printers at the site: label printers that take ZPL on a socket, and office printers that take PDF by the Internet Printing Protocol
 //! (RFC 8011).
 //!
-//! Must not know: what is printed.
+//! Must not know: the content of documents.
 
 use std::io::Cursor;
 use std::time::Duration;

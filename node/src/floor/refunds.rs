@@ -1,6 +1,6 @@
 //! Refund pages: refunds that wait for a second person, and a refund's outcome as a receipt for the customer.
 //!
-//! Must not know: limits. The node's methods judge the second person.
+//! Must not know: limits. The node's methods check the approver.
 
 use std::sync::Arc;
 use std::time::Duration;

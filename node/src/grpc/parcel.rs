@@ -2,7 +2,7 @@
 //!
 //! Shipped parcels are read from the node's own feed, backwards from its end to the time at which the order was accepted.
 //!
-//! Must not know: paper.
+//! Must not know: print formats.
 
 use stockmesh_node_core::{Allocation, DocumentKind};
 use stockmesh_proto::common::v1 as common;

@@ -1,4 +1,4 @@
-//! Prices of the counter: goods priced by the desk's list, and sales at other prices.
+//! Counter prices: prices goods from the desk's list, and handles sales at overridden prices.
 //!
 //! Must not know: how prices reach the node.
 

@@ -1,6 +1,6 @@
 //! Pick lists, packing slips and labels for printing.
 //!
-//! Must not know: forms; [`crate::paper`] does.
+//! Must not know: print formats, which are in [`crate::paper`].
 
 use stockmesh_proto::convert;
 use stockmesh_proto::desk::v1::ParcelLabel;

@@ -1,6 +1,6 @@
 //! Encodes printable ASCII as Code 128, set B, which every scanner reads.
 //!
-//! Must not know: what the text stands for.
+//! Must not know: the meaning of the text.
 
 /// Alternating widths of bars and gaps for each value. The last four patterns are Start A, Start B, Start C and Stop.
 pub const PATTERNS: &str = "\

@@ -2,7 +2,7 @@
 //!
 //! The standard fonts have the characters of Latin-1. Other Latin letters lose their accents; all else becomes a question mark.
 //!
-//! Must not know: what is printed.
+//! Must not know: the content of documents.
 
 use std::fmt::Write;
 

@@ -3,7 +3,7 @@
 //! ```text
 //!   desk ══ FetchPrices ══▶ file ──▶ list ──▶ pages of the floor, PriceSale
 //!     ▲                      │                     │
-//!     └── other prices, with their reason ◀── Sell, RecordSale
+//!     └── price overrides, with a reason ◀─── Sell, RecordSale
 //! ```
 //!
 //! A sale that departs from the list price is an override. The node keeps the override until the desk has it.

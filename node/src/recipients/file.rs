@@ -3,7 +3,7 @@
 //! The desk has the same data, so a lost or damaged file is fetched again. Carriers' labels also show names and addresses, and are deleted with the
 //! recipients ([`super::kept_labels`]).
 //!
-//! Must not know: how it is fetched.
+//! Must not know: how recipients are fetched.
 
 use std::fmt;
 use std::path::Path;

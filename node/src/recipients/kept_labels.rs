@@ -1,6 +1,6 @@
 //! Carriers' labels, stored in the recipients file. A label shows a name and address, so it is deleted with them.
 //!
-//! Must not know: how they are fetched.
+//! Must not know: how labels are fetched.
 
 use prost::Message;
 use rusqlite::{Connection, OptionalExtension, params};

@@ -3,7 +3,7 @@
 //! The desk is asked when a parcel is packed. While neither the desk nor the carrier answers, the parcel gets the node's own label, with
 //! name, address and shipment number. People print the carrier's label as soon as it arrives.
 //!
-//! Must not know: paper, stock.
+//! Must not know: print formats, stock.
 
 use std::time::Duration;
 

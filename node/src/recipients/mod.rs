@@ -9,7 +9,7 @@
 //!   packed parcel ──▶ labels ──▶ desk (RequestLabel) ──▶ file ──▶ printer
 //! ```
 //!
-//! Must not know: stock, paper.
+//! Must not know: stock, print formats.
 
 mod fetch;
 mod file;

@@ -3,7 +3,7 @@
 //!
 //! A file's bytes are durable after [`sync_file`]. Its name is durable after [`sync_dir`] on its folder.
 //!
-//! Must not know: what is in a file.
+//! Must not know: the content of files.
 
 use std::fs::File;
 use std::path::Path;

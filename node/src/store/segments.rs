@@ -7,8 +7,8 @@
 //!   leaf again. Two concurrent readers could add 6 more. 26 values of [`MAX_VALUE_BYTES`](super::MAX_VALUE_BYTES) with their keys take 2.7 MB.
 //! - An index page has at most 320 keys and page numbers, and the page of tree names lists one tree: some 100 KB.
 //!
-//! sled refuses a store whose segment size differs from the configured size. The size is in the file `conf`, which sled does not sync, and
-//! rewrites when it is empty. Opening a store that lost `conf` with the wrong size would destroy the store.
+//! sled refuses a store whose segment size differs from the configured size. The size is in the file `conf`, which sled never syncs; sled rewrites
+//! the file when it is empty. If a store has lost `conf`, opening it with the wrong size would destroy it.
 //!
 //! Must not know: keys, values.
 

@@ -3,7 +3,7 @@
 //! On a full disk sled fails permanently, and can't even be opened. Writes therefore stop while space is left. If the disk fills up anyway, an
 //! operator may delete the ballast file to start the node.
 //!
-//! Must not know: what is written.
+//! Must not know: the content of writes.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
 //! The writer: the one thread that owns a node's engine and its store. Blocking work never runs on an executor.
 //!
 //! ```text
-//!   asks ──> Inbox ──> writer thread: works a group out, writes it ──> sync thread: sync, marker, then answers and entries
+//!   asks ──> Inbox ──> writer thread: executes and writes a group ───> sync thread: sync, marker, then answers and entries
 //!                          ^  reads of the store in between              |
 //!                          +------------- that group is done ------------+
 //! ```

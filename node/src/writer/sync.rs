@@ -1,6 +1,6 @@
 //! The sync thread: makes written groups durable, advances the marker, and only then releases answers and feed entries.
 //!
-//! Must not know: what is in a group.
+//! Must not know: the content of a group.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,4 @@
-//! The actor: nothing is answered or shown before it is durable, waiting requests become one group, and bounds hold.
+//! Tests the actor: nothing is answered or shown before it is durable, waiting requests become one group, and bounds hold.
 
 use crate::common;
 

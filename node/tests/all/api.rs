@@ -1,4 +1,4 @@
-//! The API: refusals name each invalid field, answers match their request's kind, and paging and status are correct.
+//! Tests the API: refusals name each invalid field, answers match their request's kind, and paging and status are correct.
 
 use crate::common;
 use crate::host;

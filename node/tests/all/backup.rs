@@ -1,4 +1,4 @@
-//! Backup, restore and compaction of a store on a real disk.
+//! Tests backup, restore and compaction of a store on a real disk.
 
 use crate::common;
 

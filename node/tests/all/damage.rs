@@ -1,4 +1,4 @@
-//! Damage to a store's files on a real disk: a full disk, truncated files, flipped bits, an unfinished snapshot.
+//! Tests damage to a store's files on a real disk: a full disk, truncated files, flipped bits, an unfinished snapshot.
 //!
 //! For any damage, a store opens with exactly the acknowledged work, or is refused or RECOVERING with a stated reason. It never opens with
 //! different stock, or with less than was acknowledged.

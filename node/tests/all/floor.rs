@@ -1,4 +1,4 @@
-//! Steps of the floor, in the form in which handhelds send them.
+//! Tests floor steps (staff actions), in the form in which handhelds send them.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};

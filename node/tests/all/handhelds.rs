@@ -1,4 +1,4 @@
-//! Steps of handhelds on a disk that loses unsynced writes: a step and its number are kept or lost together.
+//! Tests handheld steps on a disk that loses unsynced writes: a step and its number are kept or lost together.
 
 use stockmesh_node::engine::Engine;
 use stockmesh_node::engine::handhelds::{RefusedStep, Step, last_step, refused_steps, taken};

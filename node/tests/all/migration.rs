@@ -1,5 +1,5 @@
-//! Stores of earlier formats. This build opens a format 1 fixture with exactly its contents, even when the migration is interrupted at any point. A
-//! store of a later format is refused.
+//! Tests stores of earlier formats. This build opens a format 1 fixture with exactly its contents, even when the migration is interrupted at any
+//! point. A store of a later format is refused.
 //!
 //! The fixture (`fixtures/format-1`) is a node's data folder as the last build of format 1 left it. It has two items, receipts of 40 A and 10 B, and
 //! twelve allocations of 3 A: six shipped, one shipped in part, one cancelled, one declined by a unit. Two rights were taken back, one unit was sold

@@ -1,4 +1,4 @@
-//! Reasons for a recovery: the state of the store, the marker, and the coordinator's knowledge of the node.
+//! Tests the triggers of a recovery: the state of the store, the marker, and the coordinator's knowledge of the node.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! A node's store: crashes between any two durable steps, damage, rollbacks, and the real engine on a real disk.
+//! Tests a node's store: crashes between any two durable steps, damage, rollbacks, and the real engine on a real disk.
 
 use crate::common;
 

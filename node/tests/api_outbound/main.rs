@@ -1,4 +1,4 @@
-//! The outbound services: each call from request to answer, and refusals that name the wrong field.
+//! Tests the outbound services: each call from request to answer, and refusals that name the wrong field.
 
 #[path = "../common/mod.rs"]
 mod common;

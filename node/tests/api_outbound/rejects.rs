@@ -1,4 +1,4 @@
-//! Requests with one invalid field: the refusal names the field and the reason, and nothing changes.
+//! Tests requests with one invalid field: the refusal names the field and the reason, and nothing changes.
 
 // Some requests have no more fields than a row gives.
 #![allow(clippy::needless_update)]

@@ -1,4 +1,4 @@
-//! Returns at a till that need no amount, and returns that a second person decides.
+//! Tests returns at a till that need no amount, and returns that a second person decides.
 
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::node::v1::counter_service_server::CounterService;

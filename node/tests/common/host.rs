@@ -1,6 +1,6 @@
 //! A hosted node behind its API, for the tests of its services: two items, nine units of A, two tasks.
 //!
-//! Must not know: what is tested.
+//! Must not know: the subject of a test.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

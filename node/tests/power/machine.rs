@@ -1,9 +1,10 @@
 //! Simulates power cuts: tracks the syncs below a folder, and produces the folder as the disk might hold it after a cut.
 //!
-//! A file's bytes and a folder's names are durable as of the node's last sync. So are sled's snapshots, which sled syncs before naming them. Any part
-//! of the later writes may have reached the disk. Each block of a file survives independently; a folder's names survive all together or not at all.
+//! File contents and folder entries are durable as of the node's last sync. sled's snapshots are durable too, because sled syncs them before naming
+//! them. Any part of the later writes may have reached the disk. Each block of a file survives independently; a folder's entries survive all together
+//! or not at all.
 //!
-//! Must not know: what is in a file.
+//! Must not know: the content of files.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

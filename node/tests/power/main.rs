@@ -1,5 +1,5 @@
-//! Power cuts on real stores. Any part of the unsynced writes may have reached the disk. Acknowledged work is always
-//! there; other work is there in whole groups, or not at all.
+//! Tests power cuts on real stores. Any part of the unsynced writes may have reached the disk. Acknowledged work is always there; other work is there
+//! in whole groups, or not at all.
 
 #[path = "../common/mod.rs"]
 mod common;

@@ -1,5 +1,5 @@
-//! Random histories of a node's engine on a disk that loses unsynced writes. The feeds to and from the coordinator run over a network that loses,
-//! duplicates and reorders messages.
+//! Tests random histories of a node's engine on a disk that loses unsynced writes. The feeds to and from the coordinator run over a network that
+//! loses, duplicates and reorders messages.
 //!
 //! A crash may come between any two stages of a group: executed, written, synced, marked, published. Another group may be written after it. Synced
 //! groups survive, and so does any prefix of the written groups. After every step and restart, the test checks that the store opens, that answered

@@ -1,6 +1,6 @@
 //! AuditShipment, AuditStock and EndRecovery: after a restore, people record shipments and the stock on hand, then reopen the node.
 //!
-//! Must not know: the part of the history that is lost.
+//! Must not know: which part of the history is lost.
 
 use std::collections::BTreeMap;
 

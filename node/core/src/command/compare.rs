@@ -3,7 +3,7 @@
 //! Mismatched units are accepted too, because the customer can't be sent away with them. An open exception keeps them
 //! from sale until a person decides.
 //!
-//! Must not know: bookings of returns.
+//! Must not know: how returns are booked.
 
 use std::ops::Bound;
 

@@ -1,5 +1,5 @@
-//! FinishDisposition: carries out the disposition of an inspection. Refurbished goods are sellable again, as goods of that grade; other
-//! goods leave stock. Units that become sellable must state their lot and serial number, if the item has them.
+//! FinishDisposition: carries out the disposition that an inspection chose. Refurbished goods are sellable again, as goods of that grade; other goods
+//! leave stock. Units that become sellable must state their lot and serial number, if the item has them.
 //!
 //! Must not know: refurbishers, buyers.
 

@@ -1,4 +1,4 @@
-//! MoveCash, CountDrawer, SignDrawerCount: the drawer of a till, from its float to its count.
+//! MoveCash, CountDrawer, SignDrawerCount: manage a till's drawer, from the opening float to the final count.
 //!
 //! A count is blind: the expected amount is revealed only in the reply. A difference above the node's limit waits for a second person, and the drawer
 //! may be recounted meanwhile. A count is reported to finance once, when it is final.

@@ -1,9 +1,9 @@
 //! Receiving goods against expected receipts.
 //!
-//! The claim of a line is the number of expected units that orders wait for. Units that become sellable fill the claim first. The entry
-//! that books them in also grants their rights, so that no walk-in customer gets them.
+//! A line's *claim* is the number of expected units that orders wait for. Units that become sellable fill the claim first. The entry that books them
+//! in also grants their rights, so that no walk-in customer gets them.
 //!
-//! Must not know: announcements.
+//! Must not know: how receipts are announced.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1 as feed;

@@ -1,4 +1,4 @@
-//! PutAwayStock: units go into a bin, or from bin to bin. Their condition and the cell's counters stay.
+//! PutAwayStock: units go into a bin, or from bin to bin. Their condition and the cell's counters do not change.
 
 use stockmesh_proto::feed::v1::StockPutAway;
 use stockmesh_proto::feed::v1::entry_body::Fact;

@@ -1,7 +1,7 @@
 //! RecallUnits: the node asks the coordinator for units that no order holds, to use them itself.
 //!
-//! The command changes no local state: returned units arrive as a fact of the coordinator's feed. A counter makes the recall as part of its
-//! sale ([`super::Sell`]).
+//! The command changes no local state: returned units arrive as a fact of the coordinator's feed. At a sales counter, the recall is part of the sale
+//! ([`super::Sell`]).
 //!
 //! Must not know: the use of the units.
 

@@ -1,7 +1,7 @@
 //! ApproveRefund, RejectRefund: a second person decides on a refund above its caller's limit.
 //!
-//! Approval works with the link cut, because the node adds up its own refunds of an order. When the coordinator is asked, it adds the refunds made
-//! elsewhere.
+//! Approval works while the link to the coordinator is down, because the node adds up its own refunds of an order. When the coordinator is asked, it
+//! adds the refunds made elsewhere.
 //!
 //! Must not know: roles. The limit of each caller comes with the command.
 

@@ -1,8 +1,7 @@
 //! Returns of goods that another node sold. AskSaleRefund asks the selling node through the coordinator, which also relays the answer.
 //!
-//! The selling node decides, because it knows the price and refunds its own sales even while its link is cut. It sets
-//! the amount aside, so that the goods are refunded only once. A node that gets no answer pays within its daily limit,
-//! and the selling node checks that refund later.
+//! The selling node decides, because it knows the price and can refund its own sales even while its link is cut. It sets the amount aside, so that
+//! the goods are refunded only once. A node that gets no answer pays within its daily limit, and the selling node checks that refund later.
 //!
 //! Must not know: people's refund limits, how messages are relayed.
 

@@ -1,4 +1,4 @@
-//! ReceiveTransfer: goods from another node are booked in: good, damaged, missing.
+//! ReceiveTransfer: books in goods from another node as good, damaged or missing.
 //!
 //! The coordinator announces the shipped units. Excess units are held in receiving until a person decides, as for a purchase order. When a link is
 //! cut, goods may come before their announcement. Then all units are held, and the announcement later releases the units that it covers. Held units

@@ -1,7 +1,7 @@
 //! Refunds that other nodes give for this node's sales. The sale's document records them, so that its goods are refunded only once, whichever counter
 //! they come back to.
 //!
-//! Must not know: facts, limits of people.
+//! Must not know: facts, people's refund limits.
 
 use prost::Message;
 use stockmesh_proto::convert;

@@ -1,4 +1,4 @@
-//! Documents: a record for each number that was used. It is read from the store when a command names it.
+//! Documents: one record for each document number used so far. A record is read from the store when a command names it.
 //!
 //! The protobuf messages are private to the store. Fields may be added; field numbers are never reused.
 //!

@@ -1,6 +1,6 @@
-//! Refunds: of orders, and over the counter.
+//! Documents of order refunds and counter refunds.
 //!
-//! Must not know: the limits of people.
+//! Must not know: people's refund limits.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1::{RefundReason, SaleUnits};

@@ -1,6 +1,6 @@
 //! Sales at the counter: sold goods, returned goods, refunds.
 //!
-//! Must not know: returns that are no part of a sale.
+//! Must not know: returns that are not part of a sale.
 
 use std::collections::BTreeMap;
 

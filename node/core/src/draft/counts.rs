@@ -1,4 +1,4 @@
-//! Changes of recorded stock while people count it.
+//! Tracks changes to recorded stock while a count is in progress.
 //!
 //! Must not know: the counted quantities.
 

@@ -1,4 +1,4 @@
-//! Exceptions are raised and closed by the commands that find their cause or its cure.
+//! Raises and closes exceptions, for the commands that detect or resolve their cause.
 //!
 //! Must not know: the subject of an exception. Owner roles are in [`stockmesh_types::exception`].
 

@@ -1,4 +1,4 @@
-//! Units that move without their lot or serial number, or with a different one than is on record.
+//! Handles units that move without their lot or serial number, or with a number that differs from the record.
 //!
 //! Serial numbers are recorded as tills and customers name them. A unit may leave without its number: a till reports a sale late, or the unit is
 //! missing. The record then has more numbers than units, which raises an exception. The exception closes when a person names the missing number, or a

@@ -1,4 +1,4 @@
-//! The labour of a day and of its hours, and the part that waves and pickers use.
+//! Labour capacity by day and hour, and the share that waves and pickers use.
 //!
 //! Work that is larger than a whole day or hour would never fit. Such work is planned for a day or hour that is still unused.
 //!

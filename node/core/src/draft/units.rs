@@ -9,8 +9,8 @@
 //!   receive  put_units(key, condition, &groups)
 //! ```
 //!
-//! Units that the caller does not name are taken first expired, first out. Within a lot, units outside bins are taken
-//! first, then bins in walk order.
+//! Units that the caller does not name are taken in FEFO order (first expired, first out). Within a lot, units outside bins are taken first, then
+//! bins in walk order.
 //!
 //! Must not know: the command.
 

@@ -1,4 +1,4 @@
-//! The fold of outbound facts: transfers, sales that tills reported, voids, kits, dispositions, waves and pickups.
+//! Folds outbound facts: transfers, sales that tills reported, voids, kits, dispositions, waves and pickups.
 //!
 //! Must not know: commands.
 

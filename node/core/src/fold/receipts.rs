@@ -1,4 +1,4 @@
-//! The fold of later changes to receipts: units that are reversed, and held units that are accepted.
+//! Folds later changes to receipts: units that are reversed, and held units that are accepted.
 //!
 //! Must not know: commands.
 

@@ -1,4 +1,4 @@
-//! Goods and places of count lines.
+//! The goods and location that a count line covers.
 //!
 //! Must not know: the counted quantities.
 

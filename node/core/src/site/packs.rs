@@ -1,6 +1,6 @@
 //! Quantities in packs: 4 cases become 48 base units, exactly, and the entered quantity is kept too.
 //!
-//! Must not know: what a quantity is for.
+//! Must not know: the purpose of a quantity.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_types::{MAX_QUANTITY, Quantity, Reason, Reject};

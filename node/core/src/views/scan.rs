@@ -1,4 +1,4 @@
-//! The item that a scanned text stands for.
+//! Resolves a scanned code to its item.
 //!
 //! Must not know: the purpose of a scan.
 

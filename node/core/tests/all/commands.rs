@@ -1,4 +1,4 @@
-//! Each command's answer in each state, and which reject takes precedence.
+//! Tests each command's answer in each state, and which reject takes precedence.
 
 use crate::common;
 

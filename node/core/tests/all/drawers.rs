@@ -1,4 +1,4 @@
-//! A till's drawer over a day: float, sales, a refund, stamps, and a count that somebody else signs.
+//! Tests a till's drawer over a day: float, sales, a refund, a payment for stamps, and a count that somebody else signs.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! The order of the core's modules: records first, then their tables, then commands, then the modules that use all of them.
+//! Tests the order of the core's modules: records first, then their tables, then commands, then the modules that use all of them.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! Receipt reversals: how many units may be reversed, which units, and how the node reports them.
+//! Tests receipt reversals: how many units may be reversed, which units, and how the node reports them.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Conditions, packs, lots, serial numbers, bins, expected receipts: each command's answer and resulting state.
+//! Tests conditions, packs, lots, serial numbers, bins, expected receipts: each command's answer and resulting state.
 
 use crate::common;
 

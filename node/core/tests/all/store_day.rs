@@ -1,4 +1,4 @@
-//! A store's day with phones and yoghurt: goods keep their serial number, lot and price when they are sold, returned and asked for again.
+//! Tests a store's day with phones and yoghurt: goods keep their serial number, lot and price when they are sold, returned and requested again.
 
 use crate::common;
 

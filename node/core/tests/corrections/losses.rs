@@ -1,4 +1,4 @@
-//! Reported losses: the units are not sold, the loss is booked after another person decides, and found units come back.
+//! Tests reported losses: the units are not sold, the loss is booked after another person decides, and found units come back.
 
 use stockmesh_node_core::command::*;
 use stockmesh_node_core::site::{Asked, Condition};

@@ -1,4 +1,4 @@
-//! Limits on changes to the value of stock. Every kind of caller tries every such command, with more units than one person may correct.
+//! Tests limits on changes to the value of stock. Every kind of caller tries every such command, with more units than one person may correct.
 //!
 //! The random histories check that no command is missing here. They fail when a command lets an outsider change the value of stock.
 

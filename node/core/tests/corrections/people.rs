@@ -1,4 +1,4 @@
-//! People and systems of a site, and the requests that tests send to the site.
+//! Test users and systems of a site, and the requests that tests send to the site.
 
 use stockmesh_node_core::command::*;
 use stockmesh_node_core::site::{Asked, Label};

@@ -1,4 +1,4 @@
-//! How random histories are drawn and run.
+//! Generates and runs random histories.
 
 use std::fmt::Debug;
 

@@ -1,4 +1,4 @@
-//! Outcomes of each command, over all histories of a run.
+//! Tallies the outcomes of each command, over all histories of a run.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;

@@ -1,4 +1,4 @@
-//! Counter returns: of this node's sales, of other nodes' sales, and without a receipt. Also refunds for goods that the customer keeps.
+//! Tests counter returns: of this node's sales, of other nodes' sales, and without a receipt. Also refunds for goods that the customer keeps.
 
 use stockmesh_node_core::Answer;
 use stockmesh_node_core::command::*;

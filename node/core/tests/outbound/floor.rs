@@ -1,5 +1,4 @@
-//! A store manager's day: wrong goods come back, customers fetch their orders, labour is limited, transfers lack units,
-//! kits lack parts.
+//! Tests a store manager's day: wrong goods come back, customers fetch their orders, labour is limited, transfers lack units, kits lack parts.
 
 use stockmesh_node_core::allocation::Handling;
 use stockmesh_node_core::command::*;

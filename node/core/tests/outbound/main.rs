@@ -1,4 +1,4 @@
-//! Outbound commands: which reject takes precedence, and the effect on stock, rights and facts.
+//! Tests outbound commands: which reject takes precedence, and the effect on stock, rights and facts.
 
 #[path = "../common/mod.rs"]
 mod common;

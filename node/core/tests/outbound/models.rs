@@ -1,4 +1,4 @@
-//! Scenes of outbound commands, and random days of a counter against a naive model of its shelf.
+//! Tests outbound commands in scripted scenarios, and checks random days at a counter against a naive model of its shelf.
 
 use std::collections::BTreeMap;
 

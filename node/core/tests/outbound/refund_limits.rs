@@ -1,4 +1,4 @@
-//! Refunds above the limit of their caller wait for a second person, even with the link cut.
+//! Tests that refunds above the limit of their caller wait for a second person, even with the link cut.
 
 use proptest::prelude::*;
 use stockmesh_node_core::Answer;

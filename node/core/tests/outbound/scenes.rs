@@ -1,4 +1,4 @@
-//! A store in the middle of its day, and shorthands for its commands.
+//! Test fixture: a store in the middle of its day, and shorthands for its commands.
 
 use stockmesh_node_core::allocation::Handling;
 use stockmesh_node_core::command::*;

@@ -1,5 +1,5 @@
-//! Random histories of all commands of one node, over lagging feeds. They run against a reference model (the notebook) and a small, correct
-//! coordinator.
+//! Tests random histories of all commands of one node, over lagging feeds. The histories run against a reference model (the notebook) and a small,
+//! correct coordinator.
 //!
 //! After every step, the node must accept and refuse exactly as the notebook does. Its stock, rights, lots, bins, serial numbers and exceptions must
 //! match the notebook's. I2, I4, I5 and I6 (ARCHITECTURE.md) must hold. Work of a correct coordinator is never refused. A node that is killed and

@@ -1,4 +1,4 @@
-//! Rejects of receipts, movements inside the site, and counts.
+//! Tests rejects of receipts, movements inside the site, and counts.
 
 use stockmesh_node_core::Standing;
 use stockmesh_node_core::command::*;

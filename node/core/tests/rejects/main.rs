@@ -1,4 +1,4 @@
-//! Every reject of the core in one table: command, state, expected reason. If several reasons apply, the case shows which takes precedence.
+//! Tests every reject of the core in one table: command, state, expected reason. If several reasons apply, the case shows which takes precedence.
 //!
 //! The table is complete: the test fails if a reason appears in the core's sources but not here.
 

@@ -1,4 +1,4 @@
-//! The counter: sales, voids, refunds, kits, dispositions.
+//! Tests rejects at the counter: sales, voids, refunds, kits, dispositions.
 
 use stockmesh_node_core::command::*;
 use stockmesh_node_core::outbound::Rules;

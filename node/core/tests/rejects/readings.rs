@@ -1,4 +1,4 @@
-//! Rejects of requests themselves, and of reads: wire forms, scanned texts, views.
+//! Tests rejects of malformed requests and of reads: wire forms, scanned texts, views.
 
 use stockmesh_node_core::command::Work;
 use stockmesh_node_core::outbound::views::PickListOf;

@@ -1,4 +1,4 @@
-//! One node with every state that could make a command fail.
+//! Test fixture: one node with every state that could make a command fail.
 
 use stockmesh_node_core::Answer;
 use stockmesh_node_core::allocation::Handling;

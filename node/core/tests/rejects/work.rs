@@ -1,4 +1,4 @@
-//! Rejects of outbound commands and of the coordinator's facts.
+//! Tests rejects of outbound commands and of the coordinator's facts.
 
 use stockmesh_node_core::allocation::Handling;
 use stockmesh_node_core::command::*;

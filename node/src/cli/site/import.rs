@@ -4,7 +4,7 @@
 //! [`ROWS_AT_ONCE`] rows. A receipt's number consists of the import's name, a digest of the whole file, and a counter. A second run books
 //! only the missing receipts. A file with different content is refused before any of it is booked.
 //!
-//! Must not know: the bookings of a node.
+//! Must not know: how a node books receipts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

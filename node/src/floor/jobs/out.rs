@@ -1,4 +1,4 @@
-//! Picking and packing: goods from their bins to the packing table, and into parcels.
+//! Picking and packing: goods move from their bins to the packing table, then into parcels.
 
 use std::collections::BTreeMap;
 

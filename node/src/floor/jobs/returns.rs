@@ -1,4 +1,4 @@
-//! Returns: with a receipt, with another store's receipt, of an order, and without proof of purchase.
+//! Return jobs: with a receipt, with another store's receipt, for an order, or without proof of purchase.
 
 use stockmesh_node_core::{Document, DocumentKind};
 use stockmesh_proto::convert;

@@ -2,8 +2,8 @@
 //!
 //! ```text
 //!   form of a page ───────────────────┐                        ┌─> done
-//!   handheld: numbered, maybe late ───┴─> one request ─> node ─┼─> refused while somebody waits: said at once
-//!                                                              └─> refused later: kept until a person has put it right
+//!   handheld: numbered, maybe late ───┴─> one request ─> node ─┼─> refused while the user waits: shown at once
+//!                                                              └─> refused later: kept until a person has resolved it
 //! ```
 //!
 //! The node writes the number of a handheld's step with its effect ([`crate::engine::handhelds`]). If a step needs two changes, the first

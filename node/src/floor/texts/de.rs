@@ -1,4 +1,4 @@
-//! German. A native speaker should read it once.
+//! German texts. They still need a review by a native speaker.
 
 use stockmesh_types::Reason;
 

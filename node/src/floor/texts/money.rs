@@ -1,6 +1,6 @@
 //! Formats money for each language.
 //!
-//! Must not know: what is paid.
+//! Must not know: the purpose of an amount.
 
 use stockmesh_types::{Currency, Money, Reason, Reject};
 

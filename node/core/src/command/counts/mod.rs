@@ -7,7 +7,7 @@
 //! ```
 //!
 //! Stock moves while people count. So each line records the movements since the count began, by feed entry. A counted quantity is compared with the
-//! record as of the last entry that the person's device knew. Only that difference is booked.
+//! record as of the last entry known to the person's device. Only that difference is booked.
 //!
 //! Must not know: access rules, except that nobody decides about their own count.
 

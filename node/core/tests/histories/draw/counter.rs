@@ -1,4 +1,4 @@
-//! The counter: sales, returns, refunds, kits.
+//! Generates counter commands: sales, returns, refunds, kits.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Draws receipts, movements inside the site, and counts.
+//! Generates receipts, movements inside the site, and counts.
 
 use super::super::notebook::Came;
 use super::*;

@@ -1,4 +1,4 @@
-//! Outbound: work, waves, pickups.
+//! Generates outbound commands: work, waves, pickups.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Corrections: how many units people strike off or add by themselves, and losses that wait for a manager.
+//! Models corrections: the units that people write off or add without approval, and losses that wait for a manager.
 
 use stockmesh_node_core::command::Command;
 use stockmesh_node_core::site::{Condition, UnitGroup};

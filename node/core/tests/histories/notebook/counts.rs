@@ -1,4 +1,4 @@
-//! Counts: counted units against the record at the time of counting.
+//! Models counts: compares counted units with the record at the time of counting.
 
 use std::collections::BTreeSet;
 

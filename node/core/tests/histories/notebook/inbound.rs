@@ -1,4 +1,4 @@
-//! Inbound goods and internal movements: receipts, expected receipts, transfers, adjustments, conditions, bins, expiring lots.
+//! Models inbound goods and internal movements: receipts, expected receipts, transfers, adjustments, conditions, bins, expiring lots.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Outbound: picking, packing, shipping, declining, waves, labour, pickups.
+//! Models outbound work: picking, packing, shipping, declining, waves, labour, pickups.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Receipt reversals: every received unit is recorded individually, with its lot and serial number.
+//! Models receipt reversals: every received unit is recorded individually, with its lot and serial number.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! The counter: sales, returns, refunds, kits.
+//! Models the counter: sales, returns, refunds, kits.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Units with a lot, a bin or a serial number: one heap for each place.
+//! Models units with a lot, a bin or a serial number: one heap for each place.
 
 use stockmesh_node_core::site::{Condition, UnitGroup};
 use stockmesh_types::StockKey;
