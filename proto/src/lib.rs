@@ -9,13 +9,12 @@
 //!   stockmesh/node/v1     work of people and tills at a site
 //!   stockmesh/coordinator/v1   orders, master data, rights, cluster
 //!   stockmesh/finance/v1  the books
-//!   stockmesh/desk/v1     customers, stories of orders, accounts
+//!   stockmesh/desk/v1     customers, order stories, accounts
 //!   stockmesh/raft/v1     the log's commands, replica transport
 //! ```
 //!
-//! [`convert`] turns wire values into those of `stockmesh-types`, and refuses wrong ones by the name of their field.
-//! [`entry`] makes and checks feed entries. [`address`] formats postal addresses for paper, [`prices`] adds taxes to
-//! prices and charges, and [`tax_rates`] finds their rates.
+//! [`convert`] turns wire values into those of `stockmesh-types`, and names the field of any invalid value. [`entry`] makes and checks feed entries.
+//! [`address`] formats postal addresses for paper, [`prices`] adds taxes to prices and charges, and [`tax_rates`] finds their rates.
 
 pub mod address;
 mod cash;

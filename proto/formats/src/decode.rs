@@ -1,5 +1,5 @@
-//! Decodes a file in its declared encoding. Files that declare none are UTF-8 or UTF-16, as elsewhere. Older banks write Latin encodings in
-//! formats that cannot declare one.
+//! Decodes a file in its declared encoding. Files without a declaration are read as UTF-8 or UTF-16, like all other imports. Older banks write Latin
+//! encodings in formats that cannot declare one.
 
 use encoding_rs::{Encoding, WINDOWS_1252};
 use stockmesh_tables::Fault;

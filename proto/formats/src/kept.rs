@@ -1,4 +1,4 @@
-//! Import choices that people make once and save in a file: who owns an account number, which item a name means, what a column holds.
+//! Import choices that people make once and save in a file: the owner of an account number, the item for a name, the meaning of a column.
 //!
 //! Both programs that read files use the same choices. The choices contain no amounts, and nothing personal.
 

@@ -1,4 +1,4 @@
-//! Files that shops, payment providers, banks and suppliers write, recognised by their content.
+//! Reads files from shops, payment providers, banks and suppliers, and recognises each format by its content.
 //!
 //! ```text
 //!   bytes -- decode --> text -- <Document>, <Invoice>, … --> banks::camt, banks::ofx, invoices
@@ -8,12 +8,12 @@
 //!         -- a PDF with an invoice in it               --> invoices
 //! ```
 //!
-//! Documents of warehouses ([`x12`]) are read and written for partners who exchange files.
+//! Warehouse documents ([`x12`]) are read and written for partners who exchange files.
 //!
 //! A file is read by the rules of its format, whatever its name. Its stated totals are checked against its rows. A file either gives the same result
 //! as a clean file with the same content, or is refused with line and cause.
 //!
-//! Must not know: files, services, the books, what people decide about a document.
+//! Must not know: files, services, the books, people's decisions about a document.
 
 mod amount;
 pub mod banks;

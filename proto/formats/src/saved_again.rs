@@ -1,4 +1,4 @@
-//! Other systems' tables must yield the same documents after a spreadsheet has saved them again, in any of a hundred ways.
+//! Tests that other systems' tables yield the same documents after a spreadsheet has saved them again, in any of a hundred ways.
 
 use stockmesh_tables::Columns;
 use stockmesh_tables::again::hold;

@@ -1,4 +1,4 @@
-//! Every sample is read correctly, or refused with the cause. Samples that can't be part of the repository are looked for in
+//! Tests that every sample is read correctly, or refused with the cause. Samples that can't be part of the repository are looked for in
 //! `$STOCKMESH_DATA/formats`, or in `../shared/data/formats`.
 
 use std::path::PathBuf;

@@ -1,9 +1,9 @@
 //! Computes prices of goods identically at the desk, in shops and at tills. All functions are pure: no clock, random numbers or I/O.
 //!
 //! ```text
-//!   price list ── market (channel, currency, day) ──▶ the price that counts, and why ──▶ basket ──▶ prices of lines, to the minor unit
+//!   price list ── market (channel, currency, day) ──▶ the applicable price, and why ───▶ basket ──▶ prices of lines, to the minor unit
 //!                                                                                          │
-//!   order ── compare ──▶ lines with other prices than the list           signature ◀───────┘
+//!   order ── compare ──▶ lines that differ from the list price           signature ◀───────┘
 //! ```
 //!
 //! Reading order: [`price`], [`list`], [`basket`], [`compare`], [`signature`].

@@ -1,6 +1,6 @@
 //! Price signatures: the bytes that are signed for an order's lines, and the signature's text form.
 //!
-//! Items, quantities and the amounts that the customer owes are signed: taxes may be added later, and the order of lines does not matter.
+//! The signature covers items, quantities and the amounts that the customer owes. Taxes may be added later, and the order of lines does not matter.
 //!
 //! Must not know: keys.
 

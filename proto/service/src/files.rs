@@ -1,6 +1,6 @@
 //! Reads files named on a command line, as tables and documents. All errors are reported at once, with the file's name.
 //!
-//! Must not know: what the files are about.
+//! Must not know: the meaning of the files.
 
 use std::path::Path;
 

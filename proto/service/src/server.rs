@@ -1,6 +1,6 @@
 //! The gRPC server of a service: limits, keepalive, health, reflection, and a shutdown that does not hang.
 //!
-//! It must not know what it serves. Every limit is stated in [`Limits`].
+//! It must not know the services that it hosts. Every limit is stated in [`Limits`].
 
 use std::future::Future;
 use std::net::SocketAddr;

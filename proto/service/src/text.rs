@@ -1,6 +1,6 @@
 //! Escapes user-supplied text for terminals and logs, spreadsheets, and JSON. One function for each medium.
 //!
-//! Must not know: what the text is about.
+//! Must not know: the meaning of the text.
 
 use std::borrow::Cow;
 

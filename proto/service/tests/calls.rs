@@ -1,4 +1,4 @@
-//! Calls through generated clients and servers: answers, refusals, and requests that no server takes.
+//! Tests calls through generated clients and servers: answers, refusals, and requests that no server accepts.
 
 use prost::Message;
 use stockmesh_proto::desk::v1::site_service_client::SiteServiceClient;

@@ -1,4 +1,4 @@
-//! The development CA: its files, its refusals, and its command line.
+//! Tests the development CA: its files, its refusals, and its command line.
 
 use std::os::unix::fs::PermissionsExt;
 

@@ -1,4 +1,4 @@
-//! Access to a server: mutual TLS with good, missing, foreign and expired certificates; limits; health and reflection.
+//! Tests access to a server: mutual TLS with good, missing, foreign and expired certificates; limits; health and reflection.
 
 mod common;
 

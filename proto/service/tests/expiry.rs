@@ -1,4 +1,4 @@
-//! Effect of a caller's certificate expiring: on the next call, on open streams, and on links.
+//! Tests the effect of a caller's expired certificate on the next call, on open streams, and on links.
 
 mod common;
 

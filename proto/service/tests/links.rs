@@ -1,4 +1,4 @@
-//! Links under restarts, lost acknowledgements, gaps and forks: every entry takes effect once, in order, or the link halts.
+//! Tests links under restarts, lost acknowledgements, gaps and forks: every entry takes effect once, in order, or the link halts.
 
 mod common;
 #[path = "../../../sim/src/network/ports.rs"]

@@ -1,4 +1,4 @@
-//! Renewal of a service's certificate files while the service runs.
+//! Tests renewal of a service's certificate files while the service runs.
 
 mod common;
 

@@ -2,7 +2,7 @@
 //!
 //! An unclosed quote spoils only the line on which it opens.
 //!
-//! Must not know: headings, what cells mean.
+//! Must not know: headings, the meaning of cells.
 
 use crate::fault::Fault;
 

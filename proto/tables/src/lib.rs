@@ -10,7 +10,7 @@
 //!         -- decode --> text -- document --> JSON or TOML
 //! ```
 //!
-//! Must not know: what rows are about, files, services.
+//! Must not know: the meaning of rows, files, services.
 
 pub mod again;
 mod date;

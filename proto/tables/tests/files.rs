@@ -1,4 +1,4 @@
-//! Whole files, as importers read them: text and workbooks, with all their errors reported at once.
+//! Tests whole files, as importers read them: text and workbooks, with all their errors reported at once.
 
 use rust_xlsxwriter::{ExcelDateTime, Format, Workbook, Worksheet};
 use stockmesh_tables::typed::Measure;

@@ -1,7 +1,7 @@
 //! Countries: one table of their codes and usual names, so that "UK" and GB are the same country.
 //!
-//! Codes are those of ISO 3166-1, plus XK for Kosovo. Each country has the coordinates of one town from the tz database, its largest or its capital.
-//! They are good enough to rank nodes by distance, but not to rule a node out.
+//! Codes are those of ISO 3166-1, plus XK for Kosovo. Each country has the coordinates of its largest city or its capital, from the tz database. The
+//! coordinates are good enough to rank nodes by distance, but not to rule a node out.
 
 use crate::reject::{Reason, Reject};
 

@@ -1,4 +1,4 @@
-//! People: whether two names mean one person, and whether a caller counts as the second person where a rule needs two.
+//! Decides whether two names refer to the same person, and whether a caller counts as the second person under a two-person rule.
 //!
 //! Records keep names as they were given. Only comparisons go through here.
 

@@ -1,6 +1,6 @@
 //! OFX, versions 1 (SGML, in which values have no closing tag) and 2 (XML).
 //!
-//! A file states one balance, and no opening balance. If the stated balance is of the last day, the opening balance is computed from it.
+//! A file states one balance, and no opening balance. If the stated balance is for the last day, the opening balance is computed from it.
 
 use stockmesh_tables::{Fault, Faults};
 use stockmesh_types::{BusinessDate, Currency};

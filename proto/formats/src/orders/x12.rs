@@ -1,8 +1,8 @@
 //! Purchase orders in X12 850, as retailers send them: the first segment names the characters that separate segments
 //! and elements.
 //!
-//! These orders are on account, and state no taxes. An order with taxes, allowances or several destinations is reported as a problem, with
-//! the reason. So are goods that are not counted in pieces, until a setting names the item for one such unit.
+//! These orders are on account, and state no taxes. An order with taxes, allowances or several destinations is reported as a problem, with the
+//! reason. Goods that are not counted in pieces are also reported, until a setting maps their unit to an item.
 
 use rust_decimal::{Decimal, RoundingStrategy};
 use stockmesh_tables::{Fault, Faults};

@@ -1,4 +1,4 @@
-//! Payouts of each provider, read from made-up tables.
+//! Tests each provider's payout format on made-up tables.
 
 use super::*;
 

@@ -1,7 +1,7 @@
 //! How much of one order each role may refund without a second person.
 //!
-//! The table is a part of each service's settings, so that a node can apply it with its link cut. A change of the table is reviewed like
-//! any other change of settings. The defaults hold for every currency by its minor units: 50.00 GBP, 5,000 JPY.
+//! The table is a part of each service's settings, so that a node can apply it with its link cut. A change of the table is reviewed like any other
+//! change of settings. The defaults are the same number of minor units in every currency: 50.00 GBP, 5,000 JPY.
 //!
 //! Must not know: refunds. The services' cores sum them.
 

@@ -1,4 +1,4 @@
-//! People who have a certificate in a CA's folder under another spelling of their name.
+//! Finds people who already have a certificate in a CA's folder under another spelling of their name.
 
 use std::collections::BTreeSet;
 use std::path::Path;

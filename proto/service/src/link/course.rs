@@ -1,7 +1,7 @@
 //! Delays between dials of a link, and reports of an outage. Uses no clock or sockets.
 //!
-//! The delay resets only after a dial that transferred entries. A peer that welcomes and then refuses gets the same
-//! backoff as a peer that is down.
+//! The delay resets only after a dial that transferred entries. A peer that accepts the handshake and then refuses gets the same backoff as a peer
+//! that is down.
 
 use std::time::Duration;
 

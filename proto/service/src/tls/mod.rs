@@ -1,6 +1,6 @@
 //! Connection security: mutual TLS from files. Plain text is allowed only on loopback, and only on explicit request.
 //!
-//! Must not know: rights of callers. This module proves identities, [`crate::principal`] reads them, and services authorise them.
+//! Must not know: rights of callers. This module proves identities, [`crate::principal`] reads them, and services authorise the callers.
 
 mod connections;
 mod identity;

@@ -1,4 +1,4 @@
-//! Certificates of a test: a CA in a folder, files that can be replaced, and a clock that the test moves.
+//! Test certificates: a CA in a folder, files that can be replaced, and a clock that the test moves.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Verifies signed tokens (RFC 7515) with the keys that the provider publishes (RFC 7517).
 //!
 //! Only public-key signatures are accepted: any holder of a shared secret could sign tokens.
-//! Must not know: what the claims mean.
+//! Must not know: the meaning of claims.
 
 use ring::signature::{
     self, ECDSA_P256_SHA256_FIXED, ECDSA_P384_SHA384_FIXED, ED25519, RsaParameters, RsaPublicKeyComponents,
