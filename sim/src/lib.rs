@@ -6,18 +6,18 @@
 //!      │
 //!   network ── certificates, ports, processes, clients        service: this program as one of the services
 //!      │
-//!   demo ───── set-up, customers, nodes' people, faults, aftermath; acknowledged facts
+//!   demo ───── set-up, customers, node staff, faults, aftermath; acknowledged facts
 //!      │
 //!   checks ─── one guarantee to a file, over the evidence     report: summary, page, JSON
 //!
 //!   bench ──── a coordinator group under load: orders a second, latency      load: scenarios in open loop, limits, the knee
-//!   shop ───── a small network that is kept, with customers and orders to click on
+//!   shop ───── a small persistent network, with sample customers and orders to browse
 //!   chaos ──── a package of its own: whole networks from one seed, without processes, with all faults, and the invariants
 //!   stories ── hard cases of retail on such a network without faults, checked in the books to the cent
 //! ```
 //!
-//! Reading order: [`streams`], [`network`], [`demo`], [`checks`], [`report`]. Tests that need a network use [`network::Network`]; nothing
-//! of the product imports this package.
+//! Reading order: [`streams`], [`network`], [`demo`], [`checks`], [`report`]. Tests that need a network use [`network::Network`]; no product code
+//! imports this package.
 
 pub mod bench;
 pub mod checks;

@@ -1,5 +1,5 @@
-//! An order has one account. The coordinator, the desk and finance must have the same figures, and refunds never exceed payments. This is checked
-//! over random histories of orders, shipments, cancellations, allowances, returns, exchanges and payments.
+//! Tests that all services agree on an order's account. The coordinator, the desk and finance must have the same figures, and refunds never exceed
+//! payments. This is checked over random histories of orders, shipments, cancellations, allowances, returns, exchanges and payments.
 //!
 //! open = charged - credited - received + refunded, where credited is cancelled, given back or returned.
 

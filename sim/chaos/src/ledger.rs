@@ -3,7 +3,7 @@
 //! This matches the service, where a batch and its cursors are one transaction. Office documents arrive alongside the feeds and are answered once
 //! they are durable.
 //!
-//! Must not know: what the network does with the entries sent to finance.
+//! Must not know: how the network delivers entries to finance.
 
 use std::collections::BTreeMap;
 

@@ -8,13 +8,13 @@
 //!        \                                                  /
 //!         world: one step is 10 ms ── replica ×3 (raft_disk), site ×3 (node_disk), ledger; wire between them
 //!        /                                                  \
-//!   invariants, one to a file                                 trace: hash, counts, words ── report
+//!   invariants, one to a file                                 trace: hash, counts, text ─── report
 //! ```
 //!
 //! A run has three phases. First the network is set up. Then it works under all faults. Finally the faults end, all work is finished, and every
 //! invariant must hold with nothing in flight. The same seed gives the same run, bit for bit.
 //!
-//! Must not know: processes, sockets, the real time. Nothing of the product imports it.
+//! Must not know: processes, sockets, the real time. No product code imports this package.
 
 mod desk;
 mod evidence;

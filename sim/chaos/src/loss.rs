@@ -1,6 +1,6 @@
 //! Loss or rollback of a node's store, and the facts that outlive it: goods on shelves and shipped parcels.
 //!
-//! Must not know: how a node finds out.
+//! Must not know: how a node detects the loss.
 
 use std::collections::BTreeMap;
 

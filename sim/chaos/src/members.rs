@@ -1,6 +1,6 @@
 //! Simulated operators of the coordinator group. Replicas join, and are promoted, replaced and removed. Machines are lost with their disks.
 //!
-//! Must not know: what the group decides.
+//! Must not know: the group's decisions.
 
 use rand::RngExt;
 use stockmesh_coordinator::replica::members::{Change, Members};

@@ -1,6 +1,6 @@
 //! One replica of the coordinator: the real replica struct over a simulated disk, the real core, and the real leader.
 //!
-//! Must not know: who asks, what the network does with the replica's messages.
+//! Must not know: callers, how the network delivers the replica's messages.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The command line of chaos, and its report.
+//! The command line of the chaos simulation, and its report.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

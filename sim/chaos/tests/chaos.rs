@@ -1,4 +1,4 @@
-//! Whole networks from seeds: a quick run, regression seeds, the same run twice, and deliberate bugs.
+//! Tests whole networks from seeds: a quick run, regression seeds, the same run twice, and deliberate bugs.
 //!
 //! To run more seeds: `stockmesh-sim chaos --seeds 0..10000`.
 

@@ -1,4 +1,4 @@
-//! Each check passes on a small, correct run, and fails when only its own guarantee is broken.
+//! Tests that each check passes on a small, correct run, and fails when only its own guarantee is broken.
 
 use std::sync::Arc;
 

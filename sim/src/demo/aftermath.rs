@@ -1,4 +1,4 @@
-//! After the last order: returns are received and inspected, and lines that wait for stock in vain are cancelled.
+//! After the last order: returns are received and inspected, and lines whose stock will never arrive are cancelled.
 
 use futures::{StreamExt, TryStreamExt, stream};
 use stockmesh_proto::coordinator::v1::{CancelLine, CancelOrderRequest, GetOrderRequest};

@@ -5,7 +5,7 @@
 //!   setup.rs -> place.rs (customers), work.rs (nodes), faults.rs, deliveries   at the same time
 //!            -> aftermath.rs (returns, cancellations) -> quiet.rs -> evidence (crate::checks)
 //! ```
-//! `context.rs` is shared by all of them. `acks.rs` has everything that the network acknowledged.
+//! `context.rs` is shared by all of these modules. `acks.rs` has everything that the network acknowledged.
 
 pub mod acks;
 pub mod aftermath;

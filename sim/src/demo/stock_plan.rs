@@ -1,7 +1,7 @@
 //! Opening stock and later deliveries, which the input files lack. They are sized from the stream so that scarcity is real. Pure.
 //!
-//! A hash of the item's name and the seed puts each item into one of four classes. Most items are in good supply. Some open short and are delivered
-//! half-way. Some open short and are delivered when all orders are in. A few are discontinued, and their shortages remain. Each item also gets one of
+//! A hash of the item's name and the seed puts each item into one of four classes. Most items are in good supply. Some start with too little stock
+//! and are replenished half-way, others only after the last order. A few are discontinued, and their shortages remain. Each item also gets one of
 //! five spreads over the warehouses, so that many orders must be split.
 
 use std::collections::BTreeMap;

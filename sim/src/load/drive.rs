@@ -1,4 +1,4 @@
-//! Sends requests at their intended start, whatever became of earlier ones.
+//! Sends requests at their scheduled times, without waiting for earlier requests.
 //!
 //! Must not know: the nodes' stock, limits, reports.
 

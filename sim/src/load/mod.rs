@@ -1,13 +1,13 @@
-//! Loads a network as its users would: requests start at their intended times, whatever became of earlier ones.
+//! Loads a network as its users would: requests start at their intended times, without waiting for earlier requests.
 //!
 //! ```text
 //!   scenario.rs  requests and limits: TOML; mix.rs, events.rs               (pure)
 //!   schedule.rs  intended start of each request                             (pure)
 //!   orders.rs    orders by number                                           (pure)
 //!   drive.rs     sends them                     target.rs  the receiver
-//!   whole.rs     a whole network of our own, with faults                    floor.rs  its nodes
-//!   measure.rs   counts and latency             verdict.rs limits kept      (both pure)
-//!   live.rs      once a second                  report.rs  tables, JSON, page
+//!   whole.rs     starts a whole network, injects faults                     floor.rs  its nodes
+//!   measure.rs   counts and latency             verdict.rs limit checks     (both pure)
+//!   live.rs      live progress                  report.rs  tables, JSON, page
 //! ```
 //!
 //! Open loop: a server that stalls does not slow the load down, and latency counts from the intended start. [`crate::bench`] is the

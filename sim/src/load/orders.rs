@@ -1,4 +1,4 @@
-//! Orders by number: a scenario and a seed always give the same order, so that it can be sent again.
+//! Generates orders by number. The same scenario, seed and number always give the same order, so an order can be sent again.
 //!
 //! Must not know: the network, and the times of orders.
 

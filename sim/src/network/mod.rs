@@ -1,11 +1,11 @@
 //! A whole network in real processes on this machine: certificates, configs, ports, processes, clients.
 //!
 //! Each service is another instance of this program (or of any program that dispatches to [`crate::service_main`]), so one build is enough. A
-//! [`Network`] starts all services, kills and restarts them, and hands out clients. It knows nothing of the load: no streams, no checks.
+//! [`Network`] starts all services, kills and restarts them, and hands out clients. This module knows nothing of the load: no streams, no checks.
 //!
 //! ```text
-//!   layout.rs        which nodes stand where, in which process
-//!   certificates.rs, ports.rs, config.rs   what a process needs before it starts
+//!   layout.rs        the location and process of each node
+//!   certificates.rs, ports.rs, config.rs   prerequisites of a process
 //!   process.rs       one child: start, ready, kill -9, restart, log
 //!   relay.rs, small_disk.rs   links to cut, a disk to fill
 //!   clients.rs, calls.rs   typed clients over mTLS

@@ -1,4 +1,4 @@
-//! Reports of a demo, for people and programs: a summary for a minute's reading, a page with charts, JSON.
+//! Reports of a demo, for people and programs: a one-minute summary, a page with charts, JSON.
 //!
 //! [`figures`] computes every number once; the other three modules only show them.
 

@@ -1,4 +1,4 @@
-//! The summary on the terminal: a minute's reading.
+//! The terminal summary, which takes a minute to read.
 
 use std::fmt::Write;
 

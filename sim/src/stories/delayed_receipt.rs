@@ -1,4 +1,4 @@
-//! A till sells more than the records have, and the delivery is booked in later: the cost is corrected then.
+//! A till sells more than the recorded stock, and the delivery is booked in later: the cost is corrected then.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::{ReceiptLine, ReceiveStock, ReceivedCondition, RecordSale};

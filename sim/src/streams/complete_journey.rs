@@ -1,6 +1,6 @@
 //! Complete Journey (84.51°): grocery baskets of households at stores.
 //!
-//! These are the exact rules of the replay, so that anyone can recompute it. Checked in this order, a line is taken when it
+//! These are the exact rules of the replay, so that anyone can recompute it. The checks run in this order. A line is accepted if it
 //! 1. can be read: ten columns, integer ids and quantity (at most 1,000,000,000), decimal amounts, a time;
 //! 2. has a quantity of 1 or more;
 //! 3. is not fuel: fuel is sold by thousandths of a gallon, which shows as 100 units or more at less than a cent each;

@@ -1,6 +1,6 @@
 //! The UCI Online Retail file (Daqing Chen et al., doi 10.1057/dbm.2012.17): invoice lines of a wholesaler of gifts.
 //!
-//! These are the exact rules of the replay, so that anyone can recompute it. Checked in this order, a line is taken when it
+//! These are the exact rules of the replay, so that anyone can recompute it. The checks run in this order. A line is accepted if it
 //! 1. can be read: eight columns, an invoice number, an integer quantity of at most 1,000,000,000 either way, a time,
 //!    a decimal price;
 //! 2. has an invoice number of digits (a sale), or `C` and digits (a credit note), in either case;
@@ -8,9 +8,9 @@
 //! 4. has a unit price above zero;
 //! 5. is a sale with a quantity above zero, or a credit note with a quantity below zero.
 //!
-//! Each sale invoice is an order, and each of its lines an order line (an item may come twice). More than 2,000 lines are split into orders
-//! `<invoice>-2`, `-3`. Net amount of a line = quantity x unit price, in pence, half to even; prices are taken as net of VAT. VAT of a line = net x
-//! rate, half to even. Customers in the United Kingdom (and of country "Unspecified") pay its rate on the invoice's day; all others pay zero.
+//! Each sale invoice is an order, and each of its lines an order line (an item may come twice). An invoice of more than 2,000 lines is split into
+//! orders `<invoice>-2`, `-3`. Net amount of a line = quantity x unit price, in pence, half to even; prices are taken as net of VAT. VAT of a line =
+//! net x rate, half to even. Customers in the United Kingdom (and of country "Unspecified") pay the UK rate of the invoice date; all others pay zero.
 //!
 //! Credit notes are matched in [`super::uci_returns`]. With a limit of N, reading stops at the line that begins sale
 //! invoice N + 1.

@@ -1,4 +1,4 @@
-//! Goods of a called-back transfer are expected at its source, not at its destination.
+//! Goods of a recalled transfer are expected at its source, not at its destination.
 
 use stockmesh_proto::coordinator::v1::{Transfer, TransferLine};
 use stockmesh_proto::raft::v1::command::Kind;

@@ -1,5 +1,5 @@
-//! I4: the coordinator never records more rights granted, fewer returned or more shipped than the node does. At rest both agree, except for units
-//! that wait to leave together with other units.
+//! I4: compared with the node, the coordinator never records more granted rights, fewer returned rights or more shipped units. At rest both agree,
+//! except for units that wait to leave together with other units.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Rebuilding the desk's order stories from its facts, taken in a different order, gives the same bytes.
+//! The desk's order stories have the same bytes when they are rebuilt from the same facts in a different order.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! Order payments at the desk: customers pay, the provider captures and refunds, and finance is told of each movement.
 //!
 //! ```text
-//!   orders that are asked for ─▶ customers ─▶ payments ◀── commands ══▶ provider
-//!   facts that the desk has ──────── plan ───────┘└── moves ══ feed: lost, doubled, sent again ══▶ finance
+//!   orders to be paid ─────────▶ customers ─▶ payments ◀── commands ══▶ provider
+//!   facts that the desk has ──────── plan ───────┘└── moves ══ feed: lost, duplicated, resent ══▶ finance
 //! ```
 //!
 //! The rules are the desk's own; this module simulates its tables. The desk's machine is occasionally lost, and the desk resumes from a copy that

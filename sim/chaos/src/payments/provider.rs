@@ -1,7 +1,7 @@
 //! The payment provider. It captures and refunds once, however often a desk asks. It reports each payment's status, so a desk that resumes from a
 //! copy of its file can find the missing changes.
 //!
-//! Must not know: why a desk asks.
+//! Must not know: the reason for a desk's request.
 
 use std::collections::BTreeMap;
 

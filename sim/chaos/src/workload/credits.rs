@@ -1,5 +1,5 @@
-//! Customer service refunds orders: goods, charges and cancelled units. A refund may be partial, less a fee, or used to pay for another order. A
-//! second person decides on amounts above a limit.
+//! Order refunds by customer service, for goods, charges and cancelled units. A refund may be partial, less a fee, or used to pay for another order.
+//! A second person decides on amounts above a limit.
 
 use rand::RngExt;
 use stockmesh_finance_core::records::{OfficeRecord, VoucherRefund};

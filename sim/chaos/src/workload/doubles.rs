@@ -1,4 +1,4 @@
-//! Orders moved while a node is silent. One person accepts the risk of a double delivery, and usually a second person does too.
+//! Moves orders while a node is silent. One person accepts the risk of a double delivery, and usually a second person does too.
 
 use stockmesh_proto::common::v1::{Principal, PrincipalKind};
 use stockmesh_proto::coordinator::v1::OrderStatus;

@@ -1,7 +1,7 @@
 //! Requests to the network, from the coordinator's callers ([`network`]) and from staff at nodes ([`people`]).
 //!
-//! Callers repeat unanswered requests under the same id, and occasionally answered ones. They know only their own answers and publicly readable
-//! data.
+//! Callers repeat unanswered requests under the same id, and occasionally repeat answered requests too. They know only their own answers and publicly
+//! readable data.
 
 mod amendments;
 mod arrivals;

@@ -1,6 +1,6 @@
-//! Treasury staff of the finance office: vouchers, currencies, feeds that a close leaves behind, customers on account.
+//! Treasury staff of the finance office: vouchers, currencies, feeds that a close proceeds without, customers on account.
 //!
-//! Must not know: their postings. The state of documents is read from the office's feed, as other consumers read it.
+//! Must not know: how the documents are posted. The state of documents is read from the office's feed, as other consumers read it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Rows as dirty as the real ones, each with its expected outcome.
+//! Tests the reader on rows as dirty as the real file's, each with its expected outcome.
 
 use super::super::model::Totals;
 use super::*;
