@@ -72,8 +72,8 @@ struct Group<T> {
 pub(crate) struct ColdVec<T: Cold, const N: usize> {
     /// Every group but the last has [`LIST`] chunks.
     groups: Vec<Arc<Group<T>>>,
-    /// Key of each chunk's first value.
-    keys: Vec<T::Key>,
+    /// Key of each chunk's first value. Shared, because ten million orders have more than a megabyte of them.
+    keys: Arc<Vec<T::Key>>,
     len: usize,
     /// The current minute, which changed chunks are stamped with.
     minute: u32,
@@ -98,7 +98,14 @@ impl<T: Cold, const N: usize> Clone for ColdVec<T, N> {
 
 impl<T: Cold, const N: usize> Default for ColdVec<T, N> {
     fn default() -> Self {
-        Self { groups: Vec::new(), keys: Vec::new(), len: 0, minute: 0, warm: VecDeque::new(), warmed: Arc::default() }
+        Self {
+            groups: Vec::new(),
+            keys: Arc::default(),
+            len: 0,
+            minute: 0,
+            warm: VecDeque::new(),
+            warmed: Arc::default(),
+        }
     }
 }
 
@@ -124,7 +131,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         if self.len.is_multiple_of(N) {
             // There are fewer chunks than values, and those are numbered by u32.
             self.warm.extend(u32::try_from(self.keys.len()));
-            self.keys.push(value.key());
+            Arc::make_mut(&mut self.keys).push(value.key());
             let mut values = Vec::with_capacity(N);
             values.push(value);
             self.add(Arc::new(Chunk::of(values, self.minute)));
@@ -195,6 +202,16 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
     /// Values from `index` on, with one cold chunk in memory at a time: for walks over all values.
     pub fn stream_from(&self, index: usize) -> impl Iterator<Item = Pinned<T>> {
         (index / N..self.keys.len()).flat_map(|at| Pinned::all(self.chunk(at))).skip(index % N)
+    }
+
+    /// Visits the values of each chunk in order. Evicted chunks stay evicted.
+    pub fn for_each_chunk(&self, mut visit: impl FnMut(&[T])) {
+        for chunk in self.groups.iter().flat_map(|group| &group.chunks) {
+            match chunk.values.get() {
+                Some(values) => visit(values),
+                None => visit(&chunk.read()),
+            }
+        }
     }
 
     /// Index of the value with a key, among `low..high`, where keys ascend. Looks into one chunk only.
@@ -280,7 +297,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         let chunks: usize = groups.iter().map(|group| group.chunks.len()).sum();
         (full && chunks == len.div_ceil(N) && chunks == keys.len()).then(|| Self {
             groups,
-            keys,
+            keys: Arc::new(keys),
             len,
             ..Self::default()
         })

@@ -157,6 +157,7 @@ impl RecordIndex {
     /// The index of an id. `is` checks whether the record at an index has that id, and sees a wrong record once in billions of calls.
     pub fn get(&self, id: &str, is: impl Fn(u32) -> bool) -> Option<u32> {
         let hash = hash_of(id);
+        debug_assert!(!self.shards.is_empty(), "a copy without tables is asked for an id");
         let slots = &self.shards.get(shard_of(hash))?.slots;
         let mask = slots.len().checked_sub(1)?;
         let tag = hash >> 32;
@@ -199,7 +200,7 @@ impl RecordIndex {
         self.hashes.len()
     }
 
-    /// A copy without the tables. It finds nothing, and lets the original change its tables in place.
+    /// A copy without the tables. It must not be searched, and lets the original change its tables in place.
     pub fn without_tables(&self) -> Self {
         Self { shards: Vec::new(), hashes: self.hashes.clone() }
     }
@@ -212,18 +213,42 @@ impl RecordIndex {
     pub fn saved(lists: &[Arc<List>], len: usize) -> Option<Self> {
         let keys = vec![(); lists.iter().map(|list| list.members().len()).sum()];
         let hashes: ColdVec<IdHash, 8_192> = ColdVec::saved(lists, keys, len)?;
-        // Room for all at once.
-        let slots = (len / SHARDS * 3 / 2).next_power_of_two().max(8);
-        let mut shards: Vec<RecordShard> =
-            (0..SHARDS).map(|_| RecordShard { slots: vec![EMPTY; slots], taken: 0 }).collect();
-        for (at, hash) in (0..).zip(hashes.stream_from(0)).filter(|(_, hash)| hash.0 != EMPTY) {
-            shards[shard_of(hash.0)].insert(hash.0, at);
-        }
-        Some(Self { shards: shards.into_iter().map(Arc::new).collect(), hashes })
+        // One shard after the other, because a shard fits the processor's cache and the whole index does not.
+        let room = RecordShard::slots_for(len / SHARDS);
+        let mut by_shard: Vec<Vec<u64>> = (0..SHARDS).map(|_| Vec::with_capacity(room)).collect();
+        let mut index = 0;
+        hashes.for_each_chunk(|chunk| {
+            for IdHash(hash) in chunk {
+                if *hash != EMPTY {
+                    by_shard[shard_of(*hash)].push(slot_of(*hash, index));
+                }
+                index += 1;
+            }
+        });
+        Some(Self { shards: by_shard.into_iter().map(|slots| Arc::new(RecordShard::of(slots))).collect(), hashes })
     }
 }
 
+/// The high half of a hash, and a record's index.
+fn slot_of(hash: u64, index: u32) -> u64 {
+    (hash >> 32 << 32) | u64::from(index)
+}
+
 impl RecordShard {
+    /// Size of a table with room for this many ids, and some more.
+    fn slots_for(ids: usize) -> usize {
+        (ids * 3 / 2).next_power_of_two().max(8)
+    }
+
+    /// Turns a list of slots into a table, in the list's own memory.
+    fn of(mut slots: Vec<u64>) -> Self {
+        let taken = slots.clone();
+        slots.clear();
+        slots.resize(Self::slots_for(taken.len()), EMPTY);
+        taken.iter().for_each(|slot| put(&mut slots, *slot));
+        Self { slots, taken: taken.len() }
+    }
+
     fn insert(&mut self, hash: u64, index: u32) {
         let Self { slots, taken } = self;
         if slots.len() * 3 <= *taken * 4 {
@@ -232,7 +257,7 @@ impl RecordShard {
             old.into_iter().filter(|slot| *slot != EMPTY).for_each(|slot| put(slots, slot));
         }
         *taken += 1;
-        put(slots, (hash >> 32 << 32) | u64::from(index));
+        put(slots, slot_of(hash, index));
     }
 }
 
