@@ -113,6 +113,24 @@ impl Group {
         Ok(self.status(&self.leader().await?).await.map_or(0, |status| status.open_orders))
     }
 
+    /// Waits until at most this many orders are open. Slow progress is allowed, a stall is not.
+    pub(super) async fn shipped_down_to(&self, open: u64) -> anyhow::Result<()> {
+        let (mut left, mut since) = (u64::MAX, Instant::now());
+        loop {
+            let now = self.open_orders().await?;
+            if now <= open {
+                return Ok(());
+            }
+            if now != left {
+                (left, since) = (now, Instant::now());
+            }
+            if since.elapsed() > PATIENCE {
+                bail!("none of {} orders shipped within {} s", left - open, PATIENCE.as_secs());
+            }
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    }
+
     /// Addresses of the replicas.
     pub fn addresses(&self) -> &[String] {
         &self.addresses

@@ -14,10 +14,13 @@ use tonic::{Code, Status};
 
 use super::group::{Group, stock_key};
 use super::report::Figures;
+use super::sites::stays_open;
 use super::stream::{self, Width};
 
 /// How long an order is retried.
 const REPEATS: Duration = Duration::from_secs(10);
+/// Orders that are placed and shipped together while a group is filled.
+const ROUND: u64 = 25_000;
 
 /// SplitMix64: the same stream in every run.
 pub(super) struct Random(u64);
@@ -108,7 +111,11 @@ impl Series {
 
     /// The order of a number.
     pub fn order(&self, number: u64) -> Order {
-        self.orders.draw(format!("{}-{number}", self.prefix), &mut Random::new((self.seed << 32) + number))
+        self.orders.draw(self.id(number), &mut Random::new((self.seed << 32) + number))
+    }
+
+    fn id(&self, number: u64) -> String {
+        format!("{}-{number}", self.prefix)
     }
 
     /// The number of an order id; `None`: the id belongs to another series.
@@ -254,18 +261,24 @@ async fn place_one(client: &mut OrderServiceClient<Channel>, series: &Series, nu
     }
 }
 
-/// Fills a group with `count` orders, which its sites ship.
+/// Fills a group with `count` orders. Its sites ship each round before the next begins, because real nodes are not millions of orders behind.
 pub(super) async fn fill(group: &Group, orders: &Orders, count: u64) -> anyhow::Result<()> {
-    let (series, mut placed) = (Series::new(orders.clone(), "YEAR", 2), 0u64);
     let width = Width { in_flight: 4_096, message: 100 };
     let (began, mut told) = (Instant::now(), Instant::now());
-    let answered = |_, was_placed| {
-        placed += u64::from(was_placed);
+    let (mut placed, mut open) = (0, 0);
+    for round in 0..count.div_ceil(ROUND) {
+        let (series, size) = (Series::new(orders.clone(), format!("Y{round}"), 2 + round), ROUND.min(count - placed));
+        let mut refused = 0;
+        let answered = |_, was_placed: bool| refused += u64::from(!was_placed);
+        stream::place(group, width, &series, |number| number <= size, answered).await?;
+        anyhow::ensure!(refused == 0, "{refused} orders were refused after {placed} orders");
+        placed += size;
+        open += (1..=size).filter(|number| stays_open(&series.id(*number))).count() as u64;
+        group.shipped_down_to(open).await?;
         if told.elapsed() > Duration::from_secs(30) {
             told = Instant::now();
             eprintln!("{placed} of {count} orders after {} s", began.elapsed().as_secs());
         }
-    };
-    stream::place(group, width, &series, |number| number <= count, answered).await?;
+    }
     Ok(())
 }

@@ -168,7 +168,7 @@ impl FeedSink for Site {
 }
 
 /// Whether an order stays open. Every node decides alike.
-fn stays_open(order: &str) -> bool {
+pub(super) fn stays_open(order: &str) -> bool {
     let sum = order.bytes().fold(0u64, |sum, byte| sum.wrapping_mul(31).wrapping_add(u64::from(byte)));
     sum.is_multiple_of(OPEN_ONE_IN)
 }
