@@ -1,5 +1,5 @@
-//! Tests the price list with real processes. Prices are imported by command and signed by the desk; replicas check them without the desk. Guards
-//! against a past bug that shipped a 2.00 mug for 0.01.
+//! Tests the price list with real processes. Prices are imported by command and signed by the desk; replicas check them without the desk.
+//! A mug that costs 2.00 must not ship for 0.01.
 
 use serde_json::{Value, json};
 use stockmesh_proto::common::v1::Order;
