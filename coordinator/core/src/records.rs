@@ -270,6 +270,7 @@ pub(crate) struct AllocationRecord {
     pub next_of_line: u32,
     /// Neighbours among the allocations of the cell that are not closed.
     pub earlier_in_cell: u32,
+    /// Outdated in some old records: read it with `Orders::later_in_cell`.
     pub later_in_cell: u32,
     /// Whether the node declined some units. If so, the node is not asked again for this line, for now or for good.
     pub declined: Declined,

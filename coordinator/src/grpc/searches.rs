@@ -33,7 +33,7 @@ pub(super) struct Searches {
     places: Arc<Semaphore>,
     turns: Arc<Semaphore>,
     patience: Duration,
-    /// Zero: each search gets its own fresh copy.
+    /// Zero: each search gets its own fresh copy. Only such a copy finds orders by id.
     shared_for: Duration,
     shared: Arc<Mutex<Option<Arc<State>>>>,
 }
@@ -94,7 +94,7 @@ fn recent(state: &SharedState, shared: &Arc<Mutex<Option<Arc<State>>>>, shared_f
     if let Some(copy) = &*kept {
         return copy.clone();
     }
-    let copy = Arc::new(state.read().clone());
+    let copy = Arc::new(state.read().without_order_ids());
     *kept = Some(copy.clone());
     let shared = shared.clone();
     tokio::spawn(async move {

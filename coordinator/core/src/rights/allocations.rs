@@ -266,7 +266,7 @@ impl Tx<'_> {
             return Ok(());
         }
         let LineRecord { key, order, .. } = *self.state.orders.line(record.line);
-        if record.later_in_cell == NONE {
+        if self.state.orders.later_in_cell(allocation) == NONE {
             if self.state.keys.cell(key, record.node).is_none_or(|cell| cell.last_open != allocation) {
                 return Ok(());
             }

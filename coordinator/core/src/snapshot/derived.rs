@@ -23,6 +23,8 @@ pub(super) enum Derived {
     Wanting(u32, u32),
     /// The first allocation of a chunk.
     Allocations(AllocationId),
+    /// An old open allocation, and the next open allocation of its cell.
+    Link(u32, u32),
 }
 
 /// All of a state.
@@ -38,6 +40,7 @@ pub(super) fn records(state: &State) -> impl Iterator<Item = Derived> {
             state.recovery.broken.wanting().iter().map(|((key, allocation), ())| Derived::Wanting(*key, *allocation)),
         )
         .chain(state.orders.allocations().keys().iter().map(|first| Derived::Allocations(*first)))
+        .chain(state.orders.links_beside().iter().map(|(allocation, later)| Derived::Link(*allocation, *later)))
 }
 
 impl State {
@@ -62,6 +65,7 @@ impl State {
                 self.orders.allocations().has(allocation).then_some(())?;
                 self.recovery.broken.set_wanting(key, allocation, true);
             }
+            Derived::Link(allocation, later) => self.orders.restore_link(allocation, later)?,
         }
         Some(())
     }
@@ -100,6 +104,10 @@ impl Saved for Derived {
                 to.u32(incarnation.0);
                 to.u32(*n);
             }
+            Self::Link(allocation, later) => {
+                to.u8(8);
+                [allocation, later].into_iter().for_each(|number| to.u32(*number));
+            }
         }
     }
 
@@ -115,6 +123,7 @@ impl Saved for Derived {
                 let (log_index, incarnation) = (from.u64()?, Incarnation(from.u32()?));
                 Self::Allocations(AllocationId { incarnation, log_index, n: from.u32()? })
             }
+            8 => Self::Link(from.u32()?, from.u32()?),
             other => return Err(format!("{other} is no fact of a snapshot")),
         })
     }

@@ -138,6 +138,13 @@ impl State {
     pub fn snapshot(&self) -> Snapshot {
         Snapshot(self.clone())
     }
+
+    /// A copy that can't find orders by id, for quotes. While a full copy lives, each new order copies a part of the id index, and these parts grow
+    /// with the number of orders.
+    #[must_use]
+    pub fn without_order_ids(&self) -> Self {
+        self.snapshot().to_be_written().0
+    }
 }
 
 impl Snapshot {
@@ -186,7 +193,7 @@ impl Snapshot {
             .chain(cut("keys", state.keys.iter()))
             .chain(cut_owned::<_, OrderRecord>("orders", state.orders.stream_from(0), is_long))
             .chain(cut_owned::<_, LineRecord>("lines", state.orders.lines().stream_from(0), is_long))
-            .chain(cut_owned::<_, AllocationRecord>("allocations", state.orders.allocations().stream_from(0), is_long))
+            .chain(cut_owned::<_, AllocationRecord>("allocations", state.orders.linked_allocations(), is_long))
             .chain(others(state, is_long))
             .map(|part| Some(part.into()))
             .chain(std::iter::once(None));

@@ -30,6 +30,9 @@ pub fn audit(state: &State) {
             *asked.entry(cell).or_default() += allocation.ask_broken;
         }
     }
+    for (index, _) in state.orders.links_beside().iter() {
+        assert!(state.orders.allocation(*index).open() > 0, "closed allocation {index} keeps a link");
+    }
     let unheard = open.iter().map(|(cell, list)| {
         let of_cell = list.iter().filter(|index| !state.orders.allocation(**index).released).count();
         (*cell, u32::try_from(of_cell).unwrap())
@@ -91,6 +94,9 @@ pub fn audit(state: &State) {
             }
             listed.reverse();
             assert_eq!(listed, list, "the cell lists its open allocations");
+            let later: Vec<u32> = list.iter().map(|index| state.orders.later_in_cell(*index)).collect();
+            let expected: Vec<u32> = list.iter().copied().chain([NONE]).skip(1).collect();
+            assert_eq!(later, expected, "the list is the same in both directions");
             free_total += cell.free();
         }
         assert_eq!(record.free_total, free_total);

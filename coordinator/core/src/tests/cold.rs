@@ -353,6 +353,36 @@ fn an_allocation_is_found_by_its_id_with_one_look() {
 }
 
 #[test]
+fn an_order_neither_loads_nor_rewrites_the_old_open_allocation_of_its_cell() {
+    let shelf = Arc::new(Shelf::default());
+    let store: Arc<dyn ColdStore> = shelf.clone();
+    let mut world = World::with(2, 1);
+    world.state.keep_in(store.clone());
+    world.grant("n0", "A", 1_000);
+    world.grant("n0", "B", 1_000);
+    world.place(&order("old", ShortagePolicy::Backorder, &[("B", 1)])).unwrap();
+    for n in 0..300 {
+        world.place(&order(&format!("o{n}"), ShortagePolicy::Backorder, &[("A", 1)])).unwrap();
+    }
+    let first_chunk = |state: &State| {
+        let lists = state.orders.allocations().save(&mut Saver { store: &store, pause: &mut || () }).unwrap();
+        *lists[0].members()[0].name()
+    };
+    let before = first_chunk(&world.state);
+    world.state.orders.cool(u32::MAX, usize::MAX);
+    shelf.work();
+
+    let new = world.place(&order("new", ShortagePolicy::Backorder, &[("B", 1)])).unwrap();
+    assert_eq!((new.lines[0].allocations.len(), shelf.work()), (1, (0, 0)));
+    assert_eq!((first_chunk(&world.state), world.state.orders.later_in_cell(0)), (before, 301));
+
+    let saved = save(&world.state, &store);
+    let (opened, _needed) = State::open_saved(&store, &saved.root).unwrap();
+    let whole = State::restore_in(None, bytes(&world.state)).unwrap();
+    assert_eq!((opened.orders.later_in_cell(0), whole.orders.allocation(0).later_in_cell), (301, 301));
+}
+
+#[test]
 #[should_panic(expected = "piece 0: it ends within a record")]
 fn a_piece_that_is_no_records_ends_the_process() {
     let shelf = Arc::new(Shelf::default());

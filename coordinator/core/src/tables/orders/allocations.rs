@@ -90,7 +90,7 @@ impl Orders {
         let AllocationRecord { line, earlier_in_cell, shipped, .. } = record;
         let index = self.restore_allocation(record)?;
         if earlier_in_cell != NONE {
-            self.allocations[earlier_in_cell].later_in_cell = index;
+            self.set_later_in_cell(earlier_in_cell, index);
         }
         let of_line = &mut self.lines[line];
         of_line.shipped += shipped;
@@ -210,19 +210,6 @@ impl Orders {
             self.allocations[allocation].declined = Declined::No;
         }
         declined_so
-    }
-
-    /// Takes a closed allocation out of the list of its cell.
-    pub fn unlink_from_cell(&mut self, allocation: u32) {
-        let row = &mut self.allocations[allocation];
-        let earlier = std::mem::replace(&mut row.earlier_in_cell, NONE);
-        let later = std::mem::replace(&mut row.later_in_cell, NONE);
-        if later != NONE {
-            self.allocations[later].earlier_in_cell = earlier;
-        }
-        if earlier != NONE {
-            self.allocations[earlier].later_in_cell = later;
-        }
     }
 }
 

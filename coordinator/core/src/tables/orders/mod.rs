@@ -4,6 +4,7 @@
 //!   mod           orders: found by id, ended once no unit waits or may ship
 //!   lines         units ordered, waiting, shipped, cancelled
 //!   allocations   promises to lines: opened, shipped, cancelled, asked back
+//!   links         the list of a cell's open allocations
 //! ```
 //!
 //! Rows refer to each other by dense index: an order to its first line, a line to its first allocation, an allocation to the next one.
@@ -12,6 +13,7 @@
 
 mod allocations;
 mod lines;
+mod links;
 
 use std::collections::BTreeSet;
 use std::ops::Deref;
@@ -39,6 +41,8 @@ pub(crate) struct Orders {
     /// Live units in excess of the order, by order and line. See `rights/ends.rs`.
     beyond: CowMap<(u32, u32), Quantity, 64>,
     allocations: ColdVec<AllocationRecord, 256>,
+    /// Links of old open allocations, which replace the `later_in_cell` of their records. See [`links`].
+    later: CowMap<u32, u32, 256>,
     /// Open allocations that no node knows of yet, by stock key and node.
     unheard: CowMap<(u32, u32), u32, 64>,
     /// Allocations that nodes declined for lack of capacity or time, by the time from which the node may be asked again.
@@ -198,6 +202,7 @@ impl Orders {
             added_lines: _,
             beyond: _,
             allocations,
+            later: _,
             unheard: _,
             offers: _,
             unordered: _,
