@@ -1,5 +1,4 @@
-//! Tests that folders and backups that a released build wrote (`tests/images/`) open in this build. They are complete, answer as before, and accept
-//! new work.
+//! Tests this build on the folders and backups of released builds (`tests/images/`). They must open complete, answer as before, and accept new work.
 
 use std::path::{Path, PathBuf};
 
