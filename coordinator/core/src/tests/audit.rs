@@ -227,7 +227,7 @@ fn claims(state: &State) {
     if state.supply.last_document() == 0 {
         return;
     }
-    let bytes = |state: &State| state.snapshot().chunks().collect::<Vec<_>>();
+    let bytes = |state: &State| state.snapshot().to_be_written().chunks().collect::<Vec<_>>();
     let restored = State::restore(bytes(state)).unwrap();
     assert_eq!(bytes(&restored), bytes(state), "a snapshot is read to the same state");
     assert!(restored.supply.supplies().iter().eq(state.supply.supplies().iter()), "supplies are worked out again");

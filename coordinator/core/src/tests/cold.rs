@@ -237,7 +237,7 @@ fn young_records_beyond_the_limit_leave_memory_once_they_are_saved() {
 }
 
 fn bytes(state: &State) -> Vec<SnapshotChunk> {
-    state.snapshot().chunks().collect()
+    state.snapshot().to_be_written().chunks().collect()
 }
 
 proptest! {
@@ -398,7 +398,7 @@ fn a_piece_that_is_no_records_ends_the_process() {
 }
 
 fn save(state: &State, store: &Arc<dyn ColdStore>) -> SavedSnapshot {
-    state.snapshot().save(store, &mut || ()).unwrap()
+    state.snapshot().to_be_written().save(store, &mut || ()).unwrap()
 }
 
 #[test]

@@ -41,7 +41,7 @@ fn a_month_of_cut_offs_in_three_time_zones() {
             } {
                 next += 60_000;
             }
-            let quote = decide::quote_at(&world.state, &overlay, &only, now_ms).unwrap();
+            let quote = decide::quote_at(&world.state.without_order_ids(), &overlay, &only, now_ms).unwrap();
             let part = &quote.sourcing.as_ref().unwrap().chosen[0];
             assert_eq!(part.node, format!("n{site}"));
             let expected = BusinessDate::from_days(wall_clock(site, next).0).to_string();

@@ -18,7 +18,7 @@ fn nodes_of(sourcing: &stockmesh_proto::coordinator::v1::SourcingSummary) -> Vec
 }
 
 fn quoted(state: &State, asked: &wire::Order) -> stockmesh_proto::coordinator::v1::SourcingSummary {
-    decide::quote(state, &Overlay::new(), asked).unwrap().sourcing.unwrap()
+    decide::quote(&state.without_order_ids(), &Overlay::new(), asked).unwrap().sourcing.unwrap()
 }
 
 fn plain(lines: &[(&str, i64)]) -> wire::Order {
