@@ -48,6 +48,8 @@ struct State {
     sent: (u64, i64),
     /// The copy has everything up to this time; 0: there is none.
     copied_ms: i64,
+    /// The copy's last poll, or the start of a desk that had a copy before; 0: there is none.
+    heard_ms: i64,
     noted_ms: i64,
 }
 
@@ -82,7 +84,9 @@ impl Changes {
         let note = dir.join(NOTE);
         // Without a note there was no copy; one that can't be read is as good as none.
         let copied_ms = noted_time(&note).ok().filter(|copied_ms| now_ms() - copied_ms < GIVEN_UP_MS).unwrap_or(0);
-        let state = State { copied_ms, noted_ms: copied_ms, ..State::default() };
+        // The copy could not poll while the desk was down, so its silence counts from now.
+        let heard_ms = if copied_ms == 0 { 0 } else { now_ms() };
+        let state = State { copied_ms, heard_ms, noted_ms: copied_ms, ..State::default() };
         Self { state: Mutex::new(state), confirmed: watch::Sender::new(0), note }
     }
 
@@ -154,6 +158,11 @@ impl Changes {
             let message = "changes since then are not remembered: begin anew";
             return Err(Reject::new(Reason::CopyBehind, message).field("run"));
         }
+        let now = now_ms();
+        // The copy can take over as soon as it has this answer, and confirms it only with its next poll.
+        if std::mem::replace(&mut state.heard_ms, now) == 0 {
+            self.note(now);
+        }
         if version > 0 {
             let State { pages, bytes, sent, copied_ms, noted_ms, .. } = &mut *state;
             pages.retain(|_, kept| kept.version > version);
@@ -163,15 +172,19 @@ impl Changes {
             }
             if *copied_ms - *noted_ms > NOTED_MS {
                 *noted_ms = *copied_ms;
-                if let Err(error) = note_time(&self.note, *copied_ms) {
-                    tracing::warn!(%error, "the folder can't say how far the copy is");
-                }
+                self.note(*copied_ms);
             }
             self.confirmed.send_replace(version);
         }
-        state.sent = (state.version, now_ms());
+        state.sent = (state.version, now);
         let pages = state.pages.iter().map(|(number, kept)| (*number, Arc::clone(&kept.page))).collect();
         Ok(Lacking { pages, version: state.version, page_count: state.page_count })
+    }
+
+    fn note(&self, time_ms: i64) {
+        if let Err(error) = note_time(&self.note, time_ms) {
+            tracing::warn!(%error, "the copy's progress can't be saved");
+        }
     }
 
     /// Time up to which the copy has everything; 0: there is none.
@@ -181,9 +194,10 @@ impl Changes {
 
     /// Waits until the copy has every commit; `false`: the copy is away or too slow. Returns at once if there is no copy.
     pub async fn reached(&self, patience: Duration) -> bool {
-        match self.copied_ms() {
+        let heard_ms = self.state().heard_ms;
+        match heard_ms {
             0 => true,
-            copied_ms if now_ms() - copied_ms > SILENT_MS => false,
+            _ if now_ms() - heard_ms > SILENT_MS => false,
             _ => self.confirmed(patience).await,
         }
     }
@@ -203,6 +217,8 @@ impl Changes {
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt;
+
     use super::*;
 
     fn committed(pages: &[(u32, u8)]) -> Committed {
@@ -246,5 +262,33 @@ mod tests {
         assert!(!again.reached(Duration::from_millis(1)).await);
         again.after(run, version).unwrap();
         assert!(again.reached(Duration::ZERO).await);
+    }
+
+    /// Whether `reached` waits for the copy.
+    fn waits(changes: &Changes) -> bool {
+        changes.reached(Duration::from_secs(3_600)).now_or_never().is_none()
+    }
+
+    #[tokio::test]
+    async fn a_new_copy_is_waited_for_before_it_confirms_its_first_round() {
+        let dir = tempfile::tempdir().unwrap();
+        let changes = Changes::new(dir.path());
+        changes.after(changes.begin(), 0).unwrap();
+        changes.add(committed(&[(1, 1)]));
+        assert!(waits(&changes));
+        assert!(waits(&Changes::new(dir.path())), "also after a start");
+    }
+
+    #[tokio::test]
+    async fn a_copy_that_was_away_is_waited_for_from_its_first_poll() {
+        let dir = tempfile::tempdir().unwrap();
+        let long_ago = now_ms() - 2 * SILENT_MS;
+        note_time(&dir.path().join(NOTE), long_ago).unwrap();
+        let changes = Changes::new(dir.path());
+        assert!(waits(&changes), "the desk was down, not the copy");
+        changes.state().heard_ms = long_ago;
+        assert!(!waits(&changes));
+        changes.after(changes.begin(), 0).unwrap();
+        assert!(waits(&changes));
     }
 }
