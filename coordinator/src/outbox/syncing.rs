@@ -1,7 +1,7 @@
 //! Syncs feed files soon after they are written, on its own thread.
 //!
-//! No answer depends on this sync, because the log can reproduce the entries. Without it, the kernel would eventually flush them all at once and
-//! delay the log's sync.
+//! No answer depends on this sync, because the log can reproduce the entries. Without the sync, the kernel would eventually flush all the entries at
+//! once and delay the log's sync.
 
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};

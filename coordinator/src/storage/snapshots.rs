@@ -9,8 +9,8 @@
 //!   snapshots/<anything>.partial/                               being written, received or removed; removed at start
 //! ```
 //!
-//! A folder without `.partial` is complete and synced. It is written under a temporary name, then synced and renamed once its pieces are synced. It
-//! is renamed again before removal. Its pieces stay until that rename is durable.
+//! A folder without `.partial` is complete and synced. The folder is written under a temporary name. Once its pieces are synced, the folder is synced
+//! and renamed. Before removal it gets a temporary name again, and its pieces stay until that rename is durable.
 //!
 //! A snapshot without a `root` file holds the whole state in one file. Groups below feature level 4 write this format, because a replica may be
 //! rolled back to a release that reads no other.

@@ -1,5 +1,5 @@
-//! Tests that orders that were evicted to disk can still be read, listed and resubmitted, even after crashes. Damage stops the replica with an error,
-//! and a restart repairs the damage.
+//! Tests that orders that were evicted to disk can still be read, listed and resubmitted, even after crashes. A damaged piece stops the replica with
+//! an error. No snapshot refers to the pieces in this test, so a restart rebuilds them from the log.
 
 use std::path::PathBuf;
 

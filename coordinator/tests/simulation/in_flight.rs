@@ -1,8 +1,8 @@
 //! Units that decisions in flight hold or can't see. They explain why an order may get less than was free.
 //!
-//! A decision treats the units of earlier decisions as gone. If an earlier decision fails, because the same order came twice concurrently, later
-//! decisions got too few units. Units that are granted between a decision and its log entry go to the queue, which by then holds the rest of the
-//! order. Both cases excuse an order's shortage, up to that number of units.
+//! Two cases excuse an order's shortage, up to the number of units involved. First, a decision treats the units of earlier decisions as gone. If an
+//! earlier decision then fails, because the same order came twice concurrently, the later decisions got too few units. Second, units may be granted
+//! between a decision and its log entry. They go to the queue, which by then holds the rest of the order.
 
 /// Receiver of a command's outcome.
 #[derive(Clone, Copy)]

@@ -1,5 +1,5 @@
-//! Decodes a file in its declared encoding. Files without a declaration are read as UTF-8 or UTF-16, like all other imports. Older banks write Latin
-//! encodings in formats that cannot declare one.
+//! Decodes a file in its declared encoding. Files without a declaration are read as UTF-8 or UTF-16, like all other imports. MT940 and X12 cannot
+//! declare an encoding, and older banks write Latin encodings. These two formats therefore fall back to Windows-1252.
 
 use encoding_rs::{Encoding, WINDOWS_1252};
 use stockmesh_tables::Fault;

@@ -1,6 +1,6 @@
 //! Import choices that people make once and save in a file: the owner of an account number, the item for a name, the meaning of a column.
 //!
-//! Both programs that read files use the same choices. The choices contain no amounts, and nothing personal.
+//! The desk and finance both read files, and use the same choices. The choices contain no amounts, and nothing personal.
 
 use std::collections::BTreeMap;
 

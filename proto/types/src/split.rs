@@ -1,8 +1,9 @@
 //! Splits the amounts of an order line over its units, alike for charges, refunds and postings.
 //!
-//! Each amount is spread separately with [`share`]. The parts of any split therefore add up to the line's own amounts, to the minor unit. The charge
-//! for some units is the sum of their parts of each amount. A share of the line's total could differ from that by rounding. Tax-inclusive prices are
-//! the exception: the total is spread, and the net amount is the total's part less the tax parts.
+//! Each amount (sales, discount, coupon, each tax) is spread separately with [`share`]. The parts of any split therefore add up to the line's own
+//! amounts, to the minor unit. To charge some of the units, their parts of all amounts are summed. Spreading the line's total instead could round
+//! differently. Tax-inclusive prices are the exception: the total is spread, and the units' net amount is their part of the total minus their parts
+//! of the taxes.
 
 use crate::money::share;
 

@@ -1,7 +1,7 @@
 //! Bytes that a command adds to the state's digest. Replicas that applied the same log add the same bytes.
 //!
-//! Tables record their own writes for the digest, and each command's answer is added. Handlers add nothing, except at feature levels up to 3. Groups
-//! at those levels still add the handlers' bytes, because their older replicas compare digests.
+//! Tables record their own writes for the digest, and each command's answer is added. From feature level 4 on, handlers add nothing. At levels up to
+//! 3, handlers still add their own bytes, because the group's digests must match those of its older replicas.
 
 use sha2::{Digest, Sha256};
 use stockmesh_types::Reject;

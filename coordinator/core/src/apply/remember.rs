@@ -2,8 +2,8 @@
 //! never executed.
 //!
 //! At most [`MAX_REMEMBERED`] requests are kept, for 24 hours. The request with the oldest timestamp is evicted first. From then on every unknown
-//! request of that age is refused, so an eviction never lets a request run twice. No other request is refused for its age, because log time never
-//! goes back: after one clock ran ahead, an age limit would refuse callers with correct clocks until they caught up.
+//! request with that timestamp or an earlier one is refused, so an eviction never lets a request run twice. There is no other age limit, because log
+//! time never goes back. If one clock had pushed log time ahead, an age limit would refuse callers with correct clocks until real time caught up.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
 //! `ReturnReceived`: counts a customer's returned goods on their order line. If the receiving node could not compare the goods with the shipped
-//! units, the coordinator does: by item, and from feature level 4 on by serial number.
+//! units, the coordinator compares them by item. From feature level 4 on, it also compares serial numbers.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,8 @@
 //! Shipments of open orders with their dates, and the daily node capacity that they use.
 //!
-//! A shipment is a node's part of one order. Deciding a shipment takes capacity on its day. The capacity is returned if none of its units have
-//! shipped and none will. A shipment is deleted when its last allocation closes. An order keeps the dates of its first decision.
+//! A shipment is a node's part of one order. Planning a shipment takes node capacity on the shipment's day. The capacity is returned if none of the
+//! shipment's units have shipped and none will. A shipment is deleted when its last allocation closes. An order keeps the dates of its first
+//! decision.
 
 use stockmesh_proto::coordinator::v1::{PlannedShipment, SourcingCost};
 use stockmesh_proto::feed::v1::ShipmentPlan;

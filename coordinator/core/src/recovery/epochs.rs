@@ -1,8 +1,8 @@
 //! `OpenNodeEpoch` and `NoteLateFacts`: a node's history is sealed, and continues in a new epoch.
 //!
 //! A new epoch costs O(1): only the node's life number (its count of opened epochs) rises, which makes all of its cells stale. The node is fenced
-//! until it reports in the new epoch. The next command that touches a cell restamps the cell with the new number. The cell keeps its free units, so
-//! the timing does not matter.
+//! (nothing is promised from its cells) until it reports in the new epoch. The next command that touches a cell restamps the cell with the new
+//! number. Restamping keeps the cell's free units, so it does not matter when it happens.
 
 use stockmesh_proto::convert::required;
 use stockmesh_proto::entry::Head;

@@ -1,8 +1,8 @@
 //! Grant policy: how many units nodes keep back. It is set for a node or a node kind, and for a stock key or a segment of items.
 //!
-//! Raising a policy is a recall. The coordinator gives free rights back before the nodes hear of the policy. If a node keeps less than its
-//! allowance, it grants the difference again. For a cell, a stock key takes precedence over a segment, and a segment over the empty
-//! segment. Within each, a node takes precedence over its kind.
+//! Raising a policy recalls rights: the coordinator returns free rights to the nodes, and only then announces the policy. A node grants again any
+//! returned units that it does not keep back. When several policies cover a cell, a stock key takes precedence over a segment, and a segment over the
+//! empty segment (all items). At each of these three levels, a node's own policy takes precedence over the policy of its kind.
 
 use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_proto::convert;

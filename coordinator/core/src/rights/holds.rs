@@ -1,8 +1,8 @@
 //! Order holds: an order with a hold keeps its units, and its work waits at the coordinator (`HoldOrder`, `LiftHold`, and orders that begin
 //! with holds).
 //!
-//! The units are promised like all others. Work that no node has yet is changed and cancelled without asking. When the last hold is lifted,
-//! the work goes out, at once or at its release time.
+//! The units are promised like all others. Until a node has the work, the coordinator changes or cancels it without asking the node. When the last
+//! hold is lifted, the work goes out, at once or at its release time.
 //!
 //! The credit check is such a hold. Finance judges the waiting orders one at a time, so two orders that together exceed the limit are never
 //! both released. Asking finance before each release would stop all orders while finance is down.

@@ -1,7 +1,7 @@
 //! Lines that ship together: their work is released to nodes once all of the lines' units are promised.
 //!
-//! The units are promised like all others, and stay with the order while the rest is awaited. Released work continues: a group of lines
-//! that becomes short again waits only if no node is working on it.
+//! The units are promised like all others, and stay with the order while it waits for the rest. Released work is not stopped. If a group of lines
+//! becomes short again, the group waits only if no node is working on it.
 //! Must not know: where the missing units come from.
 
 use std::collections::{BTreeMap, BTreeSet};

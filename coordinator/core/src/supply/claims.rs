@@ -1,8 +1,8 @@
 //! Claims of waiting lines on dated supply (transition 12).
 //!
-//! The queue of a stock key claims its supplies in sequence: first the units that arrived and await their rights (`due`), then each supply by date.
-//! The receiving node is told how many units of a supply are claimed. On receipt the node grants those units ahead of floors and walk-in sales (I9).
-//! Pickup orders have first claim on the supply of their node.
+//! The queue of a stock key claims its supplies in sequence. Units that have arrived but are not granted yet (`due`) come first, then each supply by
+//! date. The receiving node is told how many units of a supply are claimed. On receipt the node grants those units before it keeps any back for
+//! floors and walk-in sales (I9). Pickup orders have first claim on the supply of their node.
 
 use std::collections::BTreeMap;
 

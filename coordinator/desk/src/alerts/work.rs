@@ -1,6 +1,7 @@
 //! Sends exceptions to people: new exceptions every few minutes, or all open exceptions once a day.
 //!
-//! A recipient counts as notified once the mail server has accepted the mail. A crash before that is recorded may send the mail twice.
+//! A recipient counts as notified once the mail server has accepted the mail. If the desk crashes before it records the acceptance, the mail may be
+//! sent twice.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! The copy's database file. Pages and blocks are applied atomically, so the file is always consistent, even after a crash.
 //!
-//! A round (one batch of changes) is first written to a journal beside the file (`copy.round`, which ends in a checksum), and then into the file.
-//! Only a copy that has never been complete is written directly. `copied-until` marks the folder as a copy from its first bytes on, and records the
-//! copy's progress.
+//! A round (one batch of changes) is first written to a journal beside the file, and then into the file. The journal is `copy.round`, and ends in a
+//! checksum. Only a copy that has never been complete skips the journal. The marker file `copied-until` identifies the folder as a copy, and records
+//! the copy's progress. The marker is written before any data.
 //! Must not know: the source of changes.
 
 use std::fs::{File, OpenOptions};

@@ -1,4 +1,4 @@
-//! Reads the pages that transactions wrote from SQLite's write-ahead log (`desk.sqlite-wal`).
+//! Reads SQLite's write-ahead log (`desk.sqlite-wal`) to find the pages that transactions wrote.
 //!
 //! The format is SQLite's (<https://sqlite.org/fileformat2.html#the_write_ahead_log>). So is the rule for a valid frame: its salts and
 //! checksum continue from the previous frames, and the last frame of its transaction is present. SQLite reads its log in the same way after

@@ -1,7 +1,7 @@
 //! Log of changed customers, for sites that cache customers' names and addresses. Each site asks for the changes after its own position.
 //!
-//! A position consists of a change's number and a random mark. A file restored from a backup may have another change under that number: the
-//! mark differs, and the site starts over.
+//! A position consists of a change's number and a random mark. After a restore from a backup, the desk's file may have another change under that
+//! number. The mark then differs, and the site starts over.
 
 use rusqlite::{Connection, OptionalExtension};
 

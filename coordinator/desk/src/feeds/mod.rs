@@ -1,8 +1,7 @@
 //! Incoming facts: the coordinator's feed to this desk, and nodes' facts from finance's archive.
 //!
-//! The archive has nodes' facts from the first day on. A desk that begins late or comes back from a backup needs no other source, sites
-//! send nothing more over their links, and nodes need not keep entries for a further reader. The drawback: while finance is down, shipped
-//! parcels appear late.
+//! The archive has nodes' facts from the first day on, so a new or restored desk needs no other source. Sites send no extra data over their links,
+//! and nodes need not keep entries for another reader. The drawback: while finance is down, shipped parcels appear late.
 //!
 //! Must not know: the meaning of facts.
 

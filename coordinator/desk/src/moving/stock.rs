@@ -1,4 +1,4 @@
-//! Sends opening stock to a site as a decision that the node pulls. So it also reaches sites behind a cut link or a router.
+//! Sends opening stock to a site as a decision. The node pulls its decisions, so the stock also reaches sites behind a cut link or a router.
 
 use std::sync::Arc;
 

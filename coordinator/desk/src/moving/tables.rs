@@ -1,6 +1,7 @@
 //! Migration tables: documents and their source rows.
 //!
-//! Keys and contents of rows are kept as keyed hashes, since they name customers and gift cards. A document is kept sealed until it is done.
+//! Keys and contents of rows are kept as keyed hashes, since they name customers and gift cards. A document's content is kept, encrypted, until the
+//! document has been carried out.
 
 use prost::Message;
 use rusqlite::{Connection, OptionalExtension, Row, params};

@@ -1,5 +1,5 @@
-//! Compares a warehouse's last stock report with the stock of its node. Differences become exceptions. None is applied automatically: a
-//! person turns it into a count.
+//! Compares a warehouse's last stock report with the stock of its node. Differences become exceptions. No difference changes stock automatically: a
+//! person must turn the difference into a count.
 
 use std::collections::BTreeMap;
 

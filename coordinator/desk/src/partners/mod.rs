@@ -1,4 +1,4 @@
-//! Partners who exchange files: banks, shops and suppliers, which use folders, and warehouses whose only interface is files.
+//! Partners who exchange files through folders: banks, shops, suppliers, and warehouses that have no other interface.
 //!
 //! ```text
 //!   folder ── watch ──▶ documents ── orders, payouts, statements, invoices ──▶ coordinator, finance
@@ -8,7 +8,7 @@
 //! ```
 //!
 //! A warehouse is represented by an ordinary node, whose process runs alongside the other nodes. The desk calls that node on behalf of the partner's
-//! system. Each file is ingested once ([`watch`]). A part that needs a person is an exception until someone settles it.
+//! system. Each file is ingested once ([`watch`]). A problem that needs a person stays open as an exception until it is settled.
 //!
 //! Must not know: format rules, posting rules, a node's handling of commands.
 

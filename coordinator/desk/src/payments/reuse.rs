@@ -1,4 +1,4 @@
-//! Reuses an order's card for another order, when its goods were exchanged for more expensive goods.
+//! Lets an order's card pay for the new order of an exchange, when the new goods cost more than the old goods.
 
 use rusqlite::{Connection, params};
 use stockmesh_desk_core::payments::{Amounts, Kind, Payment};

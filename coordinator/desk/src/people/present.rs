@@ -1,4 +1,5 @@
-//! People on whose behalf the desk continues work later. They are looked up by name, with their current roles where those are known.
+//! Credentials for deferred work, which the desk does on behalf of the person who requested it. The person is looked up by name, and has their
+//! current roles where those are known.
 
 use std::sync::Arc;
 

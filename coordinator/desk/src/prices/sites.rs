@@ -1,7 +1,7 @@
 //! Prices for counters. Each node fetches the changes to its channel's prices since its last request, and reports manual price overrides.
 //!
-//! A position is the number of a change and its id. A file restored from a backup may have another change under that number: the node
-//! starts over.
+//! A node's position consists of a change's number and id. After a restore from a backup, the desk's file may have another change under that number.
+//! The id then differs, and the node starts over.
 
 use std::sync::Arc;
 

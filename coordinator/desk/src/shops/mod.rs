@@ -8,8 +8,8 @@
 //! ```
 //!
 //! The desk polls the shop, so the shop needs nothing but its API. An order that changed on either side is reconciled until both agree
-//! (`stockmesh_desk_core::shops`); its row says when to check next. Nothing else is queued, so that a shop that is down for days costs no
-//! more than the rows of its orders. Must not know: the shops' interfaces, which are behind [`port`].
+//! (`stockmesh_desk_core::shops`). The order's row says when to check next. Nothing else is queued, so an outage of several days costs only those
+//! rows. Must not know: the shops' interfaces, which are behind [`port`].
 
 mod grpc;
 mod orders;

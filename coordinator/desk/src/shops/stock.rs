@@ -1,9 +1,10 @@
 //! Keeps a shop's stock levels in step with the units of each item that can be promised.
 //!
-//! A shop subtracts the units of its open orders from the level that it is given. The level is therefore the sum of the units that can be promised,
-//! the units reserved for customers who are paying, and the units of the shop's open orders. They are read in that order, so an order placed
-//! meanwhile counts twice rather than not at all; the shop's module refuses units that are gone. A reservation that a shop order names counts as that
-//! order, even before the desk has taken the order. The coordinator only reports which items changed, so only item numbers are queued.
+//! A shop subtracts the units of its open orders from the level that it is given. The level is therefore the sum of three figures: units that can be
+//! promised, units reserved for customers who are paying, and units of the shop's open orders. The figures are read in that sequence, so an order
+//! placed meanwhile counts twice rather than not at all. If the level is too high, the Stockmesh module in the shop refuses units that are gone. Once
+//! a shop order names a reservation, the reservation counts as that order, even before the desk has imported the order. The coordinator only reports
+//! which items changed, so only item numbers are queued.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -8,8 +8,8 @@
 //! ```
 //!
 //! The log refers to stored facts, and records each event's subject. Each endpoint has its own position in the log, so a slow endpoint delays no
-//! other. The order of delivery and the delays are in `stockmesh_desk_core::webhooks`. After a restore, facts come again and get new positions under
-//! their old ids. Must not know: the receivers' behaviour.
+//! other. The order of delivery and the delays are in `stockmesh_desk_core::webhooks`. After a restore, facts arrive again: their events keep their
+//! ids, but get new positions in the log. Must not know: the receivers' behaviour.
 
 mod availability;
 mod endpoints;

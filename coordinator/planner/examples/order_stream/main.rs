@@ -2,16 +2,17 @@
 //!
 //! `cargo run --release -p stockmesh-planner --example order_stream [-- --instances N --sequences N --every ORDERS --carry SHARE]`
 //!
-//! 20 items; 5 kinds of order of each size from 1 to 5; 10,000 arrivals (some without an order) from 10 regions by
-//! population; 5 centers, each of which carries an item with probability 0.75. A parcel costs 8.759, a unit 0.423, a
-//! unit and mile 0.000541. Unshipped units cost the price of two parcels, once for each order, and each of them twice
-//! the price of the farthest unit. Every region's demand for an item is stocked at the nearest center that carries it:
-//! `T m + 0.5 sqrt(T m (1 - m))`, rounded. The places are our own: ten large cities, five towns with large warehouses.
+//! There are 20 items, and 5 kinds of order of each size from 1 to 5. The 10,000 arrivals (some without an order) come from 10 regions, in proportion
+//! to population. Each of 5 centers carries an item with probability 0.75. Shipping costs 8.759 per parcel, 0.423 per unit, and 0.000541 per unit and
+//! mile. An order with unshipped units costs the price of two parcels. Each unshipped unit also costs twice as much as shipping a unit from the
+//! farthest center. Every region's demand for an item is stocked at the nearest center that carries it. The stock is `T m + 0.5 sqrt(T m (1 - m))`,
+//! rounded, where `T` is the number of arrivals and `m` is the center's expected demand for the item per arrival. The places are our own: ten large
+//! cities, five towns with large warehouses.
 //!
-//! Prints costs relative to the bound of the fluid LP with expected demand: for rules that see one order at a time, and for the fluid LP with
-//! hindsight. This bound is over complete ways to ship an order. The paper's LP allows fractions of units and parcels, so its bound is a little
-//! lower. `tests/planner_highs.py` computes that bound from the output of `--json` (each model with its costs), and prints the table relative to it
-//! as well.
+//! Prints the costs of rules that see one order at a time, and of the fluid LP with hindsight. Costs are relative to the bound of the fluid LP with
+//! expected demand. Our LP chooses among complete ways to ship an order. The paper's LP allows fractions of units and parcels, so its bound is a
+//! little lower. `tests/planner_highs.py` computes the paper's bound from the output of `--json` (each model with its costs), and prints the table
+//! relative to that bound as well.
 
 #[path = "../common/mod.rs"]
 mod common;

@@ -11,8 +11,9 @@
 //! startup, the folders' pieces are looked up and the rest is swept away ([`Pieces::sweep`]). A crash leaves at worst unneeded packs, which that
 //! sweep removes.
 //!
-//! A damaged piece ends the process, because no correct answer is possible without it. All snapshots of the replica share the piece, so the
-//! replica must be replaced.
+//! Reading a damaged piece ends the process, because no correct answer is possible without it. If no snapshot refers to the piece, a restart discards
+//! it and rebuilds its records from the log. Snapshots share their pieces, so an older snapshot may have the same damage. If a restart does not help,
+//! the replica must be replaced.
 //! Must not know: the meaning of the bytes.
 
 mod pack;

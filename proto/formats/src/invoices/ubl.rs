@@ -1,4 +1,4 @@
-//! UBL 2.1: `Invoice` and `CreditNote`, whose lines and quantities have names of their own.
+//! UBL 2.1: `Invoice` and `CreditNote`. The two use different element names for lines and quantities.
 
 use roxmltree::Node;
 use rust_decimal::Decimal;

@@ -1,7 +1,7 @@
 //! The exact search: branch and bound over sets of nodes, then over units within a set.
 //!
-//! If started kilograms are priced by the gram, lines decouple once the set of nodes is fixed. That bound prunes almost all sets. The
-//! remaining sets are solved unit by unit, including split lines and weight steps.
+//! Pricing weight by the gram instead of by started kilogram gives a lower bound, in which the lines are independent once the set of nodes is fixed.
+//! That bound prunes almost all sets. The remaining sets are solved unit by unit, including split lines and weight steps.
 
 use stockmesh_types::Quantity;
 

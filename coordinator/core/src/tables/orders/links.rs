@@ -1,7 +1,8 @@
 //! Links between the open allocations of a cell, which form a doubly linked list.
 //!
-//! A new allocation follows the cell's latest open allocation. For a slow-moving item, that one may be months old and evicted. Its link therefore
-//! changes in a map beside the records, so that a new order neither loads nor rewrites old records. The map has at most one entry per open allocation.
+//! A new allocation is linked after the cell's latest open allocation. For a slow-moving item, that predecessor may be months old and evicted to
+//! disk. An old predecessor's link is therefore changed in a map beside the records, so that a new order neither loads nor rewrites old records. The
+//! map has at most one entry per open allocation.
 
 use super::Orders;
 use crate::cow::CowMap;

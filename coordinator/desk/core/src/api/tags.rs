@@ -1,5 +1,5 @@
-//! An `ETag` is the version of a resource plus a hash of the whole response. `If-Match` compares only the version. This prevents lost updates,
-//! without refusing a request merely because a unit arrived meanwhile.
+//! An `ETag` is the version of a resource plus a hash of the whole response. `If-Match` compares only the version, which prevents lost updates. A
+//! response can also change without a new version, for example when a unit arrives. Such a change does not cause a refusal.
 
 use prost_reflect::{DynamicMessage, Value};
 use stockmesh_types::{Reason, Reject};

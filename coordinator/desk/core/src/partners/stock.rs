@@ -1,7 +1,7 @@
 //! Compares the stock of a warehouse with the stock of its node, as of the time of the report.
 //!
-//! Movements that the warehouse reported after the stock report, by its own clock, are subtracted from the node's figure. Later movements therefore
-//! cause no difference, in whatever order the files arrive.
+//! Some movements happen after the stock report, by the warehouse's own clock. They are subtracted from the node's figure, so they cause no
+//! difference, in whatever order the files arrive.
 
 use std::collections::BTreeMap;
 

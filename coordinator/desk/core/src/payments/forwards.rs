@@ -1,7 +1,8 @@
 //! Forwarded refunds. In an exchange, the old goods pay for the replacement. A refund is forwarded when that replacement is returned or cancelled.
 //!
-//! That money sits in the old order's payments, not the new order's. A command (a "forward") passes the refund to the old order, which treats it like
-//! any other refund. Each payment is therefore refunded only by its own order, and a chain of exchanges is followed back one order at a time.
+//! The money for the refund sits in the old order's payments, not the new order's. A command (a "forward") passes the refund to the old order, which
+//! treats it like any other refund. Each payment is therefore refunded only by its own order, and a chain of exchanges is followed back one order at
+//! a time.
 
 use super::claims::{Claims, Grant};
 use super::ledger::{Command, Step, Verb};

@@ -1,7 +1,7 @@
 //! The delivery queue of one endpoint. Events of one subject (an order, an item) go in order; a failed event holds up its own subject only.
 //!
 //! Each event that is in flight or has failed occupies a slot, called a lane. Later events of its subject wait in the log, and the lane only notes
-//! that they exist. A receiver that is down for days therefore needs no more lanes than a working receiver.
+//! that they exist. The number of lanes is limited, so the queue stays small even when a receiver is down for days.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! Stripe: PaymentIntents with manual capture, refunds, events.
 //!
-//! Each command first fetches the payment's state from Stripe. That finds any attempt whose answer was lost, or that a restored file does not know.
-//! Such an attempt is not repeated, even after Stripe has forgotten its idempotency key. The adapter uses only parameters that the public test double
-//! `localstripe` supports, unless the payment or the settings need more.
+//! Each command first fetches the payment's state from Stripe. The state reveals earlier attempts whose answer was lost, and attempts that a restore
+//! from a backup made the desk forget. Such an attempt is not repeated, even after Stripe has forgotten its idempotency key. The adapter uses only
+//! parameters that the public test double `localstripe` supports, unless the payment or the settings need more.
 
 use axum::http::{Method, Request, StatusCode, header};
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! EasyPost: shipments, labels, trackers, events (API v2).
 //!
-//! A label is created as an image, which EasyPost converts: a label created as ZPL has no PDF version.
+//! A label is created as a PNG image, which EasyPost converts to ZPL and PDF. A label created as ZPL would have no PDF version.
 
 use std::collections::BTreeSet;
 

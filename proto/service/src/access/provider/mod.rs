@@ -5,8 +5,8 @@
 //!      └──────── keys ────────────────────────────────────────────────────────▶┘
 //! ```
 //!
-//! A service that names the provider in its settings accepts people through a desk only with their token, and reads their name and roles
-//! from the token. So a compromised desk can't act for people who are not signed in there.
+//! A service may name the provider in its settings. When a desk calls on a person's behalf, such a service requires the person's token, and reads
+//! their name and roles from it. So a compromised desk can't act for people who are not signed in there.
 //! Must not know: sessions, pages.
 
 pub mod claims;
