@@ -1,5 +1,5 @@
-//! The checklist of a period close, computed from one snapshot of the books. Each item shows pass or fail, the difference, and any late participants.
-//! No date is entered by hand.
+//! The checklist of a period close, computed from one snapshot of the books. Each item shows pass or fail, the difference, and any late participants
+//! (those whose feed has not passed the period's end). No date is entered by hand.
 //!
 //! Sub-ledgers have no history, so they are compared with their accounts as of now. The trial balance is as of the period's end.
 

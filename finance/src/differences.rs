@@ -1,7 +1,7 @@
 //! Differences that wait for a person: facts that can't be booked, invoices that differ from their receipts, and unmatched lines of payouts and bank
 //! statements.
 //!
-//! Bank texts are left out, because they name people and differences are sent by mail. Must not know: gRPC, the recipients.
+//! The texts of bank statement lines are left out: they name people, and the differences are sent by mail. Must not know: gRPC, the recipients.
 
 use stockmesh_finance_core::records::{BlockReason, Exception, Invoice, Mismatch, OfficeRecord, Payout, Statement};
 use stockmesh_proto::finance::v1::BookDifference;

@@ -1,8 +1,8 @@
 //! Costs that become known late. They follow the units that left at a provisional cost, wherever those units went.
 //!
-//! Goods may move back and forth between the same nodes any number of times, so a cost can reach a layer by many paths. All records that a change may
-//! reach are therefore sorted first. Then each layer, issue, return and passage is processed once, after its dependencies. Propagation stops at
-//! records whose value and finality are both unchanged.
+//! Goods may move back and forth between the same nodes any number of times, so a cost can reach a layer by many paths. Therefore all records that
+//! the change may reach are first sorted by dependency. Then each layer, issue, return and passage is processed once, in that order. Propagation
+//! stops at records whose value and finality are both unchanged.
 //!
 //! Must not know: facts, prices.
 

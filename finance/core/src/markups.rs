@@ -1,8 +1,9 @@
 //! Profit between entities of one group. Goods sent to another entity's node are sold to that entity, at cost plus a markup from the settings.
 //!
-//! Layers keep the cost to the group, wherever the goods are. The buyer keeps the markup in a separate account, and moves it to cost of sales as
-//! units leave, first in, first out. So the four accounts of these rules sum to zero over all entities. Consolidated statements omit them, and so
-//! have no intra-group profit in inventory (IFRS 10.B86c). The buyer's own books carry inventory at the price paid (IAS 2.10).
+//! Layers keep the group's cost, wherever the goods are. The buyer keeps the markup in a separate account, and moves it to cost of sales as units
+//! leave, first in, first out. So four intercompany accounts (sales, cost, markup, markup used) together sum to zero over all entities. Consolidated
+//! statements omit these accounts, and so have no intra-group profit in inventory (IFRS 10.B86c). The buyer's own books carry inventory at the price
+//! paid (IAS 2.10).
 //!
 //! The same applies where settings name a seller for a channel. When another entity's node ships to that seller's customers, the seller buys and
 //! resells the goods at once.

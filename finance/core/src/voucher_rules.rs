@@ -1,6 +1,7 @@
 //! Posting rules for estimates and vouchers. People and their systems submit these transactions, because no node or coordinator reports them.
 //!
-//! Where a rule has a net amount, taxes and a cost, the cost is the second amount of its line. `vouchers` specifies this for each kind.
+//! Where a rule has a net amount, taxes and a cost, the voucher line gives the cost as its second amount. `vouchers` specifies this for each kind of
+//! line.
 //!
 //! Must not know: documents, records.
 

@@ -1,5 +1,6 @@
 //! Checks that the books' file is complete. A copy of `books.sqlite` without its `-wal` file is consistent, but lacks the last batches. Two marks
-//! reveal this. The file itself records that it is in use. A file beside it, `books.place`, records the position that the books had reached.
+//! reveal such a copy. First, the file itself records that it is in use. Second, `books.place`, a file beside it, records the position that the books
+//! had reached.
 //!
 //! Must not know: the contents of the books.
 

@@ -7,9 +7,9 @@
 //!     └───────────────── report: outcomes, and items awaiting a second person ◀── matters ◀─────────────────────────────┘
 //! ```
 //!
-//! A decision keeps the request id that this node assigns. After a crash the decision is resubmitted, and gets its original answer. Backups do not
-//! include the file. A node that lost its disk resumes after the last decision that it had received. The desk then shows the decisions that lack an
-//! outcome.
+//! This node assigns each decision a request id, which never changes. After a crash the decision is resubmitted, and gets its original answer.
+//! Backups do not include the decisions file. A node that lost its disk resumes after the last decision that it had received. The desk then shows the
+//! decisions that lack an outcome.
 //! Must not know: stock, rules of decisions.
 
 mod carry_out;

@@ -4,8 +4,8 @@
 //! A handheld may therefore resend a step days later, and the step takes effect once. Request ids can't guarantee that, because they are forgotten
 //! after 24 hours. A refused step changes no stock. It is kept with its number until a person has resolved it.
 //!
-//! A handheld sends one step at a time, so it can repeat only its last step. A lower number, or the last number on a different step, comes from a
-//! second handheld with a copy of the first handheld's data ([`Taken::is_copied`]).
+//! A handheld sends one step at a time, so it can repeat only its last step. A step with a lower number, or a different step with the last number,
+//! must come from a second handheld that has a copy of the first one's data ([`Taken::is_copied`]).
 //!
 //! Must not know: the effect of a step.
 

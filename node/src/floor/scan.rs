@@ -1,4 +1,5 @@
-//! Opens the page for a scanned code: an order, a pickup, a delivery, a bin, an item with the most urgent order that needs it, a receipt.
+//! Opens the page for a scanned code: an order, a pickup, a delivery, a bin, a receipt or an item. An item's code opens the most urgent order that
+//! needs the item, if there is one.
 //!
 //! Must not know: the actions on that page.
 

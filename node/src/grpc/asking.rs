@@ -1,5 +1,5 @@
-//! Before a counter sale or a receipt reversal is refused, asks the coordinator for promise rights that no order holds. The units are on the shelf;
-//! only the rights to them are at the coordinator.
+//! Asks the coordinator for promise rights that no order holds, before the node refuses a counter sale or a receipt reversal. The units are on the
+//! shelf; only the rights to them are at the coordinator.
 //!
 //! Must not know: access rules, the value of units.
 

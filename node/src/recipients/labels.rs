@@ -1,7 +1,7 @@
 //! Carriers' labels. The desk obtains them, and the node stores them for printing.
 //!
-//! The desk is asked when a parcel is packed. While neither the desk nor the carrier answers, the parcel gets the node's own label, with
-//! name, address and shipment number. People print the carrier's label as soon as it arrives.
+//! The desk is asked when a parcel is packed. If the desk or the carrier does not answer, the parcel gets the node's own label, with name, address
+//! and shipment number. People print the carrier's label as soon as it arrives.
 //!
 //! Must not know: print formats, stock.
 

@@ -1,8 +1,8 @@
 //! The queue of a node's writer. It holds requests ("asks"), which are batched into groups, and reads of the store.
 //!
-//! [`Inbox::next`] implements group commit. During a sync, asks accumulate until the sync ends. Otherwise they accumulate briefly, until their number
-//! equals the number that the last sync answered. Callers that were answered together tend to return together. A large backlog is executed during a
-//! sync, so that neither processor nor disk is idle.
+//! [`Inbox::next`] implements group commit. During a sync, asks accumulate until the sync ends. Otherwise the writer waits briefly for as many asks
+//! as the last sync answered, because callers that were answered together tend to return together. A large backlog is executed even during a sync, so
+//! that neither processor nor disk is idle.
 //!
 //! Must not know: the content of asks.
 

@@ -1,4 +1,4 @@
-//! Views of the committed state. Checks request them in every step, and most steps commit nothing.
+//! Cached views of the committed state. Checks request them in every step, but most steps commit nothing.
 
 use std::cell::OnceCell;
 

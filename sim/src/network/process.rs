@@ -1,7 +1,7 @@
 //! One service in a process of its own: started, watched until it serves, killed, started again.
 //!
-//! No child outlives the simulator. It is killed when its handle is dropped, and by a signal from the system when the simulator itself is
-//! killed ([`crate::service_main`]).
+//! No child process outlives the simulator. A child is killed when its handle is dropped. If the simulator itself is killed, the system kills the
+//! child with a signal ([`crate::service_main`]).
 
 use std::fs::OpenOptions;
 use std::path::{Path, PathBuf};

@@ -1,5 +1,5 @@
-//! Goods are bought online from one legal entity, and exchanged in a store of another. Each entity keeps its own books, and they owe each other for
-//! the goods.
+//! Goods are bought online from one legal entity, and exchanged in a store of another. Each entity keeps its own books, and the store's entity owes
+//! the seller for the returned goods.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::Sell;

@@ -1,4 +1,4 @@
-//! Tests the desk with real processes: staff find a customer by phone number and answer from the page, whichever process was killed meanwhile.
+//! Tests the desk with real processes: staff find a customer by phone number and answer from the page, even though the desk was killed meanwhile.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Tests migrating a shop, with real processes. A mistake in the sample folder is fixed, the folder is booked by a command whose desk is killed
-//! midway, and the move is approved.
+//! Tests migrating a shop, with real processes. A mistake in the sample folder is fixed. A command then books the folder, and the desk is killed
+//! midway. Finally the migration is approved.
 
 use std::path::Path;
 

@@ -1,5 +1,5 @@
-//! Tests stock kept for a store's counter. The node obeys the coordinator's policy, which is set by node kind, item class and stock key. A sale
-//! beyond that stock recalls units that no order holds.
+//! Tests stock kept for a store's counter. The node obeys the coordinator's policy, which is set by node kind, item class and stock key. If a sale
+//! needs more than the kept stock, the node recalls units that no order holds.
 
 use stockmesh_proto::common::v1::{ItemAttributes, NodeKind, Tender};
 use stockmesh_proto::coordinator::v1::grant_policy_service_client::GrantPolicyServiceClient;

@@ -1,4 +1,5 @@
-//! Tests that a till may refund only small amounts alone, at either service. A second person approves larger refunds, and finance names both.
+//! Tests that a till may refund only small amounts on its own, both at the coordinator and at a node. A second person approves larger refunds, and
+//! finance records who asked and who approved.
 
 use serde_json::{Value, json};
 use stockmesh_proto::coordinator::v1::OrderState;

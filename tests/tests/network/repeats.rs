@@ -1,4 +1,4 @@
-//! Tests that an order without a placed time stays the same order when any client sends it again.
+//! Tests that an order without a `placed_time_ms` stays the same order when any client sends it again.
 
 use std::ffi::OsStr;
 

@@ -1,5 +1,6 @@
-//! Credit for returned goods, derived from the totals of their order line ([`stockmesh_types::account`]). Facts that arrive later can change these
-//! totals: an earlier refund, or more shipped units. Each such fact posts the difference, so the books are the same in any order of arrival.
+//! Credit for returned goods, derived from the totals of their order line ([`stockmesh_types::account`]). A fact that arrives later can change these
+//! totals, for example by reporting an earlier refund or more shipped units. Each such fact posts the difference, so the books are the same in any
+//! order of arrival.
 //!
 //! Must not know: facts.
 

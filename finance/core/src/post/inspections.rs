@@ -1,8 +1,8 @@
 //! Inspections of returned goods, and the outcome of goods that are set aside: refurbished, sold off, sent back.
 //!
 //! Set-aside goods keep the cost at which they came back. Goods to be sold off are written down to the net realisable value stated in the settings.
-//! Later costs are treated the same way. The cost of refurbishing arrives on a bill that names the finished work. It is added to the goods' cost like
-//! a landed cost (`office::landed`).
+//! The same rules apply to costs that reach the goods later. The cost of refurbishing arrives on a bill that names the finished work. That cost is
+//! added to the goods' cost like a landed cost (`office::landed`).
 
 use stockmesh_proto::convert::specified;
 use stockmesh_proto::feed::v1::{Disposition, DispositionFinished, DispositionOutcome, ReturnInspected};

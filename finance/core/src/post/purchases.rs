@@ -1,8 +1,8 @@
 //! Goods received and not invoiced, by purchase order line, and the price differences that invoices reveal.
 //!
-//! A difference is split by *coverage*: by where the receipt's units are now. The share of units on hand goes to their layer. The share of units in
-//! transit travels with them. The share of units that arrived elsewhere goes to the layer there. The rest is the share of units that have left stock
-//! for good. The work grows with the layers and shipments concerned; nothing is reposted.
+//! A difference is split by *coverage*, that is, by where the receipt's units are now. The share for units on hand goes to their layer. The share for
+//! units in transit travels with them. The share for units that arrived elsewhere goes to the layer there. The rest belongs to units that have left
+//! stock for good. The work grows with the number of layers and shipments concerned; nothing is reposted.
 
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, StockKey, share};
 

@@ -1,5 +1,5 @@
-//! Tests that errors that the previous release left in the books are corrected once, when the present rules begin, by entries that state the reason.
-//! Amounts are computed by hand: ten cups for 100.00, and freight of 50.00.
+//! Tests the correction of errors left in the books by the previous release. They are corrected once, when the present rules begin, by entries that
+//! state the reason. Amounts are computed by hand: ten cups for 100.00, and freight of 50.00.
 
 use crate::common;
 

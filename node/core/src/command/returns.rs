@@ -1,8 +1,8 @@
 //! ReceiveReturn and InspectReturn: a customer's goods are received, wait for inspection, and get a disposition.
 //!
-//! Goods of any order are accepted. For a known sale or shipment, the returned units may not exceed the units that left. Other goods are accepted
-//! because they are already here, and the fact marks them as not yet compared. Units that differ from the units that left are flagged
-//! ([`super::compare`]).
+//! Goods of any order are accepted. For a known sale or shipment, the returned units may not exceed the units that left. Goods of an unknown sale or
+//! shipment are accepted because they are already here, and the fact marks them as not yet compared. Units that differ from the units that left are
+//! flagged ([`super::compare`]).
 //!
 //! Units that go back on sale need their lot and serial number, and the policy grants rights for them as for any units. Units to be refurbished,
 //! liquidated or sent back to the supplier are set aside until [`super::disposition`] records their outcome.

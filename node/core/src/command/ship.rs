@@ -1,8 +1,8 @@
 //! ShipItems: one parcel of one order leaves, with all or part of its open allocations.
 //!
-//! Needs `q <= quantity - shipped - cancelled` and `on_hand >= q`. Rights are consumed with the units. A substitute leaves from the node's
-//! retained units, and consumes the rights of the promised goods. A parcel to another node is a transfer: in transit until it is booked in
-//! there.
+//! Shipping `q` units of an allocation needs `q <= quantity - shipped - cancelled` and `on_hand >= q`. Rights are consumed with the units. A
+//! substitute is taken from the node's retained units, and consumes the rights of the promised goods. A parcel to another node is a transfer, and is
+//! in transit until it is booked in there.
 
 use std::collections::BTreeSet;
 

@@ -16,7 +16,7 @@
 //! | opening stock, reviews, decisions about reported losses | yes | no | no |
 //!
 //! "Some a day" means up to [`Rules::correction_units`](crate::Rules::correction_units). Nobody decides about their own count or report, whatever
-//! their role. A loss is never refused, because its units would stay promised.
+//! their role. A reported loss is never refused, because the lost units would then stay promised.
 //!
 //! Must not know: certificates, access to methods, commands that are replayed from a store or feed.
 

@@ -1,7 +1,7 @@
 //! A draft: copies of the records that a command touches, overlaid on the current state. A reject drops the draft, so nothing changes.
 //!
-//! [`Draft::settle`] keeps the node's side of promise rights after every command: it reports each change of a shortfall, and grants rights
-//! by policy when units on hand rose.
+//! After every command, [`Draft::settle`] does the node's part of the promise rights protocol. It reports each change of a shortfall. If the units on
+//! hand rose, it grants rights by policy.
 //!
 //! Must not know: commands.
 

@@ -1,4 +1,5 @@
-//! At rest no order waits while stock is free, unless rules, a hold or the node's next day keep it from that stock.
+//! At rest no order waits while stock is free, unless rules or a hold keep the order from that stock. Stock may also be kept for an order that a node
+//! declined for lack of capacity or time, until the node's next day.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,5 @@
-//! Planned stores: registered but never opened. Two people may abandon such a node. They must do so when a restored group waits for its report,
-//! because none will come.
+//! Planned stores: registered but never opened. Two people may abandon such a store. They must do so when a restored group waits for the store's
+//! report, because no report will come.
 
 use rand::RngExt;
 use stockmesh_proto::coordinator::v1::RetirementStage;

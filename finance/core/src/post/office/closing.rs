@@ -1,11 +1,11 @@
 //! Period closes: a soft close, then a hard close by a different person. Failed checklist items are waived by name. Reopening a hard-closed period
 //! takes two people, and the former close stays readable as a version.
 //!
-//! The checklist is computed from the whole ledger file, and arrives with the fact. This module checks that no item fails, that the waivers match the
-//! record, and that nothing was posted since.
+//! The checklist is computed from the whole ledger file, and arrives with the fact. This module checks that no item fails, that the checklist's
+//! waivers match the recorded waivers, and that nothing was posted since the checklist was computed.
 //!
-//! A step that changes nothing is still accepted under a new request id. Only accepted requests are remembered. Without this rule, a late repeat
-//! would be refused after the period was reopened.
+//! A step that changes nothing is still accepted under a new request id, because only accepted requests are remembered. Otherwise a late repeat of
+//! the request would be refused after the period was reopened.
 
 use stockmesh_proto::convert::{currency, specified};
 use stockmesh_proto::feed::v1::{

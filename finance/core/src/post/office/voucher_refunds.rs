@@ -1,8 +1,9 @@
 //! Vouchers that change the refund of an order. The coordinator commits a corresponding refund for each, so that every
 //! service counts the voucher once.
 //!
-//! A lowered price becomes a refund without return. It applies to the charge that the voucher names, else to the order's goods first and then to its
-//! charges. An exchange, or a gift card in place of money, pays the refund of returned goods, in whole units.
+//! A price reduction becomes a refund without a return. If the voucher names a charge, the refund applies to that charge. Otherwise it applies first
+//! to the order's goods, then to its charges. A refund for returned goods can be paid by an exchange or a gift card instead of money, for whole units
+//! only.
 //!
 //! Must not know: postings.
 

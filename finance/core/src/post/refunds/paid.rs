@@ -17,7 +17,7 @@ pub(super) struct Judged<'a> {
     pub node: &'a str,
     pub refund_id: &'a str,
     pub order_id: &'a str,
-    /// The customer does not have the goods.
+    /// The refund is for goods that were returned or cancelled. False if the customer keeps the goods, or returns them without a receipt.
     pub with_return: bool,
     pub people: Option<&'a RefundPeople>,
     pub seller: &'a LegalEntity,
