@@ -2,6 +2,9 @@
 //!
 //! tonic generates generic code, which each package that calls or answers a method compiles again. Most methods are unary. Their code is
 //! generated here, on top of [`rpc.rs`](../src/rpc.rs), and compiled once. Services with streams keep tonic's code.
+//!
+//! Servers implement their trait with plain `async fn`. `async_trait` gives each method lifetime bounds of its own, and the compiler then proves
+//! `Send` for the service's whole state again in every method.
 
 use prost_build::{Comments, Method, Service, ServiceGenerator};
 
@@ -94,18 +97,23 @@ pub mod {module}_client {{
 fn server(service: &Service, code: &mut String) {
     let (name, module, about) = (&service.name, module(&service.name), doc(&service.comments, 1));
     let (package, proto_name) = (&service.package, &service.proto_name);
-    let (mut methods, mut arms) = (String::new(), String::new());
+    let (mut methods, mut signatures, mut boxed, mut arms) = <(String, String, String, String)>::default();
     for method in &service.methods {
         let (about, path) = (doc(&method.comments, 2), path(service, method));
-        let Method { name, input_type: request, output_type: answer, .. } = method;
+        let Method { name: method, input_type: request, output_type: answer, .. } = method;
+        let head = format!("fn {method}(&self, request: Request<super::{request}>)");
+        signatures.push_str(&format!("        {head} -> Answer<'_, super::{answer}>;\n"));
+        boxed.push_str(&format!(
+            "        {head} -> Answer<'_, super::{answer}> {{ Box::pin({name}::{method}(self, request)) }}\n"
+        ));
         methods.push_str(&format!(
             r#"
-{about}        async fn {name}(&self, request: Request<super::{request}>) -> Result<Response<super::{answer}>, Status>;
+{about}        {head} -> impl Future<Output = Result<Response<super::{answer}>, Status>> + Send;
 "#
         ));
         arms.push_str(&format!(
             r#"                "{path}" => Some(Box::new(move |request| {{
-                    Box::pin(async move {{ written(service.{name}(read(request)?).await) }})
+                    Box::pin(async move {{ written(service.{method}(read(request)?).await) }})
                 }})),
 "#
         ));
@@ -116,12 +124,18 @@ fn server(service: &Service, code: &mut String) {
 pub mod {module}_server {{
     use crate::rpc::*;
 
-{about}    #[tonic::async_trait]
-    pub trait {name}: Send + Sync + 'static {{{methods}    }}
+{about}    pub trait {name}: Send + Sync + 'static {{{methods}    }}
+
+    /// The same methods with boxed futures, so that the server needs no type parameter.
+    trait Boxed: Send + Sync {{
+{signatures}    }}
+
+    impl<S: {name}> Boxed for S {{
+{boxed}    }}
 
 {about}    #[derive(Clone)]
     pub struct {name}Server {{
-        service: Arc<dyn {name}>,
+        service: Arc<dyn Boxed>,
         limits: Limits,
     }}
 

@@ -44,7 +44,6 @@ impl Standing {
     }
 }
 
-#[tonic::async_trait]
 impl DeskService for Standing {
     async fn get_desk_status(
         &self,

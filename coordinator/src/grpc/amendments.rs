@@ -29,7 +29,6 @@ impl Amendments {
     }
 }
 
-#[tonic::async_trait]
 impl AmendmentService for Amendments {
     async fn amend_order(&self, request: Request<AmendOrderRequest>) -> Result<Response<AmendOrderResponse>, Status> {
         logged!(

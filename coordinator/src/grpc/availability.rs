@@ -19,7 +19,6 @@ const LIST: &str = "cells";
 
 service!(Availability);
 
-#[tonic::async_trait]
 impl AvailabilityService for Availability {
     async fn get_availability(
         &self,

@@ -15,7 +15,6 @@ const LIST: &str = "items";
 
 service!(Catalog);
 
-#[tonic::async_trait]
 impl CatalogService for Catalog {
     async fn create_items(
         &self,

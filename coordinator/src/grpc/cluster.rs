@@ -9,7 +9,6 @@ use crate::storage::snapshots::hex;
 
 service!(Cluster);
 
-#[tonic::async_trait]
 impl ClusterService for Cluster {
     async fn get_cluster_status(
         &self,

@@ -77,7 +77,6 @@ impl Exceptions {
     }
 }
 
-#[tonic::async_trait]
 impl ExceptionService for Exceptions {
     async fn list_exceptions(
         &self,

@@ -12,7 +12,6 @@ use super::{ORDERS, service};
 
 service!(Explanations);
 
-#[tonic::async_trait]
 impl ExplanationService for Explanations {
     async fn explain_order(
         &self,

@@ -102,7 +102,6 @@ impl OrderHolds {
     }
 }
 
-#[tonic::async_trait]
 impl OrderHoldService for OrderHolds {
     async fn hold_order(&self, request: Request<HoldOrderRequest>) -> Result<Response<HoldOrderResponse>, Status> {
         let asked = self.asked(&request, HOLDERS)?;

@@ -17,7 +17,6 @@ const MAX_PROBLEMS: usize = 1_000;
 
 service!(Items);
 
-#[tonic::async_trait]
 impl ItemService for Items {
     async fn update_items(
         &self,

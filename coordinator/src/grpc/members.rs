@@ -108,7 +108,6 @@ macro_rules! at_leader {
     };
 }
 
-#[tonic::async_trait]
 impl MemberService for MemberHandlers {
     async fn list_members(
         &self,

@@ -18,7 +18,6 @@ const LIST: &str = "nodes";
 
 service!(Network);
 
-#[tonic::async_trait]
 impl NetworkService for Network {
     async fn register_node(
         &self,

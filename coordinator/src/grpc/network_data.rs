@@ -37,7 +37,6 @@ impl NetworkDataHandlers {
     }
 }
 
-#[tonic::async_trait]
 impl NetworkDataService for NetworkDataHandlers {
     async fn set_network_data(
         &self,

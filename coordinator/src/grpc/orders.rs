@@ -31,7 +31,6 @@ impl Orders {
     }
 }
 
-#[tonic::async_trait]
 impl OrderService for Orders {
     async fn place_order(&self, request: Request<PlaceOrderRequest>) -> Result<Response<PlaceOrderResponse>, Status> {
         let asked = self.asked(&request, ORDERS)?;

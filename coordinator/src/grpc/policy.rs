@@ -23,7 +23,6 @@ pub(super) const SILENT_MS: i64 = 10 * 60 * 1_000;
 
 service!(GrantPolicies);
 
-#[tonic::async_trait]
 impl GrantPolicyService for GrantPolicies {
     async fn set_grant_policies(
         &self,

@@ -64,7 +64,6 @@ impl Recoveries {
     }
 }
 
-#[tonic::async_trait]
 impl NodeRecoveryService for Recoveries {
     async fn get_epoch(&self, request: Request<GetEpochRequest>) -> Result<Response<GetEpochResponse>, Status> {
         let asked = self.asked_of(&request, READERS, &request.get_ref().node)?;
@@ -176,7 +175,6 @@ impl Retirements {
     }
 }
 
-#[tonic::async_trait]
 impl NodeRetirementService for Retirements {
     async fn propose_retirement(
         &self,

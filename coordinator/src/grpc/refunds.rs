@@ -30,7 +30,6 @@ const AUTHORISERS: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::Syst
 
 service!(Refunds);
 
-#[tonic::async_trait]
 impl RefundService for Refunds {
     async fn request_refund(
         &self,

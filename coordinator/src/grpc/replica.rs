@@ -31,7 +31,6 @@ impl Replicas {
     }
 }
 
-#[tonic::async_trait]
 impl ReplicaService for Replicas {
     async fn exchange(&self, request: Request<ExchangeRequest>) -> Result<Response<ExchangeResponse>, Status> {
         self.require_replica(&request)?;

@@ -19,7 +19,6 @@ const LIST: &str = "reservations";
 
 service!(Reservations);
 
-#[tonic::async_trait]
 impl ReservationService for Reservations {
     async fn create_reservation(
         &self,

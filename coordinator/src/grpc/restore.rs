@@ -61,7 +61,6 @@ fn missing(standing: &RestoreStanding) -> Vec<String> {
     standing.tails.iter().map(|(feed, _)| feed.destination.clone()).collect()
 }
 
-#[tonic::async_trait]
 impl GroupRestoreService for GroupRestores {
     async fn report_rights(
         &self,

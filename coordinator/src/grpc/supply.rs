@@ -25,7 +25,6 @@ const CAPACITIES: &str = "capacities";
 
 service!(Supply);
 
-#[tonic::async_trait]
 impl SupplyService for Supply {
     async fn create_purchase_order(
         &self,

@@ -22,7 +22,6 @@ const LIST: &str = "transfers";
 
 service!(Transfers);
 
-#[tonic::async_trait]
 impl TransferService for Transfers {
     async fn create_transfer(
         &self,

@@ -68,7 +68,6 @@ fn wire(archived: ArchivedFeed) -> WireFeed {
     }
 }
 
-#[tonic::async_trait]
 impl FeedArchiveService for Archive {
     async fn list_feeds(&self, request: Request<ListFeedsRequest>) -> Result<Response<ListFeedsResponse>, Status> {
         let caller = self.readers.caller(&request)?;

@@ -119,7 +119,6 @@ impl Billing {
     }
 }
 
-#[tonic::async_trait]
 impl BillingService for Billing {
     async fn list_bills(&self, request: Request<ListBillsRequest>) -> Result<Response<ListBillsResponse>, Status> {
         self.desk.readers.allow(&request)?;

@@ -187,7 +187,6 @@ fn wire_version(version: Version, before: Option<Version>) -> CloseVersion {
     }
 }
 
-#[tonic::async_trait]
 impl CloseService for Closes {
     async fn get_close_status(
         &self,

@@ -77,7 +77,6 @@ fn positions(reader: &Reader, entity: &str) -> Result<Vec<CurrencyPosition>, Sto
     Ok(rows.into_iter().filter_map(|row| of(row.record)).collect())
 }
 
-#[tonic::async_trait]
 impl CurrencyService for Currencies {
     async fn receive_exchange_rates(
         &self,

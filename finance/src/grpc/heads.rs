@@ -26,7 +26,6 @@ impl Heads {
     }
 }
 
-#[tonic::async_trait]
 impl LedgerHeadService for Heads {
     async fn sign_head(&self, request: Request<SignHeadRequest>) -> Result<Response<SignHeadResponse>, Status> {
         self.readers.allow(&request)?;

@@ -109,7 +109,6 @@ fn kept_by(by: By) -> &'static str {
     }
 }
 
-#[tonic::async_trait]
 impl JournalService for Journals {
     async fn prepare_journal(
         &self,

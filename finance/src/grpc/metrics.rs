@@ -92,7 +92,6 @@ fn check_reach(request: &Request<GetMetricsRequest>, credentials: &Credentials) 
     })
 }
 
-#[tonic::async_trait]
 impl MetricService for Metrics {
     async fn list_metrics(
         &self,

@@ -245,7 +245,6 @@ fn today_days() -> i64 {
     LogTime(i64::try_from(since.as_millis()).unwrap_or(i64::MAX)).date().days()
 }
 
-#[tonic::async_trait]
 impl PayableService for Payables {
     async fn receive_invoice(
         &self,

@@ -115,7 +115,6 @@ impl Receivables {
     }
 }
 
-#[tonic::async_trait]
 impl ReceivableService for Receivables {
     async fn get_receivables_ageing(
         &self,

@@ -221,7 +221,6 @@ fn ageing_row((entity, currency_code): &BooksOf, kind: ReportRowKind, key: Strin
     }
 }
 
-#[tonic::async_trait]
 impl ReportService for Reports {
     async fn get_income_statement(
         &self,

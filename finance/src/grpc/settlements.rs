@@ -218,7 +218,6 @@ fn wire_statement(statement: Statement) -> BankStatement {
     }
 }
 
-#[tonic::async_trait]
 impl SettlementService for Settlements {
     async fn receive_payout(
         &self,

@@ -94,7 +94,6 @@ fn wire(record: OfficeRecord) -> Option<SuspenseResolution> {
     })
 }
 
-#[tonic::async_trait]
 impl SuspenseService for Suspense {
     async fn resolve_suspense(
         &self,

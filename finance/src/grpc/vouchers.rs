@@ -138,7 +138,6 @@ fn wire(voucher: Kept) -> Voucher {
     }
 }
 
-#[tonic::async_trait]
 impl VoucherService for Vouchers {
     async fn record_voucher(
         &self,

@@ -102,7 +102,6 @@ fn sign(request: &SignDrawerCountRequest, _: RequestId) -> Result<Command, Rejec
     Ok(Command::SignDrawerCount(core::SignDrawerCount { drawer: drawer_name(&request.drawer)? }))
 }
 
-#[tonic::async_trait]
 impl DrawerService for NodeApi {
     async fn move_cash(&self, r: Request<MoveCashRequest>) -> Result<Response<MoveCashResponse>, Status> {
         boxed_change_method!(self, r, CashMoved)

@@ -16,7 +16,6 @@ use tonic::{Request, Response, Status};
 use super::parse::stock_key_of_token;
 use super::{NodeApi, boxed_change_method, change_method, filter, optional, parse};
 
-#[tonic::async_trait]
 impl InboundService for NodeApi {
     async fn list_inbounds(
         &self,
@@ -61,7 +60,6 @@ impl InboundService for NodeApi {
     }
 }
 
-#[tonic::async_trait]
 impl CountService for NodeApi {
     async fn request_count(&self, r: Request<RequestCountRequest>) -> Result<Response<RequestCountResponse>, Status> {
         boxed_change_method!(self, r, CountRequested)

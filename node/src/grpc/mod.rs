@@ -411,7 +411,6 @@ fn optional<T>(text: &str, read: impl FnOnce(&str) -> Result<T, Reject>) -> Resu
     if text.is_empty() { Ok(None) } else { read(text).map(Some) }
 }
 
-#[tonic::async_trait]
 impl NodeService for NodeApi {
     async fn receive_stock(&self, r: Request<ReceiveStockRequest>) -> Result<Response<ReceiveStockResponse>, Status> {
         if r.get_ref().validate_only {

@@ -102,7 +102,6 @@ fn other(answer: &Answer) -> Status {
     internal(&format!("an answer of another kind: {answer:?}"))
 }
 
-#[tonic::async_trait]
 impl RecoveryService for NodeApi {
     async fn get_recovery(
         &self,

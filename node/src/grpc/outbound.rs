@@ -80,7 +80,6 @@ fn next<T>(list: &str, page: &Page<T, OrderId>) -> String {
     page.next_after.as_ref().map(|after| encode_token(list, after.to_string())).unwrap_or_default()
 }
 
-#[tonic::async_trait]
 impl CounterService for NodeApi {
     async fn sell(&self, r: Request<SellRequest>) -> Answered<SellResponse> {
         // A request for units that stays open is told only when they did not come in time.
@@ -118,7 +117,6 @@ impl CounterService for NodeApi {
     }
 }
 
-#[tonic::async_trait]
 impl TransferService for NodeApi {
     async fn receive_transfer(&self, r: Request<ReceiveTransferRequest>) -> Answered<ReceiveTransferResponse> {
         change_method!(self, r, TransferReceived)
@@ -134,7 +132,6 @@ impl TransferService for NodeApi {
     }
 }
 
-#[tonic::async_trait]
 impl FulfillmentService for NodeApi {
     async fn get_fulfillment_order(
         &self,
@@ -214,7 +211,6 @@ impl FulfillmentService for NodeApi {
     }
 }
 
-#[tonic::async_trait]
 impl PickupService for NodeApi {
     async fn stage_pickup(&self, r: Request<StagePickupRequest>) -> Answered<StagePickupResponse> {
         let desk_code = self.pickup_code(&r).await?;
@@ -266,7 +262,6 @@ impl PickupService for NodeApi {
     }
 }
 
-#[tonic::async_trait]
 impl ReturnService for NodeApi {
     async fn finish_disposition(&self, r: Request<FinishDispositionRequest>) -> Answered<FinishDispositionResponse> {
         change_method!(self, r, DispositionFinished)
@@ -321,7 +316,6 @@ impl ReturnService for NodeApi {
     }
 }
 
-#[tonic::async_trait]
 impl KitService for NodeApi {
     async fn assemble_kits(&self, r: Request<AssembleKitsRequest>) -> Answered<AssembleKitsResponse> {
         change_method!(self, r, KitsAssembled)
@@ -332,7 +326,6 @@ impl KitService for NodeApi {
     }
 }
 
-#[tonic::async_trait]
 impl LabourService for NodeApi {
     async fn set_capacity(&self, r: Request<SetCapacityRequest>) -> Answered<SetCapacityResponse> {
         change_method!(self, r, CapacitySet)

@@ -70,7 +70,6 @@ impl NodeApi {
     }
 }
 
-#[tonic::async_trait]
 impl StockService for NodeApi {
     async fn move_stock(&self, r: Request<MoveStockRequest>) -> Result<Response<MoveStockResponse>, Status> {
         change_method!(self, r, Moved)
@@ -258,7 +257,6 @@ impl StockService for NodeApi {
     }
 }
 
-#[tonic::async_trait]
 impl ExceptionService for NodeApi {
     async fn list_exceptions(
         &self,

@@ -19,7 +19,6 @@ const MAX_BYTES: usize = 100;
 
 struct Sites;
 
-#[tonic::async_trait]
 impl SiteService for Sites {
     async fn fetch_recipients(
         &self,

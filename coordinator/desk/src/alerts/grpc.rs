@@ -63,7 +63,6 @@ fn shown(open: Open) -> OpenException {
     }
 }
 
-#[tonic::async_trait]
 impl AlertService for Handlers {
     async fn list_open_exceptions(
         &self,

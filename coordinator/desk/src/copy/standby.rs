@@ -131,7 +131,6 @@ impl Standby {
     }
 }
 
-#[tonic::async_trait]
 impl DeskService for Standby {
     async fn get_desk_status(
         &self,

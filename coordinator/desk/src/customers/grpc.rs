@@ -59,7 +59,6 @@ fn shown(connection: &Connection, desk: &Desk, reference: &str, field: &str) -> 
     Ok(tables::message(connection, known)?)
 }
 
-#[tonic::async_trait]
 impl CustomerService for Handlers {
     async fn place_order_for_customer(
         &self,

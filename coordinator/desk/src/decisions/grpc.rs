@@ -38,7 +38,6 @@ fn named(site: &Site, node: &str) -> Result<Option<String>, Reject> {
     Ok(Some(node.to_string()))
 }
 
-#[tonic::async_trait]
 impl DecisionService for Handlers {
     async fn decide(&self, request: Request<DecideRequest>) -> Result<Response<DecideResponse>, Status> {
         let credentials = Credentials::of(&request, &self.0.security).map_err(refused)?;

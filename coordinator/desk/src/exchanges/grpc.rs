@@ -26,7 +26,6 @@ impl Handlers {
     }
 }
 
-#[tonic::async_trait]
 impl ExchangeService for Handlers {
     async fn preview_exchange(
         &self,

@@ -74,7 +74,6 @@ impl Handler {
     }
 }
 
-#[tonic::async_trait]
 impl OrderFileService for Handler {
     async fn check_orders(
         &self,

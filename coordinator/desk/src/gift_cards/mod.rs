@@ -116,7 +116,6 @@ pub fn put_back(connection: &Connection, card: &[u8], currency_code: &str, minor
 /// The service.
 struct Handler(Arc<Desk>);
 
-#[tonic::async_trait]
 impl GiftCardService for Handler {
     async fn get_gift_card(
         &self,

@@ -157,7 +157,6 @@ impl Handlers {
     }
 }
 
-#[tonic::async_trait]
 impl MessageService for Handlers {
     async fn list_message_texts(
         &self,

@@ -178,7 +178,6 @@ impl Handlers {
     }
 }
 
-#[tonic::async_trait]
 impl MoveInService for Handlers {
     async fn get_move_in(&self, request: Request<GetMoveInRequest>) -> Result<Response<GetMoveInResponse>, Status> {
         let credentials = self.credentials(&request)?;

@@ -112,7 +112,6 @@ fn place_of(text: &str) -> Result<(i64, String), Reject> {
     })
 }
 
-#[tonic::async_trait]
 impl OrderStoryService for Stories {
     async fn get_order_story(
         &self,

@@ -101,7 +101,6 @@ impl Handlers {
     }
 }
 
-#[tonic::async_trait]
 impl PartnerService for Handlers {
     async fn list_partners(&self, _: Request<ListPartnersRequest>) -> Result<Response<ListPartnersResponse>, Status> {
         let partners = self.0.config.partners.clone();

@@ -244,7 +244,6 @@ impl Handlers {
     }
 }
 
-#[tonic::async_trait]
 impl PaymentService for Handlers {
     async fn add_payment(&self, request: Request<AddPaymentRequest>) -> Result<Response<AddPaymentResponse>, Status> {
         let by = self.by(&request)?;

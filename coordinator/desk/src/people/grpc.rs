@@ -62,7 +62,6 @@ impl Accounts {
     }
 }
 
-#[tonic::async_trait]
 impl AccountService for Accounts {
     async fn create_account(
         &self,

@@ -118,7 +118,6 @@ impl Handlers {
     }
 }
 
-#[tonic::async_trait]
 impl PriceService for Handlers {
     async fn change_prices(
         &self,

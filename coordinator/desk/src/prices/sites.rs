@@ -140,7 +140,6 @@ impl Road {
     }
 }
 
-#[tonic::async_trait]
 impl SitePriceService for Road {
     async fn fetch_prices(
         &self,

@@ -68,7 +68,6 @@ impl Handlers {
     }
 }
 
-#[tonic::async_trait]
 impl ParcelService for Handlers {
     async fn list_parcels(
         &self,

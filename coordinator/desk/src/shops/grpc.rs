@@ -83,7 +83,6 @@ impl Handlers {
     }
 }
 
-#[tonic::async_trait]
 impl ShopService for Handlers {
     async fn list_shops(&self, _: Request<ListShopsRequest>) -> Result<Response<ListShopsResponse>, Status> {
         let desk = Arc::clone(&self.0);

@@ -84,7 +84,6 @@ impl Road {
     }
 }
 
-#[tonic::async_trait]
 impl SiteService for Road {
     async fn fetch_recipients(
         &self,

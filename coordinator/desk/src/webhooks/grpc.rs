@@ -74,7 +74,6 @@ fn start(connection: &Connection, after: &str, since_time_ms: i64) -> Result<Opt
     Ok(Some(log::position(connection, cursor)?))
 }
 
-#[tonic::async_trait]
 impl EventService for Events {
     async fn list_events(&self, request: Request<ListEventsRequest>) -> Result<Response<ListEventsResponse>, Status> {
         let ListEventsRequest { after, since_time_ms, page_size: size, types, order_id } = request.into_inner();
@@ -164,7 +163,6 @@ impl Endpoints {
     }
 }
 
-#[tonic::async_trait]
 impl WebhookService for Endpoints {
     async fn create_webhook(
         &self,

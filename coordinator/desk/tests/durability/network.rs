@@ -94,7 +94,6 @@ impl FeedService for Serving {
     }
 }
 
-#[tonic::async_trait]
 impl FeedArchiveService for Serving {
     async fn list_feeds(&self, _: Request<ListFeedsRequest>) -> Result<Response<ListFeedsResponse>, Status> {
         let feeds = self.feeds.lock().unwrap();
