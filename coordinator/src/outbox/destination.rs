@@ -20,8 +20,6 @@ use crate::storage::{StorageFault, make_folder};
 
 /// Size at which a new segment is started. An acknowledgement removes only whole segments.
 pub(super) const SEGMENT_BYTES: u64 = 4 << 20;
-/// Approximate limit on a feed's unsynced bytes in the kernel. The log's sync may have to wait for them.
-const SYNCED_AT_ONCE: u64 = 1 << 20;
 const VERIFY_BYTES: usize = 256 << 10;
 /// Pending entries are written once they reach this many bytes.
 const WRITE_BYTES: usize = 64 << 10;
@@ -179,19 +177,17 @@ impl Destination {
         Ok(())
     }
 
-    /// Returns the last file if it has enough unsynced bytes to need a sync.
-    pub(super) fn take_behind(&mut self) -> Option<PathBuf> {
-        if self.behind < SYNCED_AT_ONCE {
-            return None;
-        }
-        self.behind = 0;
-        Some(self.last().path().to_owned())
+    /// The last file, and the bytes written to it since the last call; `None`: nothing was written.
+    pub(super) fn take_behind(&mut self) -> Option<(PathBuf, u64)> {
+        let bytes = std::mem::take(&mut self.behind);
+        (bytes > 0).then(|| (self.last().path().to_owned(), bytes))
     }
 
     /// Returns the files to sync, followed by their folder, to make everything so far durable. The caller syncs them, so that appends and reads never
     /// wait for the disk.
     pub(super) fn take_unsynced(&mut self) -> Result<Vec<PathBuf>, OutboxFault> {
         self.write()?;
+        self.behind = 0;
         let unsynced = std::mem::take(&mut self.unsynced);
         let mut paths: Vec<PathBuf> =
             self.segments.iter().rev().take(unsynced).map(|segment| segment.path().to_owned()).collect();

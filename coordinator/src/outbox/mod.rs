@@ -243,7 +243,7 @@ impl Outbox {
             let before = feed.pending_bytes();
             entries.into_iter().try_for_each(|entry| feed.append(entry))?;
             feed.flush(self.pending.load(Ordering::Relaxed) > MAX_PENDING)?;
-            feed.take_behind().into_iter().for_each(|path| self.syncing.ask(path));
+            feed.take_behind().into_iter().for_each(|(path, bytes)| self.syncing.ask(path, bytes));
             self.count_pending(before, feed.pending_bytes());
         }
         Ok(())

@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use prost::Message;
+use prost::encoding::{WireType, encode_key, encode_varint, uint64};
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedEntry;
 use stockmesh_types::ChainHash;
@@ -214,7 +215,7 @@ fn decode_header(header: &[u8; HEADER]) -> Option<Head> {
 pub(super) fn put_record(entry: &FeedEntry, buffer: &mut Vec<u8>) {
     let header = buffer.len();
     buffer.extend_from_slice(&[0; RECORD_HEADER]);
-    entry.encode_raw(buffer);
+    encode(entry, buffer);
     let (length, crc32) = {
         let payload = &buffer[header + RECORD_HEADER..];
         (payload.len(), crc32fast::hash(payload))
@@ -222,6 +223,20 @@ pub(super) fn put_record(entry: &FeedEntry, buffer: &mut Vec<u8>) {
     // An entry is far below 4 GiB: MAX_RECORD is checked where records are read.
     buffer[header..header + 4].copy_from_slice(&u32::try_from(length).unwrap_or(u32::MAX).to_be_bytes());
     buffer[header + 4..header + RECORD_HEADER].copy_from_slice(&crc32.to_be_bytes());
+}
+
+/// Writes the bytes that prost writes. Prost clones the body first, which allocates once for every entry.
+fn encode(FeedEntry { seq, body, hash }: &FeedEntry, buffer: &mut Vec<u8>) {
+    if *seq != 0 {
+        uint64::encode(1, seq, buffer);
+    }
+    for (field, bytes) in [(2, &body[..]), (3, &hash[..])] {
+        if !bytes.is_empty() {
+            encode_key(field, WireType::LengthDelimited, buffer);
+            encode_varint(bytes.len() as u64, buffer);
+            buffer.extend_from_slice(bytes);
+        }
+    }
 }
 
 /// Decodes records of a file, in bounded pieces.
@@ -277,5 +292,20 @@ impl<'a> Records<'a> {
         self.buffer.resize(have + take, 0);
         self.file.read_exact_at(&mut self.buffer[have..], self.at + have as u64)?;
         Ok(true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_are_encoded_as_prost_encodes_them() {
+        for (seq, body, hash) in [(0, 0, 0), (1, 0, 32), (127, 127, 32), (u64::MAX, 70_000, 32)] {
+            let entry = FeedEntry { seq, body: vec![7; body].into(), hash: vec![9; hash] };
+            let mut bytes = Vec::new();
+            encode(&entry, &mut bytes);
+            assert_eq!(bytes, entry.encode_to_vec());
+        }
     }
 }
