@@ -113,22 +113,9 @@ impl Group {
         Ok(self.status(&self.leader().await?).await.map_or(0, |status| status.open_orders))
     }
 
-    /// Waits until at most this many orders are open. Slow progress is allowed, a stall is not.
+    /// Waits until at most this many orders are open.
     pub(super) async fn shipped_down_to(&self, open: u64) -> anyhow::Result<()> {
-        let (mut left, mut since) = (u64::MAX, Instant::now());
-        loop {
-            let now = self.open_orders().await?;
-            if now <= open {
-                return Ok(());
-            }
-            if now != left {
-                (left, since) = (now, Instant::now());
-            }
-            if since.elapsed() > PATIENCE {
-                bail!("none of {} orders shipped within {} s", left - open, PATIENCE.as_secs());
-            }
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
+        worked_off("orders were shipped", || async { Ok(self.open_orders().await?.saturating_sub(open)) }).await
     }
 
     /// Addresses of the replicas.
@@ -234,22 +221,27 @@ impl Group {
         Links::open(sites, finance, &self.dialer, &self.addresses)
     }
 
-    /// Waits until the coordinator has every fact of these sites. Slow progress is allowed, a stall is not.
+    /// Waits until the coordinator has every fact of these sites.
     pub(super) async fn told(&self, sites: &[Arc<Site>]) -> anyhow::Result<()> {
-        let waiting = || sites.iter().map(|site| site.waiting()).sum::<usize>();
-        let (mut left, mut since) = (waiting(), Instant::now());
-        while left > 0 {
-            if since.elapsed() > PATIENCE {
-                bail!("the coordinator took no fact of {left} within {} s", PATIENCE.as_secs());
-            }
-            tokio::time::sleep(Duration::from_millis(10)).await;
-            let now = waiting();
-            if now != left {
-                (left, since) = (now, Instant::now());
-            }
-        }
-        Ok(())
+        let waiting = || sites.iter().map(|site| site.waiting()).sum::<usize>() as u64;
+        worked_off("facts reached the coordinator", || async { Ok(waiting()) }).await
     }
+}
+
+/// Waits until `count` is zero. Slow progress is allowed, a stall is not.
+async fn worked_off<F: Future<Output = anyhow::Result<u64>>>(goal: &str, count: impl Fn() -> F) -> anyhow::Result<()> {
+    let (mut left, mut since) = (count().await?, Instant::now());
+    while left > 0 {
+        if since.elapsed() > PATIENCE {
+            bail!("none of {left} {goal} within {} s", PATIENCE.as_secs());
+        }
+        tokio::time::sleep(Duration::from_millis(20)).await;
+        let now = count().await?;
+        if now != left {
+            (left, since) = (now, Instant::now());
+        }
+    }
+    Ok(())
 }
 
 /// Starts a replica from its configuration file.
@@ -259,7 +251,8 @@ fn spawn(dir: &Path, id: usize) -> anyhow::Result<Child> {
     Command::new(program)
         .args([crate::SERVICE_ARGUMENT, "coordinator", "--insecure-dev", "serve", "--config"])
         .arg(dir.join(format!("replica-{id}.toml")))
-        .env("RUST_LOG", "warn")
+        // The log's slow syncs explain refused orders.
+        .env("RUST_LOG", "warn,stockmesh_coordinator::storage::log=info")
         .env("NO_COLOR", "1")
         .stdin(Stdio::null())
         .stdout(Stdio::from(log.try_clone()?))

@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, RwLock};
 use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
 
 use raft::eraftpb::{Entry, HardState};
 use raft_engine::{Engine, LogBatch};
@@ -18,6 +19,8 @@ use crate::storage::StorageFault;
 const AT_ONCE: usize = 64;
 /// Queued entry bytes at which a caller blocks. A leader keeps sending while a follower's disk hangs, one message per heartbeat.
 const MAX_BYTES: usize = 64 << 20;
+/// Longer writes are logged. Orders wait for them, and are refused as overloaded after half a second.
+const SLOW: Duration = Duration::from_millis(100);
 
 /// A queued write.
 pub(super) enum Later {
@@ -174,7 +177,11 @@ impl Shared {
                 }
                 engine.write(&mut batch, entries.is_some())
             };
+            let began = Instant::now();
             let written = write();
+            if began.elapsed() > SLOW {
+                tracing::info!(ms = began.elapsed().as_millis(), bytes, "the disk was slow to sync the log");
+            }
             if let (Ok(_), Some((_, last))) = (&written, entries) {
                 kept.write().unwrap_or_else(PoisonError::into_inner).in_engine(last);
             }
