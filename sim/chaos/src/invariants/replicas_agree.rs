@@ -34,12 +34,12 @@ pub(in super::super) fn applied(world: &mut World, id: u64, index: u64, data: By
 pub(super) fn at_rest(world: &World) -> Checked {
     let chunks = |state: &stockmesh_coordinator_core::State| state.snapshot().chunks().collect::<Vec<_>>();
     let state = |id: &u64| &world.replicas[id].state;
-    let first = world.replicas.keys().next().map(state);
+    let first = world.replicas.keys().next().map(state).map(chunks);
     for id in world.replicas.keys() {
         if state(id).digest() != world.committed.digest() {
             return Err(broken(format!("replica {id} ends in another state")));
         }
-        if first.is_some_and(|first| chunks(first) != chunks(state(id))) {
+        if first.as_ref().is_some_and(|first| *first != chunks(state(id))) {
             return Err(broken(format!("the state of replica {id} has other bytes")));
         }
     }

@@ -31,14 +31,16 @@ pub(super) fn receive_transfer(world: &mut World, n: usize) -> Option<Command> {
     for (source, site) in world.sites.iter().enumerate() {
         for shown in &site.shown {
             let Fact::TransferShipped(fact) = &shown.fact else { continue };
+            let mut open =
+                fact.lines.iter().filter(|line| !booked.contains(&(fact.transfer_id.as_str(), line.line))).peekable();
+            if open.peek().is_none() {
+                continue;
+            }
             let known = if was_there { None } else { world.committed.transfer(&fact.transfer_id).ok() };
             if known.map_or_else(|| fact.destination_node.clone(), |known| known.destination_node) != here {
                 continue;
             }
-            for line in &fact.lines {
-                if booked.contains(&(fact.transfer_id.as_str(), line.line)) {
-                    continue;
-                }
+            for line in open {
                 let key = stockmesh_proto::convert::stock_key(&line.stock_key, "stock_key").ok()?;
                 let units = UnitGroup::of_wire(&line.units, "units").ok()?;
                 let all =
