@@ -6,7 +6,7 @@
 //!                                                 /root         one of them: names the pieces of the state
 //!                                                 /outbox-*     in a received snapshot: feed entries that the replica may lack
 //!   snapshots/pieces/                                           the pieces: [`super::pieces`]
-//!   snapshots/<anything>.partial/                               being written, received or removed; removed at start
+//!   snapshots/<anything>.partial/                               being written, received or removed; a start keeps only partly received ones
 //! ```
 //!
 //! A folder without `.partial` is complete and synced. The folder is written under a temporary name. Once its pieces are synced, the folder is synced

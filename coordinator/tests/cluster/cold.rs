@@ -53,7 +53,7 @@ async fn orders_leave_memory_and_are_answered_from_disk() {
     let again = place(&processes.group, order(&id(3), "MUG-1", 1)).await;
     assert_eq!((again.already_placed, again.status), (true, Some(expected)));
 
-    // A replica that crashes begins with an empty folder, and holds the same.
+    // A replica that crashes rebuilds its evicted records from the log, and reaches the same state.
     let killed = (processes.leader().await + 1) % 3;
     processes.kill(killed);
     processes.spawn(killed);

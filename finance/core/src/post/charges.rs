@@ -1,8 +1,8 @@
 //! Order charges other than goods: delivery, gift wrap, service.
 //!
-//! The selling entity earns a charge in full with the order's first posted shipment. IFRS 15.B26 allows no later moment: nothing remains to be done
-//! once the carrier has the goods. Until then a prepaid charge is a deposit, like prepaid goods. A charge is cancelled with its order if nothing
-//! ships. Charges are refunded separately from goods.
+//! The selling entity earns a charge in full with the order's first posted shipment. Nothing remains to be done once the carrier has the
+//! goods. Until then a prepaid charge is a deposit, like prepaid goods. A charge is cancelled with its order if nothing ships.
+//! Charges are refunded separately from goods.
 
 use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::feed::v1::OrderChargesCancelled;

@@ -18,7 +18,7 @@ pub struct JudgedRefund {
     pub node: String,
     /// Order.
     pub order_id: String,
-    /// The goods came back.
+    /// The refund is for goods that were returned or cancelled.
     pub with_return: bool,
     /// Caller.
     pub asked_by: String,
