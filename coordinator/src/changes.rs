@@ -1,7 +1,7 @@
 //! Stock keys whose availability changed recently. Watchers read this list instead of comparing all keys.
 //!
 //! The latest [`KEPT`] changes are kept, 16 bytes each, shared by all watchers. A watcher that is further behind starts over.
-//! Must not know: watchers, availability.
+//! Must not know: who watches, how availability is computed.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};

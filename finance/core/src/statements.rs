@@ -1,7 +1,7 @@
 //! Income statement and balance sheet: balances of accounts, by the sections of the chart.
 //!
 //! Every account with an amount is shown, under its section, and every total is the sum of the lines above it. So the statements tie with
-//! the trial balance, and with each other, by construction. An account that the chart does not know is a fault, never left out.
+//! the trial balance, and with each other, by construction. An account that is missing from the chart causes an error.
 //!
 //! Must not know: entries, dates, how balances are kept.
 

@@ -1,4 +1,4 @@
-//! `AllocateBackorders`: promises waiting units. Each promise that is still valid commits; the other units stay in the queue.
+//! `AllocateBackorders`: allocates stock to backorders. Allocations that are still valid are committed; the other units stay in the queue.
 
 use stockmesh_proto::raft::v1::{AllocateBackorders, BackorderPromise, Promise};
 use stockmesh_types::{Reason, Reject};

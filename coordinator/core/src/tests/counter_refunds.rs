@@ -1,4 +1,4 @@
-//! Tests refunds of counter sales at another node, which are forwarded to the selling node, and restocking fees.
+//! Tests restocking fees, and counter sales that are refunded at another node. Such a refund is forwarded to the selling node.
 
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::feed::v1::entry_body::Fact;
