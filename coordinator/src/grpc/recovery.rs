@@ -1,4 +1,5 @@
-//! Node recovery: sealing epochs, paging the Welcome that starts a new epoch, and retiring lost nodes with two people's approval.
+//! gRPC methods that recover a node: they end its old epoch, and send its starting state (the *welcome*) in pages. Other methods retire a lost
+//! node, with two people's approval.
 //!
 //! A node may act only for itself; operators may act for any node. The certificate identifies the person. Only without authentication
 //! (--insecure-dev) does the request name the person.

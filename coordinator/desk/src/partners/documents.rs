@@ -1,4 +1,4 @@
-//! Books the kinds of files that `import` also takes by hand: orders, payouts, bank statements and supplier invoices.
+//! Imports partners' orders, payouts, bank statements and supplier invoices. The formats are the same as for the command `import`.
 //!
 //! Valid documents are booked. A document that can't be booked, or that differs from the books, waits for a person. So does a file of
 //! unknown format. After review, the person has the file booked in their own name, differences included.
