@@ -1,8 +1,8 @@
-//! Price holds. In a group with governed prices, an order begins on hold unless the desk signed its prices.
+//! Puts orders on hold for a price check. If the setting `governed` is on, an order begins on hold unless the desk has signed the order's prices.
 //!
 //! The signature is checked locally, so orders continue while the desk is down. The desk owns the price list, which is never in the log.
 //!
-//! Must not know: prices of goods.
+//! Must not know: the price list.
 
 use ring::signature::{ED25519, UnparsedPublicKey};
 use serde::Deserialize;

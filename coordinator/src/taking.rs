@@ -1,7 +1,7 @@
 //! Takes a snapshot on its own thread, gradually writing the changes since the last one to disk.
 //!
-//! In a group below [`PIECES_LEVEL`], a release that reads only whole snapshots may still be started on this folder. So each snapshot of such a group
-//! holds the whole state and every pending feed.
+//! In a group below [`PIECES_LEVEL`], a replica may still be rolled back to a release that can't read such incremental snapshots. So each snapshot of
+//! such a group holds the whole state and every pending feed.
 
 #[cfg(test)]
 mod tests;

@@ -1,7 +1,8 @@
-//! Accounts of orders: the charged, refundable and open amounts.
+//! The account of an order: the amounts that were charged, that may be refunded, and that are still owed.
 //!
 //! [`stockmesh_types::account`] has the arithmetic, which finance uses too. This module feeds the coordinator's records of a line into that
-//! arithmetic. Refunds of charges and of cancelled units are stored with the refunds of the order's first line.
+//! arithmetic. The refunds of an order's first line also include two other kinds: refunds of charges (such as delivery), and refunds of cancelled
+//! units.
 //!
 //! Must not know: who may give a refund.
 

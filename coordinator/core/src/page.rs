@@ -1,6 +1,6 @@
-//! Pages of lists. Paging is by dense position, so the cost of a page depends on its length only.
+//! Pagination of lists. A page starts at a position in the records' dense index, so its cost depends only on its length.
 //!
-//! Must not know: page tokens, the records.
+//! Must not know: the API's page tokens, the type of the records.
 
 /// One page of a list.
 #[derive(Clone, Debug, PartialEq)]

@@ -1,9 +1,9 @@
 //! Availability, overall or for one sales channel.
 //!
-//! A channel sees its nodes' stock above its safety stock, minus units protected for other channels (`network_data`). An order may get less,
-//! depending on its destination, service and date. A quote gives that figure.
+//! A channel sees the free stock of the nodes that it may use, less its safety stock at each node. It never sees units that are protected for other
+//! channels (`network_data`). A particular order may get fewer units, depending on its destination, service and date. A quote tells how many.
 //!
-//! Must not know: consistency, pages.
+//! Must not know: consistency levels of reads, pagination.
 
 use stockmesh_proto::coordinator::v1 as api;
 use stockmesh_types::{Quantity, StockKey};

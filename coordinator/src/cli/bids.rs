@@ -1,7 +1,7 @@
 //! `bid-price propose`: estimates the value of scarce units to future orders, with the planner's fluid model.
 //!
-//! The orders of a file represent future orders. The model has room for a few thousand cells. Items whose stock would last longest are left out
-//! first; they would get no bid price anyway.
+//! The orders in a file serve as a sample of future orders. The model has room for a few thousand cells (one item at one node). If there are more,
+//! the items whose stock would last longest are left out first; they would get no bid price anyway.
 
 use std::collections::BTreeMap;
 use std::path::Path;

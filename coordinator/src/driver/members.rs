@@ -1,5 +1,5 @@
-//! Raft membership changes. Operators request some changes. The leader makes the others, to bind each member's id to the disk on which the member was
-//! first seen.
+//! Raft membership changes. Operators request some changes. The leader also makes changes of its own, which bind each member's id to the disk on
+//! which the member was first seen.
 
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::oneshot;

@@ -13,7 +13,7 @@
 //! same lock. A turn ends after half a tick, so that heartbeats go out under any load. The next turn decides and applies the rest.
 //!
 //! Three measures keep leadership stable on a busy machine. Heartbeats have their own thread (`crate::transport`). A follower answers heartbeats
-//! while its disk syncs (`crate::replica`). Ticks without processor time rarely count towards timeouts (`hearing`).
+//! while its disk syncs (`crate::replica`). Of the ticks in which the replica had no processor time, only a few count towards timeouts (`hearing`).
 
 mod effects;
 mod handle;

@@ -4,9 +4,9 @@
 //! snapshot is synced, and keeps a tail.
 //!
 //! The next snapshot waits until the log has grown by as many bytes as the previous snapshot wrote. After a cheap snapshot ([`CHEAP`]) there is no
-//! such wait. A snapshot of pieces waits at most until the log reaches its configured size. It writes only changes, so a longer wait would just
-//! enlarge the snapshot and the log that a restart replays. A whole snapshot costs the same however long it waits, so the log may grow to
-//! [`LONGEST_WHOLE`] times its configured size.
+//! such wait. An incremental snapshot (made of *pieces*) waits at most until the log reaches its configured size. It writes only changes, so a longer
+//! wait would just enlarge the snapshot and the log that a restart replays. A snapshot of the whole state costs the same however long it waits, so
+//! the log may grow to [`LONGEST_WHOLE`] times its configured size.
 //!
 //! Replicas apply the same log at the same time, so they stagger their snapshots. After a start, the first snapshots are spread over one snapshot
 //! interval, and later snapshots stay apart. So snapshots never slow orders on a majority at once by competing for processors and disks.

@@ -1,4 +1,4 @@
-//! The path of every client write: caller, checks, leader, log, answer.
+//! The steps that every client write takes: authorise the caller, validate the request, route it to the leader, log the command, and answer.
 
 /// `logged!(handlers, request, roles, check, Client::method, kind, answer => response)`: `check` validates the message and returns a `Result<_,
 /// Reject>`. `kind` builds the command from the result. An answer that matches the pattern `answer` becomes `response`.

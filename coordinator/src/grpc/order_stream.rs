@@ -1,4 +1,4 @@
-//! Orders in bulk, answered as they commit; and quotes, which promise nothing.
+//! gRPC methods for order streams and for quotes. Each order on a stream is answered when it commits. A quote promises nothing.
 //!
 //! ```text
 //!   client ──orders──> reader ──bundles──> driver ──outcomes──> writer ──> client
@@ -6,8 +6,8 @@
 //!                        └──────────── room for as many ───────────┘
 //! ```
 //!
-//! A stream has at most [`STREAM_WINDOW`] orders in flight. Its orders are not read while the client takes no answers, so a slow client costs only
-//! that window.
+//! A stream has at most [`STREAM_WINDOW`] orders in flight. If the client stops reading answers, the server stops reading orders. So a slow client
+//! never ties up more than that window.
 
 use std::sync::{Arc, Mutex, PoisonError};
 

@@ -1,5 +1,5 @@
-//! Silent nodes: the leader reports nodes that have open work and were silent for too long, and reports their return. An idle node that is
-//! connected is not silent.
+//! Detects silent nodes. The leader logs a command when a node with open work has been disconnected for too long, and again when the node reconnects.
+//! A connected node is never silent, even if it sends nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Requests that the leader decides, and its decisions: orders, cart reservations, new order lines. Other commands are logged unchanged.
+//! Requests to the leader, and the leader's decisions about them. For orders, cart reservations and new order lines, the leader first chooses nodes.
+//! Other commands are logged unchanged.
 
 use stockmesh_coordinator_core::decide::{self, Beside, Overlay};
 use stockmesh_coordinator_core::{Answer, State};

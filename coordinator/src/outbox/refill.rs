@@ -1,7 +1,8 @@
-//! Fetches acknowledged entries from other replicas after this one was replaced or caught up by a snapshot. Snapshots omit these entries.
+//! Fetches acknowledged feed entries from other replicas. A replica lacks them after it was replaced, or after it caught up from a snapshot, because
+//! snapshots omit these entries.
 //!
-//! The newest entries are fetched first, so that the local entries always reach the present. Each piece is verified: its hash chain must end at
-//! the known position.
+//! The newest entries are fetched first, so that the local entries always form one unbroken run up to the latest. Each fetched piece is verified: its
+//! hash chain must end at the known position.
 
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedEntry;

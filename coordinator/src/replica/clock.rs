@@ -1,9 +1,9 @@
 //! Decides whether this replica's clock may stamp the log.
 //!
 //! Log time is the maximum of all stamps and never decreases, so one stamp a year ahead would stop log time for a year. A leader therefore stamps
-//! only while two conditions hold. First, its clock is within [`TOLERANCE_MS`] of the median of a majority of voters, itself included. Second, its
-//! wall clock has kept pace with its monotonic clock since that comparison. Otherwise the leader transfers leadership. Of two middle clocks, the
-//! earlier one is the median, because it can't move log time ahead.
+//! only while two conditions hold. First, its clock is within [`TOLERANCE_MS`] of the median clock of a majority of voters, itself included. Second,
+//! its wall clock has kept pace with its monotonic clock since that comparison. Otherwise the leader transfers leadership. With an even number of
+//! clocks, the earlier of the two middle ones is the median, because that choice can't move log time ahead.
 //!
 //! Times are passed in; this module reads no clock.
 

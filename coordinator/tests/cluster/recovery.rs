@@ -1,5 +1,5 @@
-//! Tests node recovery. When a node's store is replaced, any replica can seal its epoch and welcome it into the next epoch. When a node is lost, two
-//! people give it up, and its open units ship from elsewhere once they sign.
+//! Tests node recovery. When a node's store is replaced, any replica can end the node's epoch and send it the starting state for the next epoch. When
+//! a node is lost, two people retire it. Its open units ship from other nodes only after two people have accepted the risk of duplicates.
 
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;

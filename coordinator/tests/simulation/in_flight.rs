@@ -1,8 +1,8 @@
-//! Units that decisions in flight hold or can't see. They explain why an order may get less than was free.
+//! Tracks the leader's decisions that are not applied yet. They explain to the checker why an order may rightly get fewer units than were free.
 //!
-//! Two cases excuse an order's shortage, up to the number of units involved. First, a decision treats the units of earlier decisions as gone. If an
-//! earlier decision then fails, because the same order came twice concurrently, the later decisions got too few units. Second, units may be granted
-//! between a decision and its log entry. They go to the queue, which by then holds the rest of the order.
+//! Two cases excuse an order's shortage, up to the number of units involved. First, a decision treats the units of earlier decisions as gone. An
+//! earlier decision may then fail, because the same order came twice concurrently. In that case the later decisions got too few units. Second, a node
+//! may grant units between a decision and its log entry. Those units go to the backorder queue, which by then holds the rest of the order.
 
 /// Receiver of a command's outcome.
 #[derive(Clone, Copy)]

@@ -1,5 +1,5 @@
-//! Measures decide, encode, apply and snapshot along both axes of size, and large work alongside new orders. Apply reads the bytes of the log, as
-//! every replica does.
+//! Measures the time to decide, encode and apply orders and to take snapshots, as the numbers of nodes and of items grow. Also measures large
+//! background work that runs between new orders. `apply` reads the bytes of the log, as it does at every replica.
 //!
 //! `cargo bench -p stockmesh-coordinator-core [-- [--quick] [--json FILE] [orders|bounded|memory]]`; `-- one NODES ITEMS ORDERS` runs a
 //! single setting, for profilers.

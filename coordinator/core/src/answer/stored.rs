@@ -1,6 +1,7 @@
-//! Byte encoding of the parts of an [`Answer`](super::Answer), and the records that an answer shows.
+//! Byte encoding of the fields of an [`Answer`](super::Answer). If a field shows a record, only the record's key is stored, and the record is looked
+//! up when the answer is given.
 //!
-//! Snapshots and the digest hold answers in this form. Must not know: the list of answers.
+//! Snapshots and the digest hold answers in this encoding. Must not know: which kinds of answer exist.
 
 use stockmesh_proto::coordinator::v1 as api;
 use stockmesh_proto::entry::Head;

@@ -1,5 +1,5 @@
-//! Records exceptions and people's decisions about them. Nodes raise and resolve some exceptions; only the coordinator sees the others. The labour
-//! that nodes report is stored here too; no decision uses it yet.
+//! Records exceptions (problems for a person to handle) and people's decisions about them. Some exceptions are raised and resolved by nodes. Others
+//! are raised by the coordinator, which alone can detect them. The labour that nodes report is stored here too; no decision uses it yet.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! `CreatePurchaseOrder`, `AmendPurchaseOrder`, `ClosePurchaseOrder`, `RecordShipNotice`, `FindLateSupply`: dated supply, as
-//! far as promising needs it. The receiving node is told of every change.
+//! `CreatePurchaseOrder`, `AmendPurchaseOrder`, `ClosePurchaseOrder`, `RecordShipNotice`, `FindLateSupply`: track goods that are expected from
+//! suppliers, with their dates. Only the details needed to promise orders are kept. The receiving node is told of every change.
 
 use stockmesh_proto::common::v1::{Money, StockKey as WireKey};
 use stockmesh_proto::convert::{self, required};

@@ -1,6 +1,6 @@
-//! Restocking fees: a full refund for returned goods is reduced by the fee for the return reason.
+//! Restocking fees: a full refund for returned goods is reduced by a fee, which depends on the reason for the return.
 //!
-//! Must not know: the list of reasons. The fee comes with the command, or with the fact of a node.
+//! Must not know: which return reasons exist, and the fee of each. The fee comes with the command, or with the fact of a node.
 
 use stockmesh_types::Reject;
 

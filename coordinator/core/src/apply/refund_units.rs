@@ -1,5 +1,5 @@
-//! Refunds in groups below feature level 4. Each refund counts as units of its line, even when the customer keeps the goods, and pays those
-//! units' share of the line's price.
+//! Refund amounts in Raft groups below feature level 4. Every refund uses up a number of its order line's units, even when the customer keeps the
+//! goods. The refund pays those units' share of the line's price.
 //!
 //! Replicas of earlier releases apply the same log, so nothing here may change.
 

@@ -1,6 +1,7 @@
-//! Receipts that a node reversed. Units of a purchase order are expected again if they never came or if the supplier replaces them.
+//! Updates a purchase order after a node has reversed a goods receipt. The units are expected again if they never came, or if the supplier replaces
+//! them.
 //!
-//! Must not know: receipts. The node checks the units against its bookings.
+//! Must not know: the original receipts. The node checks the reversed units against its own bookings.
 
 use stockmesh_proto::convert;
 use stockmesh_proto::coordinator::v1::{PurchaseOrder, PurchaseOrderState};

@@ -1,6 +1,8 @@
-//! Refunds of counter sales at a node other than the selling node. Requests and answers pass through the log, and the state keeps neither.
+//! Forwards refund requests between nodes, for a counter sale that one node made and another node refunds. Requests and answers pass through the log,
+//! but are not stored in the state.
 //!
-//! The selling node decides, because it also refunds its sales while its link is cut. So the state needs no sales.
+//! The selling node decides each request, because it also refunds its own sales while its link is cut. So the coordinator's state needs no record of
+//! sales.
 //!
 //! Must not know: prices, limits.
 

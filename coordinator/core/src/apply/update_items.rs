@@ -1,4 +1,5 @@
-//! `UpdateItems` and `AnnounceItems`: update items, then notify in steps the nodes that may handle them.
+//! `UpdateItems` and `AnnounceItems`: update catalog items, then notify the nodes that may handle those items. The nodes are notified in bounded
+//! steps.
 
 use std::collections::BTreeSet;
 

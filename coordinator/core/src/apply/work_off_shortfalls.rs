@@ -1,4 +1,5 @@
-//! `WorkOffShortfalls`: continues asking nodes to cancel promises when the requests did not fit in one entry.
+//! `WorkOffShortfalls`: asks nodes to cancel promises that their stock no longer covers. It sends the requests that did not fit in an earlier log
+//! entry.
 
 use stockmesh_proto::raft::v1::WorkOffShortfalls;
 

@@ -1,4 +1,5 @@
-//! Chooses the next promises for waiting units. Visits the stock keys with free rights, each in queue order, and never searches orders.
+//! Chooses which backordered units to promise next. Visits the stock keys that have free rights, and serves each key's backorder queue in order. It
+//! never scans all orders.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The leader's decisions before it logs: nodes for orders, and the next promises for waiting units.
+//! Decisions that the leader makes before it logs a command: which nodes ship an order, and which backordered units are promised next.
 //!
 //! Runs at the leader only, on applied state plus an [`Overlay`] of its own decisions in flight. A decision is a proposal: `apply` checks
 //! every promise again. Only decisions compute with floats (distances).

@@ -1,4 +1,4 @@
-//! Tests the search over a few nodes against the search over all nodes.
+//! Tests that sourcing misses no cheaper node when it examines only a few nodes. The reference is a search over all nodes.
 
 use proptest::prelude::*;
 use stockmesh_proto::common::v1::Place;

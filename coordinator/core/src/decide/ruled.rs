@@ -1,5 +1,5 @@
-//! Sourcing by network data: every node with stock gets a route, fences (exclusion rules) remove some nodes, and the search compares the remaining
-//! nodes.
+//! Sources an order by the network data (sites, carriers, sourcing rules). Every node with stock gets a shipping route. Exclusion rules (*fences*)
+//! remove some nodes, and the search compares the rest.
 
 use stockmesh_proto::coordinator::v1::SplitFallback;
 use stockmesh_types::Quantity;

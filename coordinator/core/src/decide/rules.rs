@@ -1,4 +1,5 @@
-//! Network data for one order: the nodes that may ship it, its departure and arrival times for each node, and the prices.
+//! Applies the network data (sites, carriers, sourcing rules) to one order: which nodes may ship the order, when it would leave each node and arrive,
+//! and at what price.
 //!
 //! A group without network data has no rules: [`Rules::of`] gives none, and orders are sourced by the rates of their nodes.
 //! Must not know: stock, the search.

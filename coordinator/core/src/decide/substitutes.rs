@@ -1,4 +1,5 @@
-//! Chooses where to reserve substitutes for a broken promise. They stay reserved until the original node, which may still ship, has answered.
+//! Chooses *substitutes*: units at other nodes that replace the units of a broken promise. Substitutes are only reserved at first, because the
+//! original node may still ship. They stay reserved until that node has answered the request to cancel.
 
 use std::collections::BTreeMap;
 

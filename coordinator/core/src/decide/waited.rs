@@ -1,4 +1,4 @@
-//! Tracks waiting lines that could not use the free units. Each is sourced again only after a change that concerns it.
+//! Tracks backordered lines that could not use any of the free units. Such a line is sourced again only after a change that concerns the line.
 //!
 //! ```text
 //!   waiting lines of a stock key ──> groups: the same channel, and places near each other ──> a group is looked at when a node that may
@@ -6,7 +6,7 @@
 //!   lines looked at one by one: promised in flight, or declined for today
 //! ```
 //!
-//! Only the leader keeps this data, and losing it is harmless. Must not know: the sourcing of a line.
+//! Only the leader keeps this data, and losing it is harmless. Must not know: how nodes are chosen for a line.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! Default coordinates for a place without any: a node in the same postal area, or else the country's default town. A distance known only by country
-//! ranks nodes, but never rules a node out.
+//! Estimates coordinates for a place that has none. The estimate is the position of a node in the same postal area, or else of the country's default
+//! town. A distance estimated from the country alone is used to rank nodes, but never to exclude one.
 //!
 //! Must not know: stock, rules, costs.
 

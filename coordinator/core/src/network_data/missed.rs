@@ -1,5 +1,5 @@
-//! `FindMissedCutOffs`: a shipment that missed its carrier collection moves to the next collection, and people are notified. So no order
-//! shows a date in the past. Shipments on hold are skipped silently.
+//! `FindMissedCutOffs`: a shipment that missed its carrier collection moves to the next collection, and people are notified. So no order shows a date
+//! in the past. A shipment whose work is held back from its node moves too, but nobody is notified.
 
 use stockmesh_proto::raft::v1::FindMissedCutOffs;
 use stockmesh_types::ExceptionCode;

@@ -1,8 +1,9 @@
-//! `OpenNodeEpoch` and `NoteLateFacts`: a node's history is sealed, and continues in a new epoch.
+//! `OpenNodeEpoch` and `NoteLateFacts`: when a node recovers, its feed so far is closed (*sealed*), and its history continues in a new *epoch*.
 //!
-//! A new epoch costs O(1): only the node's life number (its count of opened epochs) rises, which makes all of its cells stale. The node is fenced
-//! (nothing is promised from its cells) until it reports in the new epoch. The next command that touches a cell restamps the cell with the new
-//! number. Restamping keeps the cell's free units, so it does not matter when it happens.
+//! Opening an epoch costs O(1), because it only increments the node's *life number* (its count of opened epochs). Cells that carry an older number
+//! are stale. The next command that touches a stale cell *restamps* it: the cell gets the new number, and its counters start anew. Restamping does
+//! not change the cell's free units, so its timing does not matter. Until the node reports in the new epoch, it is *fenced*: nothing is promised from
+//! its cells.
 
 use stockmesh_proto::convert::required;
 use stockmesh_proto::entry::Head;

@@ -1,4 +1,5 @@
-//! Promise rights after a node fails: restored or replaced databases, lost nodes, and substitutes that wait for a node's answer.
+//! Promise rights after a node fails. Covers nodes whose database was restored or replaced, and nodes that are lost. Also covers *substitutes*: units
+//! reserved at other nodes until the original node answers a request to cancel.
 //!
 //! ```text
 //!   OpenNodeEpoch --> life + 1, fenced: O(1)          cells are restamped when they are next touched (`records`)
@@ -10,7 +11,8 @@
 //!   the node has recounted: open again                    the node's answer, or two signatures: they become work there
 //! ```
 //!
-//! One rule holds throughout: units that a node may still ship are promised again only after its answer, or after two signatures.
+//! One rule holds throughout: units that a node may still ship are promised again only after the node has answered, or after two people have accepted
+//! the risk of a double delivery.
 //! Must not know: gRPC, where old feeds are stored, the decisions of people.
 
 mod broken;

@@ -1,5 +1,5 @@
-//! Orders that move after nodes got their work: each node is asked to cancel. Until it answers, the units are reserved elsewhere, as for a
-//! broken promise.
+//! Moves an order to other nodes after its work was released. Each original node is asked to cancel its work. Until that node answers, the units are
+//! reserved at the new nodes, as they are for a broken promise.
 //!
 //! Must not know: why an order moves.
 

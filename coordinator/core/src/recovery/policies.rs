@@ -1,4 +1,5 @@
-//! Grant policies in force, and the counter sales on which policy proposals are based.
+//! The table of grant policies, which say how many units nodes keep back for their counters. It also holds the counter sales from which new policies
+//! are proposed.
 
 use stockmesh_types::Quantity;
 

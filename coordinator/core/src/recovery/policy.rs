@@ -1,8 +1,9 @@
-//! Grant policy: how many units nodes keep back. It is set for a node or a node kind, and for a stock key or a segment of items.
+//! Grant policy: how many units nodes keep back for their own counters. A policy applies to one node or to a kind of node. It covers one stock key or
+//! a segment of items (an ABC class).
 //!
-//! Raising a policy recalls rights: the coordinator returns free rights to the nodes, and only then announces the policy. A node grants again any
-//! returned units that it does not keep back. When several policies cover a cell, a stock key takes precedence over a segment, and a segment over the
-//! empty segment (all items). At each of these three levels, a node's own policy takes precedence over the policy of its kind.
+//! When a policy is raised, the coordinator first returns free rights to the nodes, and only then announces the policy. If a node gets more units
+//! than it keeps back, it grants the surplus again. When several policies cover a cell, a stock key takes precedence over a segment, and a segment
+//! over the empty segment (all items). At each of these three levels, a node's own policy takes precedence over the policy of its kind.
 
 use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_proto::convert;

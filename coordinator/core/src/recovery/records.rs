@@ -1,4 +1,5 @@
-//! The epoch and standing of each node's rights. A node without a record is open and in its first epoch.
+//! Recovery records of each node: its epoch, and whether its stock may be promised (its *standing*). A node without a record is in its first epoch,
+//! and open for promises.
 
 use std::sync::Arc;
 

@@ -1,7 +1,8 @@
 //! `RetireNode`: two people declare a node lost, and its orders are sourced elsewhere.
 //!
-//! The approval fences the node in O(1). Substitutes for its promised units are reserved elsewhere at once. The substitutes ship only when the lost
-//! node has cancelled its units, or when two people have signed for duplicates.
+//! The second person's approval *fences* the node in O(1): nothing more is promised from its stock. For the units already promised there, substitutes
+//! are reserved at other nodes at once. The substitutes ship only when the lost node has cancelled its units, or when two people have accepted the
+//! risk of duplicate deliveries.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_proto::coordinator::v1 as api;

@@ -1,8 +1,8 @@
-//! Substitutes: units of a broken promise are reserved elsewhere at once. They become work only after the original node, which may still ship, has
-//! answered (transition 9).
+//! Substitutes: when a promise is broken, replacement units are reserved at other nodes at once. The original node may still ship, so the substitutes
+//! become work only after that node has answered the request to cancel (transition 9).
 //!
-//! A substitute counts in `held` of its cell. It never has more units than the original node may still cancel of the broken promise. The substitute
-//! is freed if the original units ship after all, or are cancelled for the customer.
+//! A substitute counts in `held` of its cell. Its quantity never exceeds the units of the broken promise that the original node may still cancel. The
+//! substitute is freed if the original units ship after all, or are cancelled for the customer.
 
 use stockmesh_proto::convert::allocation_id;
 use stockmesh_proto::raft::v1::{ReserveSubstitutes, Substitute};

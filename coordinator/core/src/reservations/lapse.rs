@@ -1,4 +1,5 @@
-//! Reservations lapse when their node has fewer units than were reserved: latest first, and before any promise is broken (transition 9).
+//! Takes units away from reservations when their node has fewer units than were reserved. The units of the latest reservation *lapse* first. Reserved
+//! units lapse before any promise to an order is broken (transition 9).
 
 use stockmesh_proto::coordinator::v1::ReservedUnits;
 use stockmesh_types::Quantity;

@@ -1,6 +1,7 @@
-//! The only way to change a cell. Notifies the node of returned units, and the queues of freed units.
+//! The only way to change a *cell*: the promise rights of one stock key at one node. When rights are returned, the node is notified. When units
+//! become free, the backorder queues are notified.
 //!
-//! The table enforces that no unit is free while a shortfall is owed (I8).
+//! The table of cells enforces that no unit is free until the cell's shortfall is covered (I8).
 
 use stockmesh_types::{Reason, Reject, StockKey};
 

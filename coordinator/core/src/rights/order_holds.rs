@@ -1,4 +1,5 @@
-//! Orders whose work is kept from nodes: on hold, incomplete, or moving.
+//! The table of orders whose work is held back from nodes. Such an order is on hold, waits for lines that must ship together, or is moving to other
+//! nodes.
 
 use std::sync::Arc;
 

@@ -1,7 +1,8 @@
-//! Shortfalls: promises are broken, latest first, by asking the node to cancel them (transition 9).
+//! Shortfalls: a node has fewer units than it granted rights for. The coordinator breaks promises, latest first, by asking the node to cancel them
+//! (transition 9).
 //!
-//! `cell` has already returned the free units; this module asks back the rest of the shortfall. The units of a broken promise are sourced again only
-//! after the node's answer, because until then they may still ship.
+//! `cell` has already returned the free rights to the node; this module requests cancellations for the rest of the shortfall. The units of a broken
+//! promise are sourced again only after the node's answer, because until then they may still ship.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_types::Quantity;

@@ -1,8 +1,8 @@
-//! Claims of waiting lines on dated supply (transition 12).
+//! Claims of backordered lines on *supplies*: goods that are expected on a known date (transition 12).
 //!
-//! The queue of a stock key claims its supplies in sequence. Units that have arrived but are not granted yet (`due`) come first, then each supply by
-//! date. The receiving node is told how many units of a supply are claimed. On receipt the node grants those units before it keeps any back for
-//! floors and walk-in sales (I9). Pickup orders have first claim on the supply of their node.
+//! The backorder queue of a stock key claims supplies in sequence. First come units that have arrived but whose rights are not granted yet (`due`).
+//! The expected supplies follow, by date. The receiving node is told how many units of a supply are claimed. On receipt, the node grants rights for
+//! those units before it keeps any back for display or walk-in sales (I9). Pickup orders have first claim on the supply of their node.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Pickup orders can only use units that are at their node or arrive there. Arriving units go to pickup orders first; other orders claim
-//! the rest.
+//! Supply for pickup orders. Such an order can use only units that are at its pickup node or will arrive there. So arriving units go to pickup orders
+//! first, and other orders claim the rest.
 //!
 //! Units in transit belong to no customer. If a transfer is lost or short, a new transfer is created.
 

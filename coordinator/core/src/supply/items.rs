@@ -1,4 +1,4 @@
-//! Item attributes other than name, description and weight, and the nodes not yet told of a change.
+//! Stores the attributes of items, except name, description and weight. Also tracks which nodes have not yet been told of a change to an item.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The group, and its feeds to nodes, finance and desks.
+//! The table that holds the identity of the Raft group, and its outgoing feeds to nodes, finance and desks.
 
 use std::ops::Deref;
 use std::sync::Arc;

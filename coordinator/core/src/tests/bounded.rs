@@ -1,5 +1,5 @@
-//! Tests that large work runs in steps: no command touches more than 256 cells, and an order that comes between two steps is promised by its own
-//! entry, however much of the work is left.
+//! Tests that large background work runs in steps, and that no command touches more than 256 cells. An order that arrives between two steps is
+//! promised at once, however much background work is left.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Tests declined work. A node without capacity is asked again on its next day, and its units are kept for the work until then. Missing and damaged
-//! units leave the node's stock, and do not exclude the node.
+//! Tests work that a node declines. If the node lacks capacity, it is asked again on its next working day, and its units are kept for the work until
+//! then. If units are missing or damaged, they leave the node's stock, but the node may still supply other units.
 
 use stockmesh_proto::common::v1::ShortagePolicy::Backorder;
 use stockmesh_proto::common::v1::{DeliveryTerms, Order};

@@ -1,5 +1,5 @@
-//! Checks I1 to I5, I7, I8 and agreement at rest. Runs the core against naive nodes, over a network that delays, loses, duplicates and reorders
-//! messages below the feeds.
+//! Runs the core against naive models of nodes. The network that carries the feeds delays, loses, duplicates and reorders messages. Checks invariants
+//! I1 to I5, I7 and I8, and that both sides agree once all messages are delivered.
 
 use std::collections::BTreeMap;
 

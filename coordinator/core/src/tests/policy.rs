@@ -1,4 +1,5 @@
-//! Tests grant policy: messages to nodes, rights that a raised floor gives back, and the basis of proposals.
+//! Tests grant policies, which say how many units nodes keep back. Covers the messages to nodes, the rights returned when a policy is raised, and
+//! proposals based on counter sales.
 
 use stockmesh_proto::common::v1::{NodeKind, ShortagePolicy};
 use stockmesh_proto::coordinator::v1::GrantPolicy;

@@ -1,4 +1,5 @@
-//! Tests node epochs and their rejections, late facts, and a lost node with more promises than one step can ask it to cancel.
+//! Tests node recovery: opening an epoch, refusing to open one, and facts that arrive after their epoch has ended. Also tests a lost node that has
+//! too many promises to cancel in one step.
 
 use stockmesh_proto::common::v1::ShortagePolicy;
 use stockmesh_proto::coordinator::v1::GrantPolicy;

@@ -1,4 +1,5 @@
-//! Tests reservations, step by step: holding units, ordering without a gap, expiry by log time, and lapsing before promises are broken.
+//! Tests reservations, step by step. They hold units, and become orders without freeing the units in between. They expire by log time. In a
+//! shortfall, they lapse before any promise is broken.
 
 use stockmesh_proto::common::v1::ShortagePolicy;
 use stockmesh_proto::coordinator::v1::{Reservation, ReservationState};

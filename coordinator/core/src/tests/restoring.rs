@@ -1,5 +1,5 @@
-//! Tests a group restored from a backup, step by step: missing reports and their order, participants that are given up, differences, and the start of
-//! the new feeds.
+//! Tests a group restored from a backup, step by step. Covers the order in which finance and nodes report, and giving up on a participant that never
+//! reports. Also covers differences between reports and backup, and the first entries of the new feeds.
 
 use stockmesh_proto::common::v1::{HoldReason, Order, OrderLine, RefundLimit, ShortagePolicy};
 use stockmesh_proto::coordinator::v1::{PendingRefundState, ReportedAllocation, ReportedCell};

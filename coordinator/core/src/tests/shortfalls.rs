@@ -1,4 +1,4 @@
-//! Tests transitions 7 and 9, step by step: losses, broken promises, cures.
+//! Tests transitions 7 and 9, step by step: lost units, broken promises, and shortfalls that end.
 
 use stockmesh_proto::common::v1::{AllocationId, CancelReason, ShortagePolicy};
 use stockmesh_proto::feed::v1::entry_body::Fact;

@@ -1,4 +1,4 @@
-//! Items and their attributes.
+//! Validates items and their attributes.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Items, nodes, assortments, recalls, availability.
+//! Validates requests about items, nodes, assortments, recalls and availability.
 
 use std::collections::BTreeSet;
 

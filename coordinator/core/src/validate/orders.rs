@@ -1,4 +1,4 @@
-//! Orders and their cancellation.
+//! Validates orders and requests to cancel them.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Purchase orders, transfers, refunds, return authorisations.
+//! Validates requests about purchase orders, transfers, refunds and return authorisations.
 
 use std::collections::BTreeSet;
 

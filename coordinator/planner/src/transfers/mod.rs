@@ -1,7 +1,8 @@
-//! Transfers: units that should be at another node before the next review.
+//! Plans transfers: finds the units that should move to another node before stock is next reviewed.
 //!
-//! 1. Each item alone is a convex min-cost flow over the lanes (`crate::flow`). If all its lanes carry the same pack, the flow counts packs and is
-//!    exact. Mixed packs and minimum lots are settled by branching over lanes (`item`). If that search gives up, it reports its gap.
+//! 1. Each item is first planned alone, as a convex min-cost flow over the *lanes*, the routes between nodes (`crate::flow`). If all its lanes carry
+//!    the same pack size, the flow counts packs and is exact. Mixed pack sizes and minimum lots are settled by branching over lanes (`item`). If that
+//!    search gives up, it reports its optimality gap.
 //! 2. A lane whose truck is too small gets a price per gram, raised until loads fit. The least valuable packs are dropped, and free room is filled
 //!    with the most valuable (`trucks`). The prices prove a bound, so the gap is known.
 //! 3. Each proposal states the lost sales that it prevents, its cost, and the stock that it leaves behind (`explain`); the parts add up to the plan's gain.

@@ -1,4 +1,4 @@
-//! Tests that a follower that writes in the background acknowledges entries once they are durable, and heartbeats at once.
+//! Tests a follower that writes its log in the background. It answers heartbeats at once, but acknowledges entries only when they are durable.
 
 use raft::storage::MemStorage;
 

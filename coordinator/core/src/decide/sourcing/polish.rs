@@ -1,7 +1,7 @@
-//! Polishes an answer for parcels priced by weight steps. Choosing the best node for each unit may push a parcel into a weight step that a small move
-//! avoids.
+//! Improves (*polishes*) a sourcing answer for parcels that are priced by weight steps. Choosing the best node for each unit may push a parcel into a
+//! more expensive step. Moving a few units can avoid that step.
 //!
-//! A move shifts units of one need, or all units of a node, to another node. Moves repeat while they lower the cost.
+//! A move shifts units of one *need* (a wanted item), or all units of a node, to another node. Moves repeat while they lower the cost.
 
 use stockmesh_types::Quantity;
 

@@ -1,5 +1,5 @@
-//! Refines an answer that is not proven optimal. With parcels priced by weight steps, the cost of a set of nodes is known only after polishing. The
-//! best set may have no node in common with the first answer.
+//! Refines a sourcing answer that is not proven optimal, by trying other sets of nodes. With parcels priced by weight steps, the cost of a set is
+//! known only after units have been moved between its nodes (`polish`). The best set may have no node in common with the first answer.
 //!
 //! First compares small sets that have all wanted units, then drops, adds and swaps nodes.
 

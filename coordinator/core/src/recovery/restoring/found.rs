@@ -1,4 +1,4 @@
-//! Recreates the allocations, orders and items that other participants report and the backup lacks.
+//! After a restore, recreates allocations, orders and items that are missing from the backup. They are known from the reports of nodes and finance.
 
 use prost::Message;
 use sha2::{Digest, Sha256};

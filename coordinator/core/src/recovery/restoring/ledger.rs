@@ -1,5 +1,5 @@
-//! `ReportLedger`: finance hands back the tail of our own feed, which the backup lacks. The tail restores lost orders, cancellations and refunds.
-//! Facts that nodes resend anyway are skipped.
+//! `ReportLedger`: after the coordinator is restored, finance sends back the entries of the coordinator's feed that are newer than the backup. Lost
+//! orders, cancellations and refunds are recreated from these entries. Facts that nodes resend anyway are skipped.
 
 use std::sync::Arc;
 

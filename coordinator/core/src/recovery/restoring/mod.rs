@@ -1,4 +1,4 @@
-//! A group restored from a backup: incarnation K + 1.
+//! Recovery of a coordinator group that was restored from a backup. If the old group was incarnation K, the restored group is incarnation K + 1.
 //!
 //! ```text
 //!   State::reborn      offline: every cell is pinned, so that nothing is free; our feeds begin anew

@@ -1,7 +1,8 @@
-//! Transfers released after the backup. Their work is reattached to them and never mistaken for an order.
+//! After a restore, recovers the transfers that were released since the backup. When a node reports work for such a transfer, the work is attached to
+//! the transfer, so that it is not mistaken for a customer's order.
 //!
-//! A transfer that is a draft in the backup is released as it was. An unknown transfer is created from its source's report. Units that appear in no
-//! reported work count as cancelled: the goods stay where they are.
+//! A transfer that is still a draft in the backup is released again, as it was before the restore. A transfer that the backup lacks is created from
+//! the report of its source node. Units that appear in no reported work count as cancelled: the goods stay where they are.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! `ReportRights`: a node reports its cells, and all allocations with their progress, closed ones too.
+//! `ReportRights`: after the coordinator is restored from a backup, a node reports its cells and the progress of all its allocations, open or closed.
 
 use std::collections::BTreeSet;
 

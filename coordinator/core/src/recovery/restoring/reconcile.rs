@@ -1,4 +1,5 @@
-//! Reconciles the state in steps after the last report. Covers unreported cells, units in excess of an order, and unexplained units.
+//! Reconciles a restored state in steps, after the last report. A cell that its node did not report counts as empty. Nodes are asked to cancel units
+//! in excess of an order. Units that a node cancelled for an unknown reason are left for people to investigate.
 
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_proto::coordinator::v1::ReportedCell;

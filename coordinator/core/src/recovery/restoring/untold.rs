@@ -1,5 +1,5 @@
-//! Work that the backup shows as unreleased. Its node may have received the work since, so the work counts as released until the node reports. Work
-//! that the node does not have awaits release again.
+//! After a restore, handles work that the backup shows as not yet released to its node. The node may have received the work since the backup, so the
+//! work counts as released until the node reports. If the report lacks the work, the work waits for release again.
 
 use std::collections::BTreeSet;
 

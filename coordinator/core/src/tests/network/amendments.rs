@@ -1,4 +1,4 @@
-//! Tests amendments that race shipments, declines and restores: units are taken off, lines are added, both at once.
+//! Tests order amendments that race with shipments, declined work and restores. An amendment removes units, adds lines, or does both.
 
 use super::*;
 

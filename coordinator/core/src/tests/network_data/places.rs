@@ -1,4 +1,4 @@
-//! Tests destinations without coordinates, and countries by their other codes: an unknown distance excludes no node.
+//! Tests destinations without coordinates: an unknown distance excludes no node. Also tests that every code of a country names the same country.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Tests waiting orders whose rules forbid the available stock. They cost nothing until a change concerns them.
+//! Tests backorders that may not use the available stock, because sourcing rules forbid it. They cause no sourcing work until a change concerns them.
 
 use stockmesh_proto::raft::v1::CancelOrder;
 
