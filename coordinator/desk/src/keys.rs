@@ -1,5 +1,6 @@
-//! Keys for personal data: one per person, one for search words, one for badges, and one for the links and codes sent to customers. All derive from a
-//! master key, whose file is in no backup of the desk. A person's key also derives from a salt that is deleted with the person.
+//! Keys for personal data: one per person, one for search words, one for badges, and one for the links and codes sent to customers. All keys are
+//! derived from a master key. Backups of the desk never include the master key's file. A person's key is also derived from a salt, which is deleted
+//! when the person is erased.
 //!
 //! Must not know: the encrypted data.
 

@@ -1,6 +1,6 @@
-//! Exception alerts for the people who resolve them: who receives an alert, and the text of its mail.
+//! Alerts about exceptions, for the people who resolve those exceptions. Decides who receives an alert, and writes the text of its mail.
 //!
-//! Must not know: mail, where exceptions are kept.
+//! Must not know: how mail is sent, where exceptions are kept.
 
 use stockmesh_proto::desk::v1::Alert;
 use stockmesh_types::{ExceptionCode, NodeId, OrderId, Reason, Reject};

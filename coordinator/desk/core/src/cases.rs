@@ -1,4 +1,5 @@
-//! Cases: held orders and open exceptions that need a person, grouped by cause and sorted by the cut-off at risk.
+//! Groups held orders and open exceptions by cause. Each group is a "case" for a person to resolve. Cases are sorted by the earliest carrier cut-off
+//! that they may miss.
 //!
 //! Must not know: the viewer, how a case is worded.
 

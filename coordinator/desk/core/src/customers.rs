@@ -1,9 +1,9 @@
 //! Customer data: input validation and search words.
 //!
-//! Words are compared as keyed hashes, so each word is normalised to one spelling: `+44 1632 960145` and `01632 960145` are one phone
+//! A search compares keyed hashes of words, so each word is first normalised to one spelling: `+44 1632 960145` and `01632 960145` are one phone
 //! number.
 //!
-//! Must not know: keys, hashes, tables.
+//! Must not know: keys, how words are hashed, database tables.
 
 use std::collections::BTreeSet;
 

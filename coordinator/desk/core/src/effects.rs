@@ -1,7 +1,7 @@
 //! Previews the effects of an action on an order: units by site, and money to the minor unit.
 //!
-//! Prices are split over units by the same rule that the coordinator uses for refunds. Units may ship meanwhile, so the sites decide the actual
-//! effect.
+//! Prices are split over units by the same rule that the coordinator uses for refunds. Units may ship between the preview and the action, so the
+//! sites decide the actual effect.
 //!
 //! Must not know: permissions, texts.
 

@@ -1,7 +1,7 @@
 //! Exchanges: builds the order for the replacement goods, and works out how the old goods pay for it.
 //!
-//! The refund of the old goods pays for the new order. Goods that are replaced at once are refunded ahead of their return. Goods that never come back
-//! are refunded as goods that the customer keeps.
+//! The refund of the old goods pays for the new order. If the replacement is sent at once, the old goods are refunded before they come back. Old
+//! goods that will never come back are refunded as if the customer kept them.
 //!
 //! Must not know: the caller, stock.
 

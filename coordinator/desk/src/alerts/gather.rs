@@ -1,5 +1,5 @@
-//! Collects open exceptions from three sources: facts that raise and resolve them, this desk's own state, and differences in the books. Exceptions
-//! that have no fact are also published as events for other systems.
+//! Collects open exceptions from three sources: the facts that raise and resolve exceptions, this desk's own state, and differences in the books. For
+//! an exception that does not come from a fact, this module also publishes an event for other systems.
 
 use std::sync::Arc;
 

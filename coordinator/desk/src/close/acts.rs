@@ -1,4 +1,4 @@
-//! People's decisions about the books. Each decision calls a finance method, and takes effect once per form.
+//! Carries out people's decisions about the books. Each decision calls a method of finance. A form that is submitted twice takes effect once.
 
 use stockmesh_desk_core::cases::nth_request;
 use stockmesh_proto::feed::v1::BankLineResolved;

@@ -1,7 +1,7 @@
 //! In-memory buffer of the changed database pages that the standby copy lacks. It is kept while a copy follows the desk.
 //!
-//! The writer adds the pages of each commit before any caller is answered. Only the latest version of a page is kept, until the copy has it on disk.
-//! A copy that stops polling costs at most [`MOST_BYTES`]; beyond that, the copy must start over.
+//! The writer adds the pages of each commit before any caller is answered. The buffer holds only the latest version of a page, and drops it once the
+//! copy has it on disk. If the copy stops polling, the buffer grows to at most [`MOST_BYTES`]. Beyond that, the copy must start over.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,5 @@
-//! The desk's side of replication to its copy: serves differing blocks and changed pages, and shuts the desk down when it hands over.
+//! The desk's side of replication to its standby copy. Serves the blocks of the database file that differ in the copy, and the pages that commits
+//! changed. Shuts the desk down when the desk hands over to the copy.
 
 use std::fs::File;
 use std::path::Path;

@@ -5,8 +5,8 @@
 //!   desk.sqlite ── blocks that differ ───┴─ grpc ◀═══ follow ═══┘        standby (status, figures, the command)
 //! ```
 //!
-//! Database pages are copied, not entries. The copy therefore has every capability's tables as of one moment, and no capability needs replication
-//! code. Erasing a customer at the desk erases them in the copy too, and the response waits for the copy.
+//! Replication copies database pages, not individual records. The copy therefore has every capability's tables as of one moment, and no capability
+//! needs replication code. Erasing a customer at the desk erases them in the copy too, and the response waits for the copy.
 //!
 //! Both machines have a certificate of the same desk, and may name each other in `copy_of`. The data folder determines which machine is the copy.
 //! Must not know: the contents of tables.

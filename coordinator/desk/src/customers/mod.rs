@@ -1,7 +1,7 @@
 //! Customers: the only place for names, addresses, e-mail and phone numbers.
 //!
 //! Details are encrypted with a per-person key, derived from a salt. Search words are kept as keyed hashes. Erasing a customer deletes the salt and
-//! the words. It also adds the reference to a list that is applied again after a restore (`erased`).
+//! the words. It also adds the customer's reference to a list (`erased`), so that the customer is erased again after a restore.
 //! Must not know: orders, except the reference by which they name a customer.
 
 mod changes;

@@ -1,8 +1,8 @@
-//! Places an order together with its customer in one call. The desk stores the customer, and places the order at the coordinator under the same id,
-//! in the caller's name.
+//! Stores a customer and places their order in one call. The desk stores the customer, and then places the order at the coordinator in the caller's
+//! name. Both steps use the same order id.
 //!
-//! The customer is stored first, so that no order exists without its customer. A repeat finds the reference of the first call, and places
-//! the same order again.
+//! The customer is stored first, so that no order exists without its customer. A repeated call finds the customer reference that the first call used,
+//! and places the same order again.
 
 use stockmesh_desk_core::customers::{check, email_of, updated};
 use stockmesh_proto::common::v1::{Order, PartyRef};

@@ -1,4 +1,4 @@
-//! Exchanges: a new order replaces or re-sends an order's goods, and the refund of the old goods pays for the new order.
+//! Exchanges: a new order supplies replacement goods, or the same goods again. The refund of the old goods pays for the new order.
 //!
 //! ```text
 //!   person ── tables (once for each request) ── steps ──▶ coordinator: new order, return, refund

@@ -1,4 +1,5 @@
-//! Follows the coordinator's feed to this desk, across every epoch of the coordinator group.
+//! Follows the coordinator's feed to this desk. When the coordinator group is restored from a backup, the feed begins a new epoch, and the desk
+//! follows that epoch too.
 
 use std::sync::Arc;
 use std::time::Duration;

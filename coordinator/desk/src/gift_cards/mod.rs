@@ -1,9 +1,9 @@
-//! Gift cards with their balances. A payment by gift card lowers its balance, and a refund raises it. An unknown
-//! number belongs to another system: its payments are accepted without a check.
+//! Gift cards with their balances. A payment by gift card lowers the card's balance, and a refund raises it. A card with an unknown number is taken
+//! to belong to another system, and payments with it are accepted without a check.
 //!
 //! A number is as good as money, so cards are kept under keyed hashes of their numbers.
 //!
-//! Must not know: payments, the books.
+//! Must not know: the payments of orders, the books.
 
 use std::sync::Arc;
 

@@ -1,7 +1,8 @@
-//! Writes the messages that are due for orders with new facts, in the transaction that moves the cursor.
+//! Reads new facts, and queues the customer messages that are due for their orders. The messages are stored in the same transaction that advances the
+//! cursor over the facts.
 //!
-//! Facts are read in the order in which the desk stored them. Facts from before mail was set up get no message. After a restore, a fact is also
-//! skipped if the desk may have sent its message before the file was lost.
+//! Facts are read in the order in which the desk stored them. A fact gets no message if it predates the setup of mail. After a restore, a fact is
+//! also skipped if the desk may have sent its message before the database file was lost.
 
 use std::collections::BTreeSet;
 

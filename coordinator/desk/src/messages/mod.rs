@@ -6,8 +6,9 @@
 //!                              └────────── delivery outcome ◀─────────────┘
 //! ```
 //!
-//! The rules for due messages and their texts are in `stockmesh_desk_core::messages`. A message is written once, and retried until a server accepts
-//! it. Names, addresses and texts are assembled at sending time. None of them is stored, so erased customers get nothing.
+//! The rules for due messages and their texts are in `stockmesh_desk_core::messages`. A message is queued once. It is retried until a server accepts
+//! it, a server refuses it permanently, or the retries run out. Names, addresses and texts are assembled at sending time. None of them is stored, so
+//! erased customers get nothing.
 //! Must not know: how customers are kept.
 
 mod content;

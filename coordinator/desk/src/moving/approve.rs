@@ -1,4 +1,5 @@
-//! Approves the documents of a migration as the second person, each through its ordinary public method.
+//! Approves those documents of a migration that wait for a second person. Each approval goes through the ordinary public method for its kind of
+//! document.
 
 use stockmesh_proto::desk::v1::move_document::Content;
 use stockmesh_proto::desk::v1::{DecidePriceChangeRequest, DecidePriceChangeResponse};

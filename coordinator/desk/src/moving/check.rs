@@ -1,6 +1,6 @@
-//! Asks the services to check documents. Changes nothing.
+//! Asks the services to check the documents of a migration. Changes nothing.
 //!
-//! Documents of one folder depend on each other, so a refusal is ignored if it concerns items that the same folder creates.
+//! A document may refer to items that another document of the same folder will create. So refusals about such items are ignored.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Sends opening stock to a site as a decision. The node pulls its decisions, so the stock also reaches sites behind a cut link or a router.
+//! Sends a migration's opening stock to a site, through the desk's feed of decisions. The node pulls that feed, so the stock also reaches a site that
+//! is behind a router, or whose link is cut for a while.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! Queries to the coordinator for each view of a story: item descriptions, and expected dates of missing goods. Without an answer, the
-//! story shows item numbers and no date.
+//! Queries that the desk sends to the coordinator whenever an order's story is viewed. They fetch item descriptions, and the expected dates of
+//! backordered goods. If the coordinator does not answer, the story shows item numbers and no date.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};

@@ -1,4 +1,4 @@
-//! Latest positions of the desk's feeds, for links that wait for entries.
+//! Tracks the latest position of each outgoing feed of the desk, and wakes the links that wait for new entries.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,5 +1,5 @@
-//! Compares a warehouse's last stock report with the stock of its node. Differences become exceptions. No difference changes stock automatically: a
-//! person must turn the difference into a count.
+//! Compares a warehouse's last stock report with the stock of its node. Differences become exceptions. Stock is never corrected automatically: a
+//! person must book the difference as a stock count.
 
 use std::collections::BTreeMap;
 

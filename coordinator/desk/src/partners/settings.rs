@@ -1,5 +1,5 @@
-//! `[partners.NAME]` of the desk's settings: a folder, the kinds of documents that it may bring, and the person in
-//! whose name they are booked.
+//! `[partners.NAME]` of the desk's settings: the partner's folder, the kinds of documents that the partner may send, and the system user in whose
+//! name the documents are booked.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! Payment commands to the coordinator: holds on orders whose payment is missing, and price reductions for waived amounts.
+//! Sends payment commands to the coordinator. They put an order on hold when its payment is missing, or lower its price by a waived amount.
 
 use std::sync::Arc;
 

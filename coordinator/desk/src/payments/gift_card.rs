@@ -1,7 +1,7 @@
 //! Payments by gift card: the amount is taken off the card, and refunds go back onto it.
 //!
-//! A number is as good as money. A payment keeps its keyed hash and its last characters: pages, finance and backups never have the full
-//! number.
+//! A card's number is as good as money, so a payment stores only the number's keyed hash and last characters. Pages, finance and backups never have
+//! the full number.
 
 use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_desk_core::payments::Payment;

@@ -8,7 +8,8 @@
 //! ```
 //!
 //! The rules are in `stockmesh_desk_core::payments`. A command is stored with an idempotency key before it is sent, and is retried until it is
-//! answered. Each attempt first asks the provider whether an earlier attempt took effect. Orders without payments cost one look-up per fact.
+//! answered. Each attempt first asks the provider whether an earlier attempt took effect. For an order without payments, the only work is one
+//! database look-up per fact.
 //! Must not know: customers.
 
 mod coordinator;

@@ -1,4 +1,5 @@
-//! Movements of payments for finance: stored in the transaction that changes the payment, and handed over in order.
+//! Reports the money movements of payments to finance. Each movement is stored in the transaction that changes its payment. Movements reach finance
+//! in order.
 //!
 //! Finance pulls a feed from this desk. The feed keeps every entry, so that books restored from a backup can read them again. Payments of orders
 //! unknown to the desk are not reported, because customers pay for some orders that are never placed.

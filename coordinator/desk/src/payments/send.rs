@@ -1,4 +1,4 @@
-//! Sends commands. One transaction counts the attempt before the command is sent, and another applies the answer.
+//! The bookkeeping for sending payment commands. One transaction counts the attempt before the command is sent, and another applies the answer.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,7 @@
-//! Background work: processes changed orders, and carries out their commands.
+//! Background work for payments: processes changed orders, and carries out their commands.
 //!
-//! A slow or silent provider blocks only its own slots. The rest of the desk, and commands to the coordinator, continue.
+//! The payment provider has its own limit of commands in flight, so a slow or silent provider delays only its own commands. The rest of the desk
+//! keeps working, and commands to the coordinator are still sent.
 
 use std::sync::Arc;
 use std::time::Duration;

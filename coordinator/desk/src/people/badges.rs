@@ -1,7 +1,7 @@
 //! Badges: people of a site sign in at its devices by badge and PIN. Each node fetches the badges of its own people as hashes.
 //!
-//! A badge carries only site roles, because a PIN is short and must not open the books.
-//! Must not know: how nodes keep them.
+//! A badge carries only site roles, because a PIN is too short to protect access to the books.
+//! Must not know: how nodes store badges.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,5 @@
-//! Credentials for deferred work, which the desk does on behalf of the person who requested it. The person is looked up by name, and has their
-//! current roles where those are known.
+//! Credentials for deferred work, which the desk does on behalf of the person who requested it. The person is looked up by name. The credentials
+//! carry the person's current roles if those are known, and otherwise the roles at the time of the request.
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! Reads price lists as people save them: one row per price, or one row per quantity break.
 //!
-//! Must not know: the list.
+//! Must not know: the price list that the desk has stored.
 
 use std::collections::BTreeMap;
 

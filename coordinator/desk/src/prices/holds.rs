@@ -1,4 +1,5 @@
-//! Orders on a price hold. The desk compares each order with the price list, and either lifts the hold or notes the reason on it.
+//! Orders that are on hold because of their prices. The desk compares each order with the price list. It then either lifts the hold, or adds a note
+//! that says why the hold stays.
 //!
 //! Orders that are left to a person are compared again when the list changes.
 

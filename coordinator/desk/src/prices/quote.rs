@@ -1,6 +1,6 @@
-//! Prices baskets by the list, and signs their prices as the desk.
+//! Computes the prices of a basket from the price list, and signs them in the desk's name.
 //!
-//! The signing key is derived from the desk's key (`customer_key`), so a copy that takes over makes the same signatures.
+//! The signing key is derived from the desk's key (`customer_key`), so a standby copy that takes over makes the same signatures.
 
 use std::collections::BTreeSet;
 

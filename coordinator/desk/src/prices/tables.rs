@@ -1,6 +1,7 @@
 //! Tables of the price list.
 //!
-//! The list has one row per price, with the number of the price's last change. Sites fetch the prices that changed since a number.
+//! The list has one row per price. Changes are numbered, and each row holds the number of its last change. A site fetches the prices that changed
+//! after a given number.
 
 use prost::Message;
 use ring::digest::{SHA256, digest};

@@ -1,6 +1,6 @@
 //! Parcel tracking. Carriers send events, and are also polled in case an event was lost. This module handles both.
 //!
-//! Carriers send all scans each time, with the time of their last change. So repeated or late reports change nothing.
+//! Each report from a carrier holds all scans of the parcel, and the time of the last update. So repeated or late reports change nothing.
 
 use std::sync::Arc;
 use std::time::Duration;

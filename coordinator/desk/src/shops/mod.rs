@@ -7,9 +7,9 @@
 //!   shop ◀── units that can be promised ── stock ◀── coordinator
 //! ```
 //!
-//! The desk polls the shop, so the shop needs nothing but its API. An order that changed on either side is reconciled until both agree
-//! (`stockmesh_desk_core::shops`). The order's row says when to check next. Nothing else is queued, so an outage of several days costs only those
-//! rows. Must not know: the shops' interfaces, which are behind [`port`].
+//! The desk polls the shop, so the shop needs nothing but its API. An order that changed in the shop or in the network is reconciled until both sides
+//! agree (`stockmesh_desk_core::shops`). Each order has a database row that says when to check it next. Nothing else is queued, so only those rows
+//! build up during an outage of several days. Must not know: each shop's own API, which is behind [`port`].
 
 mod grpc;
 mod orders;

@@ -1,7 +1,7 @@
 //! Orders of a shop: reads the shop's changes, and reconciles each order that changed on either side until both agree.
 //!
-//! If a shop does not answer, all of its orders pause. They resume within a minute of its return. While the shop is down, its reservations are kept
-//! alive, because some belong to orders that the desk has not seen yet.
+//! If a shop does not answer, work on all of its orders pauses. The work resumes within a minute after the shop is back. While the shop is down, its
+//! reservations are kept alive, because some belong to orders that the desk has not seen yet.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Converts a shop's order to a request of the network. Each line and the delivery cost exactly what the customer paid, with the shop's taxes.
+//! Converts a shop's order to a request of the network. The price of each line, and the delivery charge, are exactly what the customer paid. The
+//! taxes are the shop's.
 
 use prost::Message;
 use rusqlite::Connection;

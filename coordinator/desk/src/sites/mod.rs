@@ -1,8 +1,8 @@
-//! The desk's service for sites. Nodes dial the desk to fetch their own orders' names and addresses and their people's badges. They also report the
-//! matters that wait there for a second person.
+//! The desk's service for sites. A node dials the desk to fetch the names and addresses for its own orders, and the badges of its staff. The node
+//! also reports its "matters": requests at the site that await a second person's approval.
 //!
-//! An order concerns a node once it was promised there, or the node accepted it. Names and addresses stay out of feeds, because feeds are permanent.
-//! A node deletes them in due course, and at once when the desk reports that a customer was erased.
+//! An order concerns a node once the order was promised at that node, or the node accepted it. Names and addresses stay out of feeds, because feeds
+//! are permanent. A node deletes names and addresses in due course, and at once when the desk reports that a customer was erased.
 //! Must not know: tables of customers, orders, people and decisions (it asks [`crate::customers`] and the others).
 
 mod grpc;

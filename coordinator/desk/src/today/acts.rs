@@ -1,5 +1,5 @@
-//! Carries out the proposal that a person chose for a case: one call for each order or exception in it. Each call
-//! has an id, so that a form that is sent twice takes effect once.
+//! Carries out the action that a person chose for a case on the Today page. A case groups held orders or exceptions, and each of them gets one call.
+//! Each call has an id, so a form that is sent twice takes effect once.
 
 use futures::StreamExt as _;
 use stockmesh_desk_core::cases::{Subject, nth_request};

@@ -1,4 +1,4 @@
-//! Requested transfers, for a planner to release or reject. A released transfer allocates its stock, and its source gets the work.
+//! Lists requested transfers, for a planner to release or reject. Releasing a transfer allocates its stock, and sends the work to the source node.
 
 use futures::StreamExt as _;
 use maud::{Markup, html};

@@ -1,4 +1,5 @@
-//! Caches a page's last content, to show with its age while another service does not answer. Cached content is read-only.
+//! Caches a page's last content. While a service that the page needs does not answer, the page shows the cached content and its age. Cached content
+//! is read-only.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};

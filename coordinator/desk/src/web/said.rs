@@ -1,4 +1,5 @@
-//! Answers to forms, shown on the page that follows. A reload resubmits nothing, and a crafted URL can't make the page show a text.
+//! The outcome of a submitted form, shown on the next page (a flash message). A reload does not resubmit the form. The URL holds only the request's
+//! id, so a crafted URL can't put its own text on the page.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};

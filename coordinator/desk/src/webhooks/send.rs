@@ -1,7 +1,7 @@
-//! Sends events, with one task per endpoint so that a slow or failing endpoint does not affect the others.
+//! Sends events to webhook endpoints, with one task per endpoint so that a slow or failing endpoint does not affect the others.
 //!
 //! Progress is stored once a second. After a crash, an endpoint gets that second's events again, under the same ids.
-//! Must not know: the order of delivery.
+//! Must not know: the rules for the order of delivery.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock};

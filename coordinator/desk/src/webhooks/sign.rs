@@ -1,4 +1,5 @@
-//! Signatures by Standard Webhooks 1.0: HMAC-SHA256 over `id.timestamp.body`. While a secret is replaced, the old one signs as well.
+//! Signs webhook requests according to Standard Webhooks 1.0: HMAC-SHA256 over `id.timestamp.body`. While a secret is being replaced, each request is
+//! signed with both the old and the new secret.
 
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{Error, Request};

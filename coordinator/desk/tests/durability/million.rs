@@ -1,4 +1,4 @@
-//! Tests a desk with a million orders and as many customers: how long a search takes, and what an order costs.
+//! Tests a desk with a million orders and as many customers. Measures how long a search takes, the disk space per order, and the desk's memory.
 //!
 //! The file is filled by the desk's own code, without a network; searches go through the running service.
 

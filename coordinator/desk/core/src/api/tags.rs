@@ -1,5 +1,6 @@
-//! An `ETag` is the version of a resource plus a hash of the whole response. `If-Match` compares only the version, which prevents lost updates. A
-//! response can also change without a new version, for example when a unit arrives. Such a change does not cause a refusal.
+//! Entity tags of the JSON API. An `ETag` is the version of a resource plus a hash of the whole response. `If-Match` compares only the version, which
+//! prevents lost updates. A response can also change without a new version, for example when a unit arrives. `If-Match` still succeeds after such a
+//! change.
 
 use prost_reflect::{DynamicMessage, Value};
 use stockmesh_types::{Reason, Reject};

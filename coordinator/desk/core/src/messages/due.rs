@@ -1,4 +1,4 @@
-//! Decides which messages are due for an order. Each is sent once, and none is sent about old events.
+//! Decides which messages to the customer are due for an order. Each message is sent once. An event that is too old gets no message.
 
 use std::collections::BTreeMap;
 

@@ -5,7 +5,7 @@
 //!   people's template, the shell's values ── text ──▶ subject, plain part, blocks of the HTML part
 //! ```
 //!
-//! Must not know: mail, addresses, how days and money are written.
+//! Must not know: how mail is sent, addresses, how dates and amounts are formatted.
 
 mod due;
 mod text;

@@ -1,9 +1,10 @@
-//! Splits the accounts of the old books in two. Some balances are posted in a journal; the rest are "explained", that is, itemised by other files.
+//! Divides the ledger accounts of an old system into two groups, for a migration. The balances of one group are posted in a journal. The other
+//! balances are "explained": other files itemise them.
 //!
 //! Stock, receivables, payables, gift cards and deposits are imported as documents, each posted against the opening balances account. The journal
 //! imports all other accounts, so the opening balances account ends at zero when the files agree.
 //!
-//! Must not know: rows of files, documents.
+//! Must not know: rows of files, how documents are built.
 
 use std::collections::BTreeMap;
 

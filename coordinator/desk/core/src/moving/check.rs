@@ -1,6 +1,7 @@
-//! Checks the tables against each other and against the network. Finds duplicate rows, dangling references and impossible values.
+//! Checks the tables exported from an old system against each other and against the network. Finds duplicate rows, dangling references and impossible
+//! values.
 //!
-//! Must not know: how files are written.
+//! Must not know: file formats.
 
 use std::collections::{BTreeMap, BTreeSet};
 

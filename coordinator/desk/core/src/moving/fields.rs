@@ -1,4 +1,4 @@
-//! Columns of the nine tables: our names, and the names in other systems.
+//! Columns of the nine tables that a migration imports. Each column has our name, and the names that other systems give it.
 //!
 //! Must not know: the meaning of values.
 

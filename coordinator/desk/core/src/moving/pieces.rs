@@ -1,5 +1,5 @@
-//! Turns rows into parts of documents. Each part has a key, so that it is booked only once. It also carries its content, so that a later change is
-//! detected.
+//! Turns rows of an old system's files into parts of import documents. Each part has a key, so that it is booked only once. Each part also carries
+//! its content, so that a later change to its rows is detected.
 //!
 //! Must not know: previously booked rows, the size of documents.
 

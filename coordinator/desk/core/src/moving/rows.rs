@@ -1,4 +1,5 @@
-//! Converts rows of the nine tables into the network's types. An unreadable cell is reported with its line and column.
+//! Converts rows of the nine tables that a migration imports into the network's types, one row at a time. An unreadable cell is reported with its
+//! line and column.
 //!
 //! Must not know: other rows, other tables.
 

@@ -1,4 +1,5 @@
-//! Control totals: sums of the files, compared with the totals that people read off the old system, with the old balances, and with the new books.
+//! Control totals of a migration. The sums of the imported files are compared with three figures: the totals that people read off the old system, the
+//! balances of the old books, and the balances of the new books.
 //!
 //! Must not know: documents, services.
 

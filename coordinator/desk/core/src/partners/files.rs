@@ -1,4 +1,4 @@
-//! Files in a partner's folder: detects complete files, names ingested files, and numbers outgoing files.
+//! Rules for the files in a partner's folder: when a file is complete, how an ingested file is renamed, and how outgoing files are numbered.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! A warehouse's shipping advice for an order (945): a parcel for each tracking number, and the units that were not found.
+//! Converts a warehouse's shipping advice for an order (X12 945) into commands for its node. The commands ship one parcel for each tracking number,
+//! and report the units that the warehouse did not find.
 
 use std::collections::{BTreeMap, BTreeSet};
 

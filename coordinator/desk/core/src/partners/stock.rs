@@ -1,7 +1,7 @@
-//! Compares the stock of a warehouse with the stock of its node, as of the time of the report.
+//! Compares a partner warehouse's stock report with the stock of the node that represents the warehouse, as of the time of the report.
 //!
-//! Some movements happen after the stock report, by the warehouse's own clock. They are subtracted from the node's figure, so they cause no
-//! difference, in whatever order the files arrive.
+//! The node may already have booked movements that happened after the report, by the warehouse's own clock. These movements are subtracted from the
+//! node's figure. So they cause no difference, in whatever order the files arrive.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! A payment and its commands. Only the provider's answers change amounts, and the amounts stay consistent whatever it answers.
+//! The state of a payment and of its commands to the payment provider. Only the provider's answers change the amounts. The amounts stay consistent
+//! whatever the provider answers.
 
 /// Kind of a payment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! All figures are order totals, so late or duplicate facts and repeated commands never take effect twice.
-//! Must not know: the provider.
+//! Must not know: which payment provider is used.
 
 mod claims;
 mod credits;

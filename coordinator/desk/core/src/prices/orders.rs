@@ -1,4 +1,4 @@
-//! Compares the lines of orders on a price hold with the price list.
+//! Checks an order that is on hold because of its prices: compares its lines with the price list.
 
 use std::collections::BTreeMap;
 

@@ -5,7 +5,7 @@
 //!   scans of a carrier ── track ────▶ where a parcel is ── story (`crate::story`), events, exceptions
 //! ```
 //!
-//! Must not know: the carrier.
+//! Must not know: any particular carrier.
 
 mod choice;
 mod sscc;

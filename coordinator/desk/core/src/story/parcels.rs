@@ -1,4 +1,4 @@
-//! Parcels of an order: shipped parcels, and future parcels as promised.
+//! The parcels in an order's story: those that have shipped, and those that are promised but have not shipped yet.
 
 use std::collections::BTreeMap;
 

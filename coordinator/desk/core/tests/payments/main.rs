@@ -1,4 +1,4 @@
-//! Tests payments over random order histories, with a bank that remembers everything and answers that get lost.
+//! Tests payments over random order histories. The simulated bank remembers everything, but some of its answers get lost.
 //!
 //! The bank panics when captures exceed the authorised amount, or refunds exceed the captured amount. In the end customers have paid for what they
 //! keep, to the minor unit.

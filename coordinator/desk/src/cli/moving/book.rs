@@ -1,4 +1,4 @@
-//! Books documents in steps. Each step starts when the previous step has finished.
+//! Imports the documents of a migration in steps. Each step starts when the previous step has finished.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! Folders of partners, on this machine or another. Each poll is one visit.
+//! Folders of partners, on this machine or another. The desk opens a folder anew for each poll (a "visit").
 //!
 //! Files are moved, never deleted: ingested files to `taken`, refused files to `refused`. An outgoing file is first written under a hidden name, so
 //! that nobody reads a partial file.

@@ -1,7 +1,8 @@
 //! A simulated carrier. Within three minutes each parcel is in transit, out for delivery and delivered.
 //!
-//! It keeps no state. A reference encodes when the label was bought and the parcel's fate, which depends on the city: `Refused` gets no
-//! label, `Returned` sends the parcel back, `Lost` loses it, and `Nextdoor` delivers it at once.
+//! The carrier keeps no state. A shipment's reference encodes the parcel's fate and the time when its label was bought. The fate depends on the
+//! destination city: a parcel to `Refused` gets no label, one to `Returned` is sent back, one to `Lost` is lost, and one to `Nextdoor` is delivered
+//! at once.
 
 use stockmesh_desk_core::shipping::{Delivery, Scan, Tracked};
 use stockmesh_service::clock::now_ms;

@@ -1,6 +1,7 @@
 //! Texts of pages, in English. Another language is another set of these modules; numbers, money and times come from [`super::locale`].
 //!
-//! A text that describes an effect is a function that takes the effect. User text never originates here, and pages escape it.
+//! A text that describes the effect of an action is a function, with the effect as its argument. Text that users entered is never defined here, and
+//! pages escape such text.
 
 pub mod amendments;
 pub mod close;

@@ -1,7 +1,7 @@
-//! Medusa, version 2, by its Admin API.
+//! The adapter for Medusa shops, version 2, through Medusa's Admin API.
 //!
-//! A payment can change without changing its order, so the caller rechecks orders that await payment. A parcel is a fulfillment with the
-//! parcel's name in its metadata. A refund has its name as its note. Cancelled units are an edit of the order.
+//! A payment can change without changing its order, so the caller rechecks orders that await payment. A parcel is stored in Medusa as a fulfillment,
+//! with the parcel's name in its metadata. A refund's name is stored in the refund's note. Units are cancelled by an edit of the order.
 
 mod order;
 
