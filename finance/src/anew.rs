@@ -1,4 +1,4 @@
-//! Reposts the archive's rows into fresh books. Posting them in the same order gives the same books.
+//! Recomputes the books by posting the archived feed entries into empty books. Posting them in their original order gives the same books.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,6 +1,6 @@
 //! Corrects values that earlier releases computed under different rules. This runs once, when the present rules first apply to stored books. The
-//! books are recomputed from the raw feeds, and finance submits the differences as its own documents. The corrections thus get entries that state the
-//! reason, and become part of the archive from which books are recomputed.
+//! books are recomputed from the raw feeds, and finance submits the differences as its own documents. So each correction gets journal entries that
+//! state its reason. It also enters the archive, so books that are recomputed later include it.
 //!
 //! Each document is posted before the next one is made. If a start is interrupted, the next start posts the rest.
 //!

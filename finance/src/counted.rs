@@ -1,5 +1,5 @@
-//! Reports to the coordinator the vouchers that change an order's refund. The coordinator commits a corresponding refund for each, so that
-//! every service counts the voucher once. A repeat after a lost answer is recognised by its id.
+//! Tells the coordinator about vouchers that change an order's refund. The coordinator commits a corresponding refund for each, so that every service
+//! counts the voucher once. If an answer is lost and the request is repeated, the coordinator recognises the request by its id.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,5 +1,6 @@
-//! Credit checks of orders on hold. The coordinator withholds such an order's work from nodes. Finance knows the customer's debt, and either lifts
-//! the hold or records on the hold why credit was refused. Later payments, cancellations and approvals count at the next check.
+//! Credit checks of orders on hold. The coordinator does not send such an order's work to nodes. Finance knows the customer's debt. It either lifts
+//! the hold, or adds to the hold its reason for refusing credit. Later payments, cancellations and approvals are taken into account at the next
+//! check.
 //!
 //! [`judge`] decides from the books alone. [`judge_held_orders`] fetches held orders from the coordinator, and sends it the decisions.
 

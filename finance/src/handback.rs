@@ -1,5 +1,5 @@
-//! Finance's part in a restore of its coordinator group. Finance durably switches to the new incarnation, hands the tail of the old feed back from
-//! its archive, and follows the new feed.
+//! Finance's part in a restore of its coordinator group. The restored group runs as a new *incarnation*, with a new feed. Finance durably switches to
+//! that incarnation. From its archive, it sends the group the last entries of the old feed, which the group lacks. Then it follows the new feed.
 //!
 //! Must not know: how the group uses the entries, posting rules.
 

@@ -1,5 +1,5 @@
-//! Overrides: people's decisions against the rules of the books. Each leaves an entry in finance's own feed, and is read from there.
-//! Approved orders on account and approved refunds are read from other feeds.
+//! The list of *overrides*: people's decisions against the rules of the books. Each override leaves an entry in finance's own feed, and is read from
+//! there. The exceptions are approvals of orders on account and approvals of refunds, which are read from other feeds.
 //!
 //! Must not know: gRPC.
 

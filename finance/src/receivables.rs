@@ -1,9 +1,9 @@
 //! Receivables of customers who buy on account: debts, their age, and the remaining credit. Computed from the open orders in the books and
 //! the customers' terms.
 //!
-//! The customer's terms set how many days after its sale is posted an order is due. The order's invoices have their own due dates. Payments and
-//! credits apply to the oldest invoice first. The order that has been overdue longest sets the customer's dunning level. A dunning notice stays in
-//! effect while anything is overdue.
+//! An order is due a number of days after its sale is posted; the customer's terms set that number. If the order has invoices, each has its own due
+//! date. Payments and credits apply to the oldest invoice first. The order that has been overdue longest sets the customer's dunning level. A dunning
+//! notice stays in effect while anything is overdue.
 //!
 //! Must not know: gRPC, where the books are stored.
 

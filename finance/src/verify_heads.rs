@@ -1,4 +1,5 @@
-//! Verifies signed heads against the journal: both heads in the file and heads kept elsewhere.
+//! Verifies signed heads of the journal's hash chain against the journal. It checks the heads stored in the books' file, and heads that were kept
+//! elsewhere.
 
 use crate::signing::is_signed;
 use crate::store::{Finding, Reader, SignedHead, StoreError};

@@ -4,7 +4,7 @@
 //! Goods costed in another currency are measured at the rate of their arrival day, and keep that value (IAS 21.21, 21.23b). Without a rate, posting
 //! waits. The debt for the goods is a monetary item, revalued every month (21.23a, 21.28).
 //!
-//! A cost changes its currency through the exchange account, with one entry in each currency.
+//! To move a cost into another currency, finance posts one entry in each of the two currencies, through the exchange account.
 
 use std::collections::BTreeMap;
 

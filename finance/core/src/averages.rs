@@ -1,8 +1,8 @@
 //! The moving weighted average (IAS 2.27): all units on hand have the same cost, which each receipt updates.
 //!
-//! A cell (one stock key at one node) of such an item has a *pool*: the number of units on hand, and their value. The cell's layers record which
-//! units are on hand, and since when. A receipt, a sale or a late cost changes the pool and only a few layers, however many are open. A layer stays
-//! outside the pool until its value is final.
+//! For an item that is valued this way, each cell (one stock key at one node) has a *pool*: the number of units on hand, and their value. The cell's
+//! cost layers record which units are on hand, and since when. A receipt, a sale or a late cost changes the pool and only a few layers, however many
+//! layers are open. A layer stays outside the pool until its value is final.
 //!
 //! The valuation of an item is a setting. A cell adopts a changed setting at its next movement.
 //!

@@ -1,8 +1,8 @@
 //! Compares the stored books with books recomputed from the raw feeds under the current rules. Finance submits the
 //! differences as a correction.
 //!
-//! The comparison covers goods in stock, issued goods that may come back, and returned goods that await inspection. Units are corrected only if both
-//! books have the same units.
+//! The comparison covers goods in stock, goods that left stock and may come back, and returned goods that await inspection. A value is corrected only
+//! if it refers to the same units in both sets of books.
 //!
 //! Must not know: where records are kept.
 

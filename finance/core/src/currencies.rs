@@ -1,9 +1,9 @@
 //! Foreign currencies (IAS 21): conversion at a rate, and exchange differences. Pure arithmetic.
 //!
-//! Every entry is in one currency. An entity's debts and claims in a foreign currency are a *position*. A month's business is valued at the month's
-//! mean rate (IAS 21.22). Currency that was exchanged is valued at its proceeds, and the remaining position at the closing rate (21.23). The
-//! difference from the value of the business is a gain or loss (21.28). A customer prepayment keeps the rate of its payment day until it is earned,
-//! even in a later month (IFRIC 22.8).
+//! Every entry is in one currency. An entity's debts and claims in a foreign currency are a *position*. A month's transactions are valued at the
+//! month's mean rate (IAS 21.22). Currency that was exchanged is valued at its proceeds, and the remaining position at the closing rate (21.23). The
+//! difference between these two values and the value of the transactions is a gain or loss (21.28). A customer prepayment keeps the rate of its
+//! payment day until it is earned, even in a later month (IFRIC 22.8).
 //!
 //! Must not know: documents, entries.
 

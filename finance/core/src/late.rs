@@ -1,8 +1,9 @@
 //! Costs that become known late. They follow the units that left at a provisional cost, wherever those units went.
 //!
-//! Goods may move back and forth between the same nodes any number of times, so a cost can reach a layer by many paths. Therefore all records that
-//! the change may reach are first sorted by dependency. Then each layer, issue, return and passage is processed once, in that order. Propagation
-//! stops at records whose value and finality are both unchanged.
+//! Goods may move back and forth between the same nodes any number of times, so a cost can reach a cost layer by many paths. Therefore all records
+//! that the change may reach are first sorted by dependency. Then each record is processed once, in that order. The records are layers, issues (units
+//! that left stock), returns and passages (transfers, conversions, voided sales). Propagation stops at a record if its value is unchanged, and so is
+//! its status as provisional or final.
 //!
 //! Must not know: facts, prices.
 

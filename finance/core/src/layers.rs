@@ -1,11 +1,11 @@
-//! Cost layers value stock first in, first out, and give the cost of units that left.
+//! Cost layers: first-in, first-out valuation of stock, and the cost of units that left.
 //!
-//! A cell's layers are created and consumed in the order of its node's feed. So the order in which feeds reach finance does not change the cost of
-//! any unit. Values that are not known yet are provisional, and corrected once:
+//! The layers of a cell (one stock key at one node) are created and consumed in the order of the node's feed. So the order in which feeds reach
+//! finance does not change the cost of any unit. Values that are not known yet are provisional, and corrected once:
 //!
 //! - Units that leave before their receipt take the cost of the cell's last receipt (0 without one), posted against *unreceived stock*. The next
-//!   goods from outside (a receipt, a find) replace them and set their cost. Returned goods don't replace them, because a unit's cost could then
-//!   depend on itself. Units from transfers and conversions do replace them, but the departed units keep their provisional cost.
+//!   goods from outside (a receipt, found stock) cover this deficit, and set the cost of the departed units. Returned goods don't cover it, because a
+//!   unit's cost could then depend on itself. Units from transfers and conversions do cover it, but the departed units keep their provisional cost.
 //! - Returned goods whose sale has not arrived form a layer of value 0 that is not *settled* (final). Issues that take its units are recorded as
 //!   *takers*, and get their share when the value is known.
 //!

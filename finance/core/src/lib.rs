@@ -23,8 +23,8 @@
 //!   another seller for the channel, that seller buys the goods as they are shipped.
 //! - **Deposits** of prepaid orders are held by the entity that the settings name for the channel, or for all channels. The default is the entity of
 //!   the first registered node. The holder's debt to another seller goes through `Assets:Intercompany`.
-//! - **Splits.** The units of a line are numbered. Shipments and returns take the lowest units, and cancellations the highest; `share` gives each its
-//!   amount. When no unit is left, the parts add up to the line, to the minor unit.
+//! - **Splits.** The units of a line are numbered. Shipments and returns take the lowest-numbered units, and cancellations the highest. `share` gives
+//!   each of these parts its amount. When no unit is left, the parts add up to the line's amount, exact to the minor unit.
 //! - **Dates.** Entries of an order or a counter sale take effect on its UTC date. All other entries take effect on the business date of the fact's
 //!   writer. The posting date is the writer's business date.
 //! - **Cost** is first in, first out per *cell* (node and stock key), or the weighted average for item classes named in the settings. Each cell has
@@ -35,8 +35,9 @@
 //!   currency (see [`translation`]).
 //! - **Returns** are estimated over all sales of a channel, as the settings say; people correct the estimate. A return takes the units of the parcel
 //!   that it names, else the units of the first posted shipment.
-//! - **Transfers** move at cost. Between legal entities the settings may add a markup (see [`markups`]). Units that left before their transfer was
-//!   received keep a provisional cost. The difference goes to the same account, and is not passed on.
+//! - **Transfers** move at cost. Between legal entities the settings may add a markup (see [`markups`]). Units that left the receiving node before
+//!   their transfer was received keep a provisional cost. The difference from their real cost goes to the same expense account, and does not follow
+//!   the units any further.
 //! - **Epochs.** Facts of a node's new epoch wait until the coordinator declares the epoch open. Facts that follow the end of an old epoch go to
 //!   suspense.
 //! - **Office documents** are submitted by people: manual journals, suppliers' invoices and payments, payouts, bank statements, vouchers, exchange

@@ -1,4 +1,5 @@
-//! Limits on amounts and on the lines of office documents. Each document is one feed entry and one step of the writer, and both must be bounded.
+//! Limits on amounts, and on the number of lines in office documents (those that people submit). Each document becomes one feed entry, and is posted
+//! in one step of the writer. So its size must be bounded.
 
 pub use stockmesh_types::limits::{INVOICE_LINES, JOURNAL_LINES, PAYOUT_LINES, STATEMENT_LINES, VOUCHER_LINES};
 

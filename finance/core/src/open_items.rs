@@ -1,6 +1,6 @@
 //! Accounts that are cleared order by order. Each account has a list of open orders, with each order's amount and the day it became open.
 //!
-//! Must not know: how the list is kept, what clears an order.
+//! Must not know: how the list is stored, which events clear an order.
 
 use std::collections::BTreeMap;
 

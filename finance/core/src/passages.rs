@@ -1,7 +1,7 @@
 //! Passages: units that left stock and re-entered it with their value, through a transfer, a conversion or a voided sale.
 //!
-//! The units arrive in the order of their node's feed, as a layer without a value. Their cost comes from the issues that took them out of stock.
-//! However late that cost becomes known, it reaches every consumer of the layer.
+//! The units arrive in the order of their node's feed, as a cost layer that has no value yet. Their cost comes from the *issues*, the records of
+//! their removal from stock. However late that cost becomes known, it reaches everything that took units from the layer.
 //!
 //! Must not know: facts.
 

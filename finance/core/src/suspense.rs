@@ -1,7 +1,8 @@
-//! A fact in suspense: its body as received, its unposted part, and the missing partner.
+//! A fact in suspense, which can't be posted yet. The record has the fact's body as received, the part that is not posted, and the missing *partner*:
+//! the fact that it waits for.
 //!
-//! Suspense is unbounded: a fact waits on disk until it posts. All facts that wait for the same partner post in one batch. So registering a node that
-//! has long been working needs memory for all of its facts, once.
+//! Suspense is unbounded: a fact waits on disk until it posts. All facts that wait for the same partner post in one batch. So if a node is registered
+//! after it has worked for a long time, all of its facts must fit in memory for that one batch.
 
 use crate::journal::Source;
 

@@ -1,7 +1,8 @@
 //! The tax ledger: base and amount of every tax, by period, jurisdiction, rate and channel.
 //!
-//! The ledger is updated as entries are posted, so the cost of a tax report grows with the number of rates, not of entries. Taxes are summed from the
-//! postings to the tax accounts, so ledger and accounts differ only when a file is damaged. Bases come from the taxed lines, including exempt lines.
+//! The ledger is updated as entries are posted. So the time to make a tax report depends on the number of rates, not on the number of entries. Taxes
+//! are summed from the postings to the tax accounts, so ledger and accounts differ only when a file is damaged. Bases come from the taxed lines,
+//! including exempt lines.
 //!
 //! Must not know: facts, the form of reports.
 

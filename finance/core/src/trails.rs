@@ -1,9 +1,10 @@
 //! Costs that arrive after the goods' value was final: price differences, freight, duty, supplier credits.
 //!
-//! A cost belongs to the units of one layer, wherever they are by now. The share for units on hand goes to the layer. The share for units that are
-//! gone for good is posted to cost of sales, as one amount. Each issue records the returns and passages that received its units. Those returns and
-//! passages are recomputed, and pass the difference on to their own layers in the same way. When a later fact, such as a return, refers to an issue,
-//! the issue first gets the costs that have arrived since ([`update_issue`]).
+//! A cost belongs to the units of one cost layer, wherever they are by now. The share for units on hand goes to the layer. The share for units that
+//! are gone for good is posted to cost of sales, as one amount. Each *issue* (a removal from stock) records the returns and *passages* (transfers,
+//! conversions, voided sales) that received its units. Those returns and passages are recomputed, and pass the difference on to their own layers in
+//! the same way. When a later fact, such as a return, refers to an issue, the issue first gets the costs that have arrived in the meantime
+//! ([`update_issue`]).
 //!
 //! At the weighted average (`averages`), a late cost is spread as if it had been known when the goods arrived. Each later issue bears a share equal
 //! to the fraction of the stock on hand that it took.

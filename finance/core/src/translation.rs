@@ -1,9 +1,9 @@
 //! Consolidated statements in the group's currency, for entities whose books are in different currencies (IAS 21.39 to 41).
 //!
-//! Foreign business is measured in the entity's own currency first (21.21 to 28), month by month: results at the mean rate, money at the
-//! closing rate, goods and deposits at the rate of their day. These figures are then translated: assets and debts at the closing rate,
-//! results at the mean rate of their month, equity at the rate of its day. The remaining difference is the translation reserve; its change
-//! is other comprehensive income.
+//! First, transactions in foreign currencies are measured in the entity's own currency (21.21 to 28), month by month. Income and expenses use the
+//! mean rate, money uses the closing rate, and goods and deposits use the rate of their day. Then these figures are translated into the group's
+//! currency. Assets and debts use the closing rate, income and expenses use the mean rate of their month, and equity uses the rate of its day. The
+//! remaining difference is the translation reserve; its change is other comprehensive income.
 //!
 //! ```text
 //!   account movements --> Measured: an entity, month by month --> Cut: all entities at the end of a month --> lines of statements

@@ -1,6 +1,7 @@
 //! Kinds of voucher lines, as data: posting rule, required fields, and whether one person is enough.
 //!
-//! Records of events are posted at once. Judgements (estimates, allowances, write-offs) wait for a second person.
+//! A line that records an event is posted at once. A line that records a judgement (an estimate, an allowance, a write-off) waits for a second
+//! person's approval.
 //!
 //! Must not know: documents, records.
 

@@ -1,4 +1,5 @@
-//! Wake keys. Each fact in suspense waits for one key, and is woken by the fact or document that brings that key.
+//! Keys that wake facts in suspense. Each such fact waits for one key, such as the registration of a node. It is retried when another fact or a
+//! document brings that key.
 
 use stockmesh_types::NodeId;
 

@@ -1,5 +1,5 @@
-//! The second place: a log of arrivals on another disk. Every raw entry and document is written and synced there before finance
-//! acknowledges it. A backup plus the later arrivals reproduces the books as of the last answer, entry for entry.
+//! The *second place*: a log, on another disk, of everything that arrives at finance. Every raw feed entry and document is written and synced there
+//! before finance acknowledges it. A backup plus the later arrivals reproduces the books up to the last acknowledgement, entry for entry.
 //!
 //! ```text
 //!   writer ──▶ SQLite, one transaction          ─┐

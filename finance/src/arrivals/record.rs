@@ -1,4 +1,4 @@
-//! Records of a segment.
+//! The records in a segment file of the arrivals log. Each holds one batch of finance's writer.
 
 use stockmesh_finance_core::LedgerHead;
 use stockmesh_proto::feed::v1::FeedRef;

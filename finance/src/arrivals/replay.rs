@@ -1,4 +1,5 @@
-//! Replays arrivals into books that are behind: an old copy, a backup, or books that lost one batch in a crash.
+//! Replays the arrivals log (the copy of finance's input on another disk) into books that are behind. Such books are an old copy or a backup, or they
+//! lost one batch in a crash.
 
 use std::collections::BTreeMap;
 use std::path::Path;

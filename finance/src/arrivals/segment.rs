@@ -1,4 +1,4 @@
-//! The byte format of one segment file of the second place. Numbers are big-endian.
+//! The byte format of one segment file of the second place (the copy of arrivals on another disk). Numbers are big-endian.
 //!
 //! | | |
 //! |---|---|

@@ -1,4 +1,5 @@
-//! Records the latest durable, verified backups. The second place (the copy of arrivals on another disk) may drop arrivals older than those backups.
+//! A record of the latest durable, verified backups. The second place (the copy of arrivals on another disk) may drop arrivals older than those
+//! backups.
 
 use std::fs::File;
 use std::io::{ErrorKind, Write};

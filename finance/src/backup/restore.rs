@@ -1,8 +1,8 @@
 //! Restores the books from a backup while finance is stopped. Later arrivals are added from the second place (their copy on another disk).
 //!
 //! The books are built beside their final location, checked, and moved there last. So an interrupted restore leaves nothing that finance would open.
-//! If arrivals are lost, the feeds of nodes and coordinator deliver most of them again, in another order. A number already issued to a customer must
-//! not be reused, so a person enters the last issued numbers.
+//! If arrivals are lost, the nodes and the coordinator send most of them again, in another order. An invoice number that was already issued must not
+//! be reused, so a person then enters the last numbers issued.
 //!
 //! Must not know: gRPC.
 

@@ -1,4 +1,4 @@
-//! Maps lines of a document back to rows of the imported file. A refusal names the document line, but people need the file row.
+//! Translates the line numbers of a document back to rows of the imported file. A refusal names the document line, but people need the file row.
 //!
 //! Must not know: the meaning of the rows.
 

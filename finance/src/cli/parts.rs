@@ -3,7 +3,7 @@
 //! Parts are named after the document, and the last part has the document's own name. A part already in the books counts as a repeat, so
 //! rerunning the command resumes where it stopped.
 //!
-//! Must not know: files, tables.
+//! Must not know: how files and tables are read.
 
 use std::collections::BTreeMap;
 

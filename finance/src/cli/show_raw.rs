@@ -1,4 +1,4 @@
-//! Raw feeds and signed heads, as tables and JSON.
+//! Prints raw feed entries, and signed heads of the journal's hash chain, as tables and JSON.
 
 use prost::Message as _;
 use serde_json::{Value, json};

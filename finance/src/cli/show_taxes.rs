@@ -1,4 +1,4 @@
-//! The tax report and the overrides, as tables, CSV and JSON.
+//! Prints the tax report and the list of overrides (people's decisions against the rules of the books), as tables, CSV and JSON.
 
 use rust_decimal::Decimal;
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Raw feeds, for nodes that lost theirs, and for auditors who recompute the books.
+//! Serves the archived raw feeds to nodes that lost their own feed, and to auditors who recompute the books.
 
 use stockmesh_proto::convert::required;
 use stockmesh_proto::feed::v1::FeedRef;

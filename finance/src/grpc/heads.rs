@@ -1,4 +1,4 @@
-//! Signed heads of the journal's chain: signed on request, and listed.
+//! Signs the head (latest entry) of the journal's hash chain on request, and lists the signed heads.
 
 use stockmesh_proto::finance::v1::ledger_head_service_server::LedgerHeadService;
 use stockmesh_proto::finance::v1::{

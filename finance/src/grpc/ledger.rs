@@ -1,4 +1,4 @@
-//! Reads of the books, each on one snapshot of the file, off the async threads.
+//! Queries of the books. Each runs on one snapshot of the SQLite file, outside the async runtime's threads.
 
 use std::sync::Arc;
 use std::time::Duration;

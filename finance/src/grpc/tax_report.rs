@@ -1,4 +1,4 @@
-//! The tax report and the overrides, as messages.
+//! Converts the tax report and the list of overrides (people's decisions against the rules of the books) to gRPC messages.
 
 use stockmesh_proto::finance::v1::{
     GetTaxReportRequest, GetTaxReportResponse, ListOverridesRequest, ListOverridesResponse, TaxRow, TaxTotal,

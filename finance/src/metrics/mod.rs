@@ -1,7 +1,8 @@
 //! Metrics, each with a single definition. `definitions.toml` gives each metric's name, owner, formula, posting logic and refresh. This module
 //! computes the figures for each definition's id.
 //!
-//! A figure stays a fraction until it is shown. A figure whose facts are not in the books has no value, and gives the reason.
+//! A figure is kept as numerator and denominator until it is shown. If the books lack the facts for a figure, the figure has no value, and states the
+//! reason.
 //!
 //! Must not know: gRPC, how figures are printed.
 

@@ -1,5 +1,5 @@
-//! Checks made whenever the books are opened, in time independent of their size. The books must belong to this service, the chain's head
-//! must be the unchanged last entry, and balances must sum to zero. `verify` checks everything.
+//! The checks that run whenever the books are opened. Their duration does not depend on the size of the books. The books must belong to this service,
+//! and balances must sum to zero. The last journal entry must be unchanged, and match the stored head of the hash chain. `verify` checks everything.
 
 use rusqlite::Connection;
 use stockmesh_finance_core::journal::LedgerHead;

@@ -1,4 +1,4 @@
-//! Signed heads of the journal's chain.
+//! Storage for signed heads. A head is the latest entry of the journal's hash chain at the time of signing.
 
 use rusqlite::{Connection, Row, params};
 use stockmesh_finance_core::LedgerHead;

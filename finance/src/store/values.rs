@@ -1,4 +1,4 @@
-//! Errors and plain values of the books' file.
+//! Error types and plain data types of the books' SQLite file.
 
 use std::path::{Path, PathBuf};
 

@@ -1,5 +1,4 @@
-//! Checks of the whole file against itself, as an auditor would make them. Reads only, so that it may run beside the
-//! service.
+//! Consistency checks of the whole SQLite file of the books, as an auditor would make them. They only read, so they may run beside the service.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! Tests that this release opens the previous release's books. Their errors are corrected once, and recomputed books have the same corrections.
+//! Tests that this release opens the previous release's books. The errors in those books are corrected once, and recomputed books have the same
+//! corrections.
 
 use crate::common;
 

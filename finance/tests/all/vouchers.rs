@@ -1,5 +1,5 @@
-//! Tests vouchers and foreign currencies from the command line: steps that one person may take, steps that take two, and books that are recomputed
-//! from the archive alone.
+//! Tests vouchers and foreign currencies from the command line. Some steps need one person, and others need two. The books are also recomputed from
+//! the archive alone.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Books that a writer keeps in a real file, and helpers that feed them: facts on business days, office documents, closes.
+//! Test books in a real file, with their writer. Helpers submit facts on given business days, office documents and period closes.
 #![allow(dead_code)]
 
 use std::cell::RefCell;

@@ -1,4 +1,4 @@
-//! Facts and random histories of the core's tests, as feeds with hash chains.
+//! Turns the facts and random histories of the core's tests into hash-chained feeds.
 #![allow(dead_code)]
 
 #[path = "../../core/tests/common/mod.rs"]

@@ -1,8 +1,8 @@
 //! Invoices and credit notes to customers who buy on account. Each document is written in the step that posts its sale or return. So no number is
 //! skipped or used twice, and books recomputed from the feeds have the same documents. Names and addresses are as of the posting day.
 //!
-//! Refunds to such a customer are set off against the debt for the order. A refund becomes a debt to the customer only
-//! if the order is paid.
+//! A refund to such a customer is set off against the customer's debt for the order. The refund is owed to the customer only if the order is already
+//! paid.
 
 use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 

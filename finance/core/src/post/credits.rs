@@ -2,7 +2,7 @@
 //! totals, for example by reporting an earlier refund or more shipped units. Each such fact posts the difference, so the books are the same in any
 //! order of arrival.
 //!
-//! Must not know: facts.
+//! Must not know: the kind of fact that changed the totals.
 
 use stockmesh_types::{Charge, LegalEntity, NodeId};
 

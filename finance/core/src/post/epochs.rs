@@ -1,8 +1,8 @@
-//! Node epochs: a restored node continues in a new epoch, and its old epoch is sealed.
+//! Node epochs: a restored node continues its feed in a new epoch. Its old epoch is *sealed*: the last valid entry is fixed.
 //!
 //! Missing entries of a sealed epoch are listed in suspense until they arrive; lost entries stay listed for a person to resolve. Entries after the
-//! seal go to suspense, and are never posted silently. Facts of the new epoch wait until the coordinator declares it open. By then the old epoch is
-//! sealed, whichever feed arrives first.
+//! seal go to suspense, and are never posted silently. Facts of the new epoch wait until the coordinator declares that epoch open. So the old epoch
+//! is always sealed before they post, whichever feed arrives first.
 
 use stockmesh_proto::feed::v1::NodeEpochOpened;
 use stockmesh_types::{FeedId, NodeId, Reason, Reject};

@@ -1,5 +1,6 @@
-//! Expected returns: the share of sales that is expected back is not yet revenue, and its goods are not finally sold (IFRS 15.B21). The estimate
-//! covers all sales of a channel. Returns consume the estimate, and returns beyond it reduce sales. People correct the estimate (`vouchers`).
+//! Expected returns (IFRS 15.B21). The share of sales that is expected to come back is not yet revenue, and those goods do not yet count as sold. The
+//! estimate covers all sales of a channel. Actual returns use up the estimate first; further returns reduce sales. People correct the estimate
+//! (`vouchers`).
 
 use stockmesh_types::{Currency, LegalEntity, NodeId, share};
 

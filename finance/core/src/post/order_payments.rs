@@ -6,8 +6,8 @@
 //!   owed to the customer ◀── paid back ──┘
 //! ```
 //!
-//! The desk reports running totals for each payment. So a movement posts nothing if a later incarnation of the desk repeats it. Payouts of such
-//! orders clear the money in transit, whether they arrive before or after the desk's report (`office/payouts`).
+//! The desk reports running totals for each payment. So if a restored desk reports a movement again, nothing more is posted. The provider's payout
+//! for such an order clears the money in transit, whether it arrives before or after the desk's report (`office/payouts`).
 
 use std::collections::BTreeMap;
 

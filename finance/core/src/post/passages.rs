@@ -1,4 +1,5 @@
-//! Cost of units that came from elsewhere (transfers, conversions, voided sales), posted once their issue at the source is known.
+//! Cost of units that re-entered stock through a transfer, a conversion or a voided sale. The cost is posted once finance has the record of their
+//! removal from stock (their *issue*).
 
 use stockmesh_types::{Currency, Reason};
 

@@ -1,8 +1,8 @@
 //! Receipts of purchased goods and of opening stock. Goods that differ from their order may be held in receiving. Held goods are not stock yet, and
 //! stay on a separate account until somebody decides. Nothing is owed for refused goods.
 //!
-//! The debt is in the currency of the order; goods whose stock has another currency are converted (`abroad`). Opening stock and a
-//! supplier's own goods cause no debt: their cost is converted at once.
+//! The debt to the supplier is in the currency of the order. If the stock is valued in another currency, the cost of the goods is converted
+//! (`abroad`). Opening stock and goods that a supplier still owns cause no debt: their cost is converted at once.
 
 use std::collections::BTreeMap;
 

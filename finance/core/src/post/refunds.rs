@@ -1,9 +1,9 @@
 //! Refunds: committed by the coordinator, paid at tills.
 //!
 //! The debt for returned goods arises on their arrival, at the sale price (`returns`). If the committed refund is lower, the rest is a fee. For goods
-//! that the customer keeps, the committed refund makes the amount payable. If a till paid without asking the coordinator, the till's report posts
-//! both the debt and the payment, because the coordinator commits no other refund for it. The seller of the units owes the refund. If another
-//! entity's till pays it, that entity has a claim on the seller.
+//! that the customer keeps, the debt arises when the refund is committed. A till may pay without asking the coordinator, which then commits no other
+//! refund for that payment. So the till's report posts both the debt and the payment. The legal entity that sold the units owes the refund. If
+//! another entity's till pays it, that entity has a claim on the seller.
 //!
 //! Facts arrive in any order. So each fact posts its own amount, plus the change in the credit for returned goods (`write_line`).
 

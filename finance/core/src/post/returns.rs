@@ -1,9 +1,9 @@
 //! Posts returns. The refund uses the prices and tax rates of the sale, and the goods come back at the cost at which they left.
 //!
-//! A return first consumes the expected returns of its channel (`estimates`); further returns reduce revenue and cost of goods sold on arrival. A
-//! return names an order line or a till document, and may name the parcel. Its goods are units of that parcel, else the line's shipped units in
-//! posting order. The seller (the entity of the shipping node) pays the refund. If another entity takes the goods in, it owes their cost to the
-//! seller.
+//! A return first uses up the expected returns of its channel (`estimates`). Returns beyond that estimate reduce revenue and cost of goods sold when
+//! they arrive. A return names an order line or a till document, and may name the parcel. The returned goods count as units of that parcel. If no
+//! parcel is named, they count as the line's shipped units, in posting order. The seller (the entity of the shipping node) pays the refund. If
+//! another entity takes the goods in, it owes their cost to the seller.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! Transfers: goods leave one node, are in transit, and arrive at another, at the value with which they left.
 //!
-//! A receipt books the units of its line in the order in which they left. So the result does not depend on how the two nodes' feeds interleave. The
-//! sending entity bears the loss of missing units. Recalled goods return to their source, and count as the last units that left. Consigned goods stay
-//! the consignor's, so only their losses are posted.
+//! A receipt takes the units of its transfer line in the order in which they were shipped. So the result does not depend on how the two nodes' feeds
+//! interleave. The sending entity bears the loss of missing units. Recalled goods return to their source, and count as the last units that left.
+//! Consigned goods still belong to their supplier, so only their losses are posted.
 
 use stockmesh_proto::feed::v1::{TransferReceived, TransferReceivedLine, TransferShipped};
 use stockmesh_types::quantity::positive;

@@ -1,6 +1,6 @@
-//! Returned goods of an unknown sale: returned without a receipt, or cleared from suspense manually.
+//! Returned goods whose sale is unknown. Either the customer had no receipt, or a person cleared the return from suspense.
 //!
-//! Their value is the cost of the item's last receipt at the node, or 0 without one.
+//! The goods are valued at the cost of the node's last goods receipt of that item, or at 0 if there was none.
 
 use stockmesh_proto::feed::v1::ReturnReceived;
 use stockmesh_types::Currency;

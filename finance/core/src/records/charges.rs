@@ -1,4 +1,4 @@
-//! Order charges other than goods, and refunds. Both are part of an order's account.
+//! Records of an order's refunds, and of its charges other than goods (such as delivery). Both are part of the order's balance (its *account*).
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{LegalEntity, SoldLine};

@@ -1,5 +1,5 @@
-//! Records of units whose cost comes from an earlier issue: returns and their outcome, transfers, conversions, voided sales. Also records of units
-//! held in receiving.
+//! Records of units that left stock and came back with their earlier cost: returns and their outcomes, transfers, conversions, voided sales. Also
+//! records of units that are held in receiving.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{Currency, LegalEntity, NodeId, StockKey, share};

@@ -1,4 +1,5 @@
-//! Cost layers of a cell, in parts of bounded size. A receipt or a sale changes few parts, and only changed parts are copied in memory and written.
+//! The cost layers of a cell (one stock key at one node), split into parts of bounded size. A receipt or a sale changes few parts, and only changed
+//! parts are copied in memory and written.
 //!
 //! Must not know: how layers are valued (`layers`), where they are kept.
 

@@ -1,7 +1,7 @@
 //! Debts to suppliers: goods received and not invoiced, invoices, payments.
 //!
-//! A receipt's line is a *slice* of its purchase order line. Slices of one line form a list, oldest first, and invoices clear it from the front. So
-//! the work for an invoice grows with the slices that it clears, not with earlier slices.
+//! Each line of a goods receipt is a *slice* of a purchase order line. The slices of one order line form a list, oldest first, and invoices clear
+//! that list from the front. So the time to post an invoice depends only on the slices that it clears, not on slices cleared earlier.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -1,4 +1,4 @@
-//! Sales prices and taxes of a line, and the shares of these amounts.
+//! Sales prices and taxes of a line, and the share of these amounts that belongs to some of its units.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{Charge, ChargedTax};

@@ -1,4 +1,4 @@
-//! Refunds that may be questioned later: for goods that customers keep, and for amounts above the caller's limit.
+//! Records of refunds that may be questioned later: refunds for goods that the customer keeps, and refunds above the caller's limit.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{Currency, LegalEntity};

@@ -1,4 +1,4 @@
-//! Payouts of providers and bank statements, with their differences.
+//! Records of payment providers' payouts and of bank statements, with their differences from the books.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity};

@@ -1,7 +1,7 @@
 //! Whereabouts of goods that left stock, so that a late cost can follow them.
 //!
-//! Each layer has its own trail. Items at the weighted average also have a pool for each cell. There, a late cost of one receipt is spread over all
-//! units that were on hand since that receipt.
+//! Each cost layer has its own *trail*, the record of where its units went. Items valued at the weighted average also have a pool for each cell (one
+//! stock key at one node). In a pool, a late cost of one receipt is spread over all units that were on hand since that receipt.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::share;

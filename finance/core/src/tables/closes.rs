@@ -1,4 +1,4 @@
-//! The office's internal records: closes of periods, manual journals, decisions about facts in suspense.
+//! Tables of the accountants' own records: period closes, manual journals, decisions about facts in suspense.
 
 use stockmesh_types::LegalEntity;
 

@@ -1,5 +1,5 @@
-//! Debts for suppliers' goods that left and are not billed yet, by supplier and item. Each debt is tracked with its units, so that a bill can be
-//! matched with the sales.
+//! Debts for consigned goods that have left stock and that their supplier has not billed yet, by supplier and item. Each debt is tracked with its
+//! units, so that a bill can be matched with the sales.
 
 use stockmesh_types::{BusinessDate, Currency, ItemId, LegalEntity, StockKey};
 

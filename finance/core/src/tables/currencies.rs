@@ -1,4 +1,4 @@
-//! Exchange rates, and entities' debts and assets in foreign currencies.
+//! Tables of exchange rates, and of each legal entity's debts and assets in foreign currencies.
 
 use std::ops::RangeInclusive;
 

@@ -1,4 +1,4 @@
-//! Known documents with their fingerprints, and gapless series of their numbers.
+//! The fingerprints (content hashes) of known documents, and the gapless series of document numbers.
 
 use super::rows::{read, write};
 use super::{Keeper, Read};

@@ -1,4 +1,5 @@
-//! Stock at its cost: cells with their layers, issues, and units whose cost follows from an issue.
+//! Tables of stock at cost: cells (one stock key at one node) with their cost layers, issues (records of units that left stock), and units that take
+//! their cost from an issue.
 
 use stockmesh_types::NodeId;
 

@@ -1,4 +1,4 @@
-//! Facts in suspense, the keys that wake them, and the posted position of each feed.
+//! Facts in suspense (not yet postable), the keys whose arrival triggers their retry, and the position up to which each feed is posted.
 
 use std::collections::VecDeque;
 

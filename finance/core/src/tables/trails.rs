@@ -1,5 +1,6 @@
-//! Whereabouts of units, for late costs: trails of layers, pages of pools, slices of receipts, and the returns and passages that a cost reaches. Also
-//! goods that an entity bought within the group, with their markup.
+//! Tables that record where units went, so that a late cost can follow them. They hold the trail of each cost layer, the late costs of each
+//! weighted-average pool (in pages), and receipt lines (*slices*). They also hold the returns and *passages* (transfers, conversions, voided sales)
+//! that a cost reaches. Goods that an entity bought within the group are here too, with their markup.
 
 use stockmesh_types::{ItemId, LegalEntity};
 

@@ -1,7 +1,7 @@
-//! State between two writes of the store: facts in suspense, the last posted entry of each feed, and newly known keys
-//! that wake waiting facts.
+//! State between two writes of the store: facts in suspense, the last posted entry of each feed, and keys that have just become known. Facts that
+//! wait for one of these keys are retried.
 //!
-//! Must not know: facts, other tables.
+//! Must not know: the meaning of facts, other tables.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -1,5 +1,5 @@
-//! Tests that the account of an order does not depend on the order in which its facts arrive. The coordinator commits refunds based on the facts that
-//! it has so far. Tills pay some refunds without asking, and finance receives everything in a different order.
+//! Tests that an order's balance (its *account*) does not depend on the sequence in which its facts arrive. The coordinator commits refunds based on
+//! the facts that it has so far. Tills pay some refunds without asking, and finance receives everything in a different sequence.
 
 use crate::common;
 

@@ -1,4 +1,5 @@
-//! Tests returns and refunds at tills: in a store of another entity, with a fee, without a receipt, and for goods that the customer keeps.
+//! Tests returns and refunds at tills. The cases: a return to another legal entity's store, a restocking fee, a return without a receipt, and a
+//! refund for goods that the customer keeps.
 
 use crate::common;
 

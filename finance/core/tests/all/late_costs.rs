@@ -1,4 +1,5 @@
-//! Tests costs that become known late, for goods that moved back and forth, or whose return arrived before their issue.
+//! Tests costs that become known late. The cases include goods that moved back and forth, and returns that reach finance before the record that the
+//! goods left stock.
 
 use crate::common;
 

@@ -1,4 +1,4 @@
-//! Tests that the books record who decided a refund, if the customer keeps the goods or a second person approved it.
+//! Tests that the books record who decided on a refund. They do so when the customer keeps the goods, and when a second person approved the refund.
 
 use crate::common;
 

@@ -1,5 +1,5 @@
-//! Tests the tax ledger, with amounts computed by hand, and over random histories: it equals the tax accounts, and no tax is off its rate by more
-//! than rounding.
+//! Tests the tax ledger, with amounts computed by hand and with random histories. The ledger must equal the tax accounts. Each tax must equal its
+//! base times its rate, except for rounding.
 
 use crate::common;
 use crate::world;

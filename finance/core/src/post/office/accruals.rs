@@ -1,5 +1,5 @@
-//! Accruals for closing a period while a feed is unreachable. A manual journal accrues the amounts that the feed may still bring, and a
-//! second person signs it.
+//! Accruals for closing a period while a feed is unreachable. A manual journal accrues the amounts that the feed may still bring. A second person
+//! signs off the accrual.
 
 use stockmesh_proto::feed::v1::CutOffAccrued;
 use stockmesh_types::{Reason, Reject};

@@ -1,5 +1,6 @@
-//! Bank statements. A line is matched with a payment, payout, voucher or exchange by its reference, or by its text if the amounts agree. Unmatched
-//! lines are exceptions, which a second person resolves. A matched line posts nothing, because its document already posted the amount.
+//! Bank statements. Each line is matched with a document: a payment, payout, voucher or currency exchange. The match uses the line's reference, or
+//! else the line's text if the amounts agree. Unmatched lines are exceptions, which a second person resolves. A matched line posts nothing, because
+//! its document already posted the amount.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency};
 use stockmesh_proto::feed::v1::{BankLine, BankLineResolved, BankStatementReceived};

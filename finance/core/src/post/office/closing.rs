@@ -4,8 +4,8 @@
 //! The checklist is computed from the whole ledger file, and arrives with the fact. This module checks that no item fails, that the checklist's
 //! waivers match the recorded waivers, and that nothing was posted since the checklist was computed.
 //!
-//! A step that changes nothing is still accepted under a new request id, because only accepted requests are remembered. Otherwise a late repeat of
-//! the request would be refused after the period was reopened.
+//! A step of a close is accepted under a new request id even if it changes nothing, because only accepted requests are remembered. If the request
+//! were not remembered, a late retry of it would be refused once the period had been reopened.
 
 use stockmesh_proto::convert::{currency, specified};
 use stockmesh_proto::feed::v1::{

@@ -1,4 +1,5 @@
-//! Resumes the numbering of invoices and manual journals after a restore that lost some of them. The next number follows the last number issued.
+//! Resumes the numbering of invoices and manual journals after a restore that lost some of these documents. Each series continues after the last
+//! number that was issued.
 
 use stockmesh_proto::feed::v1::NumbersContinued;
 use stockmesh_types::{LegalEntity, Reason, Reject};

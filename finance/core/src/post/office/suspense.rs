@@ -1,5 +1,5 @@
-//! Manual resolution of facts in suspense: retry, assign to a sale, or clear because the partner will never arrive. One person is enough up
-//! to a configured amount.
+//! Manual resolution of facts in suspense (facts that can't be posted yet). A person retries the fact, assigns it to a sale, or clears it because the
+//! fact that it waits for will never arrive. Above a configured amount, a second person must approve.
 
 use prost::Message as _;
 use stockmesh_proto::convert::specified;

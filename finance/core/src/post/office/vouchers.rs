@@ -1,5 +1,5 @@
-//! Posts vouchers for tills, customers' payments, tax, gift cards, points, estimates. A line's kind selects its posting rule. Lines that record
-//! events are posted at once; judgements wait for a second person.
+//! Posting of vouchers for tills, customers' payments, tax, gift cards, points and estimates. A line's kind selects its posting rule. Lines that
+//! record events are posted at once. Lines that record judgements, such as estimates, wait for a second person's approval.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, specified};
 use stockmesh_proto::feed::v1::{

@@ -1,4 +1,4 @@
-//! Refunds that pay for another order: goods were exchanged, or sent again.
+//! Refunds that pay for another order, because goods were exchanged or a replacement was sent.
 
 use stockmesh_proto::feed::v1::RefundCommitted;
 use stockmesh_types::LegalEntity;

@@ -1,4 +1,4 @@
-//! Code shared by all kinds of refund: posts the payout, and records the people who decided on it.
+//! Code shared by all kinds of refund. It posts the payment to the customer, and records the people who decided on the refund.
 
 use stockmesh_proto::common::v1::{RefundPeople, TaxLine, TaxRegime, Tender};
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, principal_text, specified};
