@@ -1,8 +1,8 @@
-//! Handles a node that still serves after the coordinator ended its epoch. Either two people gave the node up as lost, or another store
-//! runs under its name.
+//! Handles a node that still serves after the coordinator ended its epoch (the current run of its feed). This has two causes: two people have
+//! declared the node lost, or another copy of the node runs under the same name.
 //!
-//! A node that was given up keeps selling its own stock, and its status says how to bring it back. Once reinstated, the node is fenced and begins a
-//! recovery. If another store runs under the node's name, the node is also fenced and recovers.
+//! A node that was declared lost keeps selling its own stock, and its status says how to reinstate it. Once reinstated, the node is fenced: it
+//! accepts no more changes, and begins a recovery. If another copy runs under its name, the node is also fenced and recovers.
 //!
 //! Must not know: the steps of a recovery.
 

@@ -1,8 +1,8 @@
-//! The node's own feed in pages, for people and exports. Links read the feed separately.
+//! Reads the node's own feed page by page, for people and exports. The links to other services read the feed separately.
 //!
 //! Pages are read on the writer's thread, a bounded range at a time, so that other requests never wait long.
 //!
-//! Must not know: the purpose of entries, apart from their movements.
+//! Must not know: what an entry means, apart from the stock movements in it.
 
 use prost::Message;
 use stockmesh_node_core::{Key, movements};

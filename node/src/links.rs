@@ -1,9 +1,9 @@
 //! The node's links: its feed goes to the coordinator and to finance, its work comes from the coordinator.
 //!
-//! Both resume from cursors. Work takes effect exactly once, because the cursor is written with the effect. Entries are durable before they
-//! are sent.
+//! Both directions resume from cursors. Work takes effect exactly once, because the cursor is written with the effect. Entries are durable before
+//! they are sent.
 //!
-//! Must not know: facts, except the fact that triggers a review of grants.
+//! Must not know: the content of facts. The one exception is a new grant policy, which makes the node review the rights that it grants.
 
 use std::sync::Arc;
 

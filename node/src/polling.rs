@@ -1,6 +1,6 @@
 //! Polls the desk every few seconds for data that a node keeps outside its feed: badges, prices.
 //!
-//! Must not know: the requests, how the answers are kept.
+//! Must not know: the content of the requests, or how the answers are kept.
 
 use std::fmt::Display;
 use std::time::Duration;

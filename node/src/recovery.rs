@@ -1,5 +1,6 @@
-//! Drives a recovery: fetches the old history from finance, sends consumers their missing entries, ends the epoch at the coordinator, and fetches the
-//! coordinator's Welcome into the new epoch. People then audit the stock.
+//! Drives a node's recovery. The node fetches its old history from finance, and sends its consumers the entries that they lack. It then has the
+//! coordinator end the old epoch (the old run of the node's feed). Last, it fetches the coordinator's Welcome: the rights and work with which the new
+//! epoch begins. People then audit the stock.
 //!
 //! Every step may be repeated: an interrupted recovery begins anew, with a fresh id.
 //!

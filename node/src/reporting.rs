@@ -1,5 +1,6 @@
-//! The node's part in a restore of its coordinator group. The node durably refuses lower incarnations of the group, reports its cells (stock and
-//! rights per stock key) in pages, and follows the new feed.
+//! The node's part in a restore of its coordinator group. Each restore begins a new incarnation of the group. The node durably records the new
+//! incarnation, and refuses older ones from then on. It reports its cells (stock and rights per stock key) in pages, and follows the restored group's
+//! feed.
 //!
 //! The pages list the cells in order, each with all its stored allocations, including closed allocations. An interrupted report starts over under the
 //! next page number, and the group skips cells that it already has. The ids of all stored allocations are held in memory during the report.

@@ -1,10 +1,10 @@
-//! The durable end of a node's feed, shared between its actor (which adds to it) and its links (which read it).
+//! The newest durable entries of a node's feed, cached in memory. The writer's sync thread adds entries, and the node's links read them.
 //!
 //! The tail holds the last [`MAX_ENTRIES`] entries in at most [`MAX_BYTES`], so links that keep up never touch the disk. A link that is further
 //! behind reads from the store. Entries appear here only once they are durable. The tail also records each peer's acknowledgements, so that the store
 //! knows which entries it may trim.
 //!
-//! Must not know: facts.
+//! Must not know: the facts inside the entries.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};

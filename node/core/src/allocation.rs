@@ -2,7 +2,7 @@
 //!
 //! `shipped`, `cancelled`, `lost`, `picked` and `packed` are cumulative. A decline is a cancellation with a reason.
 //!
-//! Must not know: the cell's counters; commands change both together.
+//! Must not know: the counters of the cell (the stock of one stock key). Commands change an allocation and its cell together.
 
 use std::ops::Deref;
 

@@ -3,7 +3,8 @@
 //! Verification folds the facts and compares the result with the state that commands wrote. This reveals facts that misreport an event.
 //! Recovery folds the facts that a restored store has lost, and adopts the result.
 //!
-//! A node's feed lacks the content of bins. It also lacks ranged items and returned rights, which are in the coordinator's feed.
+//! A node's feed does not record the content of bins. Nor does it record the node's range of items, or the promise rights that the coordinator
+//! returned: both are in the coordinator's feed.
 //!
 //! Must not know: commands, where facts are stored.
 

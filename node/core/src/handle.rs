@@ -1,4 +1,4 @@
-//! Applies commands to a state. A repeated request gets its first answer, and a reject changes nothing.
+//! Applies commands to a state. A repeated request gets the same answer as the first time, and a reject changes nothing.
 //!
 //! Must not know: the content of commands.
 

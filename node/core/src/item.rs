@@ -1,4 +1,4 @@
-//! Items that are ranged at the node.
+//! Items in the node's range: those that may be handled at this site.
 //!
 //! Must not know: stock.
 

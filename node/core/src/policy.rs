@@ -3,7 +3,7 @@
 //! The first policy that exists applies. The coordinator's policies come first: for the stock key, for the item's segment, then for all items. The
 //! node's own configuration comes last.
 //!
-//! Must not know: how a policy's floor was chosen. Floors are data.
+//! Must not know: how a policy's floor (the units that stay on display) was chosen. Floors are data.
 
 use std::collections::BTreeMap;
 

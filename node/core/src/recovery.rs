@@ -1,5 +1,5 @@
-//! The node's side of a recovery. The node replays the missing end of the old history, and begins a new epoch from the coordinator's [`Welcome`].
-//! People then audit stock and shipments.
+//! The node's side of a recovery. The node first replays the facts that its store has lost. It then begins a new epoch (a new run of its feed) with
+//! the rights and work in the coordinator's [`Welcome`]. Finally, people audit stock and shipments.
 //!
 //! ```text
 //!   replay (facts of the old epoch that others kept) ──> begin_epoch (Welcome) ──> audit: shipments, counts ──> EndRecovery

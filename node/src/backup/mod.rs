@@ -6,8 +6,9 @@
 //!   groups written meanwhile (a tap) ──┘
 //! ```
 //!
-//! The scan runs concurrently with the writer, so it sees keys from different moments. Each group of writes made meanwhile is appended to the file.
-//! The last values of all keys therefore give the store as of the last group. The file ends once that group is durable.
+//! A backup scans all keys while the writer keeps running, so the scan sees keys from different moments. Each group (batch) of writes made meanwhile
+//! is also appended to the file. Taking the last value of each key therefore gives the store as it was after the last group. The file ends once that
+//! group is durable.
 //!
 //! A restored store lacks the node's later work: it opens RECOVERING.
 //!

@@ -1,7 +1,7 @@
 //! Consecutive wrong PINs for one badge, and the resulting lockout.
 //!
-//! A PIN is short, yet guessing it must take years. Only the correct PIN or a new PIN therefore resets the lockout delay. Waiting never resets it.
-//! Must not know: PINs.
+//! A PIN is short, yet guessing it must take years. So the lockout delay is reset only by the correct PIN or a new PIN, never by waiting.
+//! Must not know: the PINs themselves.
 
 /// Wrong PINs in a row before the badge is locked.
 const FREE: u32 = 5;

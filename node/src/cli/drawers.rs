@@ -1,6 +1,6 @@
 //! Verbs for till drawers.
 //!
-//! Must not know: the cash in a drawer.
+//! Must not know: how the cash in a drawer is totalled.
 
 use clap::Subcommand;
 use serde_json::json;

@@ -1,4 +1,5 @@
-//! Options that identify units by lot or serial number: per item for the lines of a sale, or for a single item.
+//! Options that identify units by lot or serial number. They come in two forms: one names the item, for the lines of a sale; the other is for verbs
+//! about a single item.
 //!
 //! Must not know: the use of the units.
 

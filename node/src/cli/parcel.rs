@@ -1,9 +1,9 @@
-//! Content of a parcel on the command line: allocations or a whole order, lots, bins and serial numbers.
+//! Content of a parcel on the command line. People name allocations or a whole order, and may add a lot, a bin and serial numbers.
 //!
-//! A lot or a bin applies to one line. A serial number is matched to the line whose item has that serial number at this node. A parcel of several
-//! lines can therefore name all its units at once.
+//! A lot or a bin can be given only for a parcel of one line. A serial number is matched to the line whose item has that serial number at this node.
+//! So one command can give all serial numbers for a parcel of several lines.
 //!
-//! Must not know: the shipment.
+//! Must not know: how the parcel is shipped.
 
 use std::collections::BTreeMap;
 

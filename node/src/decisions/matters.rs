@@ -1,4 +1,4 @@
-//! Items that await a second person's decision at this node. They are read from the node's own lists.
+//! Refunds, counts and reported losses that await a second person's decision at this node. They are read from the node's own lists.
 //!
 //! Must not know: who may decide.
 

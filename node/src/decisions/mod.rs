@@ -1,5 +1,5 @@
-//! Decisions of office staff. They arrive from the desk over a feed for this node, and are executed once, under the
-//! node's own access table.
+//! Decisions that office staff make at the desk about this node's refunds, counts and losses. They arrive over the desk's feed for this node. Each is
+//! executed once, and the node's own access rules apply.
 //!
 //! ```text
 //!   desk ══ feed ══▶ file: cursor and decision in one write ──▶ carry_out ──▶ the API's own method, for the person ──▶ file: outcome
@@ -10,7 +10,7 @@
 //! This node assigns each decision a request id, which never changes. After a crash the decision is resubmitted, and gets its original answer.
 //! Backups do not include the decisions file. A node that lost its disk resumes after the last decision that it had received. The desk then shows the
 //! decisions that lack an outcome.
-//! Must not know: stock, rules of decisions.
+//! Must not know: stock, the business rules that a decision must meet.
 
 mod carry_out;
 mod file;

@@ -1,11 +1,11 @@
-//! Deduplication of handheld steps. Each handheld numbers its steps, and the last accepted number is written together
-//! with the step's effect.
+//! Deduplication of steps, which are people's actions on a handheld. Each handheld numbers its steps, and the last accepted number is written
+//! together with the step's effect.
 //!
 //! A handheld may therefore resend a step days later, and the step takes effect once. Request ids can't guarantee that, because they are forgotten
 //! after 24 hours. A refused step changes no stock. It is kept with its number until a person has resolved it.
 //!
-//! A handheld sends one step at a time, so it can repeat only its last step. A step with a lower number, or a different step with the last number,
-//! must come from a second handheld that has a copy of the first one's data ([`Taken::is_copied`]).
+//! A handheld sends one step at a time, so it can repeat only its last step. A step may still arrive with a lower number, or with the last number but
+//! different content. Such a step must come from a second handheld that has a copy of the first one's data ([`Taken::is_copied`]).
 //!
 //! Must not know: the effect of a step.
 

@@ -1,5 +1,5 @@
-//! Index of the node's own feed: the entries that move units, and their items. A page of movements reads only these entries, and skips the
-//! thousands between them.
+//! Index of the node's own feed: it lists the entries that move units, with the items that they move. A query for a page of movements reads only
+//! these entries, and skips the thousands between them.
 //!
 //! One index record (a note) covers a block of entries, and is written with the block's last entry. Blocks without a note are read whole:
 //! the newest block, the block in which the node started, and blocks older than the index.

@@ -1,8 +1,8 @@
 //! Opens a store: rebuilds the state from the stored keys, checks it against the feed, and compares it with the marker (the last acknowledged feed
 //! position).
 //!
-//! Damage is a fault: the node does not start. A store that is behind its marker, because it was restored from an older copy or replaced, is not
-//! damaged. The node then starts RECOVERING, serves reads, and changes nothing.
+//! Damage is a fault: the node does not start. A store is behind its marker if it was replaced, or restored from an older copy. That does not count
+//! as damage: the node starts RECOVERING, serves reads, and changes nothing.
 //!
 //! Must not know: how a node recovers; recovery needs the coordinator.
 

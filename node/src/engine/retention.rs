@@ -1,9 +1,9 @@
-//! Retention of the node's own feed: entries are kept until every registered consumer has them, and for a set time.
+//! Retention of the node's own feed. An entry is removed only when every registered consumer has it and it has reached a set age.
 //!
-//! A consumer is registered durably when it first appears in the config. The feed waits for the consumer until it is retired. A consumer that is away
-//! for a week costs disk space, not memory. Before entries are removed, they are folded into a checkpoint: the cells and open work as of the last
-//! removed entry. The state can therefore always be recomputed from the checkpoint and the later entries. The checkpoint's chain hash ties it to the
-//! feed.
+//! A consumer is registered durably when it first appears in the config. Entries are kept for it until the consumer is retired. A consumer that is
+//! away for a week costs disk space, not memory. Before entries are removed, they are folded into a checkpoint: the cells and open work as of the
+//! last removed entry. The state can therefore always be recomputed from the checkpoint and the later entries. The checkpoint's chain hash ties it to
+//! the feed.
 //!
 //! Must not know: links.
 

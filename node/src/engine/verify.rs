@@ -1,5 +1,5 @@
-//! Verification: recomputes the feed's hash chain, folds the feed's facts over the checkpoint, and compares the result with the state. The feed is
-//! the only output of commands that the computation uses. Serial numbers are compared with the units on hand.
+//! Verifies a node's state against its feed. Verification recomputes the feed's hash chain, applies the feed's facts to the checkpoint, and compares
+//! the result with the state. The recomputation uses nothing that commands wrote except the feed. Serial numbers are compared with the units on hand.
 //!
 //! Most of the feed is read concurrently with the writer. The state is frozen only for the last entries and the comparison.
 //!

@@ -1,4 +1,4 @@
-//! Pages for refused steps, and the end-of-day page that lists open work.
+//! Pages for steps (staff actions) that the node refused, and the end-of-day page that lists open work.
 
 use std::sync::Arc;
 

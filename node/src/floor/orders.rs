@@ -1,7 +1,7 @@
 //! Looks up orders whose goods are returned here. The coordinator is asked while the customer waits.
 //!
-//! While the link is down, the node answers from its own shipments. Amounts follow when the link is back, because only the coordinator knows an
-//! order's prices and all its refunds.
+//! While the link is down, the node looks the order up in its own shipments. Refund amounts are known only once the link is back, because only the
+//! coordinator knows an order's prices and all its refunds.
 //!
 //! Must not know: pages.
 

@@ -1,5 +1,5 @@
-//! The frame of a page: a bar with the state of the links, the content, and buttons in reach of the thumb.
-//! User-supplied text is escaped by maud.
+//! The frame of a page: a bar that shows whether the node's links are up, then the content, then buttons in reach of the thumb. The template library
+//! maud escapes user-supplied text.
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};

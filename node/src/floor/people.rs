@@ -1,10 +1,11 @@
 //! People at handhelds: they sign in by badge and PIN, and get a ticket that the node signed.
 //!
-//! A ticket carries the person's name and roles. Sessions therefore outlive a restart, and steps that are sent days later still prove their author.
-//! Each session has two tickets. One opens pages, and is in a cookie that scripts can't read. The other accompanies steps, and opens no pages. A
-//! session ends when its badge is revoked or changed. The session's steps are still accepted, because their goods have already moved.
+//! A ticket carries the person's name and roles. Sessions therefore outlive a restart, and a step (an action on a handheld) still proves its author
+//! when it is sent days later. Each session has two tickets. One opens pages, and is in a cookie that scripts can't read. The other accompanies
+//! steps, and opens no pages. A session ends when its badge is revoked or changed. The session's steps are still accepted, because their goods have
+//! already moved.
 //!
-//! Must not know: badges; [`crate::badges`] does.
+//! Must not know: how badges are stored and checked; [`crate::badges`] does that.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Stock locations: items, bins, and goods without a bin.
+//! Pages that show where stock is: an item's locations, a bin's content, and goods that are in no bin.
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! Prints receipts on the site's office printer. If the site has none, the browser prints the page.
 //!
-//! Must not know: printers.
+//! Must not know: printer protocols.
 
 use std::sync::Arc;
 

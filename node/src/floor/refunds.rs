@@ -1,4 +1,4 @@
-//! Refund pages: refunds that wait for a second person, and a refund's outcome as a receipt for the customer.
+//! Refund pages. They list the refunds that wait for a second person, and show a refund's outcome as a receipt for the customer.
 //!
 //! Must not know: limits. The node's methods check the approver.
 

@@ -1,5 +1,5 @@
-//! Counter returns: maps the reason to a fee, and the caller's roles to a limit. If another node sold the goods, that
-//! node is asked while the customer waits.
+//! Counter returns over gRPC. The return's reason determines the restocking fee, and the caller's roles determine the refund limit. If another node
+//! sold the goods, that node is asked while the customer waits.
 //!
 //! Must not know: prices, stock.
 

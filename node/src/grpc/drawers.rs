@@ -1,6 +1,6 @@
 //! Till drawers over gRPC: requests become commands, answers come from the actor.
 //!
-//! Must not know: the cash in a drawer.
+//! Must not know: how the cash in a drawer is totalled.
 
 use stockmesh_node_core::Answer;
 use stockmesh_node_core::command::{self as core, Command};

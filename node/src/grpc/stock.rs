@@ -1,6 +1,6 @@
-//! Stock by condition, bin, lot and serial number over gRPC, its movements, and exceptions.
+//! gRPC methods for stock (by condition, bin, lot and serial number), for stock movements, and for exceptions.
 //!
-//! Must not know: stock. Requests become commands in [`super::parse_stock`].
+//! Must not know: the rules that change stock. Requests become commands in [`super::parse_stock`].
 
 use std::sync::Arc;
 

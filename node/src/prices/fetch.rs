@@ -1,4 +1,4 @@
-//! Asks the desk every few seconds whether prices changed, and reports overrides.
+//! Asks the desk every few seconds whether prices changed, and reports overrides (sales that depart from the list price).
 //!
 //! Must not know: how the answers are kept.
 

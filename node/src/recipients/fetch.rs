@@ -1,4 +1,5 @@
-//! Asks the desk for recipients: within a second for new work, and every few seconds for customers who changed or were erased.
+//! Fetches the names and addresses of recipients from the desk. For new work, the node asks within a second. It also asks every few seconds which
+//! customers were changed or erased.
 //!
 //! Must not know: how the answers are kept.
 

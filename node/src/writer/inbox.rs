@@ -1,8 +1,8 @@
 //! The queue of a node's writer. It holds requests ("asks"), which are batched into groups, and reads of the store.
 //!
-//! [`Inbox::next`] implements group commit. During a sync, asks accumulate until the sync ends. Otherwise the writer waits briefly for as many asks
-//! as the last sync answered, because callers that were answered together tend to return together. A large backlog is executed even during a sync, so
-//! that neither processor nor disk is idle.
+//! [`Inbox::next`] implements group commit. While a sync runs, asks accumulate until it ends. While no sync runs, the writer waits briefly until as
+//! many asks are queued as the last sync answered. The reason is that callers who were answered together tend to return together. A large backlog is
+//! executed even during a sync, so that neither processor nor disk is idle.
 //!
 //! Must not know: the content of asks.
 

@@ -1,4 +1,4 @@
-//! Tests third-party tills: sales and returns as JSON, late, twice and in any order.
+//! Tests third-party tills, which send sales and returns as JSON. The documents arrive late, twice and in any order.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};

@@ -1,4 +1,4 @@
-//! Tests returns at a till that need no amount, and returns that a second person decides.
+//! Tests counter returns for which the node computes the refund amount, and returns that wait for a second person's decision.
 
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::node::v1::counter_service_server::CounterService;

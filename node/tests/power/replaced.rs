@@ -1,8 +1,8 @@
 //! Tests store rewrites, with a power cut after each sync. Whatever reached the disk, the next start finds a complete store and finishes the
 //! replacement.
 //!
-//! The fixture (`fixtures/format-2`) is the data folder of a node as build a2b3cba left it: 20 purchase orders of 250 lines, each amended
-//! once, with receipts and shipments between them. Its segments are small, and some of its pages are files of their own.
+//! The fixture (`fixtures/format-2`) is the data folder of a node as build a2b3cba left it: 20 purchase orders of 250 lines, each amended once, with
+//! receipts and shipments between them. The store has small sled segments, so sled keeps some of its pages in separate files.
 
 use std::path::Path;
 

@@ -1,5 +1,5 @@
-//! AdjustStock: recorded stock was wrong, or units were damaged. Losses come out of the retained units; losses beyond them are a shortfall.
-//! Stock never falls below 0.
+//! AdjustStock: corrects recorded stock that was wrong, or records damage. A loss first reduces the retained units, which the node keeps for its own
+//! counter. Any further loss affects units that the coordinator may promise, and is a shortfall. Stock never falls below 0.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1::entry_body::Fact;

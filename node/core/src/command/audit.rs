@@ -1,4 +1,5 @@
-//! AuditShipment, AuditStock and EndRecovery: after a restore, people record shipments and the stock on hand, then reopen the node.
+//! AuditShipment, AuditStock and EndRecovery: after a restore, people record the shipments that were made, and count the stock on hand. Then they
+//! reopen the node.
 //!
 //! Must not know: which part of the history is lost.
 

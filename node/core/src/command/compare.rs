@@ -1,4 +1,5 @@
-//! Compares returned units with the shipped units by serial number and lot, if the node recorded those for every shipped unit.
+//! Compares returned units with the shipped units by serial number and lot. The comparison is made only if the node recorded these numbers for every
+//! shipped unit.
 //!
 //! Mismatched units are accepted too, because the customer can't be sent away with them. An open exception keeps them
 //! from sale until a person decides.

@@ -1,5 +1,5 @@
-//! Counter refunds that may need a second person: for goods without a receipt, goods sold by another node, and goods
-//! that the customer keeps.
+//! Counter refunds that may need a second person's approval. There are three cases: the customer has no receipt, another node sold the goods, or the
+//! customer keeps the goods.
 //!
 //! A refund above its caller's limit waits for approval, and the goods remain the customer's. Nothing is booked until a
 //! second person approves.

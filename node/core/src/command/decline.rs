@@ -1,8 +1,9 @@
 //! DeclineAllocation: the node will not ship part of an allocation.
 //!
-//! NOT_FOUND takes the units off sellable stock, and DAMAGED moves them to damaged. In both cases they can no longer be promised. An earlier
-//! shortfall may have left fewer units on hand than are declined. Then only the units on hand are lost; the rest is cancelled, and counts towards the
-//! shortfall. If the caller may only report losses, units not found are quarantined, and booked as lost once a manager has decided.
+//! The reason NOT_FOUND takes the units off sellable stock, and the reason DAMAGED moves them to damaged stock. In both cases they can no longer be
+//! promised. An earlier shortfall may have left fewer units on hand than are declined. Then only the units on hand are lost; the rest is cancelled,
+//! and counts towards the shortfall. Some callers may report a loss, but not book it. Units that they don't find are quarantined, and are booked as
+//! lost once a manager has decided.
 
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{AdjustReason, AllocationDeclined, DeclineReason};

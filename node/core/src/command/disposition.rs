@@ -1,5 +1,6 @@
-//! FinishDisposition: carries out the disposition that an inspection chose. Refurbished goods are sellable again, as goods of that grade; other goods
-//! leave stock. Units that become sellable must state their lot and serial number, if the item has them.
+//! FinishDisposition: carries out the disposition of returned goods, which was chosen at their inspection. Refurbished goods become sellable again,
+//! with the grade "refurbished". All other goods leave stock. For units that become sellable, the caller must give the lot and serial number, if the
+//! item has them.
 //!
 //! Must not know: refurbishers, buyers.
 

@@ -1,5 +1,5 @@
-//! ResolveException: a person closes an exception that no event closes. If units moved without their serial numbers, the person supplies the numbers.
-//! If units were reported lost, the person enters how many were found.
+//! ResolveException: a person closes an exception that does not close automatically. If units moved without their serial numbers, the person supplies
+//! the numbers. If units were reported lost, the person enters how many were found.
 
 use stockmesh_proto::node::v1::ResolveExceptionResponse;
 use stockmesh_types::{Quantity, Reason, Reject};

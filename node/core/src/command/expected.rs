@@ -1,7 +1,7 @@
 //! Receiving goods against expected receipts.
 //!
-//! A line's *claim* is the number of expected units that orders wait for. Units that become sellable fill the claim first. The same feed entry books
-//! these units in and grants their promise rights, so that no walk-in customer gets the units.
+//! A line's *claim* is the number of expected units that orders wait for. Units that become sellable fill the claim first. A single feed entry books
+//! these units in and grants the coordinator the right to promise them. So no walk-in customer can buy them in between.
 //!
 //! Must not know: how receipts are announced.
 

@@ -1,6 +1,7 @@
-//! Fulfillment orders: holding, resuming and rejecting a node's work for one order, and problems that a picker finds.
+//! Commands for a fulfillment order, which is a node's work for one order. They hold, resume or reject the work, or report that a picker found too
+//! few units.
 //!
-//! Must not know: waves, pickups; they check the holds themselves.
+//! Must not know: waves, pickups. Their commands check for holds themselves.
 
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{

@@ -1,5 +1,5 @@
-//! ReviewGrants: grants the rights that a changed policy allows, some cells at a time. A stricter policy revokes no rights: only the
-//! coordinator returns rights.
+//! ReviewGrants: after the grant policy has changed, grants the coordinator any further promise rights that the policy allows. One command reviews a
+//! limited number of cells. A stricter policy revokes no rights: only the coordinator returns rights.
 
 use std::ops::Bound;
 

@@ -1,5 +1,5 @@
-//! Expected receipts: the coordinator announces and closes them, and people may close them too. Also decisions about units that are held
-//! because of a receipt discrepancy.
+//! Expected receipts: the coordinator announces and closes them, and people may close them too. This module also carries out decisions about units
+//! that are held because a delivery differed from the expected receipt.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;

@@ -1,7 +1,7 @@
 //! AssembleKits and DisassembleKits: components become kits, kits become components, in one movement.
 //!
-//! A kit has a stock key of its own; its components have its grade, owner and shelf-life class. Only retained units are
-//! used up: goods that were promised to orders are neither taken apart nor built into a kit.
+//! A kit has a stock key of its own. Its components have the same grade, owner and shelf-life class as the kit. Only units that the node retains for
+//! itself are used up: goods that were promised to orders are neither taken apart nor built into a kit.
 //!
 //! Must not know: costs; a kit costs as much as its components.
 

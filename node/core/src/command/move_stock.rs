@@ -1,7 +1,8 @@
-//! MoveStock: units change condition, or leave as written off. Every change is one movement. It records the person, time, reason, reference
-//! (a document or note), and the quantity as it was entered.
+//! MoveStock: changes the condition of units, or writes them off. Every change is one movement. The movement records the person, time, reason,
+//! reference (a document or note), and the quantity as it was entered.
 //!
-//! Returned units and units in receiving move by other commands: the disposition of a return, and the decision on a receipt.
+//! Other commands move two kinds of units. Returned units move by the disposition of their return. Units that are held in receiving move by the
+//! decision on their receipt.
 
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{MoveReason, StockWrittenOff};

@@ -1,7 +1,8 @@
 //! Pickups: goods of an order wait until the customer fetches them, or until the pickup expires.
 //!
-//! Staged goods leave only by a handover. The customer's code is stored as a salted hash. After [`MAX_WRONG_CODES`] wrong attempts a new code is
-//! needed. Wrong attempts must be stored, so a wrong code yields an answer, not a reject.
+//! Goods that are staged for a pickup leave only by a handover. The customer's pickup code is stored as a salted hash. After [`MAX_WRONG_CODES`]
+//! wrong attempts a new code is needed. Wrong attempts must be stored, but a reject stores nothing. So a wrong code gets an ordinary answer, not a
+//! reject.
 //!
 //! Must not know: the delivery of the code to the customer.
 

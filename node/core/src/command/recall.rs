@@ -1,9 +1,9 @@
-//! RecallUnits: the node asks the coordinator for units that no order holds, to use them itself.
+//! RecallUnits: the node asks the coordinator to return the promise rights for units that no order holds. The node can then use these units itself.
 //!
-//! The command changes no local state: returned units arrive as a fact of the coordinator's feed. At a sales counter, the recall is part of the sale
-//! ([`super::Sell`]).
+//! The command changes no local state: the returned rights arrive later, as a fact of the coordinator's feed. At a sales counter, the recall is part
+//! of the sale ([`super::Sell`]).
 //!
-//! Must not know: the use of the units.
+//! Must not know: why the node wants the units.
 
 use stockmesh_proto::feed::v1::RecallRequested;
 use stockmesh_proto::feed::v1::entry_body::Fact;

@@ -1,4 +1,5 @@
-//! ReceiveStock: goods arrive. Sellable units raise the quantity that the policy may grant, and cure a shortfall.
+//! ReceiveStock: books in goods that arrive. Sellable units make up for a shortfall, and raise the quantity that the node may let the coordinator
+//! promise.
 //!
 //! A receipt takes effect once. A repeat with the same number and content is answered without effect. Different content
 //! under that number is refused.

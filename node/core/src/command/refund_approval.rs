@@ -1,7 +1,7 @@
-//! ApproveRefund, RejectRefund: a second person decides on a refund above its caller's limit.
+//! ApproveRefund, RejectRefund: a second person decides on a refund that exceeds the limit of the person who asked for it.
 //!
-//! Approval works while the link to the coordinator is down, because the node adds up its own refunds of an order. When the coordinator is asked, it
-//! adds the refunds made elsewhere.
+//! Limits apply to the sum of an order's refunds. The node adds up its own refunds of the order, so approval works while the link to the coordinator
+//! is down. If the coordinator is asked, it also counts the refunds made elsewhere.
 //!
 //! Must not know: roles. The limit of each caller comes with the command.
 

@@ -1,5 +1,5 @@
-//! Refund limits: the daily amount payable without asking the coordinator, the amount that a caller may refund per order, and the number of pending
-//! refunds.
+//! Three limits on refunds. The first is the amount that the node may pay per day without asking the coordinator. The second is the amount that a
+//! caller may refund per order. The third is the number of pending refunds.
 //!
 //! Must not know: the grounds for a refund.
 

@@ -4,7 +4,7 @@
 //! shipment are accepted because they are already here, and the fact marks them as not yet compared. Units that differ from the units that left are
 //! flagged ([`super::compare`]).
 //!
-//! Units that go back on sale need their lot and serial number, and the policy grants rights for them as for any units. Units to be refurbished,
+//! Units that go back on sale need their lot and serial number. The node grants promise rights for them by its usual policy. Units to be refurbished,
 //! liquidated or sent back to the supplier are set aside until [`super::disposition`] records their outcome.
 //!
 //! Must not know: the customer's right to return goods; finance and the coordinator judge that.

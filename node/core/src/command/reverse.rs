@@ -1,5 +1,5 @@
-//! ReverseReceipt: reverses a receipt that was booked wrongly, or whose goods go back to their supplier. The units leave stock as they came, and do
-//! not count as a loss of the site. Each movement names the receipt and states the cost of the units that it reverses.
+//! ReverseReceipt: reverses a receipt that was booked wrongly, or whose goods go back to their supplier. The reversal undoes the booking, so the
+//! units do not count as a loss of the site. Each movement names the receipt and states the cost of the units that it reverses.
 //!
 //! Only the receipt's remaining units can be reversed, and only if no order holds them.
 

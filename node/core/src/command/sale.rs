@@ -1,8 +1,8 @@
 //! RecordSale, VoidSale: sales that a till reports, and voids of sales.
 //!
-//! A reported sale has happened, so it is booked whatever the stock is. Units sold beyond the retained quantity were promised to orders, and cause a
-//! shortfall. Units sold beyond the quantity on hand have not been booked in yet. They are deducted from the next units that arrive
-//! ([`crate::cell::Counters::sold_ahead`]).
+//! A reported sale has already happened, so it is booked whatever the stock is. If it exceeds the units that the node retains for its counter, it
+//! takes promised units and causes a shortfall. If it also exceeds the units on hand, the excess is goods that have not been booked in yet. That
+//! excess is deducted from the next units that arrive ([`crate::cell::Counters::sold_ahead`]).
 //!
 //! A till document takes effect once, and a repeat gets the same answer. An exception is raised for different content under the same number, and for
 //! serialised units whose numbers the till omits.

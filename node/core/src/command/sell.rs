@@ -1,5 +1,5 @@
-//! Sell: a walk-in customer buys retained units. Granted rights are never touched, however many units are on the shelf. The coordinator may
-//! be asked to return rights that no order holds.
+//! Sell: a walk-in customer buys units that the node retains for its counter. A sale never takes units that the coordinator has the right to promise,
+//! however many are on the shelf. The coordinator may be asked to return rights that no order holds.
 //!
 //! Must not know: prices; they are only passed on.
 

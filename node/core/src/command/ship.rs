@@ -1,8 +1,8 @@
 //! ShipItems: one parcel of one order leaves, with all or part of its open allocations.
 //!
-//! Shipping `q` units of an allocation needs `q <= quantity - shipped - cancelled` and `on_hand >= q`. Rights are consumed with the units. A
-//! substitute is taken from the node's retained units, and consumes the rights of the promised goods. A parcel to another node is a transfer, and is
-//! in transit until it is booked in there.
+//! Shipping `q` units of an allocation needs `q <= quantity - shipped - cancelled` and `on_hand >= q`. Shipped units consume their promise rights. A
+//! substitute is taken from the units that the node retains for itself, and consumes the rights of the goods that it replaces. A parcel to another
+//! node is a transfer, and is in transit until it is booked in there.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! CreateWave: groups open work by carrier cut-off, to be picked in one walk.
 //!
-//! A wave takes whole allocations, oldest first, until the labour capacity for the hour or day of the cut-off is used up. An hour or day without a
-//! capacity has no limit. An allocation that is larger than the whole capacity takes the full capacity, provided that nothing else was planned.
+//! A wave takes whole allocations, oldest first, as far as they fit the labour capacity for the hour or day of the cut-off. An hour or day without a
+//! capacity has no limit. An allocation that is larger than the whole capacity is taken only if nothing else is planned for that hour or day.
 //!
 //! Must not know: bins; the pick list is a view.
 

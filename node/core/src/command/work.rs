@@ -1,7 +1,8 @@
 //! FollowCoordinator: applies a fact of the coordinator's feed to this node, exactly once.
 //!
-//! The feed is ordered and exactly-once, but cheap checks guard a second time against promising a unit twice. An allocation is accepted once per id.
-//! Counters are merged by maximum. An incarnation below the highest seen is refused. Work beyond the node's granted rights halts the feed.
+//! The feed already delivers each fact once and in order. Cheap checks are a second guard against promising a unit twice. An allocation id is
+//! accepted only once. A cumulative counter keeps the highest value received. A fact from an older incarnation of the coordinator group is refused;
+//! each restore of the group begins a new incarnation. Work that exceeds the rights granted by this node halts the feed.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert;

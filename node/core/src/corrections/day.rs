@@ -1,6 +1,6 @@
-//! Units that each person corrected without approval on the latest business date.
+//! Tallies the units of stock that each person corrected without approval on the latest business date.
 //!
-//! Must not know: the corrected goods.
+//! Must not know: which goods were corrected.
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert;

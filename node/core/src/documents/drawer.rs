@@ -1,4 +1,4 @@
-//! Drawers of tills: cash since the last count, and that count.
+//! The stored record of a till's drawer: its last count, and the cash that has moved since.
 //!
 //! Drawers are derived from facts alone. Sale and refund numbers begin with the drawer's name and a dot (`till-1.m3k9x2`). So each fact identifies
 //! its drawer, and the sale and refund commands need not know of drawers. Cash is totalled only after a drawer has been opened.

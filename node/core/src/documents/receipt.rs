@@ -1,9 +1,9 @@
 //! A stored receipt: the goods that it booked in, and how many of them may still be reversed.
 //!
-//! A reversal takes units off the lines of their goods, the last line first. The received lots and serial numbers are recorded, so that no
-//! others are reversed in their place.
+//! Goods are reversed from the receipt lines that booked them in, starting with the last such line. The receipt records its lots and serial numbers,
+//! so that a reversal can't take other units in their place.
 //!
-//! Must not know: stock. A receipt may have units left that were sold long ago.
+//! Must not know: the stock on hand. Units that a receipt shows as not yet reversed may have been sold long ago.
 
 use std::collections::{BTreeMap, BTreeSet};
 

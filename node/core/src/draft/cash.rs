@@ -1,4 +1,4 @@
-//! Updates the cash of tills while facts are drafted.
+//! Updates the cash in till drawers from the facts that a command adds to its draft.
 //!
 //! Must not know: sales, refunds.
 

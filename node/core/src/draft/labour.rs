@@ -1,6 +1,7 @@
 //! Labour capacity by day and hour, and the share that waves and pickers use.
 //!
-//! Work that is larger than a whole day or hour would never fit. Such work is planned for a day or hour that is still unused.
+//! Work that exceeds the whole capacity of a day or hour would never fit. So such work is accepted for a day or hour in which nothing else is
+//! planned.
 //!
 //! Must not know: the command that uses the labour.
 

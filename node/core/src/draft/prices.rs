@@ -1,4 +1,4 @@
-//! Records counter prices while sales are drafted.
+//! Records the prices of a counter sale in the command's draft, and looks up the lowest recent price.
 //!
 //! Must not know: returns.
 

@@ -1,5 +1,5 @@
-//! Removes finished records within the command that finished them: pickups with nothing to hand over, waves with nothing to pick, holds of
-//! orders with nothing to ship.
+//! Removes a finished record in the same command that finished it. A pickup is finished when it has nothing left to hand over, a wave when it has
+//! nothing left to pick, and a hold when its order has nothing left to ship.
 //!
 //! Must not know: the commands.
 

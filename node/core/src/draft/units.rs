@@ -1,7 +1,7 @@
-//! Takes and puts units: the lots, bins and serial numbers behind a cell's counter.
+//! Takes units out of a cell and puts units into it, with their lots, bins and serial numbers.
 //!
 //! Every command changes a cell's counter through [`Draft::take_units`] and [`Draft::put_units`], so that holdings (units by lot and bin) never
-//! exceed the counter. Both change only the counter of one condition and its holdings. The command updates totals, facts and rights.
+//! exceed the counter. Both methods change only the counter of one condition and its holdings. The calling command updates totals, facts and rights.
 //!
 //! ```text
 //!   ship     take_units(key, Sellable, q, named, FOR_CUSTOMER) -> groups for the fact

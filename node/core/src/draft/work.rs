@@ -1,4 +1,4 @@
-//! Lookups and checks of a draft for outbound commands.
+//! Lookups and checks that outbound commands run on their draft.
 //!
 //! Must not know: the commands.
 

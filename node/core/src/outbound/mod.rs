@@ -1,8 +1,9 @@
 //! Open outbound work other than allocations: holds, waves, pickups and pending refunds. Also the daily limits of the
 //! node's people and till.
 //!
-//! Memory holds one entry for each held order, wave with units to pick, waiting pickup, and day with a capacity (at most [`CAPACITY_DAYS`]). Finished
-//! work leaves memory and the store. Its documents stay in the store, as [`crate::documents::Document`].
+//! Memory holds one entry for each held order, each wave with units to pick, and each waiting pickup. It also holds one for each day with a labour
+//! capacity (at most [`CAPACITY_DAYS`]). The entry of finished work is removed from memory and from the store. Only the work's documents stay in the
+//! store, as [`crate::documents::Document`].
 //!
 //! Must not know: commands. They change the entries, and facts record the changes.
 

@@ -1,4 +1,4 @@
-//! Quantities in packs: 4 cases become 48 base units, exactly, and the entered quantity is kept too.
+//! Converts a quantity in packs exactly to base units: for example, 4 cases to 48 units. The quantity is also kept as it was entered.
 //!
 //! Must not know: the purpose of a quantity.
 

@@ -1,4 +1,4 @@
-//! Rules for taking units.
+//! Rules for taking units from stock: which lots may be taken, and whether serial numbers must be named.
 //!
 //! Must not know: the command that takes them.
 

@@ -1,4 +1,5 @@
-//! Site views that also need cells: unit locations, units to take, goods due for counting.
+//! Views that need both the site's records and the stock counters of cells: where units are, which units to take, and which goods are due for
+//! counting.
 //!
 //! Must not know: commands; nothing here changes anything.
 

@@ -1,4 +1,4 @@
-//! Tests a till's drawer over a day: float, sales, a refund, a payment for stamps, and a count that somebody else signs.
+//! Tests a till's drawer over a day: the opening float, sales, a refund, a payment for stamps, and a count that a second person signs.
 
 use crate::common;
 

@@ -1,5 +1,6 @@
-//! Shared by the random histories of the core and of the engine: a generator of every command with mostly plausible arguments, a notebook, and a
-//! small, correct coordinator. The notebook is the reference model: it keeps the same stock as a person would on paper.
+//! Code shared by the random histories of the core and of the engine. It has three parts: a command generator, a notebook, and a small, correct
+//! coordinator. The generator produces every command, with mostly plausible arguments. The notebook is the reference model: it tracks stock as a
+//! person would on paper.
 //!
 //! The notebook predicts whether each command succeeds, and the resulting stock. It shares only the command types with the core.
 

@@ -1,4 +1,5 @@
-//! Tests counter returns: of this node's sales, of other nodes' sales, and without a receipt. Also refunds for goods that the customer keeps.
+//! Tests counter returns of goods that this node sold, that another node sold, or that have no receipt. Also tests refunds for goods that the
+//! customer keeps.
 
 use stockmesh_node_core::Answer;
 use stockmesh_node_core::command::*;

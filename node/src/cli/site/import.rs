@@ -1,8 +1,8 @@
 //! Imports opening stock from a table. All bad rows are listed with their errors before anything is booked.
 //!
-//! A dry run sends the same receipts to the node without booking them, and leaves out refused rows. An import books receipts of up to
-//! [`ROWS_AT_ONCE`] rows. A receipt's number consists of the import's name, a digest of the whole file, and a counter. A second run books only the
-//! missing receipts. A file with different content under the same import name is refused before any of it is booked.
+//! An import books receipts of up to [`ROWS_AT_ONCE`] rows. It first has the node validate them without booking, to find the rows that the node
+//! refuses. A dry run stops there. A receipt's number consists of the import's name, a digest of all rows of the file, and a counter. A second run
+//! books only the missing receipts. A file with different content under the same import name is refused before any of it is booked.
 //!
 //! Must not know: how a node books receipts.
 

@@ -6,7 +6,7 @@
 //!                                                              └─> refused later: kept until a person has resolved it
 //! ```
 //!
-//! The node writes the number of a handheld's step with its effect ([`crate::engine::handhelds`]). If a step needs two changes, the first
+//! The node stores a step's number in the same write as the step's effect ([`crate::engine::handhelds`]). If a step needs two changes, the first
 //! change is idempotent.
 //!
 //! Must not know: pages.

@@ -6,8 +6,9 @@
 //!                         └── recount <──────── ┘
 //! ```
 //!
-//! Stock moves while people count. So each line records the movements since the count began, by feed entry. A counted quantity is compared with the
-//! record as of the last entry known to the person's device. Only that difference is booked.
+//! Stock moves while people count. So each count line records the movements since the count began, each with its position in the node's feed. The
+//! person's device sends the last feed position that it knows. The counted quantity is compared with the recorded stock at that position, and only
+//! this difference is booked.
 //!
 //! Must not know: access rules, except that nobody decides about their own count.
 

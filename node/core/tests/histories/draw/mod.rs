@@ -1,4 +1,4 @@
-//! Generates random commands: mostly plausible, given the notebook's stock, and sometimes impossible.
+//! Generates random commands. Most are plausible for the stock in the reference model (the notebook), and some are impossible.
 
 mod counter;
 mod counts;

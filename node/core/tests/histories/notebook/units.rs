@@ -1,4 +1,4 @@
-//! Models units with a lot, a bin or a serial number: one heap for each place.
+//! Models units with a lot, a bin or a serial number. Units that share a lot and a bin form one heap.
 
 use stockmesh_node_core::site::{Condition, UnitGroup};
 use stockmesh_types::StockKey;
