@@ -1,7 +1,7 @@
 //! Generates the clients and servers of the contract's services.
 //!
-//! tonic generates generic code, which each package that calls or answers a method compiles again. Most methods are unary. Their code is
-//! generated here, on top of [`rpc.rs`](../src/rpc.rs), and compiled once. Services with streams keep tonic's code.
+//! tonic generates generic code, which is compiled again in every package that calls or answers a method. Most methods are unary, so their code is
+//! generated here instead. It builds on [`rpc.rs`](../src/rpc.rs), and is compiled once. Services with streams keep tonic's code.
 //!
 //! Servers implement their trait with plain `async fn`. `async_trait` gives each method lifetime bounds of its own, and the compiler then proves
 //! `Send` for the service's whole state again in every method.

@@ -1,4 +1,4 @@
-//! Sums of a cash drawer count, shared by the counting node and finance.
+//! Computes the expected amount of a counted cash drawer, and the difference from the count. The node and finance both use this code.
 
 use crate::feed::v1::DrawerCounted;
 

@@ -1,4 +1,4 @@
-//! Prices of orders and till sales: adding taxes, extracting included taxes, and charges other than goods.
+//! Prices of orders and till sales. Adds taxes to a price, extracts the taxes that a price includes, and handles charges for things other than goods.
 //!
 //! The system that prices an order computes its taxes; services check them ([`crate::convert::check_price`]) and never change them. Shops that are
 //! written in other languages follow the same rules.

@@ -1,7 +1,8 @@
 //! Tests that all services agree on an order's account. The coordinator, the desk and finance must have the same figures, and refunds never exceed
 //! payments. This is checked over random histories of orders, shipments, cancellations, allowances, returns, exchanges and payments.
 //!
-//! open = charged - credited - received + refunded, where credited is cancelled, given back or returned.
+//! open = charged - credited - received + refunded. The credited amount is the sum of cancellations, allowances (refunds for goods that the customer
+//! keeps) and returns.
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};

@@ -1,4 +1,5 @@
-//! Import choices that people make once and save in a file: the owner of an account number, the item for a name, the meaning of a column.
+//! Saved choices for imports, such as who owns an account number, which item a name stands for, and what a column means. People make each choice
+//! once, and save it in a file.
 //!
 //! The desk and finance both read files, and use the same choices. The choices contain no amounts, and nothing personal.
 

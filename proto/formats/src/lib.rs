@@ -10,10 +10,10 @@
 //!
 //! Warehouse documents ([`x12`]) are read and written for partners who exchange files.
 //!
-//! A file is read by the rules of its format, whatever its name. Its stated totals are checked against its rows. A file either gives the same result
-//! as a clean file with the same content, or is refused with line and cause.
+//! A file is read by the rules of its format, whatever the file's name. Its stated totals are checked against its rows. An untidy file either gives
+//! the same result as a clean file with the same content, or is refused with the line and the cause.
 //!
-//! Must not know: files, services, the books, people's decisions about a document.
+//! Must not know: the file system (callers pass in bytes), services, the books, people's decisions about a document.
 
 mod amount;
 pub mod banks;

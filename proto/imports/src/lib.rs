@@ -1,12 +1,12 @@
-//! Compares documents of banks, payment providers and suppliers with the books. Each document is new, already known, or
-//! unbookable for a stated reason.
+//! Compares documents from banks, payment providers and suppliers with finance's books. Each document is new, is already known, or cannot be booked
+//! for a stated reason.
 //!
 //! ```text
 //!   Content (stockmesh-formats) -- look --> Found: document, fate, notes -- take --> the books
 //! ```
 //!
-//! People submit files with `stockmesh-finance import`; partners use folders that the desk watches. The `look` step changes nothing. After
-//! `take`, the next run finds the document in the books.
+//! People submit files with `stockmesh-finance import`; partners use folders that the desk watches. The `look` step only compares, and changes
+//! nothing. The `take` step submits a document to finance, so the next run finds it in the books.
 //!
 //! Must not know: where a file comes from, the rules of formats, posting rules.
 

@@ -3,7 +3,7 @@
 //!
 //! Parts are named after the document, and the last part has the document's own name.
 //!
-//! Must not know: files, tables.
+//! Must not know: the file or table that a document was read from.
 
 use std::collections::{BTreeMap, BTreeSet};
 

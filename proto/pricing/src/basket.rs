@@ -1,6 +1,7 @@
-//! A basket, priced to the minor unit.
+//! Prices a basket of goods, exact to the currency's minor unit.
 //!
-//! An item's quantity price is chosen by its total units over all lines. Taxes come later: they depend on the place that an order ships to.
+//! An item's price may depend on the quantity. The quantity that counts is the item's total over all lines. Taxes are added later, because they
+//! depend on the place that an order ships to.
 
 use std::collections::BTreeMap;
 

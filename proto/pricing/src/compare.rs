@@ -1,7 +1,8 @@
 //! Compares orders with the price list, and finds lines on which the customer pays a different price.
 //!
-//! Customers keep a basket for a while, and shops price lines separately or together. So a line may be priced by its own quantity or by its item's
-//! total quantity, and on the day of the order or the day before. Shops round taxes differently, so one minor unit per line is tolerated.
+//! Customers keep a basket for a while, so the price of the order's day and the price of the day before are both accepted. Shops price lines
+//! separately or together, so a line may be priced by its own quantity or by its item's total quantity. Shops round taxes differently, so a
+//! difference of one minor unit per line is tolerated.
 
 use std::collections::BTreeMap;
 

@@ -2,7 +2,7 @@
 //!
 //! The signature covers items, quantities and the amounts that the customer owes. Taxes may be added later, and the order of lines does not matter.
 //!
-//! Must not know: keys.
+//! Must not know: signing keys.
 
 use std::fmt;
 

@@ -3,7 +3,7 @@
 //! `[[return_reasons]]` in the settings of a service adds reasons to the list, and changes the terms of existing reasons. A restocking fee
 //! is such a term: it is deducted from a full refund of returned goods.
 //!
-//! Must not know: refunds, amounts.
+//! Must not know: individual refunds and their amounts.
 
 use serde::Deserialize;
 use stockmesh_proto::common::v1::ReturnReason;

@@ -1,4 +1,5 @@
-//! Request ids for clients, and the arguments of verbs that change something. Ids are UUIDv7, so that a service can tell their age.
+//! Generates request ids for clients, and defines the arguments of subcommands that change something. Ids are UUIDv7, so that a service can tell
+//! their age.
 
 use std::sync::{Mutex, PoisonError};
 

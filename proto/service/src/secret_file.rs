@@ -2,7 +2,7 @@
 //!
 //! A power cut leaves the whole file or none: the file gets its name only after the content is durable.
 //!
-//! Must not know: the secret.
+//! Must not know: what the secret is for.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};

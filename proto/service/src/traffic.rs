@@ -1,4 +1,4 @@
-//! Counts and times incoming calls for monitoring. Refuses a call when its connection has too many calls in flight.
+//! Measures the number and duration of incoming calls, for monitoring. Refuses a call when its connection has too many calls in flight.
 //!
 //! Must not know: callers, the effect of a call.
 

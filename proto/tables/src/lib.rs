@@ -1,8 +1,8 @@
 //! Reads tables and documents as people save them, in the same way for every importer.
 //!
 //! Spreadsheets, banks and people write the same table in many ways: encodings, separators, titles above the heading, totals below it, `1.200,50` or
-//! `1,200.50`. Every variant gives the same result, or is refused with line and column. An ambiguous text is refused, naming both meanings, unless
-//! the rest of its file settles it.
+//! `1,200.50`. Every variant gives the same result, or is refused with line and column. If a text is ambiguous, the rest of its file may settle the
+//! meaning. Otherwise the text is refused, and the error names both meanings.
 //!
 //! ```text
 //!   bytes -- decode --> text -- grid --> cells -- heading, table --> Table -- row --> typed values
@@ -10,7 +10,7 @@
 //!         -- decode --> text -- document --> JSON or TOML
 //! ```
 //!
-//! Must not know: the meaning of rows, files, services.
+//! Must not know: the meaning of rows, the file system, services.
 
 pub mod again;
 mod date;

@@ -1,8 +1,9 @@
-//! The account of an order: the amount to refund to the customer, and the open amount. Coordinator, finance and desk use the same rules.
+//! The account of an order: the amount to refund to the customer, and the open amount (what the customer owes or is owed). Coordinator, finance and
+//! desk use the same rules.
 //!
 //! The units of a line are numbered. Shipments and returns count up from the first unit, and cancellations count down from the last. A returned unit
-//! is worth its price, capped at the unrefunded price of all shipped units. So an *allowance* (a refund for goods that the customer keeps) lowers
-//! only the refund of the units that are returned last.
+//! is refunded at its price, but never at more than remains unrefunded of the price of all shipped units. So an *allowance* (a refund for goods that
+//! the customer keeps) lowers only the refund of the units that are returned last.
 //!
 //! All figures follow from totals of events. They do not depend on the order in which the events became known.
 //!

@@ -1,5 +1,5 @@
-//! Line limits of finance's documents. Each document is one feed entry and one step of a writer, and both are bounded in size. Files with more rows
-//! are imported in parts.
+//! The maximum number of lines in each kind of finance document. A document must fit into one feed entry and one step of finance's writer, and both
+//! are bounded in size. Files with more rows are imported in parts.
 
 /// Lines of a manual journal.
 pub const JOURNAL_LINES: usize = 1_000;

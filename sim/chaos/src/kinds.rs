@@ -1,4 +1,4 @@
-//! Names of node commands and finance documents. A missing name is a compile error.
+//! The names of all kinds of node commands and finance documents, for the report. A kind that is missing here is a compile error.
 
 use stockmesh_node_core::Command;
 use stockmesh_proto::feed::v1::office_fact::Document;

@@ -1,7 +1,7 @@
 //! Links push and pull feed entries. They may duplicate and reorder entries; receivers must cope.
 //!
-//! Nodes push their facts to the coordinator and to finance, and pull their work. Finance pulls the coordinator's facts. Consumers of a restored
-//! group first ask for its incarnation: see `rebirth`.
+//! Nodes push their facts to the coordinator and to finance, and pull their work. Finance pulls the coordinator's facts. Each restore from a backup
+//! begins a new *incarnation* of the coordinator group. Its consumers first ask which incarnation is current: see `rebirth`.
 
 use rand::RngExt;
 use stockmesh_proto::feed::v1::FeedEntry;

@@ -1,4 +1,5 @@
-//! Loss or rollback of a node's store, and the facts that outlive it: goods on shelves and shipped parcels.
+//! Simulates the loss or rollback of a node's store (its database). Keeps track of what remains true in the real world: goods on shelves and shipped
+//! parcels.
 //!
 //! Must not know: how a node detects the loss.
 

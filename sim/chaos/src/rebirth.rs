@@ -1,5 +1,6 @@
-//! Loss of the whole coordinator group. The group resumes from a backup as its next incarnation, on one new replica that others join. Finance
-//! hands back the end of the group's feed, nodes report their rights, and both follow the new feeds.
+//! Simulates the loss of the whole coordinator group. The group is restored from a backup onto one new replica, which other replicas then join. This
+//! begins the group's next *incarnation*, which has new feeds. Finance sends back the last entries of the group's old feed, and nodes report their
+//! promise rights. Finance and the nodes then follow the new feeds.
 //!
 //! Facts newer than the backup are lost if only the group had them, and the checks allow for that. Everything else must survive.
 

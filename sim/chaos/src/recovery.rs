@@ -1,7 +1,8 @@
-//! Recovery of a node that lost its store, in the same steps as the service's driver.
+//! Simulates the recovery of a node that lost its store (its database), in the same steps as the real node's recovery driver.
 //!
-//! The node fetches the entries that finance kept and delivers the entries that its consumers lack. It then seals its epoch, fetches the
-//! `Welcome`, and begins the next epoch. Finally, staff audit and open the node.
+//! The node fetches its own feed entries from finance's archive, and delivers the entries that its consumers lack. It then seals its epoch, which
+//! ends its old feed. It fetches the `Welcome`, the coordinator's record of the state to start from, and begins the next epoch. Finally, staff audit
+//! and open the node.
 //!
 //! Any step may be interrupted. The recovery then restarts with a fresh id. Must not know: how stores are lost.
 

@@ -1,5 +1,6 @@
-//! One simulated node: the real engine and core over a store that loses unsynced writes. Its steps run in the same order as in the service's writer
-//! and sync thread. A group of writes is written, synced and marked, and only then answered and shown (published to links).
+//! One simulated node: the real engine and core over a store that loses unsynced writes. Its steps run in the same order as in the real node's writer
+//! and sync thread. A group of changes is written and synced, and its feed position is recorded in the marker. Only then are its callers answered,
+//! and its facts *shown* (published to links).
 //!
 //! Must not know: callers, the fate of entries in the network, the driver of a recovery.
 

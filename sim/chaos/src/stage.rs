@@ -1,4 +1,4 @@
-//! A network without faults, for scripted stories: the caller feeds it events one at a time and compares the books.
+//! A network without faults, for scripted stories. The caller plays events one at a time, and compares the books with the expected balances.
 //!
 //! Everything runs through the same cores as under chaos. Opening stock costs 7 minor units per unit.
 

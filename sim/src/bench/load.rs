@@ -1,4 +1,4 @@
-//! Random orders, and the two ways to place them.
+//! Generates random orders, and places them as single calls or on a stream.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};

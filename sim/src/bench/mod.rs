@@ -13,9 +13,10 @@
 //!
 //! `--orders N` fills the group first: most orders ship at once, some stay open, and the feeds are confirmed, as in a real year.
 //!
-//! The load is a closed loop: each level keeps a number of orders in flight and sends the next when one is answered. Afterwards orders arrive
-//! evenly at half the highest rate, as on a usual day: first alone, then while one replica serves availability reads. Every answer is durable on
-//! a majority. Replicas and load share the machine, and the loopback has no TLS, so compare only figures from the same machine.
+//! The load is a closed loop: each load level keeps a fixed number of orders in flight, and sends the next when one is answered. After the last
+//! level, orders arrive evenly at half the highest measured rate, as on a usual day. That phase runs first with orders alone, then while one replica
+//! also serves availability reads. Every answer is durable on a majority. Replicas and load share the machine, and the loopback has no TLS, so
+//! compare only figures from the same machine.
 
 mod cost;
 mod group;

@@ -1,5 +1,5 @@
-//! The checks of a demo, one guarantee to a file. They compare the network's own figures ([`evidence::Evidence`]) with its acknowledgements
-//! and with the stream, and make no calls.
+//! The checks of a demo, one guarantee to a file. They compare the network's own figures ([`evidence::Evidence`]) with the acknowledgements that the
+//! network gave, and with the stream of orders. The checks make no calls to the network.
 
 pub mod books_balanced;
 pub mod customer_totals;

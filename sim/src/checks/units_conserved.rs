@@ -1,4 +1,4 @@
-//! No unit appears or disappears: by node and stock key, and against the acknowledgements that the simulator got.
+//! No unit appears or disappears. For each node and stock key, the totals must balance, and must match the acknowledgements that the simulator got.
 
 use std::collections::BTreeMap;
 

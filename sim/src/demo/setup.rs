@@ -1,4 +1,4 @@
-//! Setup before the first order: items, nodes, ranges, opening stock, and the rights that follow from that stock.
+//! Setup before the first order: items, nodes, each node's assortment, opening stock, and the promise rights that follow from that stock.
 
 use std::time::Duration;
 

@@ -1,8 +1,9 @@
-//! Opening stock and later deliveries, which the input files lack. They are sized from the stream so that scarcity is real. Pure.
+//! Computes opening stock and later deliveries, which the input files lack. Quantities follow from the demand in the order stream, and are chosen so
+//! that stock really is scarce. Pure.
 //!
 //! A hash of the item's name and the seed puts each item into one of four classes. Most items are in good supply. Some start with too little stock
-//! and are replenished half-way, others only after the last order. A few are discontinued, and their shortages remain. Each item also gets one of
-//! five spreads over the warehouses, so that many orders must be split.
+//! and are replenished half-way, others only after the last order. A few are discontinued, and their shortages remain. Each item is also distributed
+//! over the warehouses in one of five patterns, so that many orders must be split.
 
 use std::collections::BTreeMap;
 

@@ -1,9 +1,10 @@
 //! The nodes of a whole network under load: counters, docks, stock corrections, returns desks and shipping. A run ends in a state that can
 //! be checked.
 //!
-//! Unanswered requests are repeated at the end, with the same ids, until they are answered. Only then are the correct stock and books known.
+//! Unanswered requests are repeated at the end, with the same ids, until they are answered. Only then is it known what the stock and the books should
+//! be.
 //!
-//! Must not know: intended starts, limits, reports.
+//! Must not know: when requests are scheduled, the scenario's pass/fail limits, reports.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,4 +1,4 @@
-//! The request mix of a scenario: shares and rates of requests other than orders, and of cart outcomes. Pure.
+//! The request mix of a scenario: how many requests of each other kind accompany an order, and what share of carts is renewed or ordered. Pure.
 //!
 //! Must not know: when requests are sent, and to whom.
 

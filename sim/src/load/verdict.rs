@@ -1,4 +1,4 @@
-//! Verdicts on the limits of a scenario.
+//! Decides whether a load test stayed within each limit that its scenario states.
 //!
 //! Must not know: the network, and how verdicts are reported.
 

@@ -1,4 +1,4 @@
-//! Settings of a network that enforces its price list: replicas hold orders with prices that the desk did not sign.
+//! Settings of a network that enforces its price list. If the desk did not sign an order's prices, the replicas put the order on hold.
 
 use std::fs::OpenOptions;
 use std::io::Write;

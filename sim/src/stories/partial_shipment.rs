@@ -1,4 +1,4 @@
-//! An order leaves in two parcels: each takes its share of money and tax, and of the VAT on the prepayment.
+//! An order leaves in two parcels. Each parcel is booked with its share of the price, of the tax, and of the VAT on the prepayment.
 
 use super::Story;
 use super::common::{ITEM, price, ship};

@@ -1,7 +1,7 @@
 //! Credit notes of the UCI file, matched to the sales that they take back.
 //!
-//! A credit line takes its units from earlier lines in the file with the same customer and stock code, the latest first. It skips units that were
-//! already taken back, and may span several lines. The caller leaves out units without a sale.
+//! A line of a credit note is matched with earlier sale lines of the same customer and stock code, the latest first. It skips units that were already
+//! taken back, and may span several sale lines. Units that match no sale are left out by the caller.
 
 use std::collections::{BTreeMap, HashMap};
 

@@ -1,4 +1,5 @@
-//! Tests the desk with real processes: staff find a customer by phone number and answer from the page, even though the desk was killed meanwhile.
+//! Tests the desk with real processes. A customer calls; staff find the customer by phone number, and answer the question from the desk's page. This
+//! works even though the desk was killed earlier.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Tests documents from end to end, through the command lines: items and purchase orders from files, an announced receipt that arrives short and
-//! damaged, a transfer, and refunds. The books are checked afterwards.
+//! Tests documents from end to end, through the command lines. Items and purchase orders are imported from files. An announced delivery arrives short
+//! and damaged. A transfer and refunds follow. The books are checked afterwards.
 
 use std::path::PathBuf;
 

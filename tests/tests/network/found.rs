@@ -1,4 +1,5 @@
-//! Tests a node that two people retire while it is still alive. The node reports this, and rejoins by a recovery of its existing store.
+//! Tests a node that two people retire while it is still running. The node's status says that it was retired. Once it is reinstated, it rejoins by a
+//! recovery of its existing database.
 
 use serde_json::Value;
 use stockmesh_proto::node::v1::RecoveryStage;

@@ -1,4 +1,5 @@
-//! Tests how the office reaches the sites: it issues badges for a store's staff, and decides on requests that wait there for a second person.
+//! Tests what the office does for the sites. It issues badges for a store's staff. It also acts as the second person on requests that wait at the
+//! store for approval.
 
 use std::path::Path;
 

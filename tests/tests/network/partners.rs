@@ -1,5 +1,5 @@
-//! Tests a warehouse that only exchanges files, with real processes. It receives shipping orders, and its files become commands of the node that
-//! represents it. A partner's folder can deliver other documents as well.
+//! Tests, with real processes, a warehouse that only exchanges files. The warehouse receives shipping orders. The files that it sends become commands
+//! of the node that represents it. A partner's folder can deliver other documents as well.
 
 use std::path::{Path, PathBuf};
 

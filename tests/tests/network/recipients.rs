@@ -1,4 +1,5 @@
-//! Tests names and addresses at the sites: on labels, packing slips and pickups, with the desk up or down, until the customer is erased.
+//! Tests that sites show a customer's name and address on labels, packing slips and pickups, until the customer is erased. The tests run with the
+//! desk up and with the desk down.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

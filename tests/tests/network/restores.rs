@@ -1,5 +1,5 @@
-//! Tests recovery of a node whose store is old (restored from a copy or a backup) or lost with its disk. The node's later work is taken from finance,
-//! and a new epoch begins. Nothing ships twice, and rights and books agree.
+//! Tests recovery of a node whose store is old (restored from a copy or a backup) or lost with its disk. The node gets the facts that it lacks back
+//! from finance, and begins a new epoch. Nothing ships twice, and rights and books agree.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};

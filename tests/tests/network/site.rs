@@ -1,4 +1,5 @@
-//! A network whose folders and programs a test chooses. It can run images and programs of earlier releases beside this build.
+//! A test network whose data folders and programs the test chooses. It can run the saved data folders (*images*) and the programs of earlier releases
+//! beside this build.
 //!
 //! All requests go through command lines, as people use them.
 

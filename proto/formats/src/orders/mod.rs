@@ -1,7 +1,7 @@
 //! Orders from web shops and from retailers ([`x12`]). Shopify writes one row per order line, with the order's own fields on the first row.
 //!
-//! The total reveals whether prices include tax. An order-level discount is spread over its lines. Totals have to match the lines. An order
-//! whose totals differ is marked with the reason; the other orders are still read.
+//! An order's total reveals whether its prices include tax. An order-level discount is spread over the order's lines. If an order's totals do not
+//! match its lines, the order is marked with the reason; the other orders are still read.
 
 mod prices;
 mod x12;

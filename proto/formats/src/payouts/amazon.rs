@@ -1,7 +1,7 @@
 //! Amazon's settlement report (flat file V2). The second row has the total, currency and date. The other rows add up to that total.
 //!
-//! Rows of the same order and kind are merged into one line. Tax that the marketplace collects and remits lowers the amount. Amazon may add kinds of
-//! rows at any time, so unknown kinds keep their name.
+//! Rows of the same order and kind are merged into one line. Tax that the marketplace collects and remits lowers that line's amount. Amazon may add
+//! new kinds of rows at any time, so a row of an unknown kind is passed on under Amazon's name for it.
 
 use std::collections::BTreeMap;
 

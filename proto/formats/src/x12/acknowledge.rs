@@ -1,4 +1,4 @@
-//! Acknowledgements (997) confirm that documents arrived and could be read. They are never acknowledged themselves.
+//! Acknowledgements (997) confirm that documents arrived and could be read. An acknowledgement is never itself acknowledged.
 
 use stockmesh_tables::Fault;
 

@@ -6,10 +6,10 @@
 //!   write: 940 shipping order, 997             <-- envelope
 //! ```
 //!
-//! The first segment declares the segment and element separators. Some partners shift elements by one position from the standard, so
-//! product ids are found by their qualifier.
+//! The first segment declares the segment and element separators. Some partners shift elements by one position from the standard. So a product id is
+//! found by its qualifier (the code that names the kind of id), not by its position.
 //!
-//! Must not know: orders of the network, folders.
+//! Must not know: Stockmesh's own orders, the folders through which files are exchanged.
 
 mod acknowledge;
 mod envelope;

@@ -1,12 +1,13 @@
-//! Access: one table of all methods and their callers, derived from the contract, and the layer that checks every request against it.
+//! Access control. One table, derived from the gRPC contract, lists all methods and who may call them. A server layer checks every request against
+//! that table.
 //!
 //! People and systems need a role that the method's row names. Roles are in the caller's certificate, so a node can check them even with its link
 //! cut. A revoked role lasts until the certificate expires, so give people short-lived certificates. This layer lets services (nodes, coordinators,
 //! finance) through, unless they call the desk's methods for people. Each method does its own checks on requests from services. A desk calls on
 //! behalf of the people who signed in there ([`desk`]).
 //!
-//! Must not know: requests. If a role applies at one node only, the method's handler receives a [`Site`] and compares it with the node of the
-//! request.
+//! Must not know: the content of requests. If a role applies at one node only, the method's handler receives a [`Site`] and compares it with the node
+//! of the request.
 
 mod desk;
 pub mod provider;

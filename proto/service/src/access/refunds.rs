@@ -1,9 +1,9 @@
-//! How much of one order each role may refund without a second person.
+//! Refund limits: a table of how much each role may refund on one order without a second person's approval.
 //!
 //! The table is a part of each service's settings, so that a node can apply it with its link cut. A change of the table is reviewed like any other
 //! change of settings. The defaults are the same number of minor units in every currency: 50.00 GBP, 5,000 JPY.
 //!
-//! Must not know: refunds. The services' cores sum them.
+//! Must not know: the refunds that were made. The services' cores add those up.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Delays between dials of a link, and reports of an outage. Uses no clock or sockets.
+//! Decides how long a feed link waits between connection attempts (dials), and when it reports an outage. Uses no clock or sockets.
 //!
 //! The delay resets only after a dial that transferred entries. A peer that accepts the handshake and then refuses gets the same backoff as a peer
 //! that is down.

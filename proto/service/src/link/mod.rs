@@ -10,9 +10,10 @@
 //!                            ◀─ ack ──  (cumulative)                                    ── ack ──▶
 //! ```
 //!
-//! At most [`MAX_UNACKNOWLEDGED`] batches of about [`MAX_BATCH_BYTES`] are in flight on a link, which bounds its memory. A fork (`FEED_FORKED`) or an
-//! ended epoch (`STALE_EPOCH`) halts the link with an ERROR. A group restored from a backup ends the link (`INCARNATION_OVER`); the consumer reports
-//! its state to the group before it follows the new feed. All other failures are retried, with growing delays until the link transfers data.
+//! At most [`MAX_UNACKNOWLEDGED`] batches of about [`MAX_BATCH_BYTES`] are in flight on a link, which bounds its memory. The link halts with an ERROR
+//! if the feed's history has forked (`FEED_FORKED`), or if its epoch has ended (`STALE_EPOCH`). The link also ends when the coordinator group was
+//! restored from a backup (`INCARNATION_OVER`). The consumer then reports its state to the group, and follows the group's new feed. All other
+//! failures are retried, with growing delays until the link transfers data.
 
 mod clocks;
 mod course;

@@ -1,4 +1,4 @@
-//! Redialling: tries the addresses in turn with backoff, follows a named leader, and stops after a fork.
+//! Reconnects a feed link. Tries the addresses in turn with backoff, goes to the leader if a peer names one, and stops if the feed has forked.
 //! [`super::course`] decides when to dial.
 
 use std::future::Future;

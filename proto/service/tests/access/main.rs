@@ -1,4 +1,4 @@
-//! Tests that every method has a row in the access table, and roles decide who may call it.
+//! Tests that every method has a row in the access table, and that roles decide who may call a method.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

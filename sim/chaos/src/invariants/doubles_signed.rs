@@ -1,5 +1,5 @@
-//! The law of promise rights: no more units of an order line leave than were ordered, even when a node is silent. More
-//! may leave only after two people accepted a double delivery.
+//! The law of promise rights: an order line never ships more units than were ordered, even when a node does not answer. The only exception is an
+//! order for which two people accepted the risk of a double delivery.
 
 use std::collections::BTreeSet;
 

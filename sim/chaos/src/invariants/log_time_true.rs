@@ -1,4 +1,4 @@
-//! Log time never leads true time by more than the allowed clock skew, whatever a single clock does.
+//! Log time (the latest timestamp in the Raft log) is never ahead of true time by more than the allowed clock skew, whatever a single clock does.
 
 use super::super::world::World;
 use super::super::{Broken, Checked};

@@ -1,5 +1,5 @@
 //! I4: compared with the node, the coordinator never records more granted rights, fewer returned rights or more shipped units. At rest both agree,
-//! except for allocations that are not yet released to the node because they must ship with other units.
+//! except for allocations that the coordinator still holds back from the node because they must ship together with other units.
 
 use std::collections::BTreeMap;
 

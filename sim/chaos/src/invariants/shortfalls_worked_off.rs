@@ -1,4 +1,5 @@
-//! I8, at rest: if a node lacks units, nothing of that cell is free, and no resolvable shortfall remains.
+//! I8, at rest: if a node is missing units of a stock key (a shortfall), the coordinator has no free units of that key at that node. No open
+//! allocation remains there either, because cancelling it would reduce the shortfall.
 
 use super::super::world::World;
 use super::super::{Broken, Checked};

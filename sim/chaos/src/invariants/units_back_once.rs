@@ -1,5 +1,5 @@
-//! A unit that left is returned at most once. The books have every return that nodes recorded. A return that exceeds the units that left waits for
-//! manual review.
+//! A unit that was sold or shipped is returned at most once. The books have every return that nodes recorded. A return of more units than were sold
+//! or shipped waits for manual review.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! I6, at rest: the units in the books equal the units at the nodes, less units that left before their receipt.
+//! I6, at rest: the units in the books equal the units at the nodes, less any units that were sold before their delivery was booked in.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,5 @@
-//! I5, checked on the goods instead of the records: no order line gets more units than were ordered, unless two people accepted that. This holds
-//! even when a node's store is lost in between.
+//! I5, checked on the goods that physically left instead of on the records: no order line gets more units than were ordered, unless two people
+//! accepted a double delivery. This holds even when a node loses its database between two shipments.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

@@ -1,5 +1,5 @@
-//! At rest no order waits while stock is free, unless rules or a hold keep the order from that stock. Stock may also be kept for an order that a node
-//! declined for lack of capacity or time, until the node's next day.
+//! At rest no order waits while stock is free, unless rules or a hold keep the order from that stock. There is one more exception. If a node declined
+//! an order for lack of capacity or time, stock may be kept for that order until the node's next day.
 
 use std::collections::BTreeSet;
 

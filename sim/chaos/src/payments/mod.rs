@@ -5,9 +5,9 @@
 //!   facts that the desk has ──────── plan ───────┘└── moves ══ feed: lost, duplicated, resent ══▶ finance
 //! ```
 //!
-//! The rules are the desk's own; this module simulates its tables. The desk's machine is occasionally lost, and the desk resumes from a copy that
-//! lacks the latest changes. Payments draw their own random numbers, so a seed runs as it would without them. Order holds are in
-//! `workload::holds`.
+//! The rules are those of the real desk; only the desk's tables are simulated. The desk's machine is occasionally lost, and the desk resumes from a
+//! copy that lacks the latest changes. Payments have their own random number generator, so the rest of a seed's run is the same as without payments.
+//! Order holds are in `workload::holds`.
 
 mod kept;
 mod provider;

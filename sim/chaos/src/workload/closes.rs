@@ -1,7 +1,7 @@
 //! Soft close, hard close and reopening of months. Consecutive steps are taken by different people.
 //!
-//! The service computes the whole checklist over its file. Here only the items about balances are computed, over the
-//! written records.
+//! The real finance service computes the whole closing checklist from its database. This simulation computes only the checklist's items about
+//! balances, from the records that were written.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! A node's counter: sales, inspection and disposition of returned goods, kits. `tills` has returns and refunds.
+//! Work at a node's counter: selling, inspecting returned goods and disposing of them, and assembling kits or taking them apart. Returns and refunds
+//! are in `tills`.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::*;

@@ -1,4 +1,4 @@
-//! Counts of a node's stock: requested, begun, entered, finished, reviewed.
+//! Stock counts at a node. A count is requested, begun, entered, finished and reviewed.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::*;

@@ -1,5 +1,5 @@
-//! Order refunds by customer service, for goods, charges and cancelled units. A refund may be partial, less a fee, or used to pay for another order.
-//! A second person decides on amounts above a limit.
+//! Customer service refunds goods, charges and cancelled units of orders. A refund may be partial, may be reduced by a fee, or may pay for another
+//! order. A second person decides on amounts above a limit.
 
 use rand::RngExt;
 use stockmesh_finance_core::records::{OfficeRecord, VoucherRefund};

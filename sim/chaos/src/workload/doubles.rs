@@ -1,4 +1,5 @@
-//! Moves orders while a node is silent. One person accepts the risk of a double delivery, and usually a second person does too.
+//! An order is to be moved away from a node that does not answer, so its goods might ship twice. One person accepts the risk of that double delivery,
+//! and usually a second person does too.
 
 use stockmesh_proto::common::v1::{Principal, PrincipalKind};
 use stockmesh_proto::coordinator::v1::OrderStatus;

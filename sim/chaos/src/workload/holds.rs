@@ -1,4 +1,4 @@
-//! Order holds, placed and lifted by customer service, screening and finance.
+//! Holds on orders. Customer service, screening and finance place and lift them.
 
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::OrderStatus;

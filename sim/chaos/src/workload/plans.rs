@@ -1,5 +1,5 @@
-//! Planned stores: registered but never opened. Two people may abandon such a store. They must do so when a restored group waits for the store's
-//! report, because no report will come.
+//! Planned stores, which are registered but never opened. Two people may abandon such a store. After a restore from a backup, the coordinator group
+//! waits for a report from each node. A planned store never reports, so it must then be abandoned.
 
 use rand::RngExt;
 use stockmesh_proto::coordinator::v1::RetirementStage;

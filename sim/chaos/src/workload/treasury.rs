@@ -1,4 +1,5 @@
-//! Treasury staff of the finance office: vouchers, currencies, feeds that a close proceeds without, customers on account.
+//! Treasury staff of the finance office. They handle vouchers, currencies and customers who buy on account. They also let a month close without a
+//! feed that is unreachable.
 //!
 //! Must not know: how the documents are posted. The state of documents is read from the office's feed, as other consumers read it.
 

@@ -1,6 +1,6 @@
 //! Verifies signed tokens (RFC 7515) with the keys that the provider publishes (RFC 7517).
 //!
-//! Only public-key signatures are accepted: any holder of a shared secret could sign tokens.
+//! Only public-key signatures are accepted. With a shared secret, anyone who can verify tokens could also sign them.
 //! Must not know: the meaning of claims.
 
 use ring::signature::{
