@@ -1,5 +1,5 @@
 //! The law of promise rights: an order line never ships more units than were ordered, even when a node does not answer. The only exception is an
-//! order for which two people accepted the risk of a double delivery.
+//! order for which two people accepted the risk of a double delivery. The check ends with a restore of the group, which forgets who accepted.
 
 use std::collections::BTreeSet;
 

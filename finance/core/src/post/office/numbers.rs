@@ -23,7 +23,7 @@ pub(super) fn numbers_continued<B: Documents>(books: &mut B, fact: &NumbersConti
         let known = books.last_number(&key)?;
         if last > known.saturating_add(MAX_PASSED_OVER) {
             let message =
-                format!("{last} is more than {MAX_PASSED_OVER} numbers behind {known}, the last in the books");
+                format!("{last} is more than {MAX_PASSED_OVER} numbers beyond {known}, the last in the books");
             return Err(Reject::new(Reason::InvalidValue, message).field(field).into());
         }
         if last > known {
