@@ -1,4 +1,4 @@
-//! Durability status of the books: the second place (the copy of arrivals on another disk), and the last backup.
+//! Durability status of the books: the arrivals log on a second disk, and the last backup.
 
 use std::path::PathBuf;
 

@@ -1,8 +1,8 @@
 //! Converts a shop's orders to requests of the network. Their totals equal the shop's to the minor unit.
 //!
-//! A shop states each tax once for the whole order. It is spread over the lines by their value, so that the sum is the
-//! shop's. A single line may differ from its rate by a minor unit. With several rates, each line gets a part of every
-//! tax.
+//! A shop states each tax once for the whole order. The tax is spread over the lines by their value, so that the sum is
+//! the shop's. A line's tax may therefore be a minor unit more or less than the rate would give. With several rates, each
+//! line gets a part of every tax.
 //!
 //! Must not know: files, services.
 
