@@ -20,6 +20,8 @@ use crate::network::{Network, NetworkError};
 
 /// Polling interval for a state that is waited for.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
+/// How long a node takes to end after a failed write.
+const ENDS_WITHIN: Duration = Duration::from_secs(1);
 /// How long a recovery may take.
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -227,7 +229,19 @@ impl Storm<'_> {
         disk.fill().map_err(io)?;
         tokio::time::sleep(self.away()).await;
         disk.free().map_err(io)?;
+        let name = name.clone();
+        self.supervise(&name).await?;
         Ok(true)
+    }
+
+    /// Restarts a node that ended because a write met the full disk, as its supervisor would. Any other end stays a finding.
+    async fn supervise(&mut self, name: &str) -> Result<(), DemoError> {
+        tokio::time::sleep(ENDS_WITHIN).await;
+        if self.network.process(name)?.died_by_itself().is_some_and(|log| log.contains("StorageFull")) {
+            self.network.kill(name).await?;
+            self.network.restart(name).await?;
+        }
+        Ok(())
     }
 }
 
