@@ -11,6 +11,8 @@ use stockmesh_proto::node::v1::{
     BeginRecoveryRequest, GetNodeStatusRequest, GetRecoveryRequest, OpenNodeRequest, RecoveryStage,
 };
 use stockmesh_service::request::new_request_id;
+use stockmesh_service::status::known_reason;
+use stockmesh_types::Reason;
 
 use super::DemoError;
 use super::context::{CallError, Context, Tried};
@@ -20,7 +22,7 @@ use crate::network::{Network, NetworkError};
 
 /// Polling interval for a state that is waited for.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
-/// How long a node takes to end after a failed write.
+/// How long a node usually takes to end after a failed write. A later end is seen after a later round.
 const ENDS_WITHIN: Duration = Duration::from_secs(1);
 /// How long a recovery may take.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -92,6 +94,7 @@ pub async fn rage(context: &Context, network: &mut Network) -> Result<FaultRepor
         storm.round().await?;
         let calm = Duration::from_millis(100 + storm.draw("calm") % 900);
         let _ = tokio::time::timeout(calm, done.wait_for(|done| *done >= all)).await;
+        storm.supervise().await?;
     }
     Ok(storm.report)
 }
@@ -229,17 +232,19 @@ impl Storm<'_> {
         disk.fill().map_err(io)?;
         tokio::time::sleep(self.away()).await;
         disk.free().map_err(io)?;
-        let name = name.clone();
-        self.supervise(&name).await?;
+        tokio::time::sleep(ENDS_WITHIN).await;
         Ok(true)
     }
 
     /// Restarts a node that ended because a write met the full disk, as its supervisor would. Any other end stays a finding.
-    async fn supervise(&mut self, name: &str) -> Result<(), DemoError> {
-        tokio::time::sleep(ENDS_WITHIN).await;
-        if self.network.process(name)?.died_by_itself().is_some_and(|log| log.contains("StorageFull")) {
-            self.network.kill(name).await?;
-            self.network.restart(name).await?;
+    async fn supervise(&mut self) -> Result<(), DemoError> {
+        let names: Vec<String> = self.network.small_disks.keys().cloned().collect();
+        for name in &names {
+            if self.network.process(name)?.died_by_itself().is_some_and(|log| log.contains("StorageFull")) {
+                self.context.book.mark(format!("{name} ended on its full disk, and is restarted"));
+                self.network.kill(name).await?;
+                self.network.restart(name).await?;
+            }
         }
         Ok(())
     }
@@ -308,8 +313,12 @@ async fn recover(context: &Context, node: &str) -> Result<(), CallError> {
                     let request = request.clone();
                     async move { RecoveryServiceClient::new(channel).open_node(request).await }
                 });
-                opened.await.tried(format!("{node} can't be opened"))?;
-                return Ok(());
+                let opened = opened.await;
+                // The node opens only when no request from before the loss can pass for a new one.
+                let is_early = opened.as_ref().is_err_and(|status| known_reason(status) == Some(Reason::Recovering));
+                if !is_early || tokio::time::Instant::now() > end {
+                    return opened.map(drop).tried(format!("{node} can't be opened"));
+                }
             }
             _ if tokio::time::Instant::now() > end => {
                 let message = format!("it stands at {found:?}");
