@@ -21,6 +21,14 @@ impl Batch {
         put_record(entry, &mut self.records);
     }
 
+    /// Removes all entries, and keeps memory for at most `bytes` of records.
+    pub fn clear(&mut self, bytes: usize) {
+        self.records.clear();
+        self.records.shrink_to(bytes);
+        self.entries.clear();
+        self.entries.shrink_to(bytes / size_of::<(Head, usize)>());
+    }
+
     /// The position of the last entry; `None`: there is none.
     pub fn head(&self) -> Option<Head> {
         self.entries.last().map(|(position, _)| *position)

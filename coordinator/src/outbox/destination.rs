@@ -163,6 +163,7 @@ impl Destination {
     /// Writes all pending entries to files.
     pub(super) fn write(&mut self) -> Result<(), OutboxFault> {
         if self.pending.head().is_none() {
+            self.pending = Batch::default();
             return Ok(());
         }
         if self.last().bytes >= SEGMENT_BYTES {
@@ -174,6 +175,11 @@ impl Destination {
         self.last_mut().append(&pending)?;
         self.unsynced = self.unsynced.max(1);
         self.behind += pending.records().len() as u64;
+        // Only a busy feed keeps its memory: a group may have thousands of quiet ones.
+        if pending.records().len() >= WRITE_BYTES {
+            self.pending = pending;
+            self.pending.clear(2 * WRITE_BYTES);
+        }
         Ok(())
     }
 
