@@ -54,19 +54,24 @@ const ENTITY: Alphabet = Alphabet {
     words: "1 to 32 characters of A-Z a-z 0-9 -, the first a letter or digit",
 };
 
+// Inlined, so that the alphabet's tests are not called through pointers for each character.
+#[inline(always)]
 fn check(text: &str, alphabet: Alphabet, what: &'static str) -> Result<(), Reject> {
-    let mut characters = text.chars();
+    // Every alphabet is ASCII.
+    let mut characters = text.bytes().map(char::from);
     let good = text.len() <= alphabet.max_length
         && characters.next().is_some_and(alphabet.first)
         && characters.all(alphabet.rest);
-    if good {
-        return Ok(());
-    }
+    if good { Ok(()) } else { Err(refusal(text, alphabet, what)) }
+}
+
+#[cold]
+fn refusal(text: &str, alphabet: Alphabet, what: &'static str) -> Reject {
     if text.is_empty() {
-        return Err(Reject::new(Reason::MissingField, format!("{what} is missing")));
+        return Reject::new(Reason::MissingField, format!("{what} is missing"));
     }
     let shown: String = text.chars().take(80).collect();
-    Err(Reject::new(Reason::InvalidId, format!("{what} {shown:?} is not {}", alphabet.words)))
+    Reject::new(Reason::InvalidId, format!("{what} {shown:?} is not {}", alphabet.words))
 }
 
 macro_rules! text_id {
@@ -95,6 +100,7 @@ macro_rules! text_id {
             }
 
             /// The text.
+            #[inline]
             #[must_use]
             pub fn as_str(&self) -> &str {
                 &self.0
@@ -134,6 +140,7 @@ macro_rules! text_id {
         }
 
         impl std::borrow::Borrow<str> for $name {
+            #[inline]
             fn borrow(&self) -> &str {
                 &self.0
             }

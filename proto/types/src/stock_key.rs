@@ -1,5 +1,6 @@
 //! Stock keys: units with the same key are interchangeable for promising.
 
+use std::cmp::Ordering;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -18,7 +19,7 @@ pub enum Grade {
 }
 
 /// Item, grade, owner and shelf-life class.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct StockKey {
     /// Item.
     pub item: ItemId,
@@ -28,6 +29,26 @@ pub struct StockKey {
     pub owner: String,
     /// Shelf-life class; empty: none.
     pub shelf_life_class: String,
+}
+
+/// Field by field. Owner and class are nearly always empty, and comparing two empty texts would still call `memcmp`.
+impl Ord for StockKey {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        let text = |a: &str, b: &str| if a.is_empty() && b.is_empty() { Ordering::Equal } else { a.cmp(b) };
+        let Self { item, grade, owner, shelf_life_class } = self;
+        (item, grade)
+            .cmp(&(&other.item, &other.grade))
+            .then_with(|| text(owner, &other.owner))
+            .then_with(|| text(shelf_life_class, &other.shelf_life_class))
+    }
+}
+
+impl PartialOrd for StockKey {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 impl StockKey {
@@ -83,5 +104,31 @@ impl fmt::Display for StockKey {
 impl fmt::Debug for StockKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Stores and snapshots list stock keys in this order.
+    #[test]
+    fn keys_sort_by_item_then_grade_then_owner_then_class() {
+        let mut sorted = Vec::new();
+        for item in ["A", "AB", "B"] {
+            for grade in [Grade::New, Grade::Refurbished] {
+                for owner in ["", "acme", "bolt"] {
+                    for class in ["", "fresh"] {
+                        let item = ItemId::new(item).unwrap();
+                        sorted.push(StockKey::new(item, grade, owner.into(), class.into()).unwrap());
+                    }
+                }
+            }
+        }
+        for (m, one) in sorted.iter().enumerate() {
+            for (n, other) in sorted.iter().enumerate() {
+                assert_eq!(one.cmp(other), m.cmp(&n), "{one} and {other}");
+            }
+        }
     }
 }

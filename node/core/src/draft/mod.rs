@@ -147,12 +147,7 @@ impl<'a> Draft<'a> {
     }
 
     pub(crate) fn cell(&mut self, key: &StockKey) -> &mut Cell {
-        // Looked up before it is entered: most commands touch a cell more than once, and cloning a key costs more.
-        if !self.cells.contains_key(key) {
-            let present = self.state.cell(key).copied().unwrap_or_default();
-            self.cells.insert(key.clone(), present);
-        }
-        self.cells.entry(key.clone()).or_default()
+        self.cells.entry(key.clone()).or_insert_with(|| self.state.cell(key).copied().unwrap_or_default())
     }
 
     /// Refuses units beyond a cell's limit, summed over all conditions.
@@ -387,7 +382,9 @@ impl<'a> Draft<'a> {
             unidentified: _,
             reporter: _,
         } = self;
-        let mut changes = vec![Change::Meta(meta)];
+        // Changes are large, so growing the list is costly. Most commands make fewer than this.
+        let mut changes = Vec::with_capacity(12);
+        changes.push(Change::Meta(meta));
         changes.extend(set_policies.into_iter().map(|(scope, policy)| Change::Policy(scope, policy)));
         changes.extend(items.into_iter().map(|(id, item)| Change::Item(id, item)));
         // A cell that was looked at and never had anything is no cell; one that comes back to nothing is.

@@ -282,6 +282,9 @@ impl Draft<'_> {
                 }
                 let counted = self.cell(key).units(condition);
                 let mut excess = held.iter().map(|(_, quantity)| quantity).sum::<Quantity>() - counted;
+                if excess <= 0 {
+                    continue;
+                }
                 for mut source in self.sources(key, condition) {
                     let take = excess.clamp(0, source.left);
                     if take > 0 && !source.key.is_loose() {

@@ -34,9 +34,13 @@ impl<'a, K: Ord + Clone, V: Clone + PartialEq> Overlay<'a, K, V> {
     /// Current values from `from` on, while `wanted` holds.
     pub(crate) fn range(&self, from: Bound<&K>, wanted: impl Fn(&K) -> bool) -> Vec<(K, V)> {
         let range = (from, Bound::Unbounded);
-        let mut found: BTreeMap<K, V> =
-            self.base.range(range).take_while(|(key, _)| wanted(key)).map(pair_of).collect();
-        for (key, value) in self.changed.iter().filter(|(key, _)| range.contains(key) && wanted(key)) {
+        let unchanged = self.base.range(range).take_while(|(key, _)| wanted(key)).map(pair_of);
+        let mut changes = self.changed.iter().filter(|(key, _)| range.contains(key) && wanted(key)).peekable();
+        if changes.peek().is_none() {
+            return unchanged.collect();
+        }
+        let mut found: BTreeMap<K, V> = unchanged.collect();
+        for (key, value) in changes {
             match value {
                 Some(value) => found.insert(key.clone(), value.clone()),
                 None => found.remove(key),

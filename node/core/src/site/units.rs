@@ -22,7 +22,7 @@ impl Label {
     /// No label.
     #[must_use]
     pub fn none() -> Self {
-        Self(Arc::from(""))
+        Self(Arc::default())
     }
 
     /// Checks a label: at most [`MAX_LABEL`] printable ASCII characters without spaces. `what` names it in the refusal.
