@@ -117,4 +117,31 @@ mod tests {
         let invoiced = Payment { kind: Kind::Account, ..payment };
         assert!(moves(&Amounts::default(), &invoiced, none).is_empty());
     }
+
+    #[test]
+    fn a_refused_refund_restates_the_total_and_moves_no_money() {
+        let amounts = Amounts { captured_minor: 5_000, refunded_minor: 700, ..Amounts::default() };
+        let payment = Payment { payment_id: "p-1".into(), provider: "stripe".into(), amounts, ..Payment::default() };
+        let refund = Command {
+            number: 3,
+            order_id: "o-1".into(),
+            payment_id: "p-1".into(),
+            verb: Verb::Refund,
+            amount_minor: 1_200,
+            last: false,
+            cause: "refund r-1".into(),
+            step: crate::payments::Step::Refused,
+            key: "k-3".into(),
+            reference: String::new(),
+            attempts: 1,
+            next_ms: 0,
+            trouble: String::new(),
+            created_ms: 0,
+        };
+        let refused = Outcome::Refused { why: "the card is closed".into() };
+        let moved = restated(&payment, &refund, &refused).expect("a restatement");
+        assert_eq!((moved.r#move(), moved.amount_minor, moved.total_minor), (PaymentMove::Refunded, 0, 700));
+        assert_eq!(restated(&payment, &refund, &Outcome::Refunded { reference: "re_1".into(), minor: 1_200 }), None);
+        assert_eq!(restated(&payment, &Command { verb: Verb::Capture, ..refund }, &refused), None);
+    }
 }
