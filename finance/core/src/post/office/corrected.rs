@@ -1,5 +1,5 @@
 //! Corrects books that an earlier release posted under different rules. Finance finds the differences by recomputing the books (`corrections`), and
-//! posts one entry for each item and account. The entries are dated the day on which the present rules began, and state the reason.
+//! posts one entry for each item, node and account. The entries are dated the day on which the present rules began, and state the reason.
 
 use std::collections::BTreeMap;
 
