@@ -48,7 +48,7 @@ pub use apply::{COMMANDS, command_name, required_feature_level};
 pub use fault::Fault;
 pub use page::Page;
 pub use piece::{ColdStore, PieceName, Stored};
-pub use read::OrderTotals;
+pub use read::{LineTotals, OrderTotals};
 pub use read_channel::Offered;
 pub use read_supply::{ExceptionFilter, PurchaseOrderFilter, TransferFilter};
 pub use recovery::{RestoreStanding, WelcomePage};

@@ -9,7 +9,7 @@ use stockmesh_types::{OrderId, Quantity, StockKey};
 
 use crate::State;
 use crate::page::{Page, page};
-use crate::records::{Cell, KeyRecord, NONE, NodeRecord, OrderRecord};
+use crate::records::{AllocationRecord, Cell, KeyRecord, LineRecord, NONE, NodeRecord, OrderRecord};
 use crate::recovery::Standing;
 
 /// An order in units.
@@ -25,7 +25,33 @@ pub struct OrderTotals {
     pub committed_ms: i64,
 }
 
+/// An order line in units.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LineTotals {
+    /// Number of the line in its order.
+    pub line: u32,
+    /// Ordered.
+    pub ordered: Quantity,
+    /// Promised by nodes and not shipped.
+    pub promised: Quantity,
+    /// Shipped.
+    pub shipped: Quantity,
+    /// Cancelled for good.
+    pub cancelled: Quantity,
+}
+
 impl State {
+    /// Every line of every customer order, with the order's id. Decodes no order, but loads all evicted records.
+    pub fn line_totals(&self) -> impl Iterator<Item = (&OrderId, LineTotals)> {
+        self.orders.iter_from(0).filter(|record| !record.is_transfer()).flat_map(move |record| {
+            self.orders.lines_of(record).map(move |(_, line)| {
+                let &LineRecord { line: number, ordered, shipped, cancelled, first_allocation, .. } = line;
+                let promised = self.allocation_records(first_allocation).map(AllocationRecord::open).sum();
+                (&record.id, LineTotals { line: number, ordered, promised, shipped, cancelled })
+            })
+        })
+    }
+
     /// An order in its current state.
     #[must_use]
     pub fn order(&self, id: &OrderId) -> Option<api::OrderStatus> {
@@ -220,22 +246,23 @@ impl State {
     }
 
     fn allocations_of(&self, first: u32) -> Vec<api::Allocation> {
-        let mut list = Vec::new();
-        let mut next = first;
-        while let Some(allocation) = self.orders.allocations().get(next).filter(|_| next != NONE) {
-            list.push(api::Allocation {
-                id: Some(allocation.id.into()),
-                node: self.nodes.name(allocation.node),
-                quantity: allocation.quantity,
-                shipped: allocation.shipped,
-                cancelled: allocation.cancelled,
-                lost: allocation.lost,
-                cancel_requested: allocation.requested,
-                awaits_release: !allocation.released && allocation.open() > 0,
-            });
-            next = allocation.next_of_line;
-        }
-        list
+        let allocations = self.allocation_records(first).map(|allocation| api::Allocation {
+            id: Some(allocation.id.into()),
+            node: self.nodes.name(allocation.node),
+            quantity: allocation.quantity,
+            shipped: allocation.shipped,
+            cancelled: allocation.cancelled,
+            lost: allocation.lost,
+            cancel_requested: allocation.requested,
+            awaits_release: !allocation.released && allocation.open() > 0,
+        });
+        allocations.collect()
+    }
+
+    /// The allocations of a line, from its first one on.
+    fn allocation_records(&self, first: u32) -> impl Iterator<Item = &AllocationRecord> {
+        let at = |index: u32| self.orders.allocations().get(index).filter(|_| index != NONE);
+        std::iter::successors(at(first), move |allocation| at(allocation.next_of_line))
     }
 
     fn order_state(&self, record: &OrderRecord) -> api::OrderState {

@@ -122,8 +122,8 @@ impl Disk {
     /// Makes all writes durable.
     pub fn sync(&self) {
         self.with(|inner| {
-            inner.unsynced.clear();
-            inner.synced = inner.now.clone();
+            let Inner { unsynced, synced, .. } = inner;
+            unsynced.drain(..).for_each(|write| synced.take(&write));
         });
     }
 

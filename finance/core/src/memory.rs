@@ -19,8 +19,8 @@ use crate::taxes::{TaxKey, TaxSums};
 pub struct MemoryRecords {
     /// Entries, by number.
     pub entries: Vec<Entry>,
-    /// The number that the next entry of a rule gets, by fact.
-    parts: BTreeMap<Source, BTreeMap<String, u32>>,
+    /// Positions in `entries`, by feed and fact.
+    by_fact: BTreeMap<FeedId, BTreeMap<u64, Vec<usize>>>,
     /// Balances.
     pub balances: BTreeMap<BalanceKey, Balance>,
     /// Balances of single periods.
@@ -80,8 +80,12 @@ impl MemoryRecords {
             office,
             suspense,
         } = changes;
-        for entry in &entries {
-            self.parts.entry(entry.source.clone()).or_default().insert(entry.rule.clone(), entry.part + 1);
+        for (at, Entry { source: Source { feed, seq }, .. }) in (self.entries.len()..).zip(&entries) {
+            let facts = match self.by_fact.get_mut(feed) {
+                Some(facts) => facts,
+                None => self.by_fact.entry(feed.clone()).or_default(),
+            };
+            facts.entry(*seq).or_default().push(at);
         }
         self.entries.extend(entries);
         for (key, change) in balances {
@@ -156,7 +160,9 @@ impl Records for MemoryRecords {
         Ok(self.feeds.get(feed).copied().unwrap_or(0))
     }
     fn next_part(&self, source: &Source, rule: &str) -> Result<u32, Infallible> {
-        Ok(self.parts.get(source).and_then(|rules| rules.get(rule)).copied().unwrap_or(0))
+        let positions = self.by_fact.get(&source.feed).and_then(|facts| facts.get(&source.seq));
+        let mut entries = positions.into_iter().flatten().map(|at| &self.entries[*at]);
+        Ok(entries.rfind(|entry| entry.rule == rule).map_or(0, |entry| entry.part + 1))
     }
     fn document(&self, key: &str) -> Result<Option<[u8; 32]>, Infallible> {
         Ok(self.documents.get(key).copied())

@@ -22,6 +22,9 @@ use stockmesh_types::{Currency, FeedId, LegalEntity, LogTime, OrderAccount as Ac
 use super::payments::DESK;
 use super::{Broken, Checked, Mutant};
 
+/// Most runs post fewer facts than this. Facts are large, so growing their list is costly.
+const FACTS: usize = 4_096;
+
 /// A fact as it was posted.
 pub(super) struct Arrived {
     pub(super) source: Source,
@@ -64,6 +67,8 @@ pub(super) struct Ledger {
     posting: Vec<Arrived>,
     /// Facts that are posted durably, in the order of their posting.
     pub(super) posted: Vec<Arrived>,
+    /// Positions in `posted`, by feed.
+    archive: BTreeMap<FeedId, Vec<usize>>,
     /// Last entry of each feed that was posted.
     ends: BTreeMap<FeedId, u64>,
     /// Documents that wait for their batch, and documents that were answered.
@@ -117,7 +122,8 @@ impl Ledger {
             cursors: BTreeMap::new(),
             batch: BTreeMap::new(),
             posting: Vec::new(),
-            posted: Vec::new(),
+            posted: Vec::with_capacity(FACTS),
+            archive: BTreeMap::new(),
             ends: BTreeMap::new(),
             handed: Vec::new(),
             acknowledged: Vec::new(),
@@ -165,8 +171,9 @@ impl Ledger {
 
     /// Up to `count` durably posted entries of a feed after `after`, as they arrived.
     pub(super) fn archived(&self, feed: &FeedId, after: u64, count: usize) -> Vec<FeedEntry> {
-        let of = self.posted.iter().filter(|arrived| arrived.source.feed == *feed && arrived.source.seq > after);
-        of.take(count).map(|arrived| arrived.entry.clone()).collect()
+        let positions = self.archive.get(feed).map(Vec::as_slice).unwrap_or_default();
+        let first = positions.partition_point(|at| self.posted[*at].source.seq <= after);
+        positions[first..].iter().take(count).map(|at| self.posted[*at].entry.clone()).collect()
     }
 
     /// Meets an incarnation of the coordinator group. Earlier incarnations end once this is durable.
@@ -221,7 +228,11 @@ impl Ledger {
             }
             self.posting.push(Arrived { source, entry: entry.clone(), body, time_ms: true_ms });
             head = next;
-            self.batch.insert(feed.clone(), head);
+            if let Some(cursor) = self.batch.get_mut(feed) {
+                *cursor = head;
+            } else {
+                self.batch.insert(feed.clone(), head);
+            }
         }
         Ok(())
     }
@@ -260,7 +271,8 @@ impl Ledger {
 
     /// Writes the batch with its cursors.
     pub(super) fn write(&mut self) -> Checked {
-        let Some(books) = &mut self.books else { return Ok(()) };
+        let is_empty = self.batch.is_empty() && self.handed.is_empty();
+        let Some(books) = self.books.as_mut().filter(|_| !is_empty) else { return Ok(()) };
         let mut changes = books.take_changes();
         if self.mutant == Mutant::BooksForgetCloses {
             changes.meta.closed.clear();
@@ -278,6 +290,11 @@ impl Ledger {
         }
         for arrived in self.posting.drain(..) {
             super::invariants::movements_posted_once::posted(&mut self.ends, &arrived.source)?;
+            let positions = match self.archive.get_mut(&arrived.source.feed) {
+                Some(positions) => positions,
+                None => self.archive.entry(arrived.source.feed.clone()).or_default(),
+            };
+            positions.push(self.posted.len());
             self.posted.push(arrived);
         }
         self.acknowledged.append(&mut self.handed);

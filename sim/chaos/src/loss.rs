@@ -150,6 +150,7 @@ impl Site {
         };
         let epochs: Vec<u64> = (from..self.shown.len()).map(epoch_of).collect();
         let gone = self.shown.split_off(from);
+        self.of_transfers.retain(|at| *at < from);
         self.epochs.truncate(at + 1);
         for (id, total) in gone.iter().flat_map(|shown| shipped(&shown.fact)) {
             let left = lost.left.entry(id).or_default();

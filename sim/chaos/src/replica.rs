@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use prost::Message as _;
 use raft::eraftpb::{Message, SnapshotMetadata};
 use rand::RngExt;
@@ -68,7 +67,7 @@ pub(super) struct Worked {
     pub(super) refused_facts: Vec<(usize, Reject)>,
     pub(super) emitted: Vec<Emitted>,
     /// Entries that were applied, with the digest after each.
-    pub(super) applied: Vec<(u64, Bytes, Digest)>,
+    pub(super) applied: Vec<(u64, LogEntry, Digest)>,
     /// The leader's own commands that were proposed and applied here.
     pub(super) own: Vec<(&'static str, Option<Reason>)>,
     pub(super) crashed: bool,
@@ -410,15 +409,13 @@ impl ReplicaProcess {
         if !data.is_empty() {
             let skips = self.mutant == Mutant::ReplicaSkipsCommand && self.id % 3 == 2 && index % 40 == 7;
             let never_asks_again = self.mutant == Mutant::GroupNeverAsksAgain;
-            let whole = |mut entry: LogEntry| {
-                entry.commands.truncate(entry.commands.len() - usize::from(skips));
+            let decoded = LogEntry::decode(data.clone()).map_err(|error| error.to_string());
+            let applied = decoded.and_then(|mut entry| {
                 // Groups before level 4 did not.
                 entry.feature_level = entry.feature_level.min(if never_asks_again { 3 } else { u32::MAX });
-                entry
-            };
-            let decoded = LogEntry::decode(data.clone()).map(whole).map_err(|error| error.to_string());
-            let applied = decoded.and_then(|entry| {
+                let skipped = entry.commands.pop_if(|_| skips);
                 let applied = self.state.apply(*index, &entry).map_err(|fault| fault.to_string())?;
+                entry.commands.extend(skipped);
                 Ok((entry, applied))
             });
             let (entry, applied) = match applied {
@@ -439,8 +436,7 @@ impl ReplicaProcess {
                 }
                 self.leader.landed(*number, applied.outcomes);
             }
-            let decided = if never_asks_again { entry.encode_to_vec().into() } else { data.clone() };
-            worked.applied.push((*index, decided, self.state.digest()));
+            worked.applied.push((*index, entry, self.state.digest()));
         }
         if HashWatch::is_due(*index) {
             self.hashes.note(self.id, *index, self.state.digest());

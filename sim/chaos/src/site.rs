@@ -65,8 +65,12 @@ pub(super) struct Site {
     pub(super) asked: Vec<Asked>,
     /// All published entries that still stand, of all epochs, from the first entry on.
     pub(super) shown: Vec<Shown>,
+    /// Positions in `shown` of transfers' shipments and receipts.
+    pub(super) of_transfers: Vec<usize>,
     /// Its epochs, and where each begins in `shown`.
     pub(super) epochs: Vec<(u64, usize)>,
+    /// Epoch and number of the last entry that the coordinator has validated.
+    pub(super) validated: (u64, u64),
     /// Durably applied position in the coordinator's feed.
     pub(super) followed: Head,
     /// The group incarnation that the node follows, once it has asked.
@@ -108,7 +112,9 @@ impl Site {
             replayed: Vec::new(),
             asked: Vec::new(),
             shown: Vec::new(),
+            of_transfers: Vec::new(),
             epochs: vec![(1, 0)],
+            validated: (0, 0),
             followed: Head::START,
             follows: None,
             recovery: None,
@@ -261,6 +267,9 @@ impl Site {
             let Some(fact) = body.ok().and_then(|body| body.fact) else {
                 return Err(self.broken("feeds_unbroken", format!("entry {} can't be read", entry.seq)));
             };
+            if matches!(fact, Fact::TransferShipped(_) | Fact::TransferReceived(_)) {
+                self.of_transfers.push(self.shown.len());
+            }
             self.shown.push(Shown { entry, fact });
         }
         Ok(())
@@ -452,6 +461,11 @@ impl Site {
     pub(super) fn is_quiet(&self) -> bool {
         let written = self.engine.as_ref().is_none_or(|engine| engine.group_bytes() == 0);
         written && self.under_way.is_empty() && self.open.is_empty() && self.replayed.is_empty()
+    }
+
+    /// Published shipments and receipts of transfers.
+    pub(super) fn transfer_facts(&self) -> impl Iterator<Item = &Fact> {
+        self.of_transfers.iter().map(|at| &self.shown[*at].fact)
     }
 
     /// Last published entry of the current epoch.

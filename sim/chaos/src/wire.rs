@@ -39,9 +39,9 @@ const ROOM: usize = 4_000;
 /// The network.
 #[derive(Default)]
 pub(super) struct Wire {
-    /// Packets in flight, by arrival step and send order.
-    under_way: BTreeMap<(i64, u64), (Place, Place, Packet)>,
-    sent: u64,
+    /// Packets in flight, by arrival step, in the order in which they were sent. No step's list is empty.
+    under_way: BTreeMap<i64, Vec<(Place, Place, Packet)>>,
+    packets: usize,
     /// Directed links that are cut.
     pub(super) cut: BTreeSet<(Place, Place)>,
 }
@@ -73,23 +73,37 @@ impl Wire {
     }
 
     fn put(&mut self, due: i64, from: Place, to: Place, packet: Packet) {
-        self.sent += 1;
-        self.under_way.insert((due, self.sent), (from, to, packet));
-        if self.under_way.len() > ROOM {
-            self.under_way.pop_first();
+        self.under_way.entry(due).or_default().push((from, to, packet));
+        self.packets += 1;
+        if self.packets > ROOM
+            && let Some(mut first) = self.under_way.first_entry()
+        {
+            first.get_mut().remove(0);
+            self.packets -= 1;
+            if first.get().is_empty() {
+                first.remove();
+            }
         }
     }
 
     /// Messages that arrive now. Messages on a link that is cut are lost.
     pub(super) fn arrived(&mut self, step: i64) -> Vec<(Place, Place, Packet)> {
-        let later = self.under_way.split_off(&(step + 1, 0));
-        let due = std::mem::replace(&mut self.under_way, later);
-        due.into_values().filter(|(from, to, _)| self.is_open(*from, *to)).collect()
+        let mut due = Vec::new();
+        while let Some(first) = self.under_way.first_entry().filter(|first| *first.key() <= step) {
+            due.append(&mut first.remove());
+        }
+        self.packets -= due.len();
+        due.retain(|(from, to, _)| self.is_open(*from, *to));
+        due
     }
 
     /// Drops the messages in flight from a process.
     pub(super) fn forget_from(&mut self, place: Place) {
-        self.under_way.retain(|_, (from, ..)| *from != place);
+        self.under_way.retain(|_, packets| {
+            packets.retain(|(from, ..)| *from != place);
+            !packets.is_empty()
+        });
+        self.packets = self.under_way.values().map(Vec::len).sum();
     }
 
     /// Whether messages get through from `from` to `to`.

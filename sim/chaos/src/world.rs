@@ -325,9 +325,13 @@ impl World {
             (Place::Replica(id), Packet::Feed(feed, entries)) => {
                 let Place::Site(n) = from else { return Ok(()) };
                 let feed = FeedRef::from(&feed);
-                if let Err(reject) = stockmesh_coordinator_core::validate::facts(&feed, &entries) {
+                // Links repeat most entries several times.
+                let valid = &mut self.sites[n].validated;
+                let news = &entries[entries.partition_point(|entry| (feed.epoch, entry.seq) <= *valid)..];
+                if let Err(reject) = stockmesh_coordinator_core::validate::facts(&feed, news) {
                     return Err(Broken { invariant: "facts_are_taken", what: reject.to_string() });
                 }
+                *valid = news.last().map_or(*valid, |entry| (feed.epoch, entry.seq));
                 let kind = command::Kind::ApplyFacts(ApplyFacts { feed: Some(feed), entries });
                 if let Some(replica) = self.replicas.get_mut(&id).filter(|replica| replica.takes_writes()) {
                     replica.submit(own(kind), For::Push(n));
@@ -454,9 +458,9 @@ impl World {
         let Worked { messages, told, void, refused_facts, emitted, applied, own, crashed, fault, installed } =
             replica.work(now, faults);
         self.counts.snapshots_installed += installed;
-        for (index, data, digest) in applied {
+        for (index, entry, digest) in applied {
             self.trace.mix(&[id, index, u64::from(digest[0])]);
-            invariants::replicas_agree::applied(self, id, index, data, digest)?;
+            invariants::replicas_agree::applied(self, id, index, &entry, digest)?;
         }
         for one in emitted {
             invariants::feeds_unbroken::emitted(self, id, &one)?;

@@ -42,6 +42,19 @@ fn an_order_ships_from_the_nearest_node_that_has_it_all() {
 }
 
 #[test]
+fn line_totals_count_every_line_of_every_order() {
+    let mut world = World::with(2, 2);
+    for (node, item, units) in [("n0", "A", 2), ("n1", "A", 2), ("n0", "B", 1)] {
+        world.grant(node, item, units);
+    }
+    world.place(&order("split", Backorder, &[("A", 5)])).unwrap();
+    world.place(&order("short", Cancel, &[("B", 3), ("A", 1)])).unwrap();
+    let totals =
+        world.state.line_totals().map(|(id, of)| (id.as_str(), of.line, of.ordered, of.promised, of.cancelled));
+    assert_eq!(totals.collect::<Vec<_>>(), [("split", 1, 5, 4, 0), ("short", 1, 3, 1, 2), ("short", 2, 1, 0, 1)]);
+}
+
+#[test]
 fn an_order_without_a_placed_time_gets_the_leaders_and_repeats_under_any_clock() {
     let mut world = World::with(1, 1);
     world.grant("n0", "A", 9);

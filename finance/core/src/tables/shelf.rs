@@ -3,6 +3,7 @@
 //! Must not know: the meaning of records.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use crate::outcome::Fault;
 
@@ -40,9 +41,17 @@ impl<K: Ord + Clone, V: Clone> Shelf<K, V> {
     }
 
     pub(super) fn put(&mut self, key: K, value: V) {
-        let was = self.slots.insert(key.clone(), Slot { value, dirty: true });
-        if !was.is_some_and(|slot| slot.dirty) {
-            self.dirty.push(key);
+        match self.slots.entry(key) {
+            Entry::Vacant(vacant) => {
+                self.dirty.push(vacant.key().clone());
+                vacant.insert(Slot { value, dirty: true });
+            }
+            Entry::Occupied(mut known) => {
+                if !known.get().dirty {
+                    self.dirty.push(known.key().clone());
+                }
+                *known.get_mut() = Slot { value, dirty: true };
+            }
         }
     }
 

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use stockmesh_proto::coordinator::v1::Allocation;
 use stockmesh_proto::raft::v1::command::Kind;
 
 use super::super::replica::Ask;
@@ -27,15 +26,11 @@ pub(super) fn check(world: &World) -> Checked {
         // A restored group learns its promises from nodes, but not who accepted a double delivery.
         return Ok(());
     }
-    for status in world.views.orders(&world.committed) {
-        let order_id = status.order.as_ref().map_or("", |order| &order.order_id);
-        for line in &status.lines {
-            let may_ship = |one: &Allocation| one.quantity - one.shipped - one.cancelled;
-            let units = line.shipped + line.cancelled + line.allocations.iter().map(may_ship).sum::<i64>();
-            if units > line.ordered && !signed(world, order_id) {
-                let what = format!("{units} units of {order_id} may leave, and no two people accepted that: {line:?}");
-                return Err(Broken { invariant: "doubles_signed", what });
-            }
+    for (order_id, line) in world.committed.line_totals() {
+        let units = line.shipped + line.cancelled + line.promised;
+        if units > line.ordered && !signed(world, order_id.as_str()) {
+            let what = format!("{units} units of {order_id} may leave, and no two people accepted that: {line:?}");
+            return Err(Broken { invariant: "doubles_signed", what });
         }
     }
     Ok(())

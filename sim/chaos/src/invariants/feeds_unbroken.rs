@@ -13,7 +13,10 @@ const NAME: &str = "feeds_unbroken";
 
 /// Checks an emitted entry: every replica that applies the same cause must emit the same entry.
 pub(in super::super) fn emitted(world: &mut World, id: u64, one: &Emitted) -> Checked {
-    let known = world.emitted.entry(one.destination.to_string()).or_default();
+    let known = match world.emitted.get_mut(&*one.destination) {
+        Some(known) => known,
+        None => world.emitted.entry(one.destination.to_string()).or_default(),
+    };
     let at = usize::try_from(one.entry.seq).unwrap_or(0).wrapping_sub(1);
     if at == known.len() {
         known.push(one.entry.clone());

@@ -91,14 +91,16 @@ pub(in super::super) fn moving(world: &World) -> Option<String> {
         let feed = site.feed(site.epoch());
         let told = world.emitted.get(&site.participant()).map_or(0, Vec::len) as u64;
         let waits = [
-            (!site.is_quiet(), "writes wait".to_owned()),
-            (cursor.map_or(0, |(_, head)| head.seq) != site.shown_head(), "facts wait for the coordinator".to_owned()),
-            (site.follows != Some(world.incarnation), "the group's life is not followed".to_owned()),
-            (world.ledger.cursor(&feed).seq != site.shown_head(), "facts wait for finance".to_owned()),
-            (site.followed.seq != told, format!("{} of {told} entries of work are followed", site.followed.seq)),
+            (!site.is_quiet(), "writes wait"),
+            (cursor.map_or(0, |(_, head)| head.seq) != site.shown_head(), "facts wait for the coordinator"),
+            (site.follows != Some(world.incarnation), "the group's life is not followed"),
+            (world.ledger.cursor(&feed).seq != site.shown_head(), "facts wait for finance"),
         ];
         if let Some((_, what)) = waits.into_iter().find(|(waits, _)| *waits) {
             return Some(format!("{name}: {what}"));
+        }
+        if site.followed.seq != told {
+            return Some(format!("{name}: {} of {told} entries of work are followed", site.followed.seq));
         }
     }
     let told = world.emitted.get(FINANCE).map_or(0, Vec::len) as u64;

@@ -1,7 +1,5 @@
 //! After the same log index all replicas are in the same state, and at rest their snapshots have the same bytes.
 
-use bytes::Bytes;
-use prost::Message as _;
 use stockmesh_proto::raft::v1::LogEntry;
 
 use super::super::views::Views;
@@ -15,11 +13,10 @@ fn broken(what: String) -> Broken {
 }
 
 /// Checks an applied entry against the first replica that applied it. Also applies each committed entry once to the reference state.
-pub(in super::super) fn applied(world: &mut World, id: u64, index: u64, data: Bytes, digest: [u8; 32]) -> Checked {
+pub(in super::super) fn applied(world: &mut World, id: u64, index: u64, entry: &LogEntry, digest: [u8; 32]) -> Checked {
     if index > world.committed.applied_index() {
-        let entry = LogEntry::decode(data).map_err(|error| broken(format!("entry {index}: {error}")))?;
         world.views = Views::default();
-        world.committed.apply(index, &entry).map_err(|fault| broken(format!("entry {index}: {fault}")))?;
+        world.committed.apply(index, entry).map_err(|fault| broken(format!("entry {index}: {fault}")))?;
         world.counts.log_entries += 1;
         let ours = world.committed.digest();
         world.decided.insert(index, ours);

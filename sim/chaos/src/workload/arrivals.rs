@@ -8,6 +8,7 @@ use stockmesh_node_core::site::{Label, UnitGroup};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_types::{NodeId, OrderId, StockKey};
 
+use super::super::site::Site;
 use super::super::world::World;
 use super::setup::named;
 use super::{SITES, doc, one_of};
@@ -20,7 +21,7 @@ pub(super) fn receive_transfer(world: &mut World, n: usize) -> Option<Command> {
     let here = SITES[n].0;
     // Now and then a truck arrives before anybody can call it back.
     let was_there = world.chance(100);
-    let received = world.sites.iter().flat_map(|site| &site.shown).filter_map(|shown| match &shown.fact {
+    let received = world.sites.iter().flat_map(Site::transfer_facts).filter_map(|fact| match fact {
         Fact::TransferReceived(fact) => Some(fact),
         _ => None,
     });
@@ -29,8 +30,8 @@ pub(super) fn receive_transfer(world: &mut World, n: usize) -> Option<Command> {
     // Shipped units by transfer and line.
     let mut sent: BTreeMap<(String, u32), Sent> = BTreeMap::new();
     for (source, site) in world.sites.iter().enumerate() {
-        for shown in &site.shown {
-            let Fact::TransferShipped(fact) = &shown.fact else { continue };
+        for fact in site.transfer_facts() {
+            let Fact::TransferShipped(fact) = fact else { continue };
             let mut open =
                 fact.lines.iter().filter(|line| !booked.contains(&(fact.transfer_id.as_str(), line.line))).peekable();
             if open.peek().is_none() {
