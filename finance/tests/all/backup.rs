@@ -1,4 +1,4 @@
-//! Tests truncated or altered backups, incomplete copies, and a failure of the second place (the copy of arrivals on another disk). Each fault is
+//! Tests truncated or altered backups, incomplete copies, and a failure of the second disk, which holds a copy of arrivals. Each fault is
 //! reported, and only safely stored data is acknowledged.
 
 use crate::common;

@@ -1,5 +1,5 @@
-//! I8, at rest: if a node is missing units of a stock key (a shortfall), the coordinator has no free units of that key at that node. No open
-//! allocation remains there either, because cancelling it would reduce the shortfall.
+//! I8, at rest: if a node is missing units of a stock key (a shortfall), the coordinator has no free units of that key at that node. It has
+//! no open allocations there either: it must cancel them until the shortfall is covered.
 
 use super::super::world::World;
 use super::super::{Broken, Checked};
