@@ -49,6 +49,8 @@ pub struct Context {
     pub handling: Duration,
     /// Nodes at which nobody works now.
     pub closed: Mutex<BTreeSet<String>>,
+    /// Shared by receipts under way. Held exclusively while a store is put back, which would lose a receipt that finance has not heard.
+    pub docks: tokio::sync::RwLock<()>,
 }
 
 impl Context {

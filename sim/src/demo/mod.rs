@@ -146,6 +146,7 @@ pub async fn run(options: DemoOptions) -> Result<(Network, DemoResult), DemoErro
         declines: true,
         handling: Duration::ZERO,
         closed: Default::default(),
+        docks: Default::default(),
     };
     setup::set_up(&context, |what| bar.set_message(what.to_owned())).await?;
     durations.set_up_ms = lap();

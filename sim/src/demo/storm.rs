@@ -187,6 +187,7 @@ impl Storm<'_> {
             return Ok(false);
         };
         let context = self.context;
+        let _docks = context.docks.write().await;
         context.close(&nodes);
         for node in &nodes {
             heard_by_finance(context, node).await?;

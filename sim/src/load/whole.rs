@@ -116,6 +116,7 @@ pub async fn start(
         declines,
         handling: Duration::from_secs_f64(shape.handling_seconds),
         closed: Default::default(),
+        docks: Default::default(),
     };
     setup::set_up(&context, |what| eprintln!("{what}")).await?;
     Ok((network, context))
