@@ -69,8 +69,6 @@ pub(super) struct Site {
     pub(super) of_transfers: Vec<usize>,
     /// Its epochs, and where each begins in `shown`.
     pub(super) epochs: Vec<(u64, usize)>,
-    /// Epoch and number of the last entry that the coordinator has validated.
-    pub(super) validated: (u64, u64),
     /// Durably applied position in the coordinator's feed.
     pub(super) followed: Head,
     /// The group incarnation that the node follows, once it has asked.
@@ -114,7 +112,6 @@ impl Site {
             shown: Vec::new(),
             of_transfers: Vec::new(),
             epochs: vec![(1, 0)],
-            validated: (0, 0),
             followed: Head::START,
             follows: None,
             recovery: None,

@@ -325,13 +325,9 @@ impl World {
             (Place::Replica(id), Packet::Feed(feed, entries)) => {
                 let Place::Site(n) = from else { return Ok(()) };
                 let feed = FeedRef::from(&feed);
-                // Links repeat most entries several times.
-                let valid = &mut self.sites[n].validated;
-                let news = &entries[entries.partition_point(|entry| (feed.epoch, entry.seq) <= *valid)..];
-                if let Err(reject) = stockmesh_coordinator_core::validate::facts(&feed, news) {
+                if let Err(reject) = stockmesh_coordinator_core::validate::facts(&feed, &entries) {
                     return Err(Broken { invariant: "facts_are_taken", what: reject.to_string() });
                 }
-                *valid = news.last().map_or(*valid, |entry| (feed.epoch, entry.seq));
                 let kind = command::Kind::ApplyFacts(ApplyFacts { feed: Some(feed), entries });
                 if let Some(replica) = self.replicas.get_mut(&id).filter(|replica| replica.takes_writes()) {
                     replica.submit(own(kind), For::Push(n));
