@@ -98,7 +98,7 @@ def main():
     parser.add_argument("--items", type=int, default=10_000)
     parser.add_argument("--clients", default="8,32,64", help="levels, comma-separated")
     parser.add_argument("--seconds", type=int, default=10)
-    parser.add_argument("--stockmesh", metavar="FILE", help="figures of `stockmesh-sim bench --json FILE`")
+    parser.add_argument("--stockmesh", metavar="FILE", help="figures of `stockmesh-sim bench --json FILE`; of several groups, the largest counts")
     parser.add_argument("--json", metavar="FILE", help="write the figures, too")
     args = parser.parse_args()
     bin_dir = programs()
@@ -157,6 +157,9 @@ def main():
     if args.stockmesh:
         with open(args.stockmesh, encoding="utf-8") as file:
             bench = json.load(file)
+        if isinstance(bench, list):
+            ours = [group for group in bench if not group["setting"]["program"]]
+            bench = max(ours, key=lambda group: group["setting"]["orders_before"])
         told["ratios"] = {}
         for way in ("unary", "stream"):
             rates = [level["orders_per_second"] for level in bench["levels"] if level["way"] == way]

@@ -299,9 +299,9 @@ fn play(options: DemoOptions, output: &OutputArgs) -> anyhow::Result<bool> {
 }
 
 fn bench(args: &BenchArgs) -> anyhow::Result<bool> {
-    let report = until_interrupted(crate::bench::run(args))?;
-    report.print();
-    Ok(report.replicas_agree)
+    let reports = until_interrupted(crate::bench::run(args))?;
+    reports.iter().for_each(crate::bench::Report::print);
+    Ok(reports.iter().all(|report| report.replicas_agree))
 }
 
 fn load(args: &LoadArgs) -> anyhow::Result<bool> {

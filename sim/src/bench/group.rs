@@ -34,6 +34,7 @@ const NODES_AT_ONCE: usize = 4;
 
 /// Three replicas. Dropping it ends them.
 pub(crate) struct Group {
+    program: PathBuf,
     dir: PathBuf,
     addresses: Vec<String>,
     dialer: Dialer,
@@ -44,7 +45,10 @@ pub(crate) struct Group {
 }
 
 impl Group {
-    pub async fn start(dir: Option<PathBuf>) -> anyhow::Result<Self> {
+    /// Starts replicas that run `program`, or else this program.
+    pub async fn start(program: Option<PathBuf>, dir: Option<PathBuf>) -> anyhow::Result<Self> {
+        let program =
+            program.map_or_else(std::env::current_exe, Ok).context("this program's own file can't be found")?;
         let (dir, folder) = match dir {
             Some(dir) => (dir, None),
             None => {
@@ -72,11 +76,11 @@ impl Group {
             let file = dir.join(format!("replica-{id}.toml"));
             std::fs::write(&file, toml::to_string(&config)?)
                 .with_context(|| format!("{} can't be written", file.display()))?;
-            replicas.push(spawn(&dir, id)?);
+            replicas.push(spawn(&program, &dir, id)?);
         }
         let dialer = Dialer::new(Security::InsecureDev);
         let client = Cluster::new(dialer.clone(), addresses.clone(), PATIENCE);
-        let group = Self { dir, addresses, dialer, client, replicas, _folder: folder };
+        let group = Self { program, dir, addresses, dialer, client, replicas, _folder: folder };
         group.leader().await?;
         Ok(group)
     }
@@ -87,7 +91,8 @@ impl Group {
             replica.kill().await.context("a replica can't be ended")?;
         }
         let began = Instant::now();
-        self.replicas = (1..=self.replicas.len()).map(|id| spawn(&self.dir, id)).collect::<anyhow::Result<_>>()?;
+        self.replicas =
+            (1..=self.replicas.len()).map(|id| spawn(&self.program, &self.dir, id)).collect::<anyhow::Result<_>>()?;
         let leader = self.leader().await?;
         let index = self.status(&leader).await.map_or(0, |status| status.applied_index);
         let end = tokio::time::Instant::now() + PATIENCE;
@@ -245,21 +250,22 @@ async fn worked_off<F: Future<Output = anyhow::Result<u64>>>(goal: &str, count: 
 }
 
 /// Starts a replica from its configuration file.
-fn spawn(dir: &Path, id: usize) -> anyhow::Result<Child> {
-    let program = std::env::current_exe().context("this program's own file can't be found")?;
+fn spawn(program: &Path, dir: &Path, id: usize) -> anyhow::Result<Child> {
     let log = std::fs::File::options().create(true).append(true).open(dir.join(format!("replica-{id}.log")))?;
     Command::new(program)
         .args([crate::SERVICE_ARGUMENT, "coordinator", "--insecure-dev", "serve", "--config"])
         .arg(dir.join(format!("replica-{id}.toml")))
         // The log's slow syncs explain refused orders.
         .env("RUST_LOG", "warn,stockmesh_coordinator::storage::log=info")
+        // As in deploy/systemd/stockmesh-coordinator.service.
+        .env("MIMALLOC_PURGE_DELAY", "10000")
         .env("NO_COLOR", "1")
         .stdin(Stdio::null())
         .stdout(Stdio::from(log.try_clone()?))
         .stderr(Stdio::from(log))
         .kill_on_drop(true)
         .spawn()
-        .context("a replica can't be started")
+        .with_context(|| format!("{} can't be started as a replica", program.display()))
 }
 
 fn node_name(n: u32) -> String {

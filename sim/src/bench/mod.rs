@@ -1,17 +1,21 @@
 //! Benchmarks a coordinator group of three replicas, in real processes on this machine. Orders are sent one by one and on a stream.
 //!
 //! ```text
+//!   subject.rs   one measured group: its fill, and each phase of load
 //!   group.rs     three replicas, items, nodes, rights
 //!   sites.rs     nodes that ship their work, and finance, while the group is filled
 //!   load.rs      random orders; calls and streams with a given number of orders in flight
 //!   stream.rs    a stream that survives a change of leader
-//!   cost.rs      disk and memory of the replicas
+//!   cost.rs      processor time, disk and memory
 //!   reads.rs     availability reads under order load
 //!   hardware.rs  the machine
 //!   report.rs    table and JSON
 //! ```
 //!
 //! `--orders N` fills the group first: most orders ship at once, some stay open, and the feeds are confirmed, as in a real year.
+//!
+//! Several sizes, or another build (`--beside`), give several groups. They take turns at each level, `--rounds` times. So a machine whose speed
+//! drifts slows all groups alike.
 //!
 //! The load is a closed loop: each load level keeps a fixed number of orders in flight, and sends the next when one is answered. After the last
 //! level, orders arrive evenly at half the highest measured rate, as on a usual day. That phase runs first with orders alone, then while one replica
@@ -26,20 +30,18 @@ mod reads;
 mod report;
 mod sites;
 mod stream;
+mod subject;
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use anyhow::Context as _;
 
 pub(crate) use group::Group;
 pub(crate) use hardware::Hardware;
 pub(crate) use load::item_name;
-use load::{Load, Orders};
 pub use report::Report;
-
-/// Maximum orders in flight while they arrive at half the highest rate.
-const MOST_AT_HALF: usize = 10_000;
+use report::Way;
+use subject::Subject;
 
 /// Group and load to measure.
 #[derive(clap::Args, Clone, Debug)]
@@ -71,80 +73,72 @@ pub struct BenchArgs {
     /// How long orders arrive at half the highest rate, alone and with reads; should be long enough to include snapshots
     #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     steady_seconds: u64,
-    /// Orders that the group holds before anything is measured; most of them are settled
-    #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u64).range(0..=1_000_000_000))]
-    orders: u64,
+    /// Orders that the group holds before anything is measured; most of them are settled. Several numbers give one group each
+    #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [0], value_parser = clap::value_parser!(u64).range(0..=1_000_000_000))]
+    orders: Vec<u64>,
+    /// Also measure groups whose replicas run this other build of stockmesh-sim; may be repeated
+    #[arg(long, value_name = "PROGRAM", value_parser = program)]
+    beside: Vec<PathBuf>,
+    /// How often each level is measured; the groups take turns
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    rounds: u32,
     /// Connections for unary calls
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=64))]
     connections: u32,
     /// Folder of the replicas, on the disk to be measured [default: a temporary one]
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
-    /// Write the figures as JSON, too
+    /// Write the figures as JSON, too; several groups give a list
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
 }
 
-/// Runs the benchmark.
+/// Checked with the arguments, because the other groups may take long to fill.
+fn program(text: &str) -> Result<PathBuf, String> {
+    let path = std::fs::canonicalize(text).map_err(|error| error.to_string())?;
+    if path.is_file() { Ok(path) } else { Err("it is no file".to_owned()) }
+}
+
+/// Runs the benchmark. Returns one report for each group.
 ///
 /// # Errors
 /// A process that does not start, a call that fails, a file that can't be written.
-pub async fn run(args: &BenchArgs) -> anyhow::Result<Report> {
-    let mut group = Group::start(args.dir.clone()).await?;
-    eprintln!("three replicas serve; giving {} nodes rights for {} items", args.nodes, args.items);
-    let sites = group.stock(args.nodes, args.items).await?;
-    let mut report = Report::new(args);
-    let period = Duration::from_secs(args.seconds);
-    let orders = Orders::new(args.items, args.lines, args.hot);
-    if args.orders > 0 {
-        eprintln!("filling the group with {} orders", args.orders);
-        let links = group.links(&sites, true);
-        load::fill(&group, &orders, args.orders).await.context("filling the group")?;
-        group.told(&sites).await?;
-        links.close().await;
-        report.open_orders = group.open_orders().await?;
-        eprintln!("{} of them are open", report.open_orders);
-    }
-    drop(sites);
-    let before = group.cost().await?;
-    let leader = group.leader().await?;
-    for (n, in_flight) in args.in_flight.iter().enumerate() {
-        let load = Load { orders: orders.clone(), in_flight: *in_flight, period, prefix: format!("U{n}") };
-        let channels = (0..args.connections).map(|_| group.channel(&leader)).collect::<anyhow::Result<Vec<_>>>()?;
-        let figures = load.unary(channels).await.context("unary calls")?;
-        report.add("unary", *in_flight, figures);
-    }
-    for (n, in_flight) in args.stream_in_flight.iter().enumerate() {
-        let load = Load { orders: orders.clone(), in_flight: *in_flight, period, prefix: format!("S{n}") };
-        let figures = load.stream(&group, args.message as usize).await.context("the stream")?;
-        report.add("stream", *in_flight, figures);
-    }
-    let half = report.highest_rate("unary") / 2.0;
-    let (leader, period) = (group.leader().await?, Duration::from_secs(args.steady_seconds));
-    if half > 0.0 {
-        for (n, way) in ["half the rate", "half, and reads"].into_iter().enumerate() {
-            let load = Load { orders: orders.clone(), in_flight: MOST_AT_HALF, period, prefix: format!("H{n}") };
-            let channels = (0..args.connections).map(|_| group.channel(&leader)).collect::<anyhow::Result<Vec<_>>>()?;
-            let orders = load.paced(channels, half);
-            let figures = if n == 0 {
-                orders.await?
-            } else {
-                let follower = group.addresses().iter().find(|address| **address != leader).unwrap_or(&leader);
-                let reads = reads::read(group.channel(follower)?, args.items, period);
-                let (orders, reads) = tokio::try_join!(orders, reads).context("orders and reads")?;
-                report.reads = Some(reads);
-                orders
-            };
-            report.add(way, MOST_AT_HALF, figures);
+pub async fn run(args: &BenchArgs) -> anyhow::Result<Vec<Report>> {
+    let is_alone = args.orders.len() == 1 && args.beside.is_empty();
+    let mut subjects = Vec::new();
+    for program in std::iter::once(None).chain(args.beside.iter().map(Some)) {
+        for count in &args.orders {
+            let own = |dir: PathBuf| if is_alone { dir } else { dir.join(format!("group-{}", subjects.len() + 1)) };
+            let dir = args.dir.clone().map(own);
+            subjects.push(Subject::fill(args, program.cloned(), dir, *count).await?);
         }
     }
-    report.replicas_agree = group.agree().await?;
-    let after = group.cost().await?;
-    report.cost = Some((before, after));
-    report.start = group.restart().await?;
+    for (way, levels) in [(Way::Unary, &args.in_flight), (Way::Stream, &args.stream_in_flight)] {
+        for in_flight in levels {
+            for _ in 0..args.rounds {
+                for subject in &mut subjects {
+                    subject.measure(way, *in_flight).await?;
+                }
+            }
+        }
+    }
+    for way in [Way::Half, Way::HalfAndReads] {
+        for subject in &mut subjects {
+            subject.measure_half(way).await?;
+        }
+    }
+    for subject in &mut subjects {
+        subject.finish().await?;
+    }
+    // Only now, because removing a group's files would slow the start of the next group.
+    let reports: Vec<Report> = subjects.into_iter().map(Subject::into_report).collect();
     if let Some(path) = &args.json {
-        let text = serde_json::to_string_pretty(&report.json())?;
+        let json = match &reports[..] {
+            [alone] => alone.json(),
+            several => several.iter().map(Report::json).collect(),
+        };
+        let text = serde_json::to_string_pretty(&json)?;
         std::fs::write(path, text).with_context(|| format!("{} can't be written", path.display()))?;
     }
-    Ok(report)
+    Ok(reports)
 }

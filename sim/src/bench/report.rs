@@ -1,5 +1,6 @@
 //! Figures as a table and as JSON.
 
+use std::path::Path;
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
@@ -7,7 +8,7 @@ use serde_json::{Value, json};
 use stockmesh_service::output::{OutputFormat, Table, print};
 
 use super::BenchArgs;
-use super::cost::Cost;
+use super::cost::{Busy, Cost};
 use super::hardware::Hardware;
 use super::reads::KEYS;
 
@@ -31,11 +32,51 @@ impl Figures {
     }
 }
 
-/// Figures of a run.
+/// How orders are placed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Way {
+    Unary,
+    Stream,
+    Half,
+    HalfAndReads,
+}
+
+impl Way {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Unary => "unary",
+            Self::Stream => "stream",
+            Self::Half => "half the rate",
+            Self::HalfAndReads => "half, and reads",
+        }
+    }
+}
+
+/// All turns of one level of load.
+struct Level {
+    way: Way,
+    in_flight: usize,
+    figures: Figures,
+    busy: Busy,
+}
+
+impl Level {
+    /// Share of the wanted processor time that the machine's host withheld.
+    fn stolen_percent(&self) -> u64 {
+        100 * self.busy.stolen_us / (self.busy.us + self.busy.stolen_us).max(1)
+    }
+
+    fn busy_us_an_order(&self) -> f64 {
+        self.busy.us as f64 / self.busy.orders.max(1) as f64
+    }
+}
+
+/// Figures of one group.
 pub struct Report {
+    title: String,
     hardware: Hardware,
     setting: Value,
-    levels: Vec<(&'static str, usize, Figures)>,
+    levels: Vec<Level>,
     /// Calls that read availability from one replica while orders came at half of the highest rate.
     pub(super) reads: Option<Figures>,
     /// All replicas had the same state at the end.
@@ -49,13 +90,16 @@ pub struct Report {
 }
 
 impl Report {
-    pub(super) fn new(args: &BenchArgs) -> Self {
-        let BenchArgs { nodes, items, lines, hot, message, seconds, steady_seconds, orders, connections, .. } = args;
+    pub(super) fn new(args: &BenchArgs, orders: u64, program: Option<&Path>) -> Self {
+        let BenchArgs { nodes, items, lines, hot, message, seconds, steady_seconds, rounds, connections, .. } = args;
+        let program = program.map(|program| program.display().to_string());
         let setting = json!({
             "replicas": 3, "nodes": nodes, "items": items, "lines": lines, "zipf": 1.05, "hot_item": hot,
             "orders_a_message": message, "seconds_a_level": seconds, "steady_seconds": steady_seconds, "orders_before": orders, "connections": connections, "tls": false,
+            "rounds": rounds, "program": program,
         });
         Self {
+            title: format!("{}, {orders} orders before", program.as_deref().unwrap_or("this build")),
             hardware: Hardware::read(),
             setting,
             levels: Vec::new(),
@@ -67,14 +111,26 @@ impl Report {
         }
     }
 
-    pub(super) fn add(&mut self, way: &'static str, in_flight: usize, figures: Figures) {
-        eprintln!("{way}, {in_flight} in flight: {:.0} orders/s", figures.rate());
-        self.levels.push((way, in_flight, figures));
+    /// Adds one turn to its level.
+    pub(super) fn add(&mut self, way: Way, in_flight: usize, figures: Figures, busy: Busy) -> anyhow::Result<()> {
+        eprintln!("{}: {}, {in_flight} in flight: {:.0} orders/s", self.title, way.name(), figures.rate());
+        let Some(level) = self.levels.iter_mut().find(|level| (level.way, level.in_flight) == (way, in_flight)) else {
+            self.levels.push(Level { way, in_flight, figures, busy });
+            return Ok(());
+        };
+        let Figures { placed, refused, seconds, latency_us } = figures;
+        level.figures.placed += placed;
+        level.figures.refused += refused;
+        level.figures.seconds += seconds;
+        level.busy.us += busy.us;
+        level.busy.stolen_us += busy.stolen_us;
+        level.busy.orders += busy.orders;
+        Ok(level.figures.latency_us.add(latency_us)?)
     }
 
     /// The highest rate among the levels of one `way` of placing orders; 0 if there is no such level.
-    pub(super) fn highest_rate(&self, way: &str) -> f64 {
-        self.levels.iter().filter(|level| level.0 == way).map(|level| level.2.rate()).fold(0.0, f64::max)
+    pub(super) fn highest_rate(&self, way: Way) -> f64 {
+        self.levels.iter().filter(|level| level.way == way).map(|level| level.figures.rate()).fold(0.0, f64::max)
     }
 
     /// Elections during the measurement.
@@ -90,11 +146,12 @@ impl Report {
     #[must_use]
     pub fn json(&self) -> Value {
         let Hardware { processor, processors, memory_gib, kernel, build } = &self.hardware;
-        let levels = self.levels.iter().map(|(way, in_flight, figures)| {
+        let levels = self.levels.iter().map(|level @ Level { way, in_flight, figures, .. }| {
             let at = |quantile: f64| figures.latency_us.value_at_quantile(quantile);
             json!({
-                "way": way, "in_flight": in_flight, "orders_per_second": figures.rate().round(),
+                "way": way.name(), "in_flight": in_flight, "orders_per_second": figures.rate().round(),
                 "placed": figures.placed, "refused": figures.refused, "seconds": figures.seconds,
+                "processor_us_an_order": level.busy_us_an_order().round(), "stolen_percent": level.stolen_percent(),
                 "latency_us": { "p50": at(0.5), "p99": at(0.99), "p999": at(0.999), "max": figures.latency_us.max() },
             })
         });
@@ -121,17 +178,30 @@ impl Report {
 
     /// Prints the table.
     pub fn print(&self) {
-        let mut table = Table::new(&["way", "in flight", "orders/s", "p50 ms", "p99 ms", "p99.9 ms", "refused"]);
-        for (way, in_flight, figures) in &self.levels {
+        println!("\n{}", self.title);
+        let mut table = Table::new(&[
+            "way",
+            "in flight",
+            "orders/s",
+            "p50 ms",
+            "p99 ms",
+            "p99.9 ms",
+            "refused",
+            "processor µs an order",
+            "stolen %",
+        ]);
+        for level @ Level { way, in_flight, figures, .. } in &self.levels {
             let at = |quantile: f64| format!("{:.2}", figures.latency_us.value_at_quantile(quantile) as f64 / 1e3);
             table.push(vec![
-                (*way).to_owned(),
+                way.name().to_owned(),
                 in_flight.to_string(),
                 format!("{:.0}", figures.rate()),
                 at(0.5),
                 at(0.99),
                 at(0.999),
                 figures.refused.to_string(),
+                format!("{:.1}", level.busy_us_an_order()),
+                level.stolen_percent().to_string(),
             ]);
         }
         print(OutputFormat::Table, &table, &Value::Null);
@@ -156,5 +226,29 @@ impl Report {
         println!("replicas and load on this machine, loopback without TLS, every answer durable on a majority");
         let agree = if self.replicas_agree { "hold the same state" } else { "DIFFER" };
         println!("at the end the replicas {agree}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Args as _, FromArgMatches as _};
+
+    use super::*;
+
+    #[test]
+    fn turns_of_a_level_add_up() {
+        let matches = BenchArgs::augment_args(clap::Command::new("bench")).get_matches_from(["bench"]);
+        let mut report = Report::new(&BenchArgs::from_arg_matches(&matches).unwrap(), 0, None);
+        for (way, placed, slowest) in [(Way::Unary, 100, 900), (Way::Stream, 5_000, 10), (Way::Unary, 300, 20)] {
+            let mut latency_us = Histogram::new(3).unwrap();
+            latency_us.record(slowest).unwrap();
+            let figures = Figures { placed, refused: 1, seconds: 2.0, latency_us };
+            report.add(way, 8, figures, Busy { us: 6_000, stolen_us: 0, orders: placed }).unwrap();
+        }
+        let levels = &report.json()["levels"];
+        assert_eq!(levels.as_array().map(Vec::len), Some(2));
+        let unary = ["orders_per_second", "refused", "processor_us_an_order"].map(|name| levels[0][name].as_f64());
+        assert_eq!(unary, [Some(100.0), Some(2.0), Some(30.0)]);
+        assert_eq!(levels[0]["latency_us"]["max"], 900);
     }
 }

@@ -70,7 +70,7 @@ impl Target {
     /// Nobody answers, certificates that can't be read, a process that does not start.
     pub async fn open(args: &TargetArgs) -> anyhow::Result<Self> {
         if args.address.is_empty() {
-            let group = Group::start(args.dir.clone()).await?;
+            let group = Group::start(None, args.dir.clone()).await?;
             let items = args.items.unwrap_or(ITEMS);
             eprintln!("three replicas serve; giving {NODES} nodes rights for {items} items");
             group.stock(NODES, items).await?;

@@ -1,0 +1,97 @@
+//! One measured group with its figures: how it is filled, and each phase of load on it.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use tonic::transport::Channel;
+
+use super::cost::Cost;
+use super::group::Group;
+use super::load::{self, Load, Orders};
+use super::report::{Report, Way};
+use super::{BenchArgs, reads};
+
+/// Maximum orders in flight while they arrive at half the highest rate.
+const MOST_AT_HALF: usize = 10_000;
+
+pub(super) struct Subject<'a> {
+    args: &'a BenchArgs,
+    group: Group,
+    orders: Orders,
+    report: Report,
+    filled: Cost,
+    /// Phases so far. Each gives its orders ids of their own.
+    phases: u32,
+}
+
+impl<'a> Subject<'a> {
+    /// Starts a group, and fills it with `count` orders. `program` is another build of the simulator, for the replicas.
+    pub async fn fill(
+        args: &'a BenchArgs,
+        program: Option<PathBuf>,
+        dir: Option<PathBuf>,
+        count: u64,
+    ) -> anyhow::Result<Self> {
+        let mut report = Report::new(args, count, program.as_deref());
+        let group = Group::start(program, dir).await?;
+        eprintln!("three replicas serve; giving {} nodes rights for {} items", args.nodes, args.items);
+        let sites = group.stock(args.nodes, args.items).await?;
+        let orders = Orders::new(args.items, args.lines, args.hot);
+        if count > 0 {
+            eprintln!("filling the group with {count} orders");
+            let links = group.links(&sites, true);
+            load::fill(&group, &orders, count).await.context("filling the group")?;
+            group.told(&sites).await?;
+            links.close().await;
+            report.open_orders = group.open_orders().await?;
+            eprintln!("{} of them are open", report.open_orders);
+        }
+        Ok(Self { args, filled: group.cost().await?, group, orders, report, phases: 0 })
+    }
+
+    /// Measures one turn of a level.
+    pub async fn measure(&mut self, way: Way, in_flight: usize) -> anyhow::Result<()> {
+        let (args, group) = (self.args, &self.group);
+        let seconds = if matches!(way, Way::Unary | Way::Stream) { args.seconds } else { args.steady_seconds };
+        let period = Duration::from_secs(seconds);
+        self.phases += 1;
+        let load = Load { orders: self.orders.clone(), in_flight, period, prefix: format!("P{}", self.phases) };
+        let (leader, before) = (group.leader().await?, group.cost().await?);
+        let channels =
+            (0..args.connections).map(|_| group.channel(&leader)).collect::<anyhow::Result<Vec<Channel>>>()?;
+        let half = self.report.highest_rate(Way::Unary) / 2.0;
+        let figures = match way {
+            Way::Unary => load.unary(channels).await.context("unary calls")?,
+            Way::Stream => load.stream(group, args.message as usize).await.context("the stream")?,
+            Way::Half => load.paced(channels, half).await?,
+            Way::HalfAndReads => {
+                let follower = group.addresses().iter().find(|address| **address != leader).unwrap_or(&leader);
+                let reads = reads::read(group.channel(follower)?, args.items, period);
+                let (orders, reads) =
+                    tokio::try_join!(load.paced(channels, half), reads).context("orders and reads")?;
+                self.report.reads = Some(reads);
+                orders
+            }
+        };
+        self.report.add(way, in_flight, figures, group.cost().await?.busy_since(&before))
+    }
+
+    /// Measures orders at half the highest rate of single calls, if single calls were measured.
+    pub async fn measure_half(&mut self, way: Way) -> anyhow::Result<()> {
+        if self.report.highest_rate(Way::Unary) > 0.0 { self.measure(way, MOST_AT_HALF).await } else { Ok(()) }
+    }
+
+    /// Compares the replicas, and measures their start.
+    pub async fn finish(&mut self) -> anyhow::Result<()> {
+        self.report.replicas_agree = self.group.agree().await?;
+        self.report.cost = Some((self.filled, self.group.cost().await?));
+        self.report.start = self.group.restart().await?;
+        Ok(())
+    }
+
+    /// Ends the group.
+    pub fn into_report(self) -> Report {
+        self.report
+    }
+}
