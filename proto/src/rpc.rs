@@ -12,7 +12,7 @@ use bytes::{Buf, BufMut, Bytes};
 use prost::Message;
 pub use tonic::body::Body;
 pub use tonic::client::Grpc;
-use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
+use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 pub use tonic::codegen::{BoxFuture, Service, http};
 pub use tonic::server::NamedService;
 pub use tonic::transport::Channel;
@@ -53,6 +53,11 @@ impl Codec for Encoded {
     }
 }
 
+/// Most messages are small, and a buffer grows when needed. tonic's default takes 8 KiB twice per call, on each side.
+fn small_buffers() -> BufferSettings {
+    BufferSettings::new(512, 32 << 10)
+}
+
 impl Encoder for Encoded {
     type Item = Bytes;
     type Error = Status;
@@ -60,6 +65,10 @@ impl Encoder for Encoded {
     fn encode(&mut self, message: Bytes, buffer: &mut EncodeBuf<'_>) -> Result<(), Status> {
         buffer.put(message);
         Ok(())
+    }
+
+    fn buffer_settings(&self) -> BufferSettings {
+        small_buffers()
     }
 }
 
@@ -69,6 +78,10 @@ impl Decoder for Encoded {
 
     fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
         Ok(Some(buffer.copy_to_bytes(buffer.remaining())))
+    }
+
+    fn buffer_settings(&self) -> BufferSettings {
+        small_buffers()
     }
 }
 

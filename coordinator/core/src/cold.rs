@@ -22,6 +22,7 @@ use std::ops::{Deref, Index, IndexMut};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use crate::codec::Saved;
+use crate::cow::Shared;
 use crate::piece::{ColdStore, LIST, List, Piece, Saver, encode};
 
 /// Approximate number of records of one kind that stay in memory because they are recent.
@@ -62,7 +63,7 @@ impl<T: Cold> Chunk<T> {
 /// Chunks that a clone shares as a unit, because there are thousands of chunks.
 #[derive(Clone, Debug)]
 struct Group<T> {
-    chunks: Vec<Arc<Chunk<T>>>,
+    chunks: Vec<Shared<Chunk<T>>>,
     /// The chunks' pieces, if a snapshot was taken since the latest change.
     list: OnceLock<Arc<List>>,
 }
@@ -71,9 +72,9 @@ struct Group<T> {
 #[derive(Debug)]
 pub(crate) struct ColdVec<T: Cold, const N: usize> {
     /// Every group but the last has [`LIST`] chunks.
-    groups: Vec<Arc<Group<T>>>,
+    groups: Vec<Shared<Group<T>>>,
     /// Key of each chunk's first value. Shared, because ten million orders have more than a megabyte of them.
-    keys: Arc<Vec<T::Key>>,
+    keys: Shared<Vec<T::Key>>,
     len: usize,
     /// The current minute, which changed chunks are stamped with.
     minute: u32,
@@ -100,7 +101,7 @@ impl<T: Cold, const N: usize> Default for ColdVec<T, N> {
     fn default() -> Self {
         Self {
             groups: Vec::new(),
-            keys: Arc::default(),
+            keys: Shared::default(),
             len: 0,
             minute: 0,
             warm: VecDeque::new(),
@@ -125,16 +126,21 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         self.has(index).then(|| &self[index])
     }
 
+    /// The value at an index, unless it is evicted.
+    pub fn in_memory(&self, index: u32) -> Option<&T> {
+        self.has(index).then(|| self.chunk(index as usize / N))?.values.get()?.get(index as usize % N)
+    }
+
     /// Adds a value; `None` if the index would overflow.
     pub fn push(&mut self, value: T) -> Option<u32> {
         let index = u32::try_from(self.len).ok().filter(|index| *index < u32::MAX)?;
         if self.len.is_multiple_of(N) {
             // There are fewer chunks than values, and those are numbered by u32.
             self.warm.extend(u32::try_from(self.keys.len()));
-            Arc::make_mut(&mut self.keys).push(value.key());
+            Shared::make_mut(&mut self.keys).push(value.key());
             let mut values = Vec::with_capacity(N);
             values.push(value);
-            self.add(Arc::new(Chunk::of(values, self.minute)));
+            self.add(Shared::new(Chunk::of(values, self.minute)));
         } else {
             let values = self.change(self.keys.len() - 1)?;
             if values.capacity() < N {
@@ -146,18 +152,18 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         Some(index)
     }
 
-    fn add(&mut self, chunk: Arc<Chunk<T>>) {
+    fn add(&mut self, chunk: Shared<Chunk<T>>) {
         if self.groups.last().is_none_or(|group| group.chunks.len() >= LIST) {
-            self.groups.push(Arc::new(Group { chunks: Vec::new(), list: OnceLock::new() }));
+            self.groups.push(Shared::new(Group { chunks: Vec::new(), list: OnceLock::new() }));
         }
         if let Some(group) = self.groups.last_mut() {
-            let group = Arc::make_mut(group);
+            let group = Shared::make_mut(group);
             group.list.take();
             group.chunks.push(chunk);
         }
     }
 
-    fn chunk(&self, at: usize) -> &Arc<Chunk<T>> {
+    fn chunk(&self, at: usize) -> &Shared<Chunk<T>> {
         &self.groups[at / LIST].chunks[at % LIST]
     }
 
@@ -180,9 +186,9 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
     fn change(&mut self, at: usize) -> Option<&mut Vec<T>> {
         self.look(at);
         let minute = self.minute;
-        let group = Arc::make_mut(&mut self.groups[at / LIST]);
+        let group = Shared::make_mut(&mut self.groups[at / LIST]);
         group.list.take();
-        let chunk = Arc::make_mut(&mut group.chunks[at % LIST]);
+        let chunk = Shared::make_mut(&mut group.chunks[at % LIST]);
         chunk.piece.take();
         chunk.changed = minute;
         chunk.values.get_mut()
@@ -270,14 +276,14 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
                 self.warm.push_back(number);
                 return;
             };
-            let away = Arc::new(Chunk::away(piece, chunk.changed));
-            Arc::make_mut(&mut self.groups[at / LIST]).chunks[at % LIST] = away;
+            let away = Shared::new(Chunk::away(piece, chunk.changed));
+            Shared::make_mut(&mut self.groups[at / LIST]).chunks[at % LIST] = away;
         }
     }
 
     /// A piece for each chunk, in lists; chunks without a change since the last save are neither encoded nor written.
     pub fn save(&self, saver: &mut Saver<'_>) -> Option<Vec<Arc<List>>> {
-        let save = |group: &Arc<Group<T>>| {
+        let save = |group: &Shared<Group<T>>| {
             saver.keep_list(&group.list, |saver| {
                 let values = |chunk: &Chunk<T>| chunk.values.get().map(|values| encode(values)).unwrap_or_default();
                 group.chunks.iter().map(|chunk| saver.keep(&chunk.piece, || values(chunk))).collect()
@@ -289,15 +295,15 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
     /// Opens saved lists with `len` values and these keys, all evicted. `None`: the counts are inconsistent.
     pub fn saved(lists: &[Arc<List>], keys: Vec<T::Key>, len: usize) -> Option<Self> {
         let group = |list: &Arc<List>| {
-            let chunks = list.members().iter().map(|piece| Arc::new(Chunk::away(piece.clone(), 0))).collect();
-            Arc::new(Group { chunks, list: OnceLock::from(list.clone()) })
+            let chunks = list.members().iter().map(|piece| Shared::new(Chunk::away(piece.clone(), 0))).collect();
+            Shared::new(Group { chunks, list: OnceLock::from(list.clone()) })
         };
         let groups: Vec<_> = lists.iter().map(group).collect();
         let full = groups.iter().rev().skip(1).all(|group| group.chunks.len() == LIST);
         let chunks: usize = groups.iter().map(|group| group.chunks.len()).sum();
         (full && chunks == len.div_ceil(N) && chunks == keys.len()).then(|| Self {
             groups,
-            keys: Arc::new(keys),
+            keys: Shared::new(keys),
             len,
             ..Self::default()
         })
@@ -331,15 +337,15 @@ impl<T: Cold, const N: usize> IndexMut<u32> for ColdVec<T, N> {
 /// A value that keeps its chunk in memory for its own lifetime.
 #[derive(Debug)]
 pub(crate) struct Pinned<T> {
-    chunk: Arc<Chunk<T>>,
+    chunk: Shared<Chunk<T>>,
     at: usize,
 }
 
 impl<T: Cold> Pinned<T> {
-    fn all(chunk: &Arc<Chunk<T>>) -> impl Iterator<Item = Self> + use<T> {
+    fn all(chunk: &Shared<Chunk<T>>) -> impl Iterator<Item = Self> + use<T> {
         let chunk = match chunk.values.get() {
             Some(_) => chunk.clone(),
-            None => Arc::new(Chunk::of(chunk.read(), chunk.changed)),
+            None => Shared::new(Chunk::of(chunk.read(), chunk.changed)),
         };
         let count = chunk.values.get().map_or(0, Vec::len);
         (0..count).map(move |at| Self { chunk: chunk.clone(), at })

@@ -5,13 +5,30 @@
 use std::ops::{Index, IndexMut};
 use std::sync::{Arc, OnceLock};
 
+use smallvec::SmallVec;
+
 use crate::codec::Saved;
 use crate::piece::{Piece, Saver, encode};
+
+/// A shared chunk. The standard `Arc::make_mut` takes an atomic lock against weak references, which stalls each of an order's thirty writes.
+pub(crate) type Shared<T> = triomphe::Arc<T>;
+
+/// Reads from each value, only to load it into the processor's cache. All addresses are found first, so that the reads overlap.
+pub(crate) fn touch<'a, T: 'a, R>(
+    values: impl Iterator<Item = &'a T>,
+    read: impl Fn(&T) -> R,
+) -> SmallVec<[&'a T; 64]> {
+    let values: SmallVec<[&T; 64]> = values.collect();
+    for value in &values {
+        std::hint::black_box(read(value));
+    }
+    values
+}
 
 /// A vector in shared chunks of `N` values, grown at its end and changed in place.
 #[derive(Debug)]
 pub(crate) struct CowVec<T, const N: usize> {
-    chunks: Vec<Arc<Chunk<T>>>,
+    chunks: Vec<Shared<Chunk<T>>>,
     len: usize,
 }
 
@@ -24,8 +41,8 @@ struct Chunk<T> {
 
 impl<T: Clone> Chunk<T> {
     /// Mutable values; drops the piece, which no longer matches.
-    fn change(shared: &mut Arc<Self>) -> &mut Vec<T> {
-        let chunk = Arc::make_mut(shared);
+    fn change(shared: &mut Shared<Self>) -> &mut Vec<T> {
+        let chunk = Shared::make_mut(shared);
         chunk.piece.take();
         &mut chunk.values
     }
@@ -61,7 +78,7 @@ impl<T: Clone, const N: usize> CowVec<T, N> {
         if self.len.is_multiple_of(N) {
             let mut values = Vec::with_capacity(N);
             values.push(value);
-            self.chunks.push(Arc::new(Chunk { values, piece: OnceLock::new() }));
+            self.chunks.push(Shared::new(Chunk { values, piece: OnceLock::new() }));
         } else {
             let values = Chunk::change(self.chunks.last_mut()?);
             if values.capacity() < N {
@@ -108,11 +125,14 @@ impl<T: Clone, const N: usize> IndexMut<u32> for CowVec<T, N> {
     }
 }
 
+type Pairs<K, V> = Shared<Vec<(K, V)>>;
+
 /// A sorted map in shared chunks of at most `N` pairs. Each chunk's first key is stored beside the chunk, so a search reads only one chunk.
 #[derive(Debug)]
 pub(crate) struct CowMap<K, V, const N: usize> {
-    firsts: Vec<K>,
-    chunks: Vec<Arc<Vec<(K, V)>>>,
+    /// Most maps have one chunk, such as the cells of a stock key. Storing it inline saves two cache misses per look-up.
+    firsts: SmallVec<[K; 1]>,
+    chunks: SmallVec<[Pairs<K, V>; 1]>,
     len: usize,
 }
 
@@ -124,7 +144,7 @@ impl<K: Clone, V, const N: usize> Clone for CowMap<K, V, N> {
 
 impl<K, V, const N: usize> Default for CowMap<K, V, N> {
     fn default() -> Self {
-        Self { firsts: Vec::new(), chunks: Vec::new(), len: 0 }
+        Self { firsts: SmallVec::new(), chunks: SmallVec::new(), len: 0 }
     }
 }
 
@@ -155,7 +175,7 @@ impl<K: Ord + Clone, V: Clone, const N: usize> CowMap<K, V, N> {
         let at = self.chunk_of(key);
         let chunk = self.chunks.get_mut(at)?;
         let at = chunk.binary_search_by(|(k, _)| k.cmp(key)).ok()?;
-        Some(&mut Arc::make_mut(chunk)[at].1)
+        Some(&mut Shared::make_mut(chunk)[at].1)
     }
 
     /// Sets the value of a key; returns the previous value.
@@ -163,11 +183,11 @@ impl<K: Ord + Clone, V: Clone, const N: usize> CowMap<K, V, N> {
         let at = self.chunk_of(&key);
         let Some(shared) = self.chunks.get_mut(at) else {
             self.firsts.push(key.clone());
-            self.chunks.push(Arc::new(vec![(key, value)]));
+            self.chunks.push(Shared::new(vec![(key, value)]));
             self.len += 1;
             return None;
         };
-        let chunk = Arc::make_mut(shared);
+        let chunk = Shared::make_mut(shared);
         match chunk.binary_search_by(|(k, _)| k.cmp(&key)) {
             Ok(place) => Some(std::mem::replace(&mut chunk[place].1, value)),
             Err(place) => {
@@ -181,7 +201,7 @@ impl<K: Ord + Clone, V: Clone, const N: usize> CowMap<K, V, N> {
                     let cut = if place == N { N } else { N / 2 };
                     let tail = chunk.split_off(cut);
                     self.firsts.insert(at + 1, tail[0].0.clone());
-                    self.chunks.insert(at + 1, Arc::new(tail));
+                    self.chunks.insert(at + 1, Shared::new(tail));
                 }
                 None
             }
@@ -193,7 +213,7 @@ impl<K: Ord + Clone, V: Clone, const N: usize> CowMap<K, V, N> {
         let at = self.chunk_of(key);
         let shared = self.chunks.get_mut(at)?;
         let place = shared.binary_search_by(|(k, _)| k.cmp(key)).ok()?;
-        let chunk = Arc::make_mut(shared);
+        let chunk = Shared::make_mut(shared);
         let (_, value) = chunk.remove(place);
         match chunk.first() {
             Some((first, _)) if place == 0 => self.firsts[at] = first.clone(),
@@ -238,6 +258,13 @@ impl<V: Clone, const N: usize> CowMap<u32, V, N> {
         chunk[..furthest].binary_search_by(|(k, _)| k.cmp(&key)).ok().map(|at| &chunk[at].1)
     }
 
+    /// The pair where `get_dense` begins its search. Does not read the pair.
+    #[inline]
+    pub fn likely(&self, key: u32) -> Option<&(u32, V)> {
+        let at = self.chunk_of(&key);
+        self.chunks.get(at)?.get(key.checked_sub(self.firsts[at])? as usize)
+    }
+
     /// Mutable version of `get_dense`.
     pub fn get_dense_mut(&mut self, key: u32) -> Option<&mut V> {
         let at = self.chunk_of(&key);
@@ -248,7 +275,7 @@ impl<V: Clone, const N: usize> CowMap<u32, V, N> {
         } else {
             chunk[..furthest].binary_search_by(|(k, _)| k.cmp(&key)).ok()?
         };
-        Some(&mut Arc::make_mut(chunk)[place].1)
+        Some(&mut Shared::make_mut(chunk)[place].1)
     }
 }
 
@@ -316,8 +343,8 @@ mod tests {
         let before = vector.clone();
         vector[5] = 50;
         assert_eq!((before.get(5), vector.get(5), vector.get(10)), (Some(&5), Some(&50), None));
-        assert!(Arc::ptr_eq(&before.chunks[0], &vector.chunks[0]));
-        assert!(!Arc::ptr_eq(&before.chunks[1], &vector.chunks[1]));
+        assert!(Shared::ptr_eq(&before.chunks[0], &vector.chunks[0]));
+        assert!(!Shared::ptr_eq(&before.chunks[1], &vector.chunks[1]));
         assert_eq!(vector.iter_from(6).copied().collect::<Vec<_>>(), [6, 7, 8, 9]);
         assert_eq!(before.iter().count(), before.len());
     }

@@ -2,11 +2,13 @@
 //!
 //! Never iterated: order comes from the dense records. Must not know: the kinds of records that have ids.
 
-use std::borrow::Borrow;
 use std::sync::Arc;
+
+use smol_str::SmolStr;
 
 use crate::codec::{Reader, Saved, Writer, Wrong};
 use crate::cold::{Cold, ColdVec};
+use crate::cow::{Shared, touch};
 use crate::piece::{ColdStore, List, Saver};
 
 /// Shards of an id index. With more shards, a write after a snapshot copies less. With fewer, a snapshot has fewer shards to share.
@@ -17,22 +19,29 @@ const EMPTY: u64 = u64::MAX;
 
 /// From a text id to a dense index, in shared shards. Never iterated: order comes from the dense records.
 #[derive(Clone, Debug)]
-pub(crate) struct IdIndex<K> {
-    shards: Vec<Arc<Shard<K>>>,
+pub(crate) struct IdIndex {
+    shards: Vec<Shard>,
 }
 
-/// An open-addressing table: slots hold the high half of an id's hash and the place of its entry.
-#[derive(Clone, Debug)]
-struct Shard<K> {
+/// An open-addressing table. Ids of up to 23 bytes stand in their slots, so that a look-up reads one place in memory.
+#[derive(Clone, Debug, Default)]
+struct Shard {
     /// The slot count is a power of two; at most three quarters are used.
-    slots: Vec<u64>,
-    entries: Vec<(K, u32)>,
+    slots: Option<Arc<[Option<Slot>]>>,
+    taken: usize,
 }
 
-impl<K> Default for IdIndex<K> {
+#[derive(Clone, Debug)]
+struct Slot {
+    id: SmolStr,
+    /// The high half of the id's hash.
+    tag: u32,
+    index: u32,
+}
+
+impl Default for IdIndex {
     fn default() -> Self {
-        let empty = Arc::new(Shard { slots: Vec::new(), entries: Vec::new() });
-        Self { shards: vec![empty; SHARDS] }
+        Self { shards: vec![Shard::default(); SHARDS] }
     }
 }
 
@@ -65,50 +74,57 @@ fn shard_of(hash: u64) -> usize {
     usize::try_from(hash % SHARDS as u64).unwrap_or(0)
 }
 
-impl<K: Borrow<str>> Shard<K> {
-    fn get(&self, hash: u64, id: &str) -> Option<u32> {
-        let mask = self.slots.len().checked_sub(1)?;
-        let tag = hash >> 32;
+impl Slot {
+    /// Takes the first free place, probing from the place that the tag points to. Some places are always free.
+    fn put(self, slots: &mut [Option<Self>]) {
+        let mask = slots.len() - 1;
+        let mut at = self.tag as usize & mask;
+        while slots[at].is_some() {
+            at = (at + 1) & mask;
+        }
+        slots[at] = Some(self);
+    }
+}
+
+impl IdIndex {
+    /// The index of an id.
+    pub fn get(&self, id: &str) -> Option<u32> {
+        let hash = hash_of(id);
+        let slots = self.shards[shard_of(hash)].slots.as_deref()?;
+        let (tag, mask) = ((hash >> 32) as u32, slots.len() - 1);
         let mut at = tag as usize & mask;
         loop {
-            let slot = self.slots[at];
-            if slot == EMPTY {
-                return None;
-            }
-            if slot >> 32 == tag {
-                let (key, index) = &self.entries[(slot & u64::from(u32::MAX)) as usize];
-                if key.borrow() == id {
-                    return Some(*index);
-                }
+            let slot = slots[at].as_ref()?;
+            if slot.tag == tag && slot.id.as_str() == id {
+                return Some(slot.index);
             }
             at = (at + 1) & mask;
         }
     }
 
-    fn insert(&mut self, hash: u64, key: K, index: u32) {
-        if self.slots.len() * 3 <= self.entries.len() * 4 {
-            let old = std::mem::take(&mut self.slots);
-            self.slots = vec![EMPTY; (old.len() * 2).max(8)];
-            old.into_iter().filter(|slot| *slot != EMPTY).for_each(|slot| put(&mut self.slots, slot));
-        }
-        let place = self.entries.len() as u64;
-        self.entries.push((key, index));
-        put(&mut self.slots, (hash >> 32 << 32) | place);
-    }
-}
-
-impl<K: Clone + Borrow<str>> IdIndex<K> {
-    /// The index of an id.
-    pub fn get(&self, id: &str) -> Option<u32> {
-        let hash = hash_of(id);
-        self.shards[shard_of(hash)].get(hash, id)
+    /// Loads the first slot of each id into the processor's cache.
+    pub fn prefetch<'a>(&self, ids: impl Iterator<Item = &'a str>) {
+        let first = |id| {
+            let hash = hash_of(id);
+            let slots = self.shards[shard_of(hash)].slots.as_deref()?;
+            slots.get((hash >> 32) as usize & (slots.len() - 1))
+        };
+        touch(ids.filter_map(first), Option::is_some);
     }
 
     /// Sets the index of an id that has none.
-    pub fn insert(&mut self, id: K, index: u32) {
-        let hash = hash_of(id.borrow());
-        debug_assert!(self.get(id.borrow()).is_none(), "an id is indexed once");
-        Arc::make_mut(&mut self.shards[shard_of(hash)]).insert(hash, id, index);
+    pub fn insert(&mut self, id: &str, index: u32) {
+        debug_assert!(self.get(id).is_none(), "an id is indexed once");
+        let hash = hash_of(id);
+        let Shard { slots, taken } = &mut self.shards[shard_of(hash)];
+        let slots = slots.get_or_insert_default();
+        if slots.len() * 3 <= *taken * 4 {
+            let mut larger = vec![None; (slots.len() * 2).max(4)];
+            slots.iter().flatten().for_each(|slot| slot.clone().put(&mut larger));
+            *slots = larger.into();
+        }
+        *taken += 1;
+        Slot { id: SmolStr::new(id), tag: (hash >> 32) as u32, index }.put(Arc::make_mut(slots));
     }
 }
 
@@ -117,7 +133,7 @@ impl<K: Clone + Borrow<str>> IdIndex<K> {
 /// The hashes are also stored in record order, and evicted like the records. The index is rebuilt from them without reading a record.
 #[derive(Clone, Debug)]
 pub(crate) struct RecordIndex {
-    shards: Vec<Arc<RecordShard>>,
+    shards: Vec<Shared<RecordShard>>,
     hashes: ColdVec<IdHash, 8_192>,
 }
 
@@ -149,7 +165,7 @@ struct RecordShard {
 
 impl Default for RecordIndex {
     fn default() -> Self {
-        Self { shards: vec![Arc::default(); SHARDS], hashes: ColdVec::default() }
+        Self { shards: vec![Shared::default(); SHARDS], hashes: ColdVec::default() }
     }
 }
 
@@ -176,7 +192,7 @@ impl RecordIndex {
     /// Sets the index of an id that has none.
     pub fn insert(&mut self, id: &str, index: u32) {
         let hash = hash_of(id);
-        Arc::make_mut(&mut self.shards[shard_of(hash)]).insert(hash, index);
+        Shared::make_mut(&mut self.shards[shard_of(hash)]).insert(hash, index);
         // Records between are not indexed.
         while self.hashes.len() < index as usize && self.hashes.push(IdHash(EMPTY)).is_some() {}
         if self.hashes.has(index) {
@@ -184,6 +200,16 @@ impl RecordIndex {
         } else {
             self.hashes.push(IdHash(hash));
         }
+    }
+
+    /// Loads the first slot of each id into the processor's cache.
+    pub fn prefetch<'a>(&self, ids: impl Iterator<Item = &'a str>) {
+        let first = |id| {
+            let hash = hash_of(id);
+            let slots = &self.shards.get(shard_of(hash))?.slots;
+            slots.get((hash >> 32) as usize & slots.len().checked_sub(1)?)
+        };
+        touch(ids.filter_map(first), |slot| *slot);
     }
 
     pub fn at_minute(&mut self, minute: u32) {
@@ -225,7 +251,7 @@ impl RecordIndex {
                 index += 1;
             }
         });
-        Some(Self { shards: by_shard.into_iter().map(|slots| Arc::new(RecordShard::of(slots))).collect(), hashes })
+        Some(Self { shards: by_shard.into_iter().map(|slots| Shared::new(RecordShard::of(slots))).collect(), hashes })
     }
 }
 
@@ -281,12 +307,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn an_id_index_is_a_map_of_texts(ids in prop::collection::vec("[A-Za-z0-9]{0,20}", 0..300), other in "[A-Za-z0-9]{0,20}") {
-            let mut index: IdIndex<String> = IdIndex::default();
+        fn an_id_index_is_a_map_of_texts(ids in prop::collection::vec("[A-Za-z0-9]{0,40}", 0..300), other in "[A-Za-z0-9]{0,40}") {
+            let mut index: IdIndex = IdIndex::default();
             let mut model: BTreeMap<String, u32> = BTreeMap::new();
             for (n, id) in (0..).zip(&ids) {
                 if !model.contains_key(id) {
-                    index.insert(id.clone(), n);
+                    index.insert(id, n);
                     model.insert(id.clone(), n);
                 }
             }
@@ -295,13 +321,13 @@ mod tests {
                 prop_assert_eq!(index.get(id), model.get(id).copied());
             }
             if !model.contains_key(&other) {
-                index.insert(other.clone(), 9_999);
+                index.insert(&other, 9_999);
                 prop_assert_eq!((before.get(&other), index.get(&other)), (None, Some(9_999)));
             }
         }
 
         #[test]
-        fn a_record_index_finds_the_record_with_the_id(ids in prop::collection::btree_set("[A-Za-z0-9]{0,20}", 0..300), other in "[A-Za-z0-9]{0,20}") {
+        fn a_record_index_finds_the_record_with_the_id(ids in prop::collection::btree_set("[A-Za-z0-9]{0,40}", 0..300), other in "[A-Za-z0-9]{0,40}") {
             let ids: Vec<String> = ids.into_iter().collect();
             let mut index = RecordIndex::default();
             let mut before = index.clone();
@@ -322,9 +348,9 @@ mod tests {
 
     #[test]
     fn ids_are_found_by_text() {
-        let mut index: IdIndex<String> = IdIndex::default();
+        let mut index: IdIndex = IdIndex::default();
         for n in 0..2_000 {
-            index.insert(format!("order-{n}"), n);
+            index.insert(&format!("order-{n}"), n);
         }
         assert_eq!(
             (index.get("order-0"), index.get("order-1999"), index.get("order-2000")),

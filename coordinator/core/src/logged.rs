@@ -34,6 +34,7 @@ enum Value<'a> {
 }
 
 impl<'a> Fields<'a> {
+    #[inline(always)]
     fn number(&mut self) -> Result<u64, Unread> {
         if let [byte @ 0..0x80, rest @ ..] = self.0 {
             self.0 = rest;
@@ -58,6 +59,7 @@ impl<'a> Fields<'a> {
     }
 
     /// The next field's number and value.
+    #[inline(always)]
     fn next(&mut self) -> Result<Option<(u64, Value<'a>)>, Unread> {
         if self.0.is_empty() {
             return Ok(None);
@@ -324,19 +326,21 @@ impl<'a> CommitParts<'a> {
 
 /// A command of a log entry.
 #[derive(Debug)]
-#[expect(clippy::large_enum_variant, reason = "there is one at a time, on the stack")]
+#[expect(clippy::large_enum_variant, reason = "most commands are orders")]
 pub(crate) enum Logged<'a> {
     /// Accepts an order. The principal is encoded.
     Order { principal: Option<&'a [u8]>, commit: CommitParts<'a> },
-    /// Any other.
-    Command(Cow<'a, Command>),
+    /// Any command of a decoded entry.
+    Decoded(&'a Command),
+    /// Any other command.
+    Owned(Box<Command>),
 }
 
 impl<'a> Logged<'a> {
     fn read(bytes: &'a [u8]) -> Result<Self, prost::DecodeError> {
         match Self::order(bytes) {
             Ok(Some(order)) => Ok(order),
-            Ok(None) | Err(Unread) => Command::decode(bytes).map(|command| Self::Command(Cow::Owned(command))),
+            Ok(None) | Err(Unread) => Command::decode(bytes).map(|command| Self::Owned(Box::new(command))),
         }
     }
 
@@ -402,8 +406,8 @@ impl<'a> EntryParts<'a> {
     pub fn commands(&self, index: u64) -> impl Iterator<Item = Result<Logged<'_>, Fault>> {
         self.commands.iter().map(move |command| match command {
             Source::Bytes(bytes) => Logged::read(bytes).map_err(|error| undecodable(index, &error)),
-            Source::Decoded(command) => Ok(Logged::Command(Cow::Borrowed(command))),
-            Source::Owned(command) => Ok(Logged::Command(Cow::Borrowed(command))),
+            Source::Decoded(command) => Ok(Logged::Decoded(command)),
+            Source::Owned(command) => Ok(Logged::Decoded(command)),
         })
     }
 }

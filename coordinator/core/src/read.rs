@@ -65,6 +65,14 @@ impl State {
         Some(self.order_status(self.orders.get(index)?))
     }
 
+    /// Dense indices of the customers' orders, from `first` on. Decodes no order.
+    pub fn order_indices(&self, first: u32) -> impl Iterator<Item = u32> {
+        (first..)
+            .zip(self.orders.stream_from(first as usize))
+            .filter(|(_, record)| !record.is_transfer())
+            .map(|(index, _)| index)
+    }
+
     /// Orders in the order in which they were committed, from position `after` on (0: the first).
     #[must_use]
     pub fn list_orders(&self, after: u64, limit: usize, state: Option<api::OrderState>) -> Page<api::OrderStatus> {

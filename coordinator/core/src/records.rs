@@ -4,6 +4,7 @@
 
 use std::sync::{Arc, OnceLock};
 
+use smallvec::SmallVec;
 use stockmesh_proto::common::v1::{NodeKind, Place};
 use stockmesh_proto::coordinator::v1::NodeCosts;
 use stockmesh_proto::entry::Head;
@@ -184,8 +185,10 @@ pub(crate) struct OrderRecord {
 impl OrderRecord {
     /// Joins both parts for storage; also returns the length of the first.
     pub fn body_of(order: &[u8], sourcing: &[u8]) -> (Arc<[u8]>, u32) {
+        let mut body: SmallVec<[u8; 512]> = SmallVec::from_slice(order);
+        body.extend_from_slice(sourcing);
         // An order of most lines takes some 400 KB.
-        (Arc::from([order, sourcing].concat()), u32::try_from(order.len()).unwrap_or(u32::MAX))
+        (Arc::from(&body[..]), u32::try_from(order.len()).unwrap_or(u32::MAX))
     }
 
     /// Encoded `stockmesh.common.v1.Order`, as it was committed.

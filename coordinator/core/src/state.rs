@@ -262,12 +262,14 @@ impl State {
     /// Dense index of a stock key whose item is known.
     pub(crate) fn key_of_item(&self, item: u32, key: KeyParts<'_>) -> Option<u32> {
         use stockmesh_proto::common::v1::Grade as WireGrade;
-        let item = self.items.get(item)?;
         let grade = match WireGrade::try_from(key.grade).ok()? {
             WireGrade::Unspecified | WireGrade::New => stockmesh_types::Grade::New,
             WireGrade::Refurbished => stockmesh_types::Grade::Refurbished,
         };
-        item.keys.iter().copied().find(|index| {
+        if grade == stockmesh_types::Grade::New && key.owner.is_empty() && key.shelf_life_class.is_empty() {
+            return self.items.plain_key(item);
+        }
+        self.items.get(item)?.keys.iter().copied().find(|index| {
             self.keys.get(*index).is_some_and(|record| {
                 let StockKey { item: _, grade: other, owner, shelf_life_class } = &record.key;
                 *other == grade && same(owner, key.owner) && same(shelf_life_class, key.shelf_life_class)

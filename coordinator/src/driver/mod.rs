@@ -31,6 +31,7 @@ use std::time::{Duration, Instant};
 
 use raft::Storage;
 use raft::eraftpb::Message;
+use stockmesh_coordinator_core::PREFETCHED;
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::MissedTickBehavior;
@@ -289,6 +290,9 @@ impl<P: Peers> Driver<P> {
                 && let Ok(request) = inbox.requests.try_recv()
             {
                 self.request(request);
+                // Several at once, so that the leader prefetches their records together.
+                (1..PREFETCHED).map_while(|_| inbox.requests.try_recv().ok()).for_each(|request| self.request(request));
+                self.decide_until(turn_ends);
             }
             let mut taken = 0;
             while self.takes_in(turn_ends)
@@ -446,12 +450,8 @@ impl<P: Peers> Driver<P> {
             return;
         }
         match request {
-            Request::Order(request, reply) => {
-                self.lead(|leader, view| leader.ask(view, Asked::Order(request), Reply::Call(reply)));
-            }
-            Request::Command(command, reply) => {
-                self.lead(|leader, view| leader.ask(view, Asked::Command(command), Reply::Call(reply)));
-            }
+            Request::Order(request, reply) => self.leader.queue(Asked::Order(request), Reply::Call(reply)),
+            Request::Command(command, reply) => self.leader.queue(Asked::Command(command), Reply::Call(reply)),
             Request::Members(command, reply) => self.change_members(command, reply),
             Request::Read(reply) if self.reads.len() >= MAX_READS => {
                 // A caller that has gone away needs no answer.

@@ -53,6 +53,13 @@ pub(super) enum Decision {
 }
 
 impl Asked {
+    pub(super) fn order(&self) -> Option<&Order> {
+        match self {
+            Self::Order(request) => Some(&request.order),
+            Self::Command(_) => None,
+        }
+    }
+
     /// `None`: the request needs no decision, and its retries are detected when they are applied.
     pub(super) fn name(&self) -> Option<Name<'_>> {
         match self {

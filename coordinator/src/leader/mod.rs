@@ -17,7 +17,7 @@ use std::collections::VecDeque;
 use std::vec::Drain;
 
 use raft::Storage;
-use stockmesh_coordinator_core::{Answer, State, required_feature_level};
+use stockmesh_coordinator_core::{Answer, PREFETCHED, State, required_feature_level};
 use stockmesh_proto::raft::v1::{AddDesk, Command, InitializeGroup, command};
 use stockmesh_types::{Principal, PrincipalKind, Reason, Reject};
 
@@ -97,6 +97,8 @@ pub struct Leader<W> {
     flight: Flight<W>,
     /// Requests to decide again, or left over when a round ran out of time.
     undecided: VecDeque<Undecided<W>>,
+    /// Requests at the front of that queue whose records were prefetched.
+    prefetched: usize,
     next_ticket: u64,
     led: bool,
     initializing: bool,
@@ -117,6 +119,7 @@ impl<W> Leader<W> {
             origin,
             flight: Flight::default(),
             undecided: VecDeque::new(),
+            prefetched: 0,
             next_ticket: 1,
             led: false,
             initializing: false,
@@ -168,7 +171,12 @@ impl<W> Leader<W> {
 
     /// Decides the next request of the queue; false: there is none.
     pub fn decide<L: Storage>(&mut self, view: &mut View<'_, L>) -> bool {
+        if self.prefetched == 0 && self.undecided.len() > 2 {
+            self.prefetched = self.undecided.len().min(PREFETCHED);
+            view.state.prefetch(self.undecided.range(..self.prefetched).filter_map(|next| next.asked.order()));
+        }
         let Some(undecided) = self.undecided.pop_front() else { return false };
+        self.prefetched = self.prefetched.saturating_sub(1);
         self.take(view, undecided);
         true
     }

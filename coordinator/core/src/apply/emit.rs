@@ -4,7 +4,6 @@
 //! state, so every replica makes the same entries with the same hashes.
 
 use prost::Message;
-use prost::bytes::Bytes;
 use prost::encoding::{self, WireType};
 use stockmesh_proto::common::v1::{AllocationId, CancelReason, Grade as WireGrade, Order};
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -219,10 +218,10 @@ impl Tx<'_> {
             };
             self.header = header.encode_to_vec();
         }
-        let mut body = Vec::with_capacity(self.header.len() + fact.len());
-        body.extend_from_slice(&self.header);
-        body.extend_from_slice(fact);
-        let (destination, entry) = self.state.feeds.append(destination, Bytes::from(body));
+        self.bodies.reserve(self.header.len() + fact.len());
+        self.bodies.extend_from_slice(&self.header);
+        self.bodies.extend_from_slice(fact);
+        let (destination, entry) = self.state.feeds.append(destination, self.bodies.split().freeze());
         self.effects.note(&entry.hash);
         self.applied.emitted.push(Emitted { destination, entry });
     }

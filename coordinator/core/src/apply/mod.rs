@@ -48,6 +48,7 @@ pub(crate) use self::purchase_orders::line_day;
 pub(crate) use self::remember::MAX_REMEMBERED;
 pub(crate) use self::transfers::accounted;
 use prost::Message;
+use prost::bytes::BytesMut;
 use sha2::{Digest, Sha256};
 use stockmesh_proto::FEATURE_LEVEL;
 use stockmesh_proto::common::v1::Principal;
@@ -58,12 +59,16 @@ use crate::State;
 use crate::answer::Applied;
 use crate::fault::Fault;
 use crate::logged::{CommitParts, EntryParts, Logged, Unread};
+use crate::prefetch::PREFETCHED;
 
 /// Allocations that one command may ask back because of shortfalls; `WorkOffShortfalls` handles the rest.
 pub(crate) const MAX_ASKED: u32 = 256;
 
 /// Claims on supply that one command may turn into allocations; `AllocateBackorders` handles the rest.
 pub(crate) const MAX_CLAIMED: u32 = 256;
+
+/// Bytes that a usual order emits.
+const BODY_BYTES: usize = 512;
 
 /// A running command: the state, the command's position in the log, and its output.
 pub(crate) struct Tx<'a> {
@@ -93,6 +98,8 @@ pub(crate) struct Tx<'a> {
     /// Scratch buffer of encoders, empty between uses.
     pub scratch: Vec<u8>,
     pub parts: Vec<u8>,
+    /// Room for the bodies of emitted entries, which share one allocation.
+    pub bodies: BytesMut,
     /// Claims that this command may still turn into allocations.
     pub may_claim: u32,
     /// Stock keys whose claims on supply must be recomputed.
@@ -170,6 +177,7 @@ impl State {
             header: Vec::with_capacity(128),
             scratch: Vec::with_capacity(1_024),
             parts: Vec::with_capacity(256),
+            bodies: BytesMut::with_capacity(entry.len().saturating_sub(1) * BODY_BYTES),
             may_claim: 0,
             claims: Vec::new(),
             transfers: Vec::new(),
@@ -188,18 +196,16 @@ impl State {
         hasher.update(tx.state.digest());
         hasher.update(index.to_be_bytes());
         hasher.update(tx.state.log_time().0.to_be_bytes());
-        for (position, command) in entry.commands(index).enumerate() {
-            let command = &command?;
-            tx.position = position;
-            tx.may_ask = MAX_ASKED;
-            tx.may_claim = MAX_CLAIMED;
-            let outcome = match tx.answer(command) {
-                Ok(answer) => Ok(answer),
-                Err(Stop::Reject(reject)) => Err(reject),
-                Err(Stop::Fault(fault)) => return Err(fault),
-            };
-            tx.effects.end(&outcome, &mut hasher);
-            tx.applied.outcomes.push(outcome);
+        let (mut commands, mut next) = (entry.commands(index), Vec::with_capacity(entry.len().min(PREFETCHED)));
+        while tx.position < entry.len() {
+            next.clear();
+            for command in commands.by_ref().take(PREFETCHED) {
+                next.push(command?);
+            }
+            if next.len() > 2 {
+                tx.state.prefetch_logged(&next);
+            }
+            next.iter().try_for_each(|command| tx.apply_next(command, &mut hasher))?;
         }
         let applied = tx.applied;
         self.position.seal(hasher.finalize().into());
@@ -216,6 +222,21 @@ impl State {
 }
 
 impl Tx<'_> {
+    /// Applies the entry's next command, and adds its effects to the digest.
+    fn apply_next(&mut self, command: &Logged<'_>, digest: &mut Sha256) -> Result<(), Fault> {
+        self.may_ask = MAX_ASKED;
+        self.may_claim = MAX_CLAIMED;
+        let outcome = match self.answer(command) {
+            Ok(answer) => Ok(answer),
+            Err(Stop::Reject(reject)) => Err(reject),
+            Err(Stop::Fault(fault)) => return Err(fault),
+        };
+        self.effects.end(&outcome, digest);
+        self.applied.outcomes.push(outcome);
+        self.position += 1;
+        Ok(())
+    }
+
     /// Processes the consequences of all of a command's changes at once. Transfers go first, because they change supplies.
     fn follow_up(&mut self) -> Result<(), Stop> {
         self.refresh_transfers()?;
@@ -247,13 +268,8 @@ impl Tx<'_> {
                 self.check_group()?;
                 self.commit_order(commit)
             }
-            Logged::Command(command) => {
-                self.principal.clone_from(&command.principal);
-                self.logged_principal = None;
-                self.request_id.clone_from(&command.request_id);
-                self.header.clear();
-                self.run(command)
-            }
+            Logged::Decoded(command) => self.run(command),
+            Logged::Owned(command) => self.run(command),
         }
     }
 
@@ -288,6 +304,10 @@ impl Tx<'_> {
     }
 
     fn run(&mut self, command: &Command) -> Result<Answer, Stop> {
+        self.principal.clone_from(&command.principal);
+        self.logged_principal = None;
+        self.request_id.clone_from(&command.request_id);
+        self.header.clear();
         let unknown = Fault::UnknownCommand { index: self.index, position: self.position };
         let kind = command.kind.as_ref().ok_or(unknown)?;
         if !matches!(kind, command::Kind::InitializeGroup(_)) {

@@ -9,6 +9,7 @@
 
 use std::collections::BTreeMap;
 
+use smallvec::SmallVec;
 use stockmesh_proto::common::v1::Place;
 use stockmesh_proto::coordinator::v1::NodeCosts;
 
@@ -324,9 +325,15 @@ impl View<'_> {
         let (floats, mut looked_at) = (FloatLoad::of(load), paid.len());
         self.region.search(&floats, least, |block| {
             looked_at += block.len();
-            for node in block {
-                let rates = &self.nodes[*node as usize];
-                if rates.below(self.to, &floats) <= least && !paid.contains(node) {
+            let bound = |node: &u32| (self.nodes[*node as usize].below(self.to, &floats), *node);
+            let mut bounds: SmallVec<[(f64, u32); BLOCK]> = block.iter().map(bound).collect();
+            // The lowest bound goes first. That node usually wins, and then no other node's stock is read.
+            if let Some(lowest) = (0..bounds.len()).min_by(|a, b| bounds[*a].0.total_cmp(&bounds[*b].0)) {
+                bounds.swap(0, lowest);
+            }
+            for (bound, node) in &bounds {
+                if *bound <= least && !paid.contains(node) {
+                    let rates = &self.nodes[*node as usize];
                     offer(*node, rates.alone(self.to, load, rates.fixed()), &mut least);
                 }
             }

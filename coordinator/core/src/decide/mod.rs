@@ -22,6 +22,7 @@ mod ruled;
 mod rules;
 pub mod sourcing;
 mod substitutes;
+mod taken;
 mod trial;
 mod waited;
 pub(crate) mod whereabouts;

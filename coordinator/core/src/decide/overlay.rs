@@ -5,6 +5,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
+use smallvec::SmallVec;
 use stockmesh_proto::common::v1::{Order, ShortagePolicy};
 use stockmesh_proto::convert::allocation_id;
 use stockmesh_proto::coordinator::v1::SourcingCost;
@@ -14,6 +15,7 @@ use stockmesh_proto::raft::v1::{
 use stockmesh_types::Quantity;
 
 use super::atlas::Atlas;
+use super::taken::TakenByKey;
 use super::waited::Waited;
 use crate::State;
 use crate::apply::{command_name, takes_units};
@@ -24,7 +26,7 @@ const MAX_PRIORITIES: usize = 100_000;
 /// Units promised by proposals in flight, by stock key and node; and the leader's caches for quick decisions.
 #[derive(Clone, Debug, Default)]
 pub struct Overlay {
-    by_key: BTreeMap<u32, Taken>,
+    by_key: TakenByKey,
     /// Units held by each proposal.
     proposals: BTreeMap<u64, Vec<ProposedUnits>>,
     /// Units by stock key that orders in flight lack: they will wait, ahead of any order that comes now.
@@ -61,16 +63,6 @@ impl ProposedUnits {
     }
 }
 
-/// Units that proposals take of a stock key.
-#[derive(Clone, Debug, Default)]
-struct Taken {
-    total: Quantity,
-    /// Of these, units for orders that wait already.
-    queued: Quantity,
-    /// By node, sorted.
-    nodes: Vec<(u32, Quantity)>,
-}
-
 /// Units in an order's reservation that no promise has taken yet.
 struct Kept(BTreeMap<(u32, u32), Quantity>);
 
@@ -101,7 +93,7 @@ impl Overlay {
     /// Notes the units that a command takes, under the number of its proposal (several commands may share one). Call it
     /// when the command is decided; call [`Overlay::remove`] when the proposal is applied or given up.
     pub fn add(&mut self, proposal: u64, state: &State, kind: &command::Kind) {
-        let mut taken = Vec::new();
+        let mut taken = SmallVec::<[ProposedUnits; 4]>::new();
         match kind {
             command::Kind::CommitOrder(commit) => {
                 let Some(order) = commit.order.as_ref() else { return };
@@ -204,7 +196,7 @@ impl Overlay {
             }
         }
         for proposed @ ProposedUnits { key, node, units, queued: _ } in &taken {
-            let taken = self.by_key.entry(*key).or_default();
+            let taken = self.by_key.entry(*key);
             taken.total += units;
             taken.queued += proposed.of_queue();
             match taken.nodes.binary_search_by_key(node, |(node, _)| *node) {
@@ -266,7 +258,7 @@ impl Overlay {
     pub fn remove(&mut self, proposal: u64) {
         for proposed in self.proposals.remove(&proposal).unwrap_or_default() {
             let ProposedUnits { key, node, units, queued: _ } = proposed;
-            let Some(taken) = self.by_key.get_mut(&key) else { continue };
+            let Some(taken) = self.by_key.get_mut(key) else { continue };
             taken.total -= units;
             taken.queued -= proposed.of_queue();
             if let Ok(at) = taken.nodes.binary_search_by_key(&node, |(node, _)| *node) {
@@ -276,7 +268,7 @@ impl Overlay {
                 }
             }
             if taken.nodes.is_empty() {
-                self.by_key.remove(&key);
+                self.by_key.remove(key);
             }
         }
         for (key, units) in self.lacking_of.remove(&proposal).unwrap_or_default() {
@@ -317,23 +309,23 @@ impl Overlay {
 
     /// Units taken of a stock key, by node, sorted.
     pub(crate) fn of_key(&self, key: u32) -> &[(u32, Quantity)] {
-        self.by_key.get(&key).map_or(&[], |taken| taken.nodes.as_slice())
+        self.by_key.get(key).map_or(&[], |taken| taken.nodes.as_slice())
     }
 
     /// Units taken of a stock key at a node.
     pub(crate) fn taken(&self, key: u32, node: u32) -> Quantity {
-        let Some(taken) = self.by_key.get(&key) else { return 0 };
+        let Some(taken) = self.by_key.get(key) else { return 0 };
         taken.nodes.binary_search_by_key(&node, |(node, _)| *node).map_or(0, |at| taken.nodes[at].1)
     }
 
     /// Units taken of a stock key over all nodes.
     pub(crate) fn total(&self, key: u32) -> Quantity {
-        self.by_key.get(&key).map_or(0, |taken| taken.total)
+        self.by_key.get(key).map_or(0, |taken| taken.total)
     }
 
     /// Units of a stock key that will wait once all proposals in flight are applied; `waiting` units wait now.
     pub(crate) fn will_wait(&self, key: u32, waiting: Quantity) -> Quantity {
-        let queued = self.by_key.get(&key).map_or(0, |taken| taken.queued);
+        let queued = self.by_key.get(key).map_or(0, |taken| taken.queued);
         (waiting - queued).max(0) + self.lacking.get(&key).copied().unwrap_or(0)
     }
 

@@ -52,7 +52,7 @@ impl Tx<'_> {
             stirred: Stirred::default(),
         };
         let key = self.state.keys.add(record).ok_or_else(|| full("stock keys"))?;
-        self.state.items.add_key(item, key);
+        self.state.items.add_key(item, key, stock_key);
         Ok(key)
     }
 

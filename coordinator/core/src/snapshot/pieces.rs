@@ -63,6 +63,14 @@ impl Needed {
         Ok(kinds.into_iter().map(find).collect::<Option<_>>().map(Self))
     }
 
+    /// Names of the lists in a root. Each list is a piece that holds the names of other pieces.
+    ///
+    /// # Errors
+    /// A root that can't be read.
+    pub fn lists_in(root: &[u8]) -> Result<Vec<PieceName>, SnapshotError> {
+        Ok(read_root(root)?.1.into_iter().flat_map(|(_, lists)| lists).collect())
+    }
+
     /// Names of all pieces. Each list comes after its pieces, so a store that has a list has its pieces.
     pub fn names(&self) -> impl Iterator<Item = PieceName> {
         let lists = self.0.iter().flat_map(|(_, lists)| lists);

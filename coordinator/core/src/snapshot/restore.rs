@@ -162,7 +162,7 @@ impl State {
             return None;
         }
         let index = self.keys.add(record)?;
-        self.items.add_key(item, index);
+        self.items.add_key(item, index, &self.keys[index].key);
         Some(())
     }
 

@@ -20,7 +20,7 @@ pub(crate) struct Feeds {
     /// `None` before the group's first command.
     group: Option<GroupRecord>,
     rows: CowVec<DestinationRecord, 64>,
-    by_name: IdIndex<Arc<str>>,
+    by_name: IdIndex,
     /// Dense indices of the desks' destinations.
     desks: Vec<u32>,
 }
@@ -83,7 +83,7 @@ impl Feeds {
         if name.starts_with(DESK) {
             self.desks.push(index);
         }
-        self.by_name.insert(name, index);
+        self.by_name.insert(&name, index);
         Some(index)
     }
 

@@ -2,16 +2,18 @@
 
 use std::ops::Deref;
 
-use stockmesh_types::{ItemId, Reason, Reject};
+use stockmesh_types::{Grade, Reason, Reject, StockKey};
 
 use crate::cow::CowVec;
 use crate::index::IdIndex;
-use crate::records::ItemRecord;
+use crate::records::{ItemRecord, NONE};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Items {
     rows: CowVec<ItemRecord, 64>,
-    by_id: IdIndex<ItemId>,
+    by_id: IdIndex,
+    /// By item: the stock key of the retailer's own new units, or [`NONE`]. Nearly every order line names that key.
+    plain_keys: CowVec<u32, 4_096>,
 }
 
 impl Deref for Items {
@@ -28,6 +30,15 @@ impl Items {
         self.by_id.get(item)
     }
 
+    pub fn ids(&self) -> &IdIndex {
+        &self.by_id
+    }
+
+    /// The item's stock key for new units without an owner or a shelf-life class.
+    pub fn plain_key(&self, item: u32) -> Option<u32> {
+        self.plain_keys.get(item).copied().filter(|key| *key != NONE)
+    }
+
     /// The dense index of an item that must be in the catalog.
     pub fn known(&self, item: &str, field: &str) -> Result<u32, Reject> {
         self.find(item).ok_or_else(|| {
@@ -41,7 +52,8 @@ impl Items {
     pub fn add(&mut self, record: ItemRecord) -> Option<u32> {
         let id = record.id.clone();
         let index = self.rows.push(record)?;
-        self.by_id.insert(id, index);
+        self.by_id.insert(id.as_str(), index);
+        self.plain_keys.push(NONE)?;
         Some(index)
     }
 
@@ -52,7 +64,11 @@ impl Items {
     }
 
     /// The item has one more stock key.
-    pub fn add_key(&mut self, item: u32, key: u32) {
+    pub fn add_key(&mut self, item: u32, key: u32, stock_key: &StockKey) {
+        let StockKey { item: _, grade, owner, shelf_life_class } = stock_key;
+        if *grade == Grade::New && owner.is_empty() && shelf_life_class.is_empty() {
+            self.plain_keys[item] = key;
+        }
         self.rows[item].keys.push(key);
     }
 }

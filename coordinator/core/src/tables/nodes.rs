@@ -5,7 +5,7 @@ use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 
 use stockmesh_proto::entry::Head;
-use stockmesh_types::{NodeId, Reason, Reject};
+use stockmesh_types::{Reason, Reject};
 
 use crate::cow::CowVec;
 use crate::index::IdIndex;
@@ -17,7 +17,7 @@ pub(crate) type Areas = BTreeMap<(String, String), Vec<u32>>;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Nodes {
     rows: CowVec<NodeRecord, 16>,
-    by_id: IdIndex<NodeId>,
+    by_id: IdIndex,
     /// Computed when a decision first needs it; `apply` only clears it.
     areas: Arc<OnceLock<Areas>>,
 }
@@ -59,7 +59,7 @@ impl Nodes {
     pub fn add(&mut self, record: NodeRecord) -> Option<u32> {
         let id = record.id.clone();
         let index = self.rows.push(record)?;
-        self.by_id.insert(id, index);
+        self.by_id.insert(id.as_str(), index);
         self.areas = Arc::default();
         Some(index)
     }

@@ -25,6 +25,12 @@ impl Orders {
         }
     }
 
+    /// An allocation that is in memory, and whose link would change in its record.
+    pub fn recent_allocation(&self, allocation: u32) -> Option<&AllocationRecord> {
+        (self.allocations.has(allocation) && self.is_recent(allocation))
+            .then(|| self.allocations.in_memory(allocation))?
+    }
+
     /// An allocation never becomes recent again, so the map has no entry for a recent one.
     fn is_recent(&self, allocation: u32) -> bool {
         self.allocations.len() - allocation as usize <= RECENT
