@@ -2,9 +2,12 @@
 //!
 //! Anyone can recompute it with a SHA-256 tool; the bytes hashed are those of the entry as received.
 
+use std::cmp::Ordering;
 use std::fmt;
 
 use sha2::{Digest, Sha256};
+
+use crate::stock_key::compare_texts;
 
 /// A SHA-256 chain hash.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -34,7 +37,7 @@ impl fmt::Debug for ChainHash {
 }
 
 /// Identifies a feed by its writer, its destination, and the writer's epoch.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct FeedId {
     /// `node/<id>`, `coordinator/<group>`, `finance/<id>`.
     pub participant: String,
@@ -42,6 +45,25 @@ pub struct FeedId {
     pub destination: String,
     /// Epoch of a node, incarnation of a coordinator group.
     pub epoch: u64,
+}
+
+/// Field by field. The destination of a node's feed is empty.
+impl Ord for FeedId {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        let Self { participant, destination, epoch } = self;
+        participant
+            .cmp(&other.participant)
+            .then_with(|| compare_texts(destination, &other.destination))
+            .then(epoch.cmp(&other.epoch))
+    }
+}
+
+impl PartialOrd for FeedId {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 impl fmt::Display for FeedId {

@@ -31,16 +31,21 @@ pub struct StockKey {
     pub shelf_life_class: String,
 }
 
-/// Field by field. Owner and class are nearly always empty, and comparing two empty texts would still call `memcmp`.
+/// Compares texts that are often empty. `memcmp` is slow on the dangling pointer of an empty text.
+#[inline]
+pub(crate) fn compare_texts(a: &str, b: &str) -> Ordering {
+    if a.is_empty() || b.is_empty() { a.len().cmp(&b.len()) } else { a.cmp(b) }
+}
+
+/// Field by field. Owner and class are nearly always empty.
 impl Ord for StockKey {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        let text = |a: &str, b: &str| if a.is_empty() && b.is_empty() { Ordering::Equal } else { a.cmp(b) };
         let Self { item, grade, owner, shelf_life_class } = self;
         (item, grade)
             .cmp(&(&other.item, &other.grade))
-            .then_with(|| text(owner, &other.owner))
-            .then_with(|| text(shelf_life_class, &other.shelf_life_class))
+            .then_with(|| compare_texts(owner, &other.owner))
+            .then_with(|| compare_texts(shelf_life_class, &other.shelf_life_class))
     }
 }
 

@@ -102,7 +102,9 @@ fn civil_from_days(days: i64) -> (i64, i64, i64) {
     while days_from_civil(year, 1, 1) > days {
         year -= 1;
     }
-    let month = (1..=12).rev().find(|month| days_from_civil(year, *month, 1) <= days).unwrap_or(1);
+    // No month has more than 31 days, so this guess is at most one month early.
+    let guess = (days - days_from_civil(year, 1, 1)) / 31 + 1;
+    let month = guess + i64::from(guess < 12 && days_from_civil(year, guess + 1, 1) <= days);
     (year, month, days - days_from_civil(year, month, 1) + 1)
 }
 

@@ -2,7 +2,7 @@
 //!
 //! It has its own random numbers and affects no other component, so a seed runs as it would without a desk.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -24,9 +24,9 @@ pub(super) struct Desk {
 }
 
 /// Feeds of the archive with their last entries, each after its earlier incarnations. The desk does not read its own feed.
-pub(super) fn archive(ledger: &Ledger) -> BTreeMap<FeedId, u64> {
-    let ends = ledger.cursors.iter().map(|(feed, head)| (feed.clone(), head.seq));
-    ends.filter(|(feed, _)| *feed != office_feed() && feed.participant != DESK).collect()
+pub(super) fn archive(ledger: &Ledger) -> impl Iterator<Item = (&FeedId, u64)> {
+    let (office, ends) = (office_feed(), ledger.cursors.iter().map(|(feed, head)| (feed, head.seq)));
+    ends.filter(move |(feed, _)| **feed != office && feed.participant != DESK)
 }
 
 impl Desk {
@@ -43,14 +43,10 @@ impl Desk {
     pub(super) fn act(&mut self, ledger: &Ledger, faults: bool) -> Checked {
         if self.chance(100) {
             let durable = |feed: &FeedId| self.kept.cursor(feed).seq;
-            let waiting: Vec<FeedId> =
-                archive(ledger).into_iter().filter(|(feed, end)| durable(feed) < *end).map(|(feed, _)| feed).collect();
+            let waiting = archive(ledger).filter(|(feed, end)| durable(feed) < *end).map(|(feed, _)| feed);
             // Of each writer only the earliest life: the next one repeats missing entries.
             let mut writers = BTreeSet::new();
-            let first: Vec<_> = waiting
-                .into_iter()
-                .filter(|feed| writers.insert((feed.participant.clone(), feed.destination.clone())))
-                .collect();
+            let first: Vec<_> = waiting.filter(|feed| writers.insert((&feed.participant, &feed.destination))).collect();
             if !first.is_empty() {
                 let feed = first[self.random.random_range(0..first.len())].clone();
                 let count = self.random.random_range(1..40);
@@ -69,12 +65,14 @@ impl Desk {
 
     /// Commits the batch with its cursors.
     fn write(&mut self) -> Checked {
-        let before = self.kept.cursors.clone();
+        let before = (self.mutant == Mutant::DeskWritesNoCursor).then(|| self.kept.cursors.clone());
         for (feed, entries) in self.batch.drain(..) {
             let taken = self.kept.take(&feed, &entries);
             taken.map_err(|error| Broken { invariant: "feeds_unbroken", what: format!("the desk: {error}") })?;
         }
-        if self.mutant == Mutant::DeskWritesNoCursor && self.random.random_range(0..4) == 0 {
+        if let Some(before) = before
+            && self.random.random_range(0..4) == 0
+        {
             self.kept.cursors = before;
         }
         Ok(())
@@ -82,9 +80,9 @@ impl Desk {
 
     /// Reads the archive to its end.
     pub(super) fn finish(&mut self, ledger: &Ledger) -> Checked {
-        for feed in archive(ledger).into_keys() {
-            let entries = ledger.archived(&feed, self.kept.cursor(&feed).seq, usize::MAX);
-            self.batch.push((feed, entries));
+        for (feed, _) in archive(ledger) {
+            let entries = ledger.archived(feed, self.kept.cursor(feed).seq, usize::MAX);
+            self.batch.push((feed.clone(), entries));
         }
         self.write()
     }

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use prost::Message as _;
 use raft::eraftpb::{Message, SnapshotMetadata};
 use rand::RngExt;
@@ -67,7 +68,7 @@ pub(super) struct Worked {
     pub(super) refused_facts: Vec<(usize, Reject)>,
     pub(super) emitted: Vec<Emitted>,
     /// Entries that were applied, with the digest after each.
-    pub(super) applied: Vec<(u64, LogEntry, Digest)>,
+    pub(super) applied: Vec<(u64, Bytes, Digest)>,
     /// The leader's own commands that were proposed and applied here.
     pub(super) own: Vec<(&'static str, Option<Reason>)>,
     pub(super) crashed: bool,
@@ -107,7 +108,7 @@ pub(super) struct ReplicaProcess {
     pub(super) store: StoreId,
     pub(super) disk: Disk,
     voters: Vec<u64>,
-    pub(super) replica: Option<Replica<Disk>>,
+    pub(super) replica: Option<Box<Replica<Disk>>>,
     pub(super) state: State,
     leader: Leader<Waiting>,
     pub(super) clock_off_ms: i64,
@@ -169,7 +170,7 @@ impl ReplicaProcess {
         self.leader = leader(self.id);
         (self.clocks, self.hashes) = (ClockWatch::default(), HashWatch::default());
         (self.right, self.started_ms) = (false, true_ms);
-        self.replica = Some(Replica::new(&settings, self.disk.clone()).map_err(|fault| fault.to_string())?);
+        self.replica = Some(Box::new(Replica::new(&settings, self.disk.clone()).map_err(|fault| fault.to_string())?));
         Ok(())
     }
 
@@ -182,7 +183,7 @@ impl ReplicaProcess {
     }
 
     pub(super) fn told(&self, wall_ms: i64) -> Theirs {
-        let settled = self.replica.as_ref().is_some_and(Replica::is_settled);
+        let settled = self.replica.as_deref().is_some_and(Replica::is_settled);
         Theirs { store: self.store, wall_ms, hashes: self.hashes.of(self.id).collect(), settled }
     }
 
@@ -199,7 +200,7 @@ impl ReplicaProcess {
     }
 
     pub(super) fn leads(&self) -> bool {
-        self.replica.as_ref().is_some_and(Replica::leads)
+        self.replica.as_deref().is_some_and(Replica::leads)
     }
 
     pub(super) fn takes_writes(&self) -> bool {
@@ -405,42 +406,46 @@ impl ReplicaProcess {
     }
 
     fn apply(&mut self, entry: &Committed, worked: &mut Worked) {
+        if !entry.data.is_empty()
+            && let Err(fault) = self.apply_commands(entry, worked)
+        {
+            worked.fault = Some(fault.to_string());
+        } else if HashWatch::is_due(entry.index) {
+            self.hashes.note(self.id, entry.index, self.state.digest());
+        }
+    }
+
+    /// The proposer applies the decoded entry. The other replicas read its bytes in place, as the service does. Their digests must agree.
+    fn apply_commands(&mut self, entry: &Committed, worked: &mut Worked) -> Result<(), Box<dyn std::error::Error>> {
         let Committed { index, data, proposal, .. } = entry;
-        if !data.is_empty() {
-            let skips = self.mutant == Mutant::ReplicaSkipsCommand && self.id % 3 == 2 && index % 40 == 7;
-            let never_asks_again = self.mutant == Mutant::GroupNeverAsksAgain;
-            let decoded = LogEntry::decode(data.clone()).map_err(|error| error.to_string());
-            let applied = decoded.and_then(|mut entry| {
-                // Groups before level 4 did not.
-                entry.feature_level = entry.feature_level.min(if never_asks_again { 3 } else { u32::MAX });
-                let skipped = entry.commands.pop_if(|_| skips);
-                let applied = self.state.apply(*index, &entry).map_err(|fault| fault.to_string())?;
-                entry.commands.extend(skipped);
-                Ok((entry, applied))
-            });
-            let (entry, applied) = match applied {
-                Ok(applied) => applied,
-                Err(fault) => {
-                    worked.fault = Some(fault);
-                    return;
+        let mut data = data.clone();
+        if self.mutant == Mutant::GroupNeverAsksAgain {
+            // Groups before level 4 did not.
+            let entry = LogEntry::decode(data)?;
+            data = LogEntry { feature_level: entry.feature_level.min(3), ..entry }.encode_to_vec().into();
+        }
+        let skips = self.mutant == Mutant::ReplicaSkipsCommand && self.id % 3 == 2 && index % 40 == 7;
+        let (commands, applied) = if skips || proposal.is_some() {
+            let mut entry = LogEntry::decode(data.clone())?;
+            entry.commands.pop_if(|_| skips);
+            let applied = self.state.apply(*index, &entry)?;
+            (entry.commands, applied)
+        } else {
+            (Vec::new(), self.state.apply_logged(*index, &data)?)
+        };
+        worked.emitted.extend(applied.emitted);
+        if let Some(number) = proposal {
+            for (command, outcome) in commands.iter().zip(&applied.outcomes) {
+                let of_leader =
+                    command.principal.as_ref().is_some_and(|of| of.kind() == wire::PrincipalKind::Coordinator);
+                if let (true, Some(kind)) = (of_leader, &command.kind) {
+                    worked.own.push((command_name(kind), outcome.as_ref().err().map(|reject| reject.reason)));
                 }
-            };
-            worked.emitted.extend(applied.emitted);
-            if let Some(number) = proposal {
-                for (command, outcome) in entry.commands.iter().zip(&applied.outcomes) {
-                    let of_leader =
-                        command.principal.as_ref().is_some_and(|of| of.kind() == wire::PrincipalKind::Coordinator);
-                    if let (true, Some(kind)) = (of_leader, &command.kind) {
-                        worked.own.push((command_name(kind), outcome.as_ref().err().map(|reject| reject.reason)));
-                    }
-                }
-                self.leader.landed(*number, applied.outcomes);
             }
-            worked.applied.push((*index, entry, self.state.digest()));
+            self.leader.landed(*number, applied.outcomes);
         }
-        if HashWatch::is_due(*index) {
-            self.hashes.note(self.id, *index, self.state.digest());
-        }
+        worked.applied.push((*index, data, self.state.digest()));
+        Ok(())
     }
 
     fn maybe_snapshot(&mut self, replica: &Replica<Disk>) {

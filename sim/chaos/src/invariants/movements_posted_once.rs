@@ -14,7 +14,10 @@ const NAME: &str = "movements_posted_once";
 
 /// Checks that a durably posted entry is the next of its feed.
 pub(in super::super) fn posted(ends: &mut BTreeMap<FeedId, u64>, source: &Source) -> Checked {
-    let end = ends.entry(source.feed.clone()).or_default();
+    let end = match ends.get_mut(&source.feed) {
+        Some(end) => end,
+        None => ends.entry(source.feed.clone()).or_default(),
+    };
     *end += 1;
     if source.seq == *end {
         return Ok(());

@@ -1,7 +1,5 @@
 //! After the same log index all replicas are in the same state, and at rest their snapshots have the same bytes.
 
-use stockmesh_proto::raft::v1::LogEntry;
-
 use super::super::views::Views;
 use super::super::world::World;
 use super::super::{Broken, Checked};
@@ -13,10 +11,10 @@ fn broken(what: String) -> Broken {
 }
 
 /// Checks an applied entry against the first replica that applied it. Also applies each committed entry once to the reference state.
-pub(in super::super) fn applied(world: &mut World, id: u64, index: u64, entry: &LogEntry, digest: [u8; 32]) -> Checked {
+pub(in super::super) fn applied(world: &mut World, id: u64, index: u64, entry: &[u8], digest: [u8; 32]) -> Checked {
     if index > world.committed.applied_index() {
         world.views = Views::default();
-        world.committed.apply(index, entry).map_err(|fault| broken(format!("entry {index}: {fault}")))?;
+        world.committed.apply_logged(index, entry).map_err(|fault| broken(format!("entry {index}: {fault}")))?;
         world.counts.log_entries += 1;
         let ours = world.committed.digest();
         world.decided.insert(index, ours);

@@ -16,9 +16,9 @@ pub(super) fn at_rest(world: &mut World) -> Checked {
     world.desk.finish(&world.ledger)?;
     let mut rebuilt = MemoryDesk::default();
     // By writer, the coordinator first: the desk had them as they came.
-    for feed in archive(&world.ledger).into_keys() {
-        let entries = world.ledger.archived(&feed, 0, usize::MAX);
-        rebuilt.take(&feed, &entries).map_err(|error| Broken { invariant: NAME, what: error.to_string() })?;
+    for (feed, _) in archive(&world.ledger) {
+        let entries = world.ledger.archived(feed, 0, usize::MAX);
+        rebuilt.take(feed, &entries).map_err(|error| Broken { invariant: NAME, what: error.to_string() })?;
     }
     let (items, day_of) = (BTreeMap::new(), |time_ms| LogTime(time_ms).date().to_string());
     let words = Words { items: &items, day_of: &day_of };

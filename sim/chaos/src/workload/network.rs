@@ -215,8 +215,10 @@ pub(super) fn state(world: &World, at: u64) -> &State {
 /// A recently placed order.
 pub(super) fn some_order(world: &mut World, at: u64) -> Option<api::OrderStatus> {
     let orders = state(world, at).counters().orders;
-    let page = state(world, at).list_orders(orders.saturating_sub(20), 40, None);
-    one_of(&mut world.random, &page.items).cloned()
+    let recent: Vec<u32> =
+        state(world, at).order_indices(u32::try_from(orders.saturating_sub(20)).ok()?).take(40).collect();
+    let chosen = *one_of(&mut world.random, &recent)?;
+    state(world, at).order_at(chosen)
 }
 
 fn cancel(world: &mut World, at: u64) -> Option<Kind> {
