@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use raft::eraftpb::HardState;
-use stockmesh_coordinator_core::State;
+use stockmesh_coordinator_core::{Needed, State};
 use stockmesh_proto::feed::v1::FeedEntry;
 use stockmesh_types::LogTime;
 
@@ -25,10 +25,11 @@ use crate::chunks::{STATE_FILE, feed_file, read_state};
 use crate::config::Config;
 use crate::fault::Fault;
 use crate::outbox::Outbox;
+use crate::storage::backup_pieces::BackupPieces;
 use crate::storage::identity::{self, FORMAT, Identity};
 use crate::storage::log::{DiskLog, Write};
 use crate::storage::manifest::{Manifest, ManifestMember};
-use crate::storage::snapshots::{Snapshots, hex};
+use crate::storage::snapshots::{ROOT, Snapshots, hex};
 use crate::storage::{StorageFault, backup, make_folder, sync_folder};
 use crate::taking::SnapshotJob;
 
@@ -184,29 +185,58 @@ fn write(
 /// The backup's state; the files of its feeds are put into `folder`.
 fn read(file: &Path, folder: &Path) -> Result<(Manifest, State), Fault> {
     make_folder(folder)?;
-    let from = File::open(file).map_err(StorageFault::io("could not open", file))?;
-    let mut state = None;
-    let manifest = backup::read(&mut BufReader::with_capacity(256 << 10, from), |one, content| {
-        if one.name == STATE_FILE {
-            state = Some(read_state(None, content)?);
-            return Ok(());
-        }
+    read_backup(file, |name, content| {
         // Names come from the manifest, which is not checked against its sum yet: a file never leaves the folder.
-        let path = folder.join(one.name.replace(['/', '\\'], "."));
+        let path = folder.join(name.replace(['/', '\\'], "."));
         let mut to = File::create(&path).map_err(StorageFault::io("could not create", &path))?;
-        std::io::copy(content as &mut dyn Read, &mut to).map_err(StorageFault::io("could not write", &path))?;
+        std::io::copy(content, &mut to).map_err(StorageFault::io("could not write", &path))?;
+        Ok(())
+    })
+}
+
+/// Reads and checks a whole or incremental backup. `feed` gets the name and content of each feed's file.
+pub(crate) fn read_backup(
+    file: &Path,
+    mut feed: impl FnMut(&str, &mut dyn Read) -> Result<(), Fault>,
+) -> Result<(Manifest, State), Fault> {
+    let mut whole = None;
+    let (manifest, root) = read_root(file, |name, content| {
+        if name != STATE_FILE {
+            return feed(name, content);
+        }
+        whole = Some(read_state(None, content)?);
         Ok(())
     })?;
-    let state = state.ok_or_else(|| refused("the backup holds no state".to_owned()))?;
+    let state = match root {
+        Some(root) => State::open_saved(&BackupPieces::beside(file).checked(&Needed::lists_in(&root)?)?, &root)?.0,
+        None => whole.ok_or_else(|| refused("the backup holds no state".to_owned()))?,
+    };
     if !is_of(&state, &manifest) {
         return Err(refused("the backup's state is not of the place that its manifest names".to_owned()));
     }
     Ok((manifest, state))
 }
 
+/// Checks a backup file, and returns its root if the backup is incremental. `other` gets the name and content of each other file.
+pub(crate) fn read_root(
+    file: &Path,
+    mut other: impl FnMut(&str, &mut dyn Read) -> Result<(), Fault>,
+) -> Result<(Manifest, Option<Vec<u8>>), Fault> {
+    let from = File::open(file).map_err(StorageFault::io("could not open", file))?;
+    let mut root = None;
+    let manifest = backup::read(&mut BufReader::with_capacity(256 << 10, from), |one, content| {
+        if one.name != ROOT {
+            return other(&one.name, content);
+        }
+        content.read_to_end(root.insert(Vec::new())).map_err(StorageFault::io("could not read", file))?;
+        Ok(())
+    })?;
+    Ok((manifest, root))
+}
+
 /// Whether this state matches the manifest's log position. The state's index may be lower, because entries for elections and membership changes do
 /// not reach the state.
-pub(crate) fn is_of(state: &State, manifest: &Manifest) -> bool {
+fn is_of(state: &State, manifest: &Manifest) -> bool {
     let life = (state.group().map(|group| group.0), state.incarnation().map(|life| life.0));
     state.applied_index() <= manifest.index && life == (Some(manifest.group), Some(manifest.incarnation))
 }

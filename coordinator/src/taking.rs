@@ -17,6 +17,7 @@ use crate::chunks::{STATE_FILE, feed_file, write_chunk};
 use crate::fault::Fault;
 use crate::machine::load;
 use crate::outbox::{Outbox, Pin};
+use crate::storage::partial::Partial;
 use crate::storage::pieces::Pieces;
 use crate::storage::snapshots::{Manifest, Place, ROOT, Snapshots};
 use crate::storage::{StorageFault, backup, steps};
@@ -65,9 +66,7 @@ impl SnapshotJob {
         let saved = saved.ok_or_else(|| StorageFault::Corrupt("pieces could not be written: see above".to_owned()))?;
         snapshots.pieces().seal()?;
         let mut partial = snapshots.begin("taken")?;
-        partial.add(ROOT, |out| {
-            out.write_all(&saved.root).map_err(StorageFault::io("could not write", Path::new(ROOT)))
-        })?;
+        add_root(&mut partial, &saved.root)?;
         let manifest = partial.finish(self.manifest)?;
         snapshots.keep(manifest.place(), saved.needed);
         Ok(manifest)
@@ -82,37 +81,67 @@ impl SnapshotJob {
             }
             Ok(())
         })?;
-        let standings: Vec<FeedStanding> = self.snapshot.state().feed_heads().collect();
-        for standing in standings.iter().filter(|standing| standing.acknowledged.seq < standing.head.seq) {
-            partial.add(&feed_file(&standing.feed.destination), |out| {
-                self.outbox.export(standing, out).map_err(|fault| StorageFault::Corrupt(fault.to_string()))
-            })?;
-        }
+        add_feeds(&mut partial, &self.outbox, self.snapshot.state().feed_heads())?;
         Ok(partial.finish(self.manifest)?)
     }
 }
 
-/// Writes a backup of a snapshot. A backup is self-contained, so a snapshot of pieces is first rewritten as a temporary whole snapshot.
+fn add_root(partial: &mut Partial, root: &[u8]) -> Result<(), StorageFault> {
+    partial.add(ROOT, |out| out.write_all(root).map_err(StorageFault::io("could not write", Path::new(ROOT))))
+}
+
+/// Copies every feed with unacknowledged entries.
+fn add_feeds(
+    partial: &mut Partial,
+    outbox: &Outbox,
+    feeds: impl IntoIterator<Item = FeedStanding>,
+) -> Result<(), StorageFault> {
+    for standing in feeds.into_iter().filter(|standing| standing.acknowledged.seq < standing.head.seq) {
+        partial.add(&feed_file(&standing.feed.destination), |out| {
+            outbox.export(&standing, out).map_err(|fault| StorageFault::Corrupt(fault.to_string()))
+        })?;
+    }
+    Ok(())
+}
+
+/// The content of a backup file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BackupKind {
+    /// The whole state. A snapshot of pieces is first rewritten as a temporary whole snapshot.
+    Whole,
+    /// The snapshot's root. The receiver fetches the pieces that it lacks.
+    Incremental,
+}
+
+/// Writes a backup of a snapshot. The outbox must have been pinned since before that snapshot.
 ///
 /// # Errors
-/// I/O and damage; feeds that were replaced since.
+/// I/O and damage; feeds that lost entries since the snapshot.
 pub fn back_up(
     snapshots: &Snapshots,
     place: Place,
     outbox: &Arc<Outbox>,
+    kind: BackupKind,
     out: &mut dyn Write,
 ) -> Result<Manifest, Fault> {
     let _hold = snapshots.hold(place);
-    let manifest = snapshots.manifest(place)?;
-    if !manifest.has(ROOT) {
-        return Ok(backup::write(snapshots, place, out)?);
+    let Some(needed) = snapshots.needed(place)? else { return Ok(backup::write(snapshots, place, out)?) };
+    let (manifest, root) = (snapshots.manifest(place)?, snapshots.read(place, ROOT)?);
+    let (beside, feeds) = (snapshots.beside()?, needed.feeds(&root)?);
+    match kind {
+        BackupKind::Whole => {
+            let snapshot = load(snapshots, place, &manifest)?.snapshot();
+            SnapshotJob { snapshot, outbox: outbox.clone(), _pin: None, manifest }.write_whole(beside.snapshots())?;
+        }
+        BackupKind::Incremental => {
+            let mut partial = beside.snapshots().begin("taken")?;
+            add_root(&mut partial, &root)?;
+            add_feeds(&mut partial, outbox, feeds.iter().cloned())?;
+            partial.finish(manifest)?;
+        }
     }
-    let beside = snapshots.beside()?;
-    let state = load(snapshots, place, &manifest)?;
-    let manifest = Manifest { files: Vec::new(), ..manifest };
-    let job = SnapshotJob { snapshot: state.snapshot(), outbox: outbox.clone(), _pin: Some(outbox.pin()), manifest };
-    drop(state);
-    job.write_whole(beside.snapshots())?;
+    // After the copy, because entries are only ever removed.
+    feeds.iter().try_for_each(|standing| outbox.check_unacknowledged(standing))?;
     Ok(backup::write(beside.snapshots(), place, out)?)
 }
 

@@ -1,7 +1,7 @@
 //! `cluster backup`, `cluster verify-backup`, `cluster restore …`.
 
 use std::fs::File;
-use std::io::{BufReader, Write};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use stockmesh_coordinator_core::State;
@@ -11,13 +11,12 @@ use stockmesh_service::hint;
 use stockmesh_service::output::{OutputFormat, Table, print};
 
 use super::{Asking, CliError, call};
-use crate::chunks::{STATE_FILE, read_state};
-use crate::restore::is_of;
-use crate::storage::backup;
+use crate::restore::read_backup;
 use crate::storage::manifest::Manifest;
+use crate::storage::snapshots::ROOT;
 
 /// Bytes between two progress lines.
-const TOLD: u64 = 64 << 20;
+pub(super) const TOLD: u64 = 64 << 20;
 
 /// Content of a backup.
 struct Found {
@@ -29,20 +28,8 @@ struct Found {
 fn verify(path: &Path) -> Result<Found, CliError> {
     let name = path.display();
     let wrong = |error: &dyn std::fmt::Display| CliError::Usage(format!("{name}: {error}"));
-    let file = File::open(path).map_err(|error| wrong(&error))?;
-    let bytes = file.metadata().map_err(|error| wrong(&error))?.len();
-    let mut state = None;
-    let manifest = backup::read(&mut BufReader::with_capacity(256 << 10, file), |file, content| {
-        if file.name == STATE_FILE {
-            state = Some(read_state(None, content)?);
-        }
-        Ok(())
-    });
-    let manifest = manifest.map_err(|fault| wrong(&fault))?;
-    let state = state.ok_or_else(|| wrong(&"the backup holds no state"))?;
-    if !is_of(&state, &manifest) {
-        return Err(wrong(&"the backup's state is not of the place that its manifest names"));
-    }
+    let bytes = path.metadata().map_err(|error| wrong(&error))?.len();
+    let (manifest, state) = read_backup(path, |_, _| Ok(())).map_err(|fault| wrong(&fault))?;
     Ok(Found { manifest, state, bytes })
 }
 
@@ -61,6 +48,7 @@ fn show(output: OutputFormat, path: &Path, found: &Found) {
         ("open orders", counters.open_orders.to_string()),
         ("state digest", digest.clone()),
         ("bytes", bytes.to_string()),
+        ("incremental", if manifest.has(ROOT) { "yes: keep the folder `pieces` beside it" } else { "no" }.to_owned()),
     ];
     let mut table = Table::new(&["backup", &path.display().to_string()]);
     for (name, value) in rows {
@@ -78,6 +66,7 @@ fn show(output: OutputFormat, path: &Path, found: &Found) {
         "open_orders": counters.open_orders,
         "state_digest": digest,
         "bytes": bytes,
+        "incremental": manifest.has(ROOT),
     });
     print(output, &table, &all);
 }
@@ -90,13 +79,13 @@ pub(super) fn check(output: OutputFormat, path: &Path) -> Result<(), CliError> {
 }
 
 /// Writes a backup of the group, and reads it back.
-pub(super) async fn take(asking: &Asking, path: PathBuf) -> Result<(), CliError> {
+pub(super) async fn take(asking: &Asking, path: PathBuf, incremental: bool) -> Result<(), CliError> {
     let name = path.display().to_string();
     if path.exists() {
         return Err(CliError::Usage(format!("{name} exists: give the backup a name of its own")));
     }
     let partial = path.with_extension("partial");
-    let taken = take_as(asking, &partial, &path).await;
+    let taken = take_as(asking, &partial, &path, incremental).await;
     if taken.is_err() {
         // It is no backup. The first fault counts, not one of the clean-up.
         let _ = std::fs::remove_file(&partial);
@@ -105,8 +94,7 @@ pub(super) async fn take(asking: &Asking, path: PathBuf) -> Result<(), CliError>
     Ok(())
 }
 
-/// The file gets its final name only after it has been read back.
-async fn take_as(asking: &Asking, partial: &Path, path: &Path) -> Result<Found, CliError> {
+async fn fetch_whole(asking: &Asking, partial: &Path) -> Result<(), CliError> {
     let io = |error: std::io::Error| CliError::Usage(format!("{}: {error}", partial.display()));
     let mut pieces = call!(asking, BackupServiceClient, backup_group, BackupGroupRequest {})?;
     let mut file = File::create(partial).map_err(io)?;
@@ -123,6 +111,17 @@ async fn take_as(asking: &Asking, partial: &Path, path: &Path) -> Result<Found, 
     file.sync_all().map_err(io)?;
     if !whole {
         return Err(CliError::Usage(format!("the backup broke off after {bytes} bytes: take it again")));
+    }
+    Ok(())
+}
+
+/// The file gets its final name only after it has been read back.
+async fn take_as(asking: &Asking, partial: &Path, path: &Path, incremental: bool) -> Result<Found, CliError> {
+    let io = |error: std::io::Error| CliError::Usage(format!("{}: {error}", partial.display()));
+    if incremental {
+        super::backup_changes::fetch(asking, partial).await?;
+    } else {
+        fetch_whole(asking, partial).await?;
     }
     let found = verify(partial)?;
     std::fs::rename(partial, path).map_err(io)?;

@@ -5,6 +5,7 @@
 mod account;
 mod amend;
 mod backup;
+mod backup_changes;
 mod bid_file;
 mod bids;
 mod bulk;

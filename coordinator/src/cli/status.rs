@@ -108,6 +108,9 @@ pub(super) enum ClusterCommand {
     Backup {
         /// File that does not exist yet
         file: std::path::PathBuf,
+        /// Fetch only the parts that earlier backups in the file's folder lack. The file needs the folder `pieces` beside it
+        #[arg(long)]
+        incremental: bool,
     },
     /// Check a backup as a restore would, and show its content; works offline
     VerifyBackup {
@@ -223,7 +226,7 @@ fn cells_table(cells: &[Cell]) -> Table {
 pub(super) async fn run_cluster(asking: &Asking, command: ClusterCommand) -> Result<(), CliError> {
     match command {
         ClusterCommand::Status => cluster_status(asking).await,
-        ClusterCommand::Backup { file } => super::backup::take(asking, file).await,
+        ClusterCommand::Backup { file, incremental } => super::backup::take(asking, file, incremental).await,
         ClusterCommand::VerifyBackup { file } => super::backup::check(asking.output, &file),
         // Done before: nobody is asked.
         ClusterCommand::Restore(args) => super::restore::run(asking.output, args),

@@ -7,6 +7,8 @@
 //!   SHA-256 of everything before
 //! ```
 //!
+//! An incremental backup has a snapshot's root in place of the state: see [`super::backup_pieces`].
+//!
 //! Numbers are big-endian. Must not know: the content of the files.
 
 use std::io::{Read, Write};

@@ -13,6 +13,7 @@
 //! Must not know: the meaning of commands and state.
 
 pub mod backup;
+pub mod backup_pieces;
 pub mod identity;
 pub mod log;
 pub mod manifest;

@@ -89,11 +89,14 @@ impl Replica {
     }
 
     fn place(&mut self, orders: std::ops::Range<u32>) {
-        for n in orders {
-            let order = order(n);
+        self.place_all(orders.map(order));
+    }
+
+    fn place_all(&mut self, orders: impl Iterator<Item = wire::Order>) {
+        for order in orders {
             let (state, hash) = (self.opened.machine.state(), sha2::Sha256::digest(order.encode_to_vec()).into());
             let decided = decide::order(&state.read(), &Overlay::new(), &order, hash, 1, now_ms()).unwrap();
-            let OrderDecision::Commit(commit) = decided else { panic!("{n} was placed before") };
+            let OrderDecision::Commit(commit) = decided else { panic!("{} was placed before", order.order_id) };
             self.commit(Kind::CommitOrder(commit));
         }
     }
@@ -321,7 +324,7 @@ fn another_replica_gets_the_pieces_that_it_lacks_and_its_feeds() {
 }
 
 #[test]
-fn groups_of_an_earlier_level_have_whole_snapshots_and_backups_always_are() {
+fn groups_of_an_earlier_level_have_whole_snapshots_and_any_snapshot_gives_a_whole_backup() {
     let folder = tempfile::tempdir().unwrap();
     let mut replica = Replica::begin(folder.path(), PIECES_LEVEL - 1);
     replica.place(0..300);
@@ -334,7 +337,7 @@ fn groups_of_an_earlier_level_have_whole_snapshots_and_backups_always_are() {
 
     let mut file = Vec::new();
     let outbox = replica.opened.machine.outbox();
-    let written = back_up(&replica.opened.snapshots, pieces.place(), outbox, &mut file).unwrap();
+    let written = back_up(&replica.opened.snapshots, pieces.place(), outbox, BackupKind::Whole, &mut file).unwrap();
     assert!(written.has(STATE_FILE) && written.place() == pieces.place());
     let mut digest = None;
     let read = backup::read(&mut &file[..], |one, content| {
@@ -357,5 +360,32 @@ fn groups_of_an_earlier_level_have_whole_snapshots_and_backups_always_are() {
             std::fs::remove_dir_all(folder.path().join("snapshots").join(place[0].folder())).unwrap();
             drop(snapshots);
         }
+    }
+}
+
+/// Without the entries, the backup would pass its checksums and fail at the restore.
+#[test]
+fn a_backup_needs_the_entries_that_were_acknowledged_after_its_snapshot() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut replica = Replica::begin(folder.path(), PIECES_LEVEL);
+    // More than one segment of finance's feed.
+    replica.place_all((0..100).map(order).map(|mut order| {
+        order.lines[0].stock_key.as_mut().unwrap().owner = "o".repeat(32);
+        let lines = (1..=1_000).map(|line| wire::OrderLine { line, ..order.lines[0].clone() }).collect();
+        wire::Order { lines, ..order }
+    }));
+    let (snapshots, outbox) = (&replica.opened.snapshots, replica.opened.machine.outbox());
+    let pin = outbox.pin();
+    let place = replica.job().write(snapshots).unwrap().place();
+    let acknowledge_and_back_up = |kind| {
+        outbox.acknowledge("finance/main", 100, stockmesh_types::LogTime(now_ms())).unwrap();
+        back_up(snapshots, place, outbox, kind, &mut std::io::sink())
+    };
+    let kept = acknowledge_and_back_up(BackupKind::Incremental).unwrap();
+    assert!(kept.files.iter().any(|file| file.name == feed_file("finance/main") && file.bytes > 4 << 20), "{kept:?}");
+    drop(pin);
+    for kind in [BackupKind::Whole, BackupKind::Incremental] {
+        let refused = acknowledge_and_back_up(kind).unwrap_err().to_string();
+        assert!(refused.contains("entries to finance/main after 0 are no longer kept"), "{refused}");
     }
 }

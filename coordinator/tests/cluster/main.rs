@@ -1,6 +1,7 @@
 //! Tests three replicas in one process, over real sockets and disks. Covers orders sent through followers, a killed leader, and a follower that
 //! returns so late that it needs a snapshot.
 
+mod backups;
 mod cold;
 mod diverged;
 mod faults;

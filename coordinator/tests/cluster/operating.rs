@@ -12,14 +12,14 @@ use tokio::process::Command;
 use super::group::*;
 
 /// Runs the program as a client of these replicas. The program must end within `seconds`.
-async fn verb(addresses: &[String], seconds: u64, words: &[&str]) -> Output {
+pub(super) async fn verb(addresses: &[String], seconds: u64, words: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_stockmesh-coordinator"));
     command.args(["--insecure-dev", "--address", &addresses.join(",")]).args(words).kill_on_drop(true);
     let ended = tokio::time::timeout(Duration::from_secs(seconds), command.output()).await;
     ended.unwrap_or_else(|_| panic!("{words:?} did not end within {seconds} s")).unwrap()
 }
 
-fn said(output: &Output) -> String {
+pub(super) fn said(output: &Output) -> String {
     format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
 }
 

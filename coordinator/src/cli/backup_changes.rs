@@ -1,0 +1,95 @@
+//! `cluster backup --incremental`: fetches the backup file, then the pieces that are missing or damaged beside it.
+
+use std::fs::File;
+use std::io::Write;
+use std::path::Path;
+
+use stockmesh_coordinator_core::{Needed, PieceName};
+use stockmesh_proto::coordinator::v1::backup_service_client::BackupServiceClient;
+use stockmesh_proto::coordinator::v1::{BackupChangesRequest, BackupChangesResponse};
+use stockmesh_service::hint;
+use tokio::sync::mpsc;
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::Streaming;
+
+use super::backup::TOLD;
+use super::{Asking, CliError};
+use crate::restore::read_root;
+use crate::storage::backup_pieces::{BackupPieces, PIECES_AT_ONCE};
+
+/// Writes an incremental backup to `path`, and syncs it with its pieces.
+pub(super) async fn fetch(asking: &Asking, path: &Path) -> Result<(), CliError> {
+    let io = |error: std::io::Error| CliError::Usage(format!("{}: {error}", path.display()));
+    let mut file = File::create(path).map_err(io)?;
+    let open = |channel| async move {
+        let (requests, outgoing) = mpsc::channel(1);
+        let answers = BackupServiceClient::new(channel).backup_changes(ReceiverStream::new(outgoing)).await?;
+        Ok(answers.map(|answers| (requests, answers)))
+    };
+    let (requests, answers) = asking.cluster.call(open).await?;
+    let mut source = Source { requests, answers, bytes: 0, fetched: 0, reused: 0 };
+    source.copy_next(&mut file).await?;
+    file.sync_all().map_err(io)?;
+    let Some(root) = read_root(path, |_, _| Ok(())).map_err(failed)?.1 else {
+        hint!("this backup is whole, because the group is below feature level 4");
+        return Ok(());
+    };
+    let pieces = BackupPieces::beside(path);
+    for list in Needed::lists_in(&root).map_err(failed)? {
+        source.complete(&pieces, &[list]).await?;
+        for names in pieces.members(&list).map_err(failed)?.chunks(PIECES_AT_ONCE) {
+            source.complete(&pieces, names).await?;
+        }
+    }
+    hint!("fetched {} pieces, reused {}; {} KiB received", source.fetched, source.reused, source.bytes >> 10);
+    pieces.sync().map_err(failed)
+}
+
+fn failed(error: impl std::fmt::Display) -> CliError {
+    CliError::Usage(format!("the backup failed: {error}"))
+}
+
+/// The replica that sends the backup.
+struct Source {
+    requests: mpsc::Sender<BackupChangesRequest>,
+    answers: Streaming<BackupChangesResponse>,
+    bytes: u64,
+    fetched: usize,
+    reused: usize,
+}
+
+impl Source {
+    /// Copies the next file or piece.
+    async fn copy_next(&mut self, to: &mut impl Write) -> Result<(), CliError> {
+        while let Some(BackupChangesResponse { data, last }) = self.answers.message().await? {
+            to.write_all(&data).map_err(failed)?;
+            let before = self.bytes;
+            self.bytes += data.len() as u64;
+            if self.bytes / TOLD > before / TOLD {
+                hint!("{} MiB", self.bytes >> 20);
+            }
+            if last {
+                return Ok(());
+            }
+        }
+        Err(CliError::Usage(format!("the backup broke off after {} bytes: take it again", self.bytes)))
+    }
+
+    /// Fetches the named pieces that the folder lacks.
+    async fn complete(&mut self, pieces: &BackupPieces, names: &[PieceName]) -> Result<(), CliError> {
+        let lacking: Vec<&PieceName> = names.iter().filter(|name| pieces.read(name).is_err()).collect();
+        self.fetched += lacking.len();
+        self.reused += names.len() - lacking.len();
+        // An empty request keeps the stream open. If the stream has ended, the next answer says why.
+        let _ = self
+            .requests
+            .send(BackupChangesRequest { pieces: lacking.iter().map(|name| name.to_vec()).collect() })
+            .await;
+        for name in lacking {
+            let mut bytes = Vec::new();
+            self.copy_next(&mut bytes).await?;
+            pieces.write(name, &bytes).map_err(failed)?;
+        }
+        Ok(())
+    }
+}

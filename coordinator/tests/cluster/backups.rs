@@ -1,0 +1,103 @@
+//! Tests incremental backups: they fetch only changes, survive damage to shared pieces, and restore the same state as a whole backup.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use futures::StreamExt;
+use stockmesh_coordinator::config::Config;
+use stockmesh_coordinator::driver::{self, Beginning};
+use stockmesh_coordinator::restore::restore;
+use stockmesh_coordinator::storage::identity::{FORMAT, Identity};
+use stockmesh_proto::coordinator::v1::BackupChangesRequest;
+use stockmesh_proto::coordinator::v1::backup_service_client::BackupServiceClient;
+use stockmesh_types::LogTime;
+
+use super::group::*;
+use super::operating::{said, verb};
+
+async fn place_many(group: &Group, numbers: std::ops::Range<u32>) {
+    let one = |n| async move { drop(place(group, order(&format!("O-{n}"), "MUG-1", 1)).await) };
+    futures::stream::iter(numbers).for_each_concurrent(32, one).await;
+}
+
+/// Runs a subcommand of `cluster` on a file, and returns its output.
+async fn cluster(group: &Group, words: &[&str], file: &Path) -> Result<String, String> {
+    let output = verb(&group.addresses, 120, &[&["cluster"], words, &[file.to_str().unwrap()]].concat()).await;
+    if output.status.success() { Ok(said(&output)) } else { Err(said(&output)) }
+}
+
+/// The size of each piece.
+fn pieces(folder: &Path) -> BTreeMap<PathBuf, u64> {
+    let files = folder.join("pieces").read_dir().unwrap().flat_map(|part| part.unwrap().path().read_dir().unwrap());
+    files.map(Result::unwrap).map(|file| (file.path(), file.metadata().unwrap().len())).collect()
+}
+
+const INCREMENTAL: &[&str] = &["backup", "--incremental"];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_second_backup_fetches_only_changes_and_restores_like_a_whole_one() {
+    let (group, backups, replicas) =
+        (Group::start(10_000).await, tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let file = |name: &str| backups.path().join(name);
+    stock(&group, &[("MUG-1", 5_000)]).await;
+    place_many(&group, 0..1_030).await;
+    cluster(&group, INCREMENTAL, &file("first")).await.unwrap();
+    let before = pieces(backups.path());
+    place_many(&group, 1_030..1_040).await;
+    let told = cluster(&group, INCREMENTAL, &file("second")).await.unwrap();
+    let after = pieces(backups.path());
+    assert!(told.contains(&format!("fetched {} pieces", after.len() - before.len())), "{told}");
+    let (before, after) = (before.values().sum::<u64>(), after.values().sum::<u64>());
+    assert!((after - before) * 10 < before, "{before} bytes, then {after}");
+    cluster(&group, &["backup"], &file("whole")).await.unwrap();
+    group.end().await;
+
+    let settings = "group = 1\nreplica_id = 1\nlisten = '127.0.0.1:1'\ndata_dir = 'x'\nfinance = ['main']\nreplicas = [{ id = 1, address = '127.0.0.1:1' }]";
+    let (config, now) = (toml::from_str::<Config>(settings).unwrap(), LogTime(stockmesh_service::clock::now_ms()));
+    let names = ["first", "second", "whole"];
+    let carried =
+        names.map(|name| restore(&file(name), &config, &replicas.path().join(name), now, &mut |_| ()).unwrap().carried);
+    assert!(carried[0] >= 1_030 && carried[1..] == [carried[0] + 10; 2], "{carried:?}");
+    // A restored replica needs nothing from the backup's folder.
+    drop(backups);
+    let [first, second, whole] = names.map(|name| {
+        let identity = Identity { format: FORMAT, group: 1, incarnation: 2, replica_id: 1 };
+        let beginning = Beginning { voters: vec![1], ..Beginning::default() };
+        let opened = driver::open(&replicas.path().join(name), identity, &beginning, 1).unwrap();
+        let state = opened.machine.state().read().snapshot();
+        // Between two backups the log may advance, which changes the head and with it the tail.
+        let chunks = state.chunks().filter(|chunk| chunk.name.contains('/') && !chunk.name.starts_with("restore/"));
+        (state.state().counters().orders, chunks.map(|chunk| (chunk.name, chunk.checksum)).collect::<Vec<_>>())
+    });
+    assert_eq!((first.0, second.0), (1_030, 1_040));
+    assert_eq!(second, whole);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_damaged_or_missing_piece_is_named_and_the_next_backup_replaces_it() {
+    let (group, backups) = (Group::start(10_000).await, tempfile::tempdir().unwrap());
+    stock(&group, &[("MUG-1", 500)]).await;
+    place_many(&group, 0..130).await;
+    let first = backups.path().join("first");
+    cluster(&group, INCREMENTAL, &first).await.unwrap();
+    let (orders, size) = pieces(backups.path()).into_iter().max_by_key(|(_, size)| *size).unwrap();
+    for problem in ["is damaged", "is missing"] {
+        match problem {
+            "is damaged" => std::fs::write(&orders, vec![0; size as usize + 1]).unwrap(),
+            _ => std::fs::remove_file(&orders).unwrap(),
+        }
+        let refused = cluster(&group, &["verify-backup"], &first).await.unwrap_err();
+        assert!(refused.contains(&format!("{} {problem}", orders.display())), "{refused}");
+        cluster(&group, INCREMENTAL, &backups.path().join(problem)).await.unwrap();
+        cluster(&group, &["verify-backup"], &first).await.unwrap();
+    }
+
+    let mut client = BackupServiceClient::new(group.channel(group.leader().await));
+    for (count, length, reason) in [(1, 32, "names no piece"), (1, 5, "names no piece"), (257, 32, "at most 256")] {
+        let request = tokio_stream::once(BackupChangesRequest { pieces: vec![vec![7; length]; count] });
+        let mut answers: Vec<_> = client.backup_changes(request).await.unwrap().into_inner().collect().await;
+        let refused = answers.pop().unwrap().unwrap_err();
+        assert!(refused.code() == tonic::Code::InvalidArgument && refused.message().contains(reason), "{refused}");
+    }
+    group.end().await;
+}
