@@ -378,7 +378,8 @@ fn a_backup_needs_the_entries_that_were_acknowledged_after_its_snapshot() {
     let pin = outbox.pin();
     let place = replica.job().write(snapshots).unwrap().place();
     let acknowledge_and_back_up = |kind| {
-        outbox.acknowledge("finance/main", 100, stockmesh_types::LogTime(now_ms())).unwrap();
+        let last = outbox.head("finance/main").unwrap().seq;
+        outbox.acknowledge("finance/main", last, stockmesh_types::LogTime(now_ms())).unwrap();
         back_up(snapshots, place, outbox, kind, &mut std::io::sink())
     };
     let kept = acknowledge_and_back_up(BackupKind::Incremental).unwrap();
