@@ -23,9 +23,13 @@ struct Folders {
     to: PathBuf,
 }
 
-/// Files in a folder, by name.
+/// Files in a folder, by name. A folder that is not made yet has none.
 fn files(folder: &Path) -> Vec<(String, String)> {
-    let all = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).filter(|path| path.is_file());
+    let all = std::fs::read_dir(folder)
+        .into_iter()
+        .flatten()
+        .map(|entry| entry.unwrap().path())
+        .filter(|path| path.is_file());
     let text = |path: PathBuf| {
         let name = path.file_name().unwrap().to_string_lossy().into_owned();
         (name, std::fs::read_to_string(&path).unwrap_or_default())
@@ -134,6 +138,17 @@ async fn outcome(desk: &Desk, name: &str) -> Value {
 async fn brings(folders: &Folders, desk: &Desk, name: &str, text: &str) -> (String, String) {
     folders.bring(name, text);
     let file = outcome(desk, name).await;
+    // The desk stores a file's outcome before it moves the file.
+    let place = folders.from.join(if file["state"] == json!("refused") { "refused" } else { "taken" });
+    eventually(&format!("{name} is moved"), || async {
+        let all = files(&place);
+        if all.iter().any(|(moved, _)| moved.ends_with(&format!("-{name}"))) {
+            Ok(())
+        } else {
+            Err(format!("{all:#?}"))
+        }
+    })
+    .await;
     (file["state"].as_str().unwrap().to_owned(), file["why"].as_str().unwrap().to_owned())
 }
 
@@ -410,6 +425,7 @@ async fn a_warehouse_behind_sftp_gets_files_once_its_key_is_known() {
     assert!(state == "refused" && why.contains("they got no shipping order SF-9"), "{state}: {why}");
     let (taken, refused) = (files(&folders.from.join("taken")), files(&folders.from.join("refused")));
     assert_eq!((files(&folders.from).len(), taken.len(), refused.len()), (0, 1, 2), "{taken:#?} {refused:#?}");
+    assert_eq!(refused[1].1, "more.edi was refused.\n\nline 3: they got no shipping order SF-9\n");
     assert_eq!(world.level(NODE, MUG).await.on_hand, 19);
 }
 

@@ -66,7 +66,10 @@ fn refused(reject: Reject) -> Result<Booked, Reject> {
 fn told(file: &File, lines: &[stockmesh_proto::desk::v1::PartnerFileLine]) -> String {
     let mut text = format!("{} was refused.\n\n{}\n", file.name, file.why);
     for line in lines.iter().filter(|line| !line.why.is_empty()) {
-        text.push_str(&format!("\n{}: {}", line.about, line.why));
+        let cause = format!("{}: {}", line.about, line.why);
+        if cause != file.why {
+            text.push_str(&format!("\n{cause}"));
+        }
     }
     text.trim_end().to_owned() + "\n"
 }
