@@ -35,8 +35,8 @@ use crate::taking::SnapshotJob;
 
 /// Bytes of entries read at once.
 const PIECE: usize = 1 << 20;
-/// Most bytes of undelivered entries. They are held in memory while the folder is written.
-const MAX_UNDELIVERED: usize = 1 << 30;
+/// Entries written at once.
+const WRITTEN_AT_ONCE: usize = 1_024;
 
 /// Result of a restore.
 #[derive(Clone, Debug)]
@@ -150,7 +150,8 @@ fn write(
     tell("writing feeds, snapshot and log");
     let outbox = Outbox::open(&folder.join("outbox"))?;
     let count = carried.len();
-    outbox.take(&carried)?;
+    carried.chunks(WRITTEN_AT_ONCE).try_for_each(|entries| outbox.take(entries))?;
+    drop(carried);
     let member = ManifestMember { id: config.replica_id, address, store: hex(&store), removed: false };
     let place = Manifest {
         format: FORMAT,
@@ -241,14 +242,14 @@ fn is_of(state: &State, manifest: &Manifest) -> bool {
     state.applied_index() <= manifest.index && life == (Some(manifest.group), Some(manifest.incarnation))
 }
 
-/// The unacknowledged entries of our feeds in the backup, by destination.
+/// The unacknowledged entries of our feeds in the backup, by destination. Only memory limits them, because this backup may be the last one.
 fn undelivered(state: &State, folder: &Path) -> Result<Vec<(String, Vec<FeedEntry>)>, Fault> {
     let outbox: Arc<Outbox> = Outbox::open(&folder.join("outbox"))?;
     outbox.install(state.feed_heads(), state.log_time(), |destination| {
         let path = folder.join(feed_file(destination));
         path.exists().then(|| File::open(&path).map_err(StorageFault::io("could not open", &path))).transpose()
     })?;
-    let (mut all, mut bytes) = (Vec::new(), 0);
+    let mut all = Vec::new();
     for standing in state.feed_heads() {
         let destination = standing.feed.destination;
         let (mut entries, mut at) = (Vec::new(), standing.acknowledged.seq);
@@ -256,14 +257,6 @@ fn undelivered(state: &State, folder: &Path) -> Result<Vec<(String, Vec<FeedEntr
             let piece: Vec<FeedEntry> = outbox.read(&destination, at, PIECE)?;
             let Some(last) = piece.last() else { break };
             at = last.seq;
-            bytes += piece.iter().map(|entry| entry.body.len()).sum::<usize>();
-            if bytes > MAX_UNDELIVERED {
-                return Err(refused(format!(
-                    "consumers had not acknowledged more than {} MiB of feeds when the backup was taken: that is more than \
-                     this release carries over",
-                    MAX_UNDELIVERED >> 20
-                )));
-            }
             entries.extend(piece);
         }
         if !entries.is_empty() {

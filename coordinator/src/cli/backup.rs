@@ -1,6 +1,5 @@
 //! `cluster backup`, `cluster verify-backup`, `cluster restore …`.
 
-use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
@@ -8,10 +7,12 @@ use stockmesh_coordinator_core::State;
 use stockmesh_proto::coordinator::v1::BackupGroupRequest;
 use stockmesh_proto::coordinator::v1::backup_service_client::BackupServiceClient;
 use stockmesh_service::hint;
+use stockmesh_service::new_file::NewFile;
 use stockmesh_service::output::{OutputFormat, Table, print};
 
 use super::{Asking, CliError, call};
 use crate::restore::read_backup;
+use crate::storage::backup_pieces::FOLDER;
 use crate::storage::manifest::Manifest;
 use crate::storage::snapshots::ROOT;
 
@@ -80,24 +81,24 @@ pub(super) fn check(output: OutputFormat, path: &Path) -> Result<(), CliError> {
 
 /// Writes a backup of the group, and reads it back.
 pub(super) async fn take(asking: &Asking, path: PathBuf, incremental: bool) -> Result<(), CliError> {
-    let name = path.display().to_string();
-    if path.exists() {
-        return Err(CliError::Usage(format!("{name} exists: give the backup a name of its own")));
+    if incremental && path.ends_with(FOLDER) {
+        return Err(CliError::Usage(format!("`{FOLDER}` is the folder of incremental backups: give another name")));
     }
-    let partial = path.with_extension("partial");
-    let taken = take_as(asking, &partial, &path, incremental).await;
-    if taken.is_err() {
-        // It is no backup. The first fault counts, not one of the clean-up.
-        let _ = std::fs::remove_file(&partial);
+    let mut file = NewFile::create(&path)?;
+    if incremental {
+        super::backup_changes::fetch(asking, &mut file).await?;
+    } else {
+        fetch_whole(asking, &path, &mut file).await?;
     }
-    show(asking.output, &path, &taken?);
+    let found = verify(file.partial())?;
+    file.finish()?;
+    show(asking.output, &path, &found);
     Ok(())
 }
 
-async fn fetch_whole(asking: &Asking, partial: &Path) -> Result<(), CliError> {
-    let io = |error: std::io::Error| CliError::Usage(format!("{}: {error}", partial.display()));
+async fn fetch_whole(asking: &Asking, path: &Path, file: &mut NewFile) -> Result<(), CliError> {
+    let io = |error: std::io::Error| CliError::Usage(format!("{}: {error}", path.display()));
     let mut pieces = call!(asking, BackupServiceClient, backup_group, BackupGroupRequest {})?;
-    let mut file = File::create(partial).map_err(io)?;
     let (mut bytes, mut told, mut whole) = (0u64, 0u64, false);
     while let Some(piece) = pieces.message().await? {
         file.write_all(&piece.data).map_err(io)?;
@@ -108,25 +109,8 @@ async fn fetch_whole(asking: &Asking, partial: &Path) -> Result<(), CliError> {
             hint!("{} MiB", bytes >> 20);
         }
     }
-    file.sync_all().map_err(io)?;
     if !whole {
         return Err(CliError::Usage(format!("the backup broke off after {bytes} bytes: take it again")));
     }
     Ok(())
-}
-
-/// The file gets its final name only after it has been read back.
-async fn take_as(asking: &Asking, partial: &Path, path: &Path, incremental: bool) -> Result<Found, CliError> {
-    let io = |error: std::io::Error| CliError::Usage(format!("{}: {error}", partial.display()));
-    if incremental {
-        super::backup_changes::fetch(asking, partial).await?;
-    } else {
-        fetch_whole(asking, partial).await?;
-    }
-    let found = verify(partial)?;
-    std::fs::rename(partial, path).map_err(io)?;
-    // The name is there after a crash only when the folder is synced.
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    File::open(folder).and_then(|folder| folder.sync_all()).map_err(io)?;
-    Ok(found)
 }

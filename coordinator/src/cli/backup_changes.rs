@@ -1,13 +1,12 @@
 //! `cluster backup --incremental`: fetches the backup file, then the pieces that are missing or damaged beside it.
 
-use std::fs::File;
 use std::io::Write;
-use std::path::Path;
 
 use stockmesh_coordinator_core::{Needed, PieceName};
 use stockmesh_proto::coordinator::v1::backup_service_client::BackupServiceClient;
 use stockmesh_proto::coordinator::v1::{BackupChangesRequest, BackupChangesResponse};
 use stockmesh_service::hint;
+use stockmesh_service::new_file::NewFile;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
@@ -17,19 +16,17 @@ use super::{Asking, CliError};
 use crate::restore::read_root;
 use crate::storage::backup_pieces::{BackupPieces, PIECES_AT_ONCE};
 
-/// Writes an incremental backup to `path`, and syncs it with its pieces.
-pub(super) async fn fetch(asking: &Asking, path: &Path) -> Result<(), CliError> {
-    let io = |error: std::io::Error| CliError::Usage(format!("{}: {error}", path.display()));
-    let mut file = File::create(path).map_err(io)?;
+/// Writes an incremental backup into `file`, and syncs its pieces.
+pub(super) async fn fetch(asking: &Asking, file: &mut NewFile) -> Result<(), CliError> {
     let open = |channel| async move {
         let (requests, outgoing) = mpsc::channel(1);
         let answers = BackupServiceClient::new(channel).backup_changes(ReceiverStream::new(outgoing)).await?;
         Ok(answers.map(|answers| (requests, answers)))
     };
     let (requests, answers) = asking.cluster.call(open).await?;
-    let mut source = Source { requests, answers, bytes: 0, fetched: 0, reused: 0 };
-    source.copy_next(&mut file).await?;
-    file.sync_all().map_err(io)?;
+    let mut source = Source { requests, answers, bytes: 0, fetched: 0, reused: 0, damaged: 0 };
+    source.copy_next(file).await?;
+    let path = file.partial();
     let Some(root) = read_root(path, |_, _| Ok(())).map_err(failed)?.1 else {
         hint!("this backup is whole, because the group is below feature level 4");
         return Ok(());
@@ -42,6 +39,9 @@ pub(super) async fn fetch(asking: &Asking, path: &Path) -> Result<(), CliError> 
         }
     }
     hint!("fetched {} pieces, reused {}; {} KiB received", source.fetched, source.reused, source.bytes >> 10);
+    if source.damaged > 0 {
+        hint!("warning: damaged pieces replaced: {}. Check this disk, and verify older backups", source.damaged);
+    }
     pieces.sync().map_err(failed)
 }
 
@@ -56,6 +56,8 @@ struct Source {
     bytes: u64,
     fetched: usize,
     reused: usize,
+    /// Fetched pieces that replace a damaged file.
+    damaged: usize,
 }
 
 impl Source {
@@ -79,6 +81,7 @@ impl Source {
     async fn complete(&mut self, pieces: &BackupPieces, names: &[PieceName]) -> Result<(), CliError> {
         let lacking: Vec<&PieceName> = names.iter().filter(|name| pieces.read(name).is_err()).collect();
         self.fetched += lacking.len();
+        self.damaged += lacking.iter().filter(|name| pieces.has_file(name)).count();
         self.reused += names.len() - lacking.len();
         // An empty request keeps the stream open. If the stream has ended, the next answer says why.
         let _ = self

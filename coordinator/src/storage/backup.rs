@@ -70,10 +70,9 @@ pub fn read(
     from: &mut dyn Read,
     mut each: impl FnMut(&ManifestFile, &mut dyn Read) -> Result<(), Fault>,
 ) -> Result<Manifest, Fault> {
-    let wrap = || StorageFault::io("could not read", Path::new("the backup"));
     let mut all = Hashing { from, sum: Sha256::new() };
     let mut magic = [0; MAGIC.len()];
-    all.read_exact(&mut magic).map_err(wrap())?;
+    all.read_exact(&mut magic).map_err(unreadable)?;
     if magic != *MAGIC {
         return Err(corrupt("this is no backup of a coordinator group".to_owned()));
     }
@@ -86,21 +85,21 @@ pub fn read(
         return Err(corrupt("the backup is damaged: its manifest is too long".to_owned()));
     }
     let mut text = vec![0; length as usize];
-    all.read_exact(&mut text).map_err(wrap())?;
+    all.read_exact(&mut text).map_err(unreadable)?;
     let manifest = Manifest::decode(&text)?;
     for file in &manifest.files {
         let mut content = Hashing { from: &mut (&mut all).take(file.bytes), sum: Sha256::new() };
         each(file, &mut content)?;
-        std::io::copy(&mut content, &mut std::io::sink()).map_err(wrap())?;
+        std::io::copy(&mut content, &mut std::io::sink()).map_err(unreadable)?;
         if hex(&content.sum.finalize()) != file.sha256 {
             return Err(corrupt(format!("the backup is damaged: {} does not have its sum", file.name)));
         }
     }
     let sum: [u8; 32] = all.sum.clone().finalize().into();
     let mut written = [0; 32];
-    all.from.read_exact(&mut written).map_err(wrap())?;
+    all.from.read_exact(&mut written).map_err(unreadable)?;
     let mut beyond = [0; 1];
-    if sum != written || all.from.read(&mut beyond).map_err(wrap())? > 0 {
+    if sum != written || all.from.read(&mut beyond).map_err(unreadable)? > 0 {
         return Err(corrupt(
             "the backup is damaged: it does not have its sum, or something stands behind it".to_owned(),
         ));
@@ -112,9 +111,16 @@ fn corrupt(what: String) -> Fault {
     StorageFault::Corrupt(what).into()
 }
 
+fn unreadable(error: std::io::Error) -> StorageFault {
+    if error.kind() == std::io::ErrorKind::UnexpectedEof {
+        return StorageFault::Corrupt("the backup is cut short: copy it again, or use another backup".to_owned());
+    }
+    StorageFault::io("could not read", Path::new("the backup"))(error)
+}
+
 fn number(from: &mut dyn Read) -> Result<u32, StorageFault> {
     let mut bytes = [0; 4];
-    from.read_exact(&mut bytes).map_err(StorageFault::io("could not read", Path::new("the backup")))?;
+    from.read_exact(&mut bytes).map_err(unreadable)?;
     Ok(u32::from_be_bytes(bytes))
 }
 

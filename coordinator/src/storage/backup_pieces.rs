@@ -23,19 +23,29 @@ use super::{StorageFault, make_folder};
 /// Most pieces in one request to a replica.
 pub const PIECES_AT_ONCE: usize = 256;
 
+/// Name of the folder of pieces.
+pub const FOLDER: &str = "pieces";
+
 /// The folder of pieces.
 #[derive(Clone, Debug)]
 pub struct BackupPieces(PathBuf);
 
 impl BackupPieces {
-    /// The folder that belongs to a backup file. It need not exist.
+    /// The folder that belongs to a backup file. It need not exist. A symbolic link, such as `latest`, stands for its target.
     #[must_use]
     pub fn beside(backup: &Path) -> Self {
-        Self(backup.with_file_name("pieces"))
+        let target = backup.is_symlink().then(|| backup.canonicalize().ok()).flatten();
+        Self(target.as_deref().unwrap_or(backup).with_file_name(FOLDER))
     }
 
     fn path(&self, name: &PieceName) -> PathBuf {
         self.0.join(hex(&name[..1])).join(hex(name))
+    }
+
+    /// Whether a piece has a file, intact or not.
+    #[must_use]
+    pub fn has_file(&self, name: &PieceName) -> bool {
+        self.path(name).exists()
     }
 
     /// Reads a piece, and checks it against its name.
@@ -65,12 +75,14 @@ impl BackupPieces {
         }
         let path = self.path(name);
         path.parent().map(make_folder).transpose()?;
-        // Not truncated first: a concurrent backup may have just stored the same bytes.
-        let write = |mut file: File| {
-            std::io::Write::write_all(&mut file, bytes).and_then(|()| file.set_len(bytes.len() as u64))
-        };
-        let file = File::options().write(true).create(true).truncate(false).open(&path);
-        file.and_then(write).map_err(StorageFault::io("could not write", &path))
+        // Renamed into place, so that a concurrent or later backup does not take half a piece for damage.
+        let partial = path.with_extension(format!("{:016x}.partial", rand::random::<u64>()));
+        let written = fs::write(&partial, bytes).and_then(|()| fs::rename(&partial, &path));
+        if written.is_err() {
+            // The first fault counts, not one of the clean-up.
+            let _ = fs::remove_file(&partial);
+        }
+        written.map_err(StorageFault::io("could not write", &path))
     }
 
     /// Makes all pieces durable, including those of an interrupted backup. One sync of the file system replaces a sync of each file.
@@ -97,10 +109,14 @@ impl BackupPieces {
     pub fn checked(self, lists: &[PieceName]) -> Result<Arc<dyn ColdStore>, StorageFault> {
         let mut names: BTreeSet<PieceName> = lists.iter().copied().collect();
         for list in lists {
-            for name in self.members(list)? {
-                self.read(&name)?;
-                names.insert(name);
-            }
+            names.extend(self.members(list)?);
+        }
+        let mut faults = names.iter().filter_map(|name| self.read(name).err());
+        if let Some(first) = faults.next() {
+            let (bad, all) = (1 + faults.count(), names.len());
+            return Err(StorageFault::Corrupt(format!(
+                "{bad} of {all} pieces can't be used. {first}. A new backup into this folder replaces the pieces that it shares"
+            )));
         }
         Ok(Arc::new(Checked { folder: self, names: names.into_iter().collect() }))
     }

@@ -88,7 +88,9 @@ async fn a_damaged_or_missing_piece_is_named_and_the_next_backup_replaces_it() {
         }
         let refused = cluster(&group, &["verify-backup"], &first).await.unwrap_err();
         assert!(refused.contains(&format!("{} {problem}", orders.display())), "{refused}");
-        cluster(&group, INCREMENTAL, &backups.path().join(problem)).await.unwrap();
+        assert!(refused.contains(": 1 of "), "{refused}");
+        let told = cluster(&group, INCREMENTAL, &backups.path().join(problem)).await.unwrap();
+        assert_eq!(told.contains("damaged pieces replaced: 1."), problem == "is damaged", "{told}");
         cluster(&group, &["verify-backup"], &first).await.unwrap();
     }
 
@@ -99,5 +101,35 @@ async fn a_damaged_or_missing_piece_is_named_and_the_next_backup_replaces_it() {
         let refused = answers.pop().unwrap().unwrap_err();
         assert!(refused.code() == tonic::Code::InvalidArgument && refused.message().contains(reason), "{refused}");
     }
+    group.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn overlapping_backups_with_similar_names_leave_each_other_whole() {
+    let (group, backups) = (Group::start(10_000).await, tempfile::tempdir().unwrap());
+    stock(&group, &[("MUG-1", 500)]).await;
+    place_many(&group, 0..20).await;
+    let (week, latest) = (backups.path().join("week"), backups.path().join("latest"));
+    let [older, whole, one, two] = ["day.partial", "day.whole", "day.1", "day.2"].map(|name| week.join(name));
+    let refused = cluster(&group, INCREMENTAL, &one).await.unwrap_err();
+    assert!(refused.contains("week does not exist"), "{refused}");
+    std::fs::create_dir(&week).unwrap();
+    let refused = cluster(&group, INCREMENTAL, &week.join("pieces")).await.unwrap_err();
+    assert!(refused.contains("give another name"), "{refused}");
+
+    cluster(&group, &["backup"], &older).await.unwrap();
+    let at_once = [(&["backup"][..], &whole), (INCREMENTAL, &one), (INCREMENTAL, &two)];
+    let told = futures::future::try_join_all(at_once.map(|(words, file)| cluster(&group, words, file))).await.unwrap();
+    assert!(!told.concat().contains("damaged"), "{told:?}");
+    std::os::unix::fs::symlink("week/day.2", &latest).unwrap();
+    for (file, incremental) in [(&older, false), (&whole, false), (&one, true), (&latest, true)] {
+        let told = cluster(&group, &["verify-backup"], file).await.unwrap();
+        assert_eq!(told.contains("keep the folder `pieces`"), incremental, "{told}");
+    }
+    assert_eq!(week.read_dir().unwrap().count(), 5, "four backups and their pieces");
+
+    std::fs::File::options().write(true).open(&one).unwrap().set_len(40).unwrap();
+    let refused = cluster(&group, &["verify-backup"], &one).await.unwrap_err();
+    assert!(refused.contains("is cut short"), "{refused}");
     group.end().await;
 }

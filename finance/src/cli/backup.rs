@@ -1,6 +1,5 @@
 //! The `backup` and `restore` commands.
 
-use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -10,6 +9,7 @@ use stockmesh_finance_core::LedgerHead;
 use stockmesh_proto::feed::v1::NumbersContinued;
 use stockmesh_proto::finance::v1::backup_service_client::BackupServiceClient;
 use stockmesh_proto::finance::v1::{BackupBooksRequest, ConfirmBackupRequest};
+use stockmesh_service::new_file::NewFile;
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::program::{Replaced, settings};
 use stockmesh_service::{Cluster, ask, hint};
@@ -87,18 +87,7 @@ fn check(path: &Path) -> Result<Found, String> {
 
 /// Writes a backup, reads it back, and confirms it to finance.
 pub(super) async fn take(cluster: &Cluster, path: &Path, output: OutputFormat) -> Result<(), Failure> {
-    if path.exists() {
-        return Err(Failure::Usage(format!("{} exists: give the backup a name of its own", path.display())));
-    }
-    let mut partial = path.as_os_str().to_owned();
-    partial.push(".partial");
-    let partial = PathBuf::from(partial);
-    let taken = take_as(cluster, &partial, path).await;
-    if taken.is_err() {
-        // The file is no backup. An error of its removal must not hide the first error.
-        let _ = std::fs::remove_file(&partial);
-    }
-    let Found { finance_id, head, end, bytes } = taken?;
+    let Found { finance_id, head, end, bytes } = fetch(cluster, path).await?;
     let request = ConfirmBackupRequest { archive_row: end.row };
     let confirmed = ask!(cluster, BackupServiceClient, confirm_backup, request);
     let file = path.display().to_string();
@@ -120,10 +109,10 @@ pub(super) async fn take(cluster: &Cluster, path: &Path, output: OutputFormat) -
 }
 
 /// The file gets its final name only after it has been read back.
-async fn take_as(cluster: &Cluster, partial: &Path, path: &Path) -> Result<Found, Failure> {
-    let io = |error: std::io::Error| Failure::other(format!("{}: {error}", partial.display()));
+async fn fetch(cluster: &Cluster, path: &Path) -> Result<Found, Failure> {
+    let io = |error: std::io::Error| Failure::other(format!("{}: {error}", path.display()));
+    let mut file = NewFile::create(path)?;
     let mut pieces = ask!(cluster, BackupServiceClient, backup_books, BackupBooksRequest {})?;
-    let mut file = File::create(partial).map_err(io)?;
     let (mut bytes, mut told, mut whole) = (0_u64, 0_u64, false);
     while let Some(piece) = pieces.message().await? {
         file.write_all(&piece.data).map_err(io)?;
@@ -134,15 +123,11 @@ async fn take_as(cluster: &Cluster, partial: &Path, path: &Path) -> Result<Found
             hint!("{} MiB", bytes >> 20);
         }
     }
-    file.sync_all().map_err(io)?;
     if !whole {
         return Err(Failure::other(format!("the backup broke off after {bytes} bytes: take it again")));
     }
-    let found = check(partial).map_err(Failure::other)?;
-    std::fs::rename(partial, path).map_err(io)?;
-    // The name is there after a crash only when the folder is synced.
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    File::open(folder).and_then(|folder| folder.sync_all()).map_err(io)?;
+    let found = check(file.partial()).map_err(Failure::other)?;
+    file.finish()?;
     Ok(found)
 }
 

@@ -11,6 +11,7 @@ use stockmesh_proto::finance::v1::feed_archive_service_client::FeedArchiveServic
 use stockmesh_proto::finance::v1::ledger_head_service_client::LedgerHeadServiceClient;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_service::files::{self, FileError};
+use stockmesh_service::new_file::NewFile;
 use stockmesh_service::output::OutputFormat;
 use stockmesh_service::page::MAX_PAGE_SIZE;
 pub(super) use stockmesh_service::program::Failure;
@@ -239,20 +240,15 @@ async fn export(
         Format::Xlsx => wire::ExportFormat::Xlsx,
     };
     let request = wire::ExportLedgerRequest { format: format.into(), entity };
+    let mut file = NewFile::replacing(out)?;
     let mut pieces = ask!(cluster, LedgerServiceClient, export_ledger, request)?;
     let io = |error: std::io::Error| Failure::other(format!("{}: {error}", out.display()));
-    // Beside the target, then renamed: nobody finds half an export under its name.
-    let mut partial = out.as_os_str().to_owned();
-    partial.push(".partial");
-    let mut file = std::fs::File::create(&partial).map_err(io)?;
     let mut bytes = 0_u64;
     while let Some(piece) = pieces.message().await? {
         bytes += piece.data.len() as u64;
         file.write_all(&piece.data).map_err(io)?;
     }
-    file.sync_all().map_err(io)?;
-    drop(file);
-    std::fs::rename(&partial, out).map_err(io)?;
+    file.finish()?;
     show::exported(output, out, bytes);
     Ok(())
 }

@@ -2,7 +2,6 @@
 //!
 //! Must not know: how these operations work.
 
-use std::fs::File;
 use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
@@ -11,6 +10,7 @@ use serde_json::json;
 use stockmesh_node_core::Identity;
 use stockmesh_proto::node::v1::node_store_service_client::NodeStoreServiceClient;
 use stockmesh_proto::node::v1::{BackupStoreRequest, BackupStoreResponse};
+use stockmesh_service::new_file::NewFile;
 use stockmesh_service::output::{EXIT_REFUSED, OutputFormat, Table, print};
 use stockmesh_service::{ask, hint};
 use stockmesh_types::{Epoch, Group, LogTime, NodeId};
@@ -20,7 +20,6 @@ use super::client::Client;
 use crate::backup::{BackupError, compact, restore};
 use crate::engine::{FORMAT, Verified, verify_stopped};
 use crate::serve;
-use crate::store::durable::{sync_dir, sync_file};
 use crate::store::segments::{SEGMENT_BYTES, SMALL_SEGMENT_BYTES};
 
 /// Work on the files of a store that no process uses.
@@ -217,22 +216,12 @@ impl StoppedVerb {
 /// Writes a backup of a running node to a file.
 pub(crate) async fn backup(client: &Client, file: &Path) -> Result<(), Failure> {
     let io = |error: std::io::Error| Failure::Other(anyhow::Error::new(error).context(file.display().to_string()));
-    if file.exists() {
-        return Err(Failure::Usage(format!(
-            "{} exists: give another name, a backup is never overwritten",
-            file.display()
-        )));
-    }
-    let mut partial = file.as_os_str().to_owned();
-    partial.push(".partial");
-    let partial = PathBuf::from(partial);
+    let mut into = NewFile::create(file)?;
     let request = BackupStoreRequest { node: client.node().await? };
     let mut stream = ask!(client.cluster, NodeStoreServiceClient, backup_store, request)?;
-    let mut into = File::create(&partial).map_err(io)?;
     let mut meter = Meter::new("bytes received", MIB);
     let mut bytes = 0;
     let last = loop {
-        // A file that is not whole is of no use, and is taken for none: its name says so.
         let Some(piece) = stream.message().await? else {
             return Err(Failure::Other(anyhow::anyhow!("the backup ended early: take it again")));
         };
@@ -245,9 +234,7 @@ pub(crate) async fn backup(client: &Client, file: &Path) -> Result<(), Failure> 
         }
     };
     meter.end();
-    sync_file(&into, &partial).map_err(|error| failed(error.into()))?;
-    std::fs::rename(&partial, file).map_err(io)?;
-    sync_dir(file.parent().unwrap_or(Path::new("."))).map_err(|error| failed(error.into()))?;
+    into.finish()?;
     pairs(
         client.output,
         &[

@@ -28,6 +28,7 @@ pub mod link;
 pub mod logging;
 pub mod metrics;
 pub mod moment;
+pub mod new_file;
 pub mod output;
 pub mod page;
 pub mod principal;

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use rusqlite::Connection;
+use stockmesh_service::new_file::{NewFile, NewFileError};
 
 use super::{FILE_NAME, Store, StoreError, facts_after, lock, open_reader};
 use crate::capability::{CAPABILITIES, Capability};
@@ -18,6 +19,9 @@ pub enum LocalError {
     /// The file, or its copy.
     #[error(transparent)]
     Store(#[from] StoreError),
+    /// The backup can't be written.
+    #[error(transparent)]
+    Target(#[from] NewFileError),
     /// The target already exists.
     #[error("{0} is there already, and is not replaced: give another place, or move it away")]
     Exists(PathBuf),
@@ -59,21 +63,15 @@ fn sync(path: &Path) -> Result<(), LocalError> {
 /// # Errors
 /// See [`LocalError`].
 pub fn backup(data: &Path, file: &Path) -> Result<u64, LocalError> {
-    if file.exists() {
-        return Err(LocalError::Exists(file.to_owned()));
-    }
     if is_copy(data) {
         return Err(LocalError::IsCopy(data.to_owned()));
     }
-    let partial = file.with_extension("partial");
-    if partial.exists() {
-        std::fs::remove_file(&partial).map_err(io(&partial))?;
-    }
+    let new = NewFile::create(file)?;
+    let partial = new.partial();
     let reader = open_reader(data)?;
     reader.execute("VACUUM INTO ?1", [partial.to_string_lossy()]).map_err(|error| LocalError::Store(error.into()))?;
-    check_whole(&partial)?;
-    std::fs::rename(&partial, file).map_err(io(file))?;
-    sync(file)?;
+    check_whole(partial)?;
+    new.finish()?;
     Ok(std::fs::metadata(file).map_err(io(file))?.len())
 }
 

@@ -39,7 +39,7 @@ async fn a_restored_desk_has_its_customers_but_for_those_who_were_erased() {
         done.store(true, Ordering::Relaxed);
         assert_eq!(code, Some(0), "{text}");
     });
-    assert!(machine.offline(&["backup", backup]).1.contains("is there already"));
+    assert!(machine.offline(&["backup", backup]).1.contains("never overwritten"));
     assert!(machine.offline(&["rebuild"]).1.contains("in use"), "a desk that runs is not rebuilt");
 
     desk.json(&["customer", "merge", "c-11", "c-12"]);
