@@ -114,3 +114,29 @@ fn a_scenario_with_nodes_does_not_load_somebody_elses_network() {
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(1) && said.contains("needs a network of our own"), "{said}");
 }
+
+#[test]
+fn bench_measures_a_coordinator_beside_a_simulator_and_refuses_other_programs() {
+    let (sim, folder) = (env!("CARGO_BIN_EXE_stockmesh-sim"), tempfile::tempdir().unwrap());
+    // This package builds no coordinator program of its own. A child writes the script, so no thread here holds it open when it starts.
+    let script = format!("#!/bin/sh\nexec '{sim}' {} coordinator \"$@\"\n", stockmesh_sim::SERVICE_ARGUMENT);
+    let write = ["-c", r#"printf %s "$0" > coordinator && chmod +x coordinator"#, &script];
+    assert!(Command::new("sh").args(write).current_dir(&folder).status().unwrap().success());
+    let bench = |program: &str| {
+        let small =
+            "bench --nodes 2 --items 5 --seconds 1 --steady-seconds 1 --in-flight 2 --stream-in-flight 8 --json out";
+        let programs = ["--program", program, "--beside", sim];
+        let output = Command::new(sim).args(small.split(' ')).args(programs).current_dir(&folder).output().unwrap();
+        (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
+    };
+    for (program, reason) in [("/bin/true", "neither stockmesh-coordinator"), (".", "can't be run")] {
+        let (code, said) = bench(program);
+        assert!(code == Some(2) && said.contains(reason), "{said}");
+    }
+    let (code, said) = bench("coordinator");
+    assert_eq!(code, Some(0), "{said}");
+    let reports: [Value; 2] = serde_json::from_slice(&std::fs::read(folder.path().join("out")).unwrap()).unwrap();
+    for (report, name) in reports.iter().zip(["/coordinator", "/stockmesh-sim"]) {
+        assert!(report["setting"]["program"].as_str().unwrap().ends_with(name), "{report:#}");
+    }
+}

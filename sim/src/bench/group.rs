@@ -22,6 +22,7 @@ use tonic::transport::Channel;
 
 use super::cost::Cost;
 use super::load::{Random, item_name};
+use super::program::Program;
 use super::sites::{Links, Site};
 use crate::network::ports;
 
@@ -34,7 +35,7 @@ const NODES_AT_ONCE: usize = 4;
 
 /// Three replicas. Dropping it ends them.
 pub(crate) struct Group {
-    program: PathBuf,
+    program: Program,
     dir: PathBuf,
     addresses: Vec<String>,
     dialer: Dialer,
@@ -46,9 +47,8 @@ pub(crate) struct Group {
 
 impl Group {
     /// Starts replicas that run `program`, or else this program.
-    pub async fn start(program: Option<PathBuf>, dir: Option<PathBuf>) -> anyhow::Result<Self> {
-        let program =
-            program.map_or_else(std::env::current_exe, Ok).context("this program's own file can't be found")?;
+    pub async fn start(program: Option<Program>, dir: Option<PathBuf>) -> anyhow::Result<Self> {
+        let program = program.map_or_else(Program::own, Ok)?;
         let (dir, folder) = match dir {
             Some(dir) => (dir, None),
             None => {
@@ -250,10 +250,11 @@ async fn worked_off<F: Future<Output = anyhow::Result<u64>>>(goal: &str, count: 
 }
 
 /// Starts a replica from its configuration file.
-fn spawn(program: &Path, dir: &Path, id: usize) -> anyhow::Result<Child> {
+fn spawn(program: &Program, dir: &Path, id: usize) -> anyhow::Result<Child> {
     let log = std::fs::File::options().create(true).append(true).open(dir.join(format!("replica-{id}.log")))?;
-    Command::new(program)
-        .args([crate::SERVICE_ARGUMENT, "coordinator", "--insecure-dev", "serve", "--config"])
+    Command::new(&program.path)
+        .args(program.arguments)
+        .args(["--insecure-dev", "serve", "--config"])
         .arg(dir.join(format!("replica-{id}.toml")))
         // The log's slow syncs explain refused orders.
         .env("RUST_LOG", "warn,stockmesh_coordinator::storage::log=info")
@@ -265,7 +266,7 @@ fn spawn(program: &Path, dir: &Path, id: usize) -> anyhow::Result<Child> {
         .stderr(Stdio::from(log))
         .kill_on_drop(true)
         .spawn()
-        .with_context(|| format!("{} can't be started as a replica", program.display()))
+        .with_context(|| format!("{} can't be started as a replica", program.path.display()))
 }
 
 fn node_name(n: u32) -> String {

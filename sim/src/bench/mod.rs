@@ -26,6 +26,7 @@ mod cost;
 mod group;
 mod hardware;
 mod load;
+mod program;
 mod reads;
 mod report;
 mod sites;
@@ -39,6 +40,7 @@ use anyhow::Context as _;
 pub(crate) use group::Group;
 pub(crate) use hardware::Hardware;
 pub(crate) use load::item_name;
+use program::Program;
 pub use report::Report;
 use report::Way;
 use subject::Subject;
@@ -76,9 +78,12 @@ pub struct BenchArgs {
     /// Orders that the group holds before anything is measured; most of them are settled. Several numbers give one group each
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [0], value_parser = clap::value_parser!(u64).range(0..=1_000_000_000))]
     orders: Vec<u64>,
-    /// Also measure groups whose replicas run this other build of stockmesh-sim; may be repeated
-    #[arg(long, value_name = "PROGRAM", value_parser = program)]
-    beside: Vec<PathBuf>,
+    /// The build of stockmesh-coordinator or stockmesh-sim that the replicas run [default: this program]
+    #[arg(long, value_name = "PROGRAM", value_parser = Program::named)]
+    program: Option<Program>,
+    /// Also measure groups whose replicas run this other build; may be repeated
+    #[arg(long, value_name = "PROGRAM", value_parser = Program::named)]
+    beside: Vec<Program>,
     /// How often each level is measured; the groups take turns
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     rounds: u32,
@@ -93,12 +98,6 @@ pub struct BenchArgs {
     json: Option<PathBuf>,
 }
 
-/// Checked with the arguments, because the other groups may take long to fill.
-fn program(text: &str) -> Result<PathBuf, String> {
-    let path = std::fs::canonicalize(text).map_err(|error| error.to_string())?;
-    if path.is_file() { Ok(path) } else { Err("it is no file".to_owned()) }
-}
-
 /// Runs the benchmark. Returns one report for each group.
 ///
 /// # Errors
@@ -106,7 +105,7 @@ fn program(text: &str) -> Result<PathBuf, String> {
 pub async fn run(args: &BenchArgs) -> anyhow::Result<Vec<Report>> {
     let is_alone = args.orders.len() == 1 && args.beside.is_empty();
     let mut subjects = Vec::new();
-    for program in std::iter::once(None).chain(args.beside.iter().map(Some)) {
+    for program in std::iter::once(args.program.as_ref()).chain(args.beside.iter().map(Some)) {
         for count in &args.orders {
             let own = |dir: PathBuf| if is_alone { dir } else { dir.join(format!("group-{}", subjects.len() + 1)) };
             let dir = args.dir.clone().map(own);

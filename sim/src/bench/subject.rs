@@ -9,6 +9,7 @@ use tonic::transport::Channel;
 use super::cost::Cost;
 use super::group::Group;
 use super::load::{self, Load, Orders};
+use super::program::Program;
 use super::report::{Report, Way};
 use super::{BenchArgs, reads};
 
@@ -26,14 +27,14 @@ pub(super) struct Subject<'a> {
 }
 
 impl<'a> Subject<'a> {
-    /// Starts a group, and fills it with `count` orders. `program` is another build of the simulator, for the replicas.
+    /// Starts a group, and fills it with `count` orders. `program` is another build for the replicas.
     pub async fn fill(
         args: &'a BenchArgs,
-        program: Option<PathBuf>,
+        program: Option<Program>,
         dir: Option<PathBuf>,
         count: u64,
     ) -> anyhow::Result<Self> {
-        let mut report = Report::new(args, count, program.as_deref());
+        let mut report = Report::new(args, count, program.as_ref().map(|program| &*program.path));
         let group = Group::start(program, dir).await?;
         eprintln!("three replicas serve; giving {} nodes rights for {} items", args.nodes, args.items);
         let sites = group.stock(args.nodes, args.items).await?;
