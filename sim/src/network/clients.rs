@@ -24,6 +24,7 @@ use tonic::transport::Channel;
 
 use super::NetworkError;
 use super::config::Plan;
+use super::patient::Patient;
 use super::process::ServiceKind;
 
 /// Largest answer that is taken: pages of long orders are large.
@@ -37,10 +38,10 @@ const AUDIT_DEADLINE: Duration = Duration::from_secs(5);
 #[derive(Clone)]
 pub struct Clients {
     dialer: Dialer,
-    coordinator: Cluster,
-    nodes: BTreeMap<String, Cluster>,
-    finance: Cluster,
-    desk: Cluster,
+    coordinator: Patient,
+    nodes: BTreeMap<String, Patient>,
+    finance: Patient,
+    desk: Patient,
     replicas: Vec<(String, Channel)>,
     auditors: Vec<Cluster>,
 }
@@ -106,7 +107,7 @@ impl Clients {
         let replicas = plan.addresses(ServiceKind::Coordinator);
         let mut nodes = BTreeMap::new();
         for process in &plan.processes {
-            let cluster = Cluster::new(dialer.clone(), vec![process.address.clone()], DEADLINE);
+            let cluster = Patient::new(dialer.clone(), vec![process.address.clone()], DEADLINE);
             for hosted in &process.nodes {
                 nodes.insert(hosted.clone(), cluster.clone());
             }
@@ -119,25 +120,25 @@ impl Clients {
             .map(|replica| Cluster::new(auditor.clone(), vec![replica.clone()], AUDIT_DEADLINE))
             .collect();
         Ok(Self {
-            coordinator: Cluster::new(dialer.clone(), replicas.clone(), DEADLINE),
+            coordinator: Patient::new(dialer.clone(), replicas.clone(), DEADLINE),
             nodes,
-            finance: Cluster::new(dialer.clone(), plan.addresses(ServiceKind::Finance), DEADLINE),
-            desk: Cluster::new(dialer.clone(), plan.addresses(ServiceKind::Desk), DEADLINE),
+            finance: Patient::new(dialer.clone(), plan.addresses(ServiceKind::Finance), DEADLINE),
+            desk: Patient::new(dialer.clone(), plan.addresses(ServiceKind::Desk), DEADLINE),
             dialer,
             replicas: channels?,
             auditors,
         })
     }
 
-    /// A copy whose calls each end within `deadline`.
+    /// A copy whose calls each end within `deadline`, and are not retried after overload.
     #[must_use]
     pub fn with_deadline(&self, deadline: Duration) -> Self {
-        let of = |(node, cluster): (&String, &Cluster)| (node.clone(), cluster.with_deadline(deadline));
+        let of = |(node, cluster): (&String, &Patient)| (node.clone(), cluster.hasty(deadline));
         Self {
-            coordinator: self.coordinator.with_deadline(deadline),
+            coordinator: self.coordinator.hasty(deadline),
             nodes: self.nodes.iter().map(of).collect(),
-            finance: self.finance.with_deadline(deadline),
-            desk: self.desk.with_deadline(deadline),
+            finance: self.finance.hasty(deadline),
+            desk: self.desk.hasty(deadline),
             ..self.clone()
         }
     }
@@ -150,7 +151,7 @@ impl Clients {
 
     /// The coordinator group: `clients.coordinator().call(|channel| async move { orders(channel).place_order(…).await })`.
     #[must_use]
-    pub fn coordinator(&self) -> &Cluster {
+    pub fn coordinator(&self) -> &Patient {
         &self.coordinator
     }
 
@@ -158,19 +159,19 @@ impl Clients {
     ///
     /// # Errors
     /// `NOT_FOUND` for a node that the network does not have.
-    pub fn node(&self, node: &str) -> Result<&Cluster, Status> {
+    pub fn node(&self, node: &str) -> Result<&Patient, Status> {
         self.nodes.get(node).ok_or_else(|| Status::not_found(format!("this network has no node {node:?}")))
     }
 
     /// Finance.
     #[must_use]
-    pub fn finance(&self) -> &Cluster {
+    pub fn finance(&self) -> &Patient {
         &self.finance
     }
 
     /// The desk, where the network has one.
     #[must_use]
-    pub fn desk(&self) -> &Cluster {
+    pub fn desk(&self) -> &Patient {
         &self.desk
     }
 

@@ -18,6 +18,7 @@ pub mod config;
 pub mod floor;
 mod governed;
 pub mod layout;
+mod patient;
 pub mod ports;
 pub mod process;
 pub mod relay;
