@@ -158,7 +158,7 @@ def main():
         with open(args.stockmesh, encoding="utf-8") as file:
             bench = json.load(file)
         if isinstance(bench, list):
-            ours = [group for group in bench if not group["setting"]["program"]]
+            ours = [group for group in bench if group["setting"]["program"] == bench[0]["setting"]["program"]]
             bench = max(ours, key=lambda group: group["setting"]["orders_before"])
         told["ratios"] = {}
         for way in ("unary", "stream"):
