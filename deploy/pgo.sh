@@ -6,8 +6,9 @@
 # It needs the llvm-profdata of rustc's LLVM version: `rustup component add llvm-tools`, or Debian's package llvm-VERSION.
 set -euo pipefail
 [ $# = 1 ] || { echo "usage: $0 PATH_OF_STOCKMESH_SIM" >&2; exit 2; }
-[ -f "$1" ] && [ -x "$1" ] || { echo "$1 is no program: run \`cargo build --release\` first" >&2; exit 2; }
-sim="$(realpath "$1")"
+sim="$(realpath -m "$1")"
+[[ "$("$sim" --version 2> /dev/null)" == "stockmesh-sim "* ]] ||
+    { echo "$1 is no build of stockmesh-sim: \`cargo build --release\` writes target/release/stockmesh-sim" >&2; exit 2; }
 cd "$(dirname "$0")/.."
 
 host="$(rustc --print host-tuple)"
