@@ -1,7 +1,7 @@
 //! Typed clients of a network. They follow the leader, and repeat unanswered requests under the same id.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use stockmesh_proto::coordinator::v1 as coordinator;
 use stockmesh_proto::coordinator::v1::availability_service_client::AvailabilityServiceClient;
@@ -17,14 +17,13 @@ use stockmesh_proto::feed::v1::{FeedPosition, FeedRef, PullHello, PullRequest, p
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::node::v1::node_service_client::NodeServiceClient;
 use stockmesh_service::client::{Cluster, Dialer};
-use stockmesh_service::status::{known_reason, retry_delay};
 use stockmesh_types::Reason;
 use tonic::Status;
 use tonic::transport::Channel;
 
 use super::NetworkError;
 use super::config::Plan;
-use super::patient::Patient;
+use super::patient::{Patient, retry};
 use super::process::ServiceKind;
 
 /// Largest answer that is taken: pages of long orders are large.
@@ -251,18 +250,6 @@ where
     F: Fn() -> Fut,
     Fut: Future<Output = Result<T, Status>>,
 {
-    let end = Instant::now() + PATIENCE;
-    loop {
-        match ask().await {
-            Err(status) if later(&status) && Instant::now() < end => {
-                tokio::time::sleep(retry_delay(Reason::Overloaded).unwrap_or_default()).await;
-            }
-            answer => return answer,
-        }
-    }
-}
-
-fn later(status: &Status) -> bool {
     use Reason::{Fenced, Overloaded, ReadOnly, Recovering};
-    matches!(known_reason(status), Some(Overloaded | Recovering | Fenced | ReadOnly))
+    retry(&[Overloaded, Recovering, Fenced, ReadOnly], PATIENCE, ask).await
 }

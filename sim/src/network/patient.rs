@@ -36,14 +36,22 @@ impl Patient {
         F: Fn(Channel) -> Fut,
         Fut: Future<Output = Result<Response<R>, Status>>,
     {
-        let end = Instant::now() + self.patience;
-        loop {
-            match self.cluster.call(&ask).await {
-                Err(status) if known_reason(&status) == Some(Reason::Overloaded) && Instant::now() < end => {}
-                answer => return answer,
-            }
-            tokio::time::sleep(retry_delay(Reason::Overloaded).unwrap_or_default()).await;
+        retry(&[Reason::Overloaded], self.patience, || self.cluster.call(&ask)).await
+    }
+}
+
+/// Repeats a request while it is refused for one of these reasons, for at most `patience`.
+pub(super) async fn retry<T, Fut>(reasons: &[Reason], patience: Duration, ask: impl Fn() -> Fut) -> Result<T, Status>
+where
+    Fut: Future<Output = Result<T, Status>>,
+{
+    let end = Instant::now() + patience;
+    loop {
+        match ask().await {
+            Err(status) if known_reason(&status).is_some_and(|why| reasons.contains(&why)) && Instant::now() < end => {}
+            answer => return answer,
         }
+        tokio::time::sleep(retry_delay(Reason::Overloaded).unwrap_or_default()).await;
     }
 }
 
