@@ -77,7 +77,13 @@ impl BackupPieces {
         path.parent().map(make_folder).transpose()?;
         // Renamed into place, so that a concurrent or later backup does not take half a piece for damage.
         let partial = path.with_extension(format!("{:016x}.partial", rand::random::<u64>()));
-        let written = fs::write(&partial, bytes).and_then(|()| fs::rename(&partial, &path));
+        let written = fs::write(&partial, bytes).and_then(|()| {
+            // A finished backup may rely on the file there, so only durable bytes replace it.
+            if path.exists() {
+                File::open(&partial)?.sync_all()?;
+            }
+            fs::rename(&partial, &path)
+        });
         if written.is_err() {
             // The first fault counts, not one of the clean-up.
             let _ = fs::remove_file(&partial);
