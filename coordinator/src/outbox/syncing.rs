@@ -146,10 +146,14 @@ mod tests {
         let syncing = Syncing::default();
         syncing.ask(file.path().join("below a file"), 1);
         let end = Instant::now() + Duration::from_secs(60);
-        while syncing.check().is_ok() {
+        let fault = loop {
+            if let Err(fault) = syncing.check() {
+                break fault.to_string();
+            }
             assert!(Instant::now() < end, "the failure is not reported");
             std::thread::sleep(PAUSE);
-        }
-        assert!(syncing.check().is_ok());
+        };
+        assert!(fault.contains("below a file"), "{fault}");
+        assert_eq!(syncing.check().map_err(|again| again.to_string()), Ok(()), "it is reported only once");
     }
 }
