@@ -128,7 +128,7 @@ impl IdIndex {
     }
 }
 
-/// Maps a text id to a dense index, in shared shards. Stores no ids: the caller compares the record's id. About 14 bytes per id.
+/// Maps a text id to a dense index, in shared shards. Stores no ids: the caller compares the record's id. About 11 bytes per id.
 ///
 /// The hashes are also stored in record order, and evicted like the records. The index is rebuilt from them without reading a record.
 #[derive(Clone, Debug)]
@@ -143,10 +143,10 @@ struct IdHash(u64);
 
 impl Saved for IdHash {
     fn write(&self, to: &mut Writer) {
-        to.u64(self.0);
+        to.array(&self.0.to_be_bytes());
     }
     fn read(from: &mut Reader<'_>) -> Result<Self, Wrong> {
-        from.u64().map(Self)
+        from.array().map(u64::from_be_bytes).map(Self)
     }
 }
 
@@ -158,7 +158,7 @@ impl Cold for IdHash {
 /// An open-addressing table: slots hold the high half of an id's hash and the index.
 #[derive(Clone, Debug, Default)]
 struct RecordShard {
-    /// The slot count is a power of two; at most three quarters are used.
+    /// At most four fifths are used.
     slots: Vec<u64>,
     taken: usize,
 }
@@ -175,18 +175,9 @@ impl RecordIndex {
         let hash = hash_of(id);
         debug_assert!(!self.shards.is_empty(), "a copy without tables is asked for an id");
         let slots = &self.shards.get(shard_of(hash))?.slots;
-        let mask = slots.len().checked_sub(1)?;
-        let tag = hash >> 32;
-        let mut at = tag as usize & mask;
-        while slots[at] != EMPTY {
-            // The low half.
-            let index = (slots[at] & u64::from(u32::MAX)) as u32;
-            if slots[at] >> 32 == tag && is(index) {
-                return Some(index);
-            }
-            at = (at + 1) & mask;
-        }
-        None
+        let (before, from) = slots.split_at(home(hash, slots.len()));
+        let probed = from.iter().chain(before).take_while(|slot| **slot != EMPTY);
+        probed.filter(|slot| *slot >> 32 == hash >> 32).map(|slot| *slot as u32).find(|index| is(*index))
     }
 
     /// Sets the index of an id that has none.
@@ -207,7 +198,7 @@ impl RecordIndex {
         let first = |id| {
             let hash = hash_of(id);
             let slots = &self.shards.get(shard_of(hash))?.slots;
-            slots.get((hash >> 32) as usize & slots.len().checked_sub(1)?)
+            slots.get(home(hash, slots.len()))
         };
         touch(ids.filter_map(first), |slot| *slot);
     }
@@ -240,8 +231,8 @@ impl RecordIndex {
         let keys = vec![(); lists.iter().map(|list| list.members().len()).sum()];
         let hashes: ColdVec<IdHash, 8_192> = ColdVec::saved(lists, keys, len)?;
         // One shard after the other, because a shard fits the processor's cache and the whole index does not.
-        let room = RecordShard::slots_for(len / SHARDS);
-        let mut by_shard: Vec<Vec<u64>> = (0..SHARDS).map(|_| Vec::with_capacity(room)).collect();
+        let room = |shard| Vec::with_capacity(RecordShard::slots_for(shard, len / SHARDS));
+        let mut by_shard: Vec<Vec<u64>> = (0..SHARDS).map(room).collect();
         let mut index = 0;
         hashes.for_each_chunk(|chunk| {
             for IdHash(hash) in chunk {
@@ -251,7 +242,8 @@ impl RecordIndex {
                 index += 1;
             }
         });
-        Some(Self { shards: by_shard.into_iter().map(|slots| Shared::new(RecordShard::of(slots))).collect(), hashes })
+        let shards = by_shard.into_iter().enumerate().map(|(shard, slots)| Shared::new(RecordShard::of(shard, slots)));
+        Some(Self { shards: shards.collect(), hashes })
     }
 }
 
@@ -260,26 +252,41 @@ fn slot_of(hash: u64, index: u32) -> u64 {
     (hash >> 32 << 32) | u64::from(index)
 }
 
+/// The slot where the search for a hash begins. It ascends with the hash, so a table that grows is copied front to back.
+fn home(hash: u64, slots: usize) -> usize {
+    (((hash >> 32) * slots as u64) >> 32) as usize
+}
+
 impl RecordShard {
-    /// Size of a table with room for this many ids, and some more.
-    fn slots_for(ids: usize) -> usize {
-        (ids * 3 / 2).next_power_of_two().max(8)
+    /// Size of a table with room for one id more than `ids`. Sizes rise by a quarter. Each shard has sizes of its own, because shards fill
+    /// equally fast, and would otherwise all grow at once.
+    fn slots_for(shard: usize, ids: usize) -> usize {
+        const FRACTION_BITS: u32 = 8;
+        let mut size = 4 * SHARDS + shard;
+        while Self::is_full(size >> FRACTION_BITS, ids) {
+            size += size / 4;
+        }
+        size >> FRACTION_BITS
+    }
+
+    fn is_full(slots: usize, ids: usize) -> bool {
+        slots * 4 < (ids + 1) * 5
     }
 
     /// Turns a list of slots into a table, in the list's own memory.
-    fn of(mut slots: Vec<u64>) -> Self {
-        let taken = slots.clone();
+    fn of(shard: usize, mut slots: Vec<u64>) -> Self {
+        let (taken, size) = (slots.clone(), Self::slots_for(shard, slots.len()));
         slots.clear();
-        slots.resize(Self::slots_for(taken.len()), EMPTY);
+        slots.reserve_exact(size);
+        slots.resize(size, EMPTY);
         taken.iter().for_each(|slot| put(&mut slots, *slot));
         Self { slots, taken: taken.len() }
     }
 
     fn insert(&mut self, hash: u64, index: u32) {
         let Self { slots, taken } = self;
-        if slots.len() * 3 <= *taken * 4 {
-            let old = std::mem::take(slots);
-            *slots = vec![EMPTY; (old.len() * 2).max(8)];
+        if Self::is_full(slots.len(), *taken) {
+            let old = std::mem::replace(slots, vec![EMPTY; Self::slots_for(shard_of(hash), *taken)]);
             old.into_iter().filter(|slot| *slot != EMPTY).for_each(|slot| put(slots, slot));
         }
         *taken += 1;
@@ -287,12 +294,11 @@ impl RecordShard {
     }
 }
 
-/// Inserts into the first free slot, probing from the slot that the tag points to. Some slots are always free.
+/// Inserts into the first free slot from its [`home`] on. Some slots are always free.
 fn put(slots: &mut [u64], slot: u64) {
-    let mask = slots.len() - 1;
-    let mut at = (slot >> 32) as usize & mask;
+    let mut at = home(slot, slots.len());
     while slots[at] != EMPTY {
-        at = (at + 1) & mask;
+        at = if at + 1 == slots.len() { 0 } else { at + 1 };
     }
     slots[at] = slot;
 }
@@ -344,6 +350,20 @@ mod tests {
                 prop_assert_eq!(before.get(last, is(last)), None, "a clone stands still");
             }
         }
+    }
+
+    #[test]
+    fn a_record_index_grows_evenly_and_stays_small() {
+        let mut index = RecordIndex::default();
+        let slots = |index: &RecordIndex| index.shards.iter().map(|shard| shard.slots.len()).sum::<usize>();
+        for count in 1..=600_000 {
+            index.insert(&format!("order-{count}"), count - 1);
+            if count >= 250_000 && count.is_multiple_of(5_000) {
+                let bytes = slots(&index) * size_of::<u64>() / count as usize;
+                assert_eq!(bytes, 11, "bytes for each of {count} ids");
+            }
+        }
+        assert!((1..=600_000).all(|count| index.get(&format!("order-{count}"), |at| at == count - 1).is_some()));
     }
 
     #[test]
