@@ -115,6 +115,8 @@ impl Settings {
             read_only_option: ReadOnlyOption::Safe,
             max_uncommitted_size: self.max_uncommitted_bytes,
             max_committed_size_per_ready: self.max_committed_bytes_per_turn,
+            // See `Replica::owes_commit`.
+            skip_bcast_commit: true,
             ..Config::default()
         }
     }
@@ -204,6 +206,8 @@ pub struct Replica<L: Storage> {
     written_number: u64,
     /// Acknowledgements of entries, each with the number of the write that it waits for.
     promises: VecDeque<(u64, Vec<Message>)>,
+    /// The last commit index that was sent in messages of its own.
+    announced: u64,
     /// Starved ticks since the last one that counted.
     starved_ticks: usize,
     election_ticks: usize,
@@ -258,6 +262,7 @@ impl<L: Storage> Replica<L> {
             unwritten: None,
             written_number: 0,
             promises: VecDeque::new(),
+            announced: 0,
             starved_ticks: 0,
             election_ticks: settings.election_ticks,
             fit: true,
@@ -512,6 +517,7 @@ impl<L: Storage> Replica<L> {
     #[must_use]
     pub fn has_turn(&self) -> bool {
         self.node.has_ready()
+            || self.owes_commit()
             || self.promises.front().is_some_and(|(number, _)| *number <= self.written_number)
             || self.proposals.any_lost(self.leads(), self.node.raft.term)
     }

@@ -105,8 +105,21 @@ pub struct Turn<'a, L: Storage> {
     pending: VecDeque<Effect>,
 }
 
+impl<L: Storage> Replica<L> {
+    /// Whether the followers need a message only to learn the commit index. Under load, the next entries carry that index, which halves the
+    /// messages. So the leader sends it alone only when all its entries are committed.
+    pub(super) fn owes_commit(&self) -> bool {
+        let log = &self.node.raft.raft_log;
+        self.leads() && self.announced < log.committed && log.committed == log.last_index()
+    }
+}
+
 impl<'a, L: Storage> Turn<'a, L> {
     pub(super) fn begin(replica: &'a mut Replica<L>) -> Self {
+        if replica.owes_commit() {
+            replica.announced = replica.node.raft.raft_log.committed;
+            replica.node.raft.bcast_append();
+        }
         let phase =
             if replica.node.has_ready() { Phase::Messages(Box::new(replica.node.ready())) } else { Phase::Unknown };
         let written = replica.take_written();
