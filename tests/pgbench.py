@@ -96,7 +96,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--nodes", type=int, default=50)
     parser.add_argument("--items", type=int, default=10_000)
-    parser.add_argument("--clients", default="8,32,64", help="levels, comma-separated")
+    parser.add_argument("--clients", default="2,4,8,32,64", help="levels, comma-separated; the fastest counts")
     parser.add_argument("--seconds", type=int, default=10)
     parser.add_argument("--stockmesh", metavar="FILE", help="figures of `stockmesh-sim bench --json FILE`; of several groups, the largest counts")
     parser.add_argument("--json", metavar="FILE", help="write the figures, too")
