@@ -125,7 +125,7 @@ impl Machine {
             }
             state.log_time()
         };
-        emitted.into_iter().try_for_each(|emitted| self.outbox.take(&emitted))?;
+        emitted.into_iter().try_for_each(|emitted| self.outbox.take_applied(&emitted))?;
         for outcome in done.iter().flat_map(|done| &done.outcomes) {
             if let Ok(Answer::FeedAcknowledged { destination, cursor }) = outcome {
                 self.outbox.acknowledge(destination, cursor.seq, now)?;

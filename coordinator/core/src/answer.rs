@@ -4,15 +4,13 @@
 
 mod stored;
 
-use std::sync::Arc;
-
-use stockmesh_proto::feed::v1::FeedEntry;
 use stockmesh_types::{AllocationId, Epoch, NodeId, Quantity, Reject};
 
 pub(crate) use self::stored::Part;
 pub use self::stored::Shown;
 pub use crate::apply::Answer;
 use crate::codec::{Reader, Writer, Wrong};
+use crate::emissions::Emissions;
 
 /// Marks a refusal, in place of an answer's tag.
 const REFUSED: u8 = 0;
@@ -41,23 +39,14 @@ impl Part for Result<Answer, Reject> {
 pub struct Applied {
     /// One per command, in the order of the entry.
     pub outcomes: Vec<Result<Answer, Reject>>,
-    /// Entries of the coordinator's own feeds, in the order in which they were chained.
-    pub emitted: Vec<Emitted>,
+    /// Entries of the coordinator's own feeds.
+    pub emitted: Emissions,
     /// Stock keys whose availability changed, by dense index, each at least once.
     pub touched: Vec<u32>,
     /// A node was fenced or unfenced: the availability of all its stock keys changed, in addition to `touched`.
     pub touched_all: bool,
     /// Anomalies that did not affect the outcome, for the operators' log.
     pub notices: Vec<Notice>,
-}
-
-/// An entry of the coordinator's feed to one destination.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Emitted {
-    /// `node/<id>` or `finance/<id>`.
-    pub destination: Arc<str>,
-    /// The entry, chained.
-    pub entry: FeedEntry,
 }
 
 /// An anomaly in a fact that was still applied.

@@ -21,7 +21,7 @@ use std::fmt::Debug;
 use std::ops::{Deref, Index, IndexMut};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use crate::codec::Saved;
+use crate::codec::{Integers, Saved};
 use crate::cow::Shared;
 use crate::piece::{ColdStore, LIST, List, Piece, Saver, encode};
 
@@ -56,7 +56,7 @@ impl<T: Cold> Chunk<T> {
 
     fn read(&self) -> Vec<T> {
         // A chunk without values has a piece, and nobody puts an empty chunk away.
-        self.piece.get().map(|piece| piece.records()).unwrap_or_default()
+        self.piece.get().map(|piece| piece.records(Integers::Short)).unwrap_or_default()
     }
 }
 

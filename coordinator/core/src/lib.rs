@@ -22,6 +22,7 @@ mod codec;
 mod cold;
 mod cow;
 pub mod decide;
+mod emissions;
 mod fault;
 mod index;
 mod logged;
@@ -44,8 +45,9 @@ mod tables;
 mod tests;
 pub mod validate;
 
-pub use answer::{Answer, Applied, Emitted, Notice, Shown};
+pub use answer::{Answer, Applied, Notice, Shown};
 pub use apply::{COMMANDS, command_name, required_feature_level};
+pub use emissions::{Emissions, Emitted};
 pub use fault::Fault;
 pub use page::Page;
 pub use piece::{ColdStore, PieceName, Stored};

@@ -6,7 +6,7 @@
 use std::fmt::Debug;
 use std::sync::{Arc, OnceLock};
 
-use crate::codec::{Reader, Saved, Writer};
+use crate::codec::{Integers, Reader, Saved, Writer};
 
 /// SHA-256 of a piece's bytes.
 pub type PieceName = [u8; 32];
@@ -84,10 +84,10 @@ impl Piece {
         self.store.get(self.stored.place)
     }
 
-    /// The records that [`Piece::of`] encoded.
-    pub fn records<T: Saved>(&self) -> Vec<T> {
+    /// Decodes the piece's records.
+    pub fn records<T: Saved>(&self, integers: Integers) -> Vec<T> {
         let bytes = self.bytes();
-        let (mut reader, mut values) = (Reader::new(&bytes), Vec::new());
+        let (mut reader, mut values) = (Reader::of(integers, &bytes), Vec::new());
         while !reader.is_empty() {
             match T::read(&mut reader) {
                 Ok(value) => values.push(value),
@@ -181,9 +181,9 @@ impl Saver<'_> {
     }
 }
 
-/// Bytes of records.
+/// Bytes of a table's chunk.
 pub(crate) fn encode<T: Saved>(values: &[T]) -> Vec<u8> {
-    let mut writer = Writer::default();
+    let mut writer = Writer::new(Integers::Short, Vec::with_capacity(size_of_val(values)));
     values.iter().for_each(|value| value.write(&mut writer));
     writer.bytes
 }

@@ -16,9 +16,9 @@ pub(super) struct Batch {
 
 impl Batch {
     /// Adds the next entry, which ends at this position.
-    pub fn push(&mut self, entry: &FeedEntry, position: Head) {
+    pub fn push(&mut self, position: Head, body: &[u8]) {
         self.entries.push((position, self.records.len()));
-        put_record(entry, &mut self.records);
+        put_record(position.seq, body, &position.hash.0, &mut self.records);
     }
 
     /// Removes all entries, and keeps memory for at most `bytes` of records.

@@ -20,14 +20,14 @@ mod syncing;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use stockmesh_coordinator_core::{Emitted, FeedStanding};
+use stockmesh_coordinator_core::{Emissions, Emitted, FeedStanding};
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedEntry;
 use stockmesh_types::LogTime;
@@ -114,20 +114,6 @@ impl Drop for Pin {
 #[must_use]
 pub fn reads_again(destination: &str) -> bool {
     destination.starts_with("finance/") || destination.starts_with("desk/")
-}
-
-/// Groups entries by feed, keeping their order. Feeds are ordered by their first entry. Sorting by name would compare strings thousands of times per
-/// log entry.
-fn by_destination(emitted: &[Emitted]) -> Vec<(&str, Vec<&FeedEntry>)> {
-    let (mut places, mut feeds) = (HashMap::new(), Vec::<(&str, Vec<&FeedEntry>)>::new());
-    for Emitted { destination, entry } in emitted {
-        let place = *places.entry(&**destination).or_insert_with_key(|destination| {
-            feeds.push((*destination, Vec::new()));
-            feeds.len() - 1
-        });
-        feeds[place].1.push(entry);
-    }
-    feeds
 }
 
 // A panic elsewhere ends the process; guarded data is checked again when it is read from disk.
@@ -234,20 +220,40 @@ impl Outbox {
         }
     }
 
-    /// Takes the entries that `apply` emitted, and makes them readable. Each feed is looked up once for all of them.
+    /// Takes the entries that `apply` emitted, and makes them readable.
     ///
     /// # Errors
     /// I/O, a gap, or an entry that differs from the stored entry.
-    pub fn take(&self, emitted: &[Emitted]) -> Result<(), OutboxFault> {
-        for (destination, entries) in by_destination(emitted) {
-            let shared = self.feed(destination)?;
-            let mut feed = lock(&shared);
-            let before = feed.pending_bytes();
-            entries.into_iter().try_for_each(|entry| feed.append(entry))?;
-            feed.flush(self.pending.load(Ordering::Relaxed) > MAX_PENDING)?;
-            feed.take_behind().into_iter().for_each(|(path, bytes)| self.syncing.ask(path, bytes));
-            self.count_pending(before, feed.pending_bytes());
+    pub fn take_applied(&self, emitted: &Emissions) -> Result<(), OutboxFault> {
+        for (destination, mut entries) in emitted.by_feed() {
+            self.extend(destination, |feed| entries.try_for_each(|(position, body)| feed.append_body(position, body)))?;
         }
+        Ok(())
+    }
+
+    /// Takes entries in the form of messages, as a restore carries them over.
+    ///
+    /// # Errors
+    /// As [`Outbox::take_applied`].
+    pub fn take(&self, emitted: &[Emitted]) -> Result<(), OutboxFault> {
+        for run in emitted.chunk_by(|one, next| one.destination == next.destination) {
+            self.extend(&run[0].destination, |feed| run.iter().try_for_each(|one| feed.append(&one.entry)))?;
+        }
+        Ok(())
+    }
+
+    fn extend(
+        &self,
+        destination: &str,
+        append: impl FnOnce(&mut Destination) -> Result<(), OutboxFault>,
+    ) -> Result<(), OutboxFault> {
+        let shared = self.feed(destination)?;
+        let mut feed = lock(&shared);
+        let before = feed.pending_bytes();
+        append(&mut feed)?;
+        feed.flush(self.pending.load(Ordering::Relaxed) > MAX_PENDING)?;
+        feed.take_behind().into_iter().for_each(|(path, bytes)| self.syncing.ask(path, bytes));
+        self.count_pending(before, feed.pending_bytes());
         Ok(())
     }
 

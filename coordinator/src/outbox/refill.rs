@@ -92,7 +92,7 @@ impl Outbox {
             if head.append_encoded(feed, entry.body.clone()) != entry {
                 return Ok(false);
             }
-            checked.push(&entry, head);
+            checked.push(head, &entry.body);
         }
         if checked.head() != Some(missing.upto) || base.seq < missing.after {
             return Ok(false);

@@ -212,10 +212,10 @@ fn decode_header(header: &[u8; HEADER]) -> Option<Head> {
 }
 
 /// Encodes one record.
-pub(super) fn put_record(entry: &FeedEntry, buffer: &mut Vec<u8>) {
+pub(super) fn put_record(seq: u64, body: &[u8], hash: &[u8], buffer: &mut Vec<u8>) {
     let header = buffer.len();
     buffer.extend_from_slice(&[0; RECORD_HEADER]);
-    encode(entry, buffer);
+    encode(seq, body, hash, buffer);
     let (length, crc32) = {
         let payload = &buffer[header + RECORD_HEADER..];
         (payload.len(), crc32fast::hash(payload))
@@ -225,12 +225,12 @@ pub(super) fn put_record(entry: &FeedEntry, buffer: &mut Vec<u8>) {
     buffer[header + 4..header + RECORD_HEADER].copy_from_slice(&crc32.to_be_bytes());
 }
 
-/// Writes the bytes that prost writes. Prost clones the body first, which allocates once for every entry.
-fn encode(FeedEntry { seq, body, hash }: &FeedEntry, buffer: &mut Vec<u8>) {
-    if *seq != 0 {
-        uint64::encode(1, seq, buffer);
+/// Writes the bytes that prost writes for a [`FeedEntry`], without building the message.
+fn encode(seq: u64, body: &[u8], hash: &[u8], buffer: &mut Vec<u8>) {
+    if seq != 0 {
+        uint64::encode(1, &seq, buffer);
     }
-    for (field, bytes) in [(2, &body[..]), (3, &hash[..])] {
+    for (field, bytes) in [(2, body), (3, hash)] {
         if !bytes.is_empty() {
             encode_key(field, WireType::LengthDelimited, buffer);
             encode_varint(bytes.len() as u64, buffer);
@@ -304,7 +304,7 @@ mod tests {
         for (seq, body, hash) in [(0, 0, 0), (1, 0, 32), (127, 127, 32), (u64::MAX, 70_000, 32)] {
             let entry = FeedEntry { seq, body: vec![7; body].into(), hash: vec![9; hash] };
             let mut bytes = Vec::new();
-            encode(&entry, &mut bytes);
+            encode(seq, &entry.body, &entry.hash, &mut bytes);
             assert_eq!(bytes, entry.encode_to_vec());
         }
     }

@@ -433,7 +433,7 @@ impl ReplicaProcess {
         } else {
             (Vec::new(), self.state.apply_logged(*index, &data)?)
         };
-        worked.emitted.extend(applied.emitted);
+        worked.emitted.extend(applied.emitted.into_entries());
         if let Some(number) = proposal {
             for (command, outcome) in commands.iter().zip(&applied.outcomes) {
                 let of_leader =

@@ -7,7 +7,8 @@ use sha2::{Digest, Sha256};
 use stockmesh_types::Reject;
 
 use super::Answer;
-use crate::codec::Writer;
+use crate::codec::{Integers, Writer};
+use crate::emissions::Emissions;
 
 /// First feature level at which answers go into the digest. Below it, handlers choose the bytes.
 const NOTES_ANSWERS: u32 = 4;
@@ -21,12 +22,19 @@ pub(crate) struct Effects {
 impl Effects {
     /// For the commands of an entry in a group of this feature level.
     pub(super) fn new(feature_level: u32) -> Self {
-        Self { bytes: Writer { bytes: Vec::with_capacity(1_024) }, notes_answers: feature_level >= NOTES_ANSWERS }
+        let notes_answers = feature_level >= NOTES_ANSWERS;
+        let integers = if notes_answers { Integers::Short } else { Integers::Fixed };
+        Self { bytes: Writer::new(integers, Vec::with_capacity(1_024)), notes_answers }
     }
 
     /// Records a write to a table.
     pub(crate) fn note(&mut self, bytes: &[u8]) {
         self.bytes.array(bytes);
+    }
+
+    /// Records a number that was written to a table.
+    pub(crate) fn note_number(&mut self, number: i64) {
+        self.bytes.i64(number);
     }
 
     /// Adds bytes that handlers of feature level 3 chose themselves. New handlers don't call it.
@@ -48,5 +56,12 @@ impl Effects {
         self.bytes.u32(number);
         digest.update(&self.bytes.bytes);
         self.bytes.bytes.clear();
+    }
+
+    /// Ends a log entry. The head of a feed covers all of the feed's entries, because their hashes are chained.
+    pub(super) fn end_entry(&self, emitted: &Emissions, digest: &mut Sha256) {
+        if self.notes_answers {
+            emitted.heads().for_each(|head| digest.update(head.hash.0));
+        }
     }
 }

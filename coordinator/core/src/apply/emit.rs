@@ -14,7 +14,6 @@ use stockmesh_proto::feed::v1::{
 use stockmesh_types::{Grade, Quantity, StockKey};
 
 use super::Tx;
-use crate::answer::Emitted;
 use crate::logged::OrderParts;
 
 /// Field numbers of the facts that are encoded from parts here; a test compares the bytes with the generated encoder's.
@@ -218,12 +217,10 @@ impl Tx<'_> {
             };
             self.header = header.encode_to_vec();
         }
-        self.bodies.reserve(self.header.len() + fact.len());
-        self.bodies.extend_from_slice(&self.header);
-        self.bodies.extend_from_slice(fact);
-        let (destination, entry) = self.state.feeds.append(destination, self.bodies.split().freeze());
-        self.effects.note(&entry.hash);
-        self.applied.emitted.push(Emitted { destination, entry });
+        let feeds = &mut self.state.feeds;
+        let head =
+            self.applied.emitted.push(destination, [&self.header, fact], |body| feeds.advance(destination, body));
+        self.effects.until_level_4(&head.hash.0);
     }
 
     /// Tells finance that units of a line will not be supplied.

@@ -48,7 +48,6 @@ pub(crate) use self::purchase_orders::line_day;
 pub(crate) use self::remember::MAX_REMEMBERED;
 pub(crate) use self::transfers::accounted;
 use prost::Message;
-use prost::bytes::BytesMut;
 use sha2::{Digest, Sha256};
 use stockmesh_proto::FEATURE_LEVEL;
 use stockmesh_proto::common::v1::Principal;
@@ -57,6 +56,7 @@ use stockmesh_types::{LogTime, Reason, Reject};
 
 use crate::State;
 use crate::answer::Applied;
+use crate::emissions::Emissions;
 use crate::fault::Fault;
 use crate::logged::{CommitParts, EntryParts, Logged, Unread};
 use crate::prefetch::PREFETCHED;
@@ -98,8 +98,6 @@ pub(crate) struct Tx<'a> {
     /// Scratch buffer of encoders, empty between uses.
     pub scratch: Vec<u8>,
     pub parts: Vec<u8>,
-    /// Room for the bodies of emitted entries, which share one allocation.
-    pub bodies: BytesMut,
     /// Claims that this command may still turn into allocations.
     pub may_claim: u32,
     /// Stock keys whose claims on supply must be recomputed.
@@ -161,6 +159,8 @@ impl State {
         let level = self.feature_level();
         self.begin_entry(entry.feature_level, LogTime(entry.stamp_ms));
         let entry_level = self.feature_level();
+        // Many commands at once are orders.
+        let emitted = Emissions::with_capacity(entry.len().saturating_sub(1) * BODY_BYTES);
         let mut tx = Tx {
             date: self.log_time().date().to_string(),
             state: self,
@@ -170,14 +170,13 @@ impl State {
             principal: None,
             logged_principal: None,
             request_id: String::new(),
-            applied: Applied::default(),
+            applied: Applied { emitted, ..Applied::default() },
             effects: Effects::new(entry_level),
             returned: Vec::new(),
             may_ask: 0,
             header: Vec::with_capacity(128),
             scratch: Vec::with_capacity(1_024),
             parts: Vec::with_capacity(256),
-            bodies: BytesMut::with_capacity(entry.len().saturating_sub(1) * BODY_BYTES),
             may_claim: 0,
             claims: Vec::new(),
             transfers: Vec::new(),
@@ -188,10 +187,6 @@ impl State {
         };
         tx.level_rose(level);
         tx.applied.outcomes.reserve_exact(entry.len());
-        if entry.len() > 1 {
-            // Many commands at once are orders: finance hears of each, and usually two nodes.
-            tx.applied.emitted.reserve(3 * entry.len());
-        }
         let mut hasher = Sha256::new();
         hasher.update(tx.state.digest());
         hasher.update(index.to_be_bytes());
@@ -208,6 +203,7 @@ impl State {
             next.iter().try_for_each(|command| tx.apply_next(command, &mut hasher))?;
         }
         let applied = tx.applied;
+        tx.effects.end_entry(&applied.emitted, &mut hasher);
         self.position.seal(hasher.finalize().into());
         Ok(applied)
     }

@@ -12,7 +12,7 @@ use stockmesh_types::{Reason, Reject, RequestId};
 
 use super::{Stop, Tx};
 use crate::answer::{Answer, Part};
-use crate::codec::{Reader, Writer};
+use crate::codec::{Integers, Reader, Writer};
 use crate::fault::Fault;
 use crate::tables::Remembered;
 
@@ -68,7 +68,7 @@ impl Tx<'_> {
             Err(Stop::Reject(reject)) => Err(reject),
             Err(Stop::Fault(fault)) => return Err(Stop::Fault(fault)),
         };
-        let mut kept = Writer { bytes: std::mem::take(&mut self.scratch) };
+        let mut kept = Writer::new(Integers::Fixed, std::mem::take(&mut self.scratch));
         outcome.write(&mut kept);
         self.state.requests.remember(id.bytes(), Remembered { hash, outcome: Arc::from(kept.bytes.as_slice()) });
         kept.bytes.clear();

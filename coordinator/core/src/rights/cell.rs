@@ -75,7 +75,7 @@ impl Tx<'_> {
             self.returned.push((key, node));
         }
         for number in [i64::from(key), i64::from(node), after.free(), after.open, after.returned] {
-            self.effects.note(&number.to_be_bytes());
+            self.effects.note_number(number);
         }
         if after.free() != before.free() {
             self.touch(key);

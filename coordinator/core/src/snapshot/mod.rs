@@ -81,12 +81,14 @@ pub enum SnapshotError {
         name: String,
     },
     /// Written by another version of this software.
-    #[error("chunk {name} has version {version}, and this build reads {SNAPSHOT_VERSION}")]
+    #[error("chunk {name} has version {version}, and this build reads {readable}")]
     Version {
         /// Chunk.
         name: String,
         /// Its version.
         version: u32,
+        /// The version that this build reads.
+        readable: u32,
     },
     /// A chunk is missing, doubled or out of place.
     #[error("the snapshot is incomplete: chunk {expected} is missing where {got} came")]

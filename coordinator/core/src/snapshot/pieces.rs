@@ -12,7 +12,7 @@
 //!   all others                                                  cut by a record's first bytes, so a change moves no other cut
 //! ```
 //!
-//! Opening such a snapshot reads no order: records are loaded on demand.
+//! Chunks of the state store their integers as varints. Opening such a snapshot reads no order: records are loaded on demand.
 //! Must not know: where pieces are stored, how they are sent.
 
 use std::sync::Arc;
@@ -21,18 +21,20 @@ use super::derived::{self, Derived};
 use super::head::Head;
 use super::restore::Chunks;
 use super::{CHUNK_BYTES, Snapshot, SnapshotChunk, SnapshotError, cut_owned, others};
-use crate::codec::{Reader, Saved, Writer};
+use crate::codec::{Integers, Reader, Saved, Writer};
 use crate::cold::ColdVec;
 use crate::index::RecordIndex;
 use crate::piece::{ColdStore, List, Piece, PieceName, Saver};
 use crate::{FeedStanding, State};
 
 /// Version of the root that this build writes and reads.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 /// Minimum bytes of a piece before a record may end it.
 const SHORT: usize = 4 << 10;
 /// Leading bytes of a record that decide whether it ends a piece: a tag and a number, or two numbers.
 const DECIDING: usize = 9;
+/// Kinds whose pieces are the state's own chunks, and are read at once.
+const NETWORK: [&str; 4] = ["feeds", "items", "nodes", "keys"];
 /// Kinds whose pieces are the state's own chunks, and are loaded on demand.
 const AWAY: [&str; 4] = ["orders", "ids", "lines", "allocations"];
 
@@ -83,7 +85,7 @@ impl Needed {
     /// A root or records that can't be read.
     pub fn feeds(&self, root: &[u8]) -> Result<Vec<FeedStanding>, SnapshotError> {
         let (mut state, counts) = State::begin(read_root(root)?.0);
-        state.restore_feeds(&mut Chunks::believed(self.chunks()), &counts)?;
+        state.restore_feeds(&mut self.network(), &counts)?;
         Ok(state.feed_heads().collect())
     }
 
@@ -91,9 +93,18 @@ impl Needed {
         self.0.iter().find(|(of, _)| of == kind).map(|(_, lists)| &lists[..]).unwrap_or_default()
     }
 
-    /// Pieces of the kinds that are read at once, as chunks. Their bytes are checked by the store.
-    fn chunks(&self) -> impl Iterator<Item = SnapshotChunk> {
-        let kinds = self.0.iter().filter(|(kind, _)| kind != "derived" && !AWAY.contains(&kind.as_str()));
+    fn network(&self) -> Chunks<impl Iterator<Item = SnapshotChunk>> {
+        Chunks::believed(self.chunks(|kind| NETWORK.contains(&kind)), Integers::Short)
+    }
+
+    fn others(&self) -> Chunks<impl Iterator<Item = SnapshotChunk>> {
+        let is_other = |kind: &str| kind != "derived" && !NETWORK.contains(&kind) && !AWAY.contains(&kind);
+        Chunks::believed(self.chunks(is_other), Integers::Fixed)
+    }
+
+    /// Pieces of some kinds, as chunks. Their bytes are checked by the store.
+    fn chunks(&self, is_wanted: fn(&str) -> bool) -> impl Iterator<Item = SnapshotChunk> {
+        let kinds = self.0.iter().filter(move |(kind, _)| is_wanted(kind));
         kinds.flat_map(|(kind, lists)| {
             let pieces = lists.iter().flat_map(|list| list.members());
             (0u64..).zip(pieces).map(move |(number, piece)| SnapshotChunk {
@@ -114,7 +125,7 @@ fn read_root(root: &[u8]) -> Result<(Head, Kinds), SnapshotError> {
     let mut from = Reader::new(root);
     let version = from.u32().map_err(malformed)?;
     if version != VERSION {
-        return Err(SnapshotError::Version { name: "root".to_owned(), version });
+        return Err(SnapshotError::Version { name: "root".to_owned(), version, readable: VERSION });
     }
     let mut read = || {
         let head = Head::read(&mut Reader::new(from.slice()?))?;
@@ -192,10 +203,11 @@ impl State {
         let (head, _) = read_root(root)?;
         let (mut state, counts) = Self::begin(head);
         state.orders.keep_in(store.clone());
-        let mut chunks = Chunks::believed(needed.chunks());
-        state.restore_network(&mut chunks, &counts)?;
+        let mut network = needed.network();
+        state.restore_network(&mut network, &counts)?;
+        network.end()?;
         let lists = needed.lists("derived").iter().flat_map(|list| list.members());
-        let derived: Vec<Derived> = lists.flat_map(|piece| piece.records()).collect();
+        let derived: Vec<Derived> = lists.flat_map(|piece| piece.records(Integers::Fixed)).collect();
         let malformed = |kind: &str| SnapshotError::Malformed {
             name: kind.to_owned(),
             what: "its pieces do not have the records that the head counts".to_owned(),
@@ -215,8 +227,9 @@ impl State {
         for one in derived {
             state.restore_derived(one).ok_or_else(|| malformed("derived"))?;
         }
-        state.restore_others(&mut chunks, &counts)?;
-        chunks.end()?;
+        let mut others = needed.others();
+        state.restore_others(&mut others, &counts)?;
+        others.end()?;
         state.work_out_rest();
         Ok((state, needed))
     }

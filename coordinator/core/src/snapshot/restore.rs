@@ -9,7 +9,7 @@ use stockmesh_types::Quantity;
 use super::head::{Counts, Head};
 use super::{SNAPSHOT_VERSION, SnapshotChunk, SnapshotError};
 use crate::State;
-use crate::codec::{Reader, Saved};
+use crate::codec::{Integers, Reader, Saved};
 use crate::network_data::NetworkDataRecord;
 use crate::piece::ColdStore;
 use crate::records::{KeyRecord, LineRecord};
@@ -35,7 +35,8 @@ impl State {
         cold: Option<Arc<dyn ColdStore>>,
         chunks: impl IntoIterator<Item = SnapshotChunk>,
     ) -> Result<Self, SnapshotError> {
-        let mut chunks = Chunks { from: chunks.into_iter().peekable(), seal: Some(Sha256::new()) };
+        let mut chunks =
+            Chunks { from: chunks.into_iter().peekable(), seal: Some(Sha256::new()), integers: Integers::Fixed };
         let (name, bytes) = chunks.next("head".to_owned())?;
         let mut reader = Reader::new(&bytes);
         let head = Head::read(&mut reader).map_err(|what| SnapshotError::Malformed { name, what })?;
@@ -195,12 +196,13 @@ pub(super) struct Chunks<I: Iterator> {
     from: std::iter::Peekable<I>,
     /// Hash over all checksums; `None`: the bytes were checked elsewhere.
     seal: Option<Sha256>,
+    integers: Integers,
 }
 
 impl<I: Iterator<Item = SnapshotChunk>> Chunks<I> {
     /// Reads chunks that have no tail and were already checked.
-    pub fn believed(from: I) -> Self {
-        Self { from: from.peekable(), seal: None }
+    pub fn believed(from: I, integers: Integers) -> Self {
+        Self { from: from.peekable(), seal: None, integers }
     }
 
     fn next(&mut self, expected: String) -> Result<(String, Bytes), SnapshotError> {
@@ -212,7 +214,7 @@ impl<I: Iterator<Item = SnapshotChunk>> Chunks<I> {
         }
         let SnapshotChunk { name, version, checksum, bytes } = chunk;
         if version != SNAPSHOT_VERSION {
-            return Err(SnapshotError::Version { name, version });
+            return Err(SnapshotError::Version { name, version, readable: SNAPSHOT_VERSION });
         }
         if name != expected {
             return Err(SnapshotError::Incomplete { expected, got: name });
@@ -235,7 +237,7 @@ impl<I: Iterator<Item = SnapshotChunk>> Chunks<I> {
         while left > 0 {
             let (name, bytes) = self.next(format!("{kind}/{number:08}"))?;
             let malformed = |what: String| SnapshotError::Malformed { name: name.clone(), what };
-            let mut reader = Reader::new(&bytes);
+            let mut reader = Reader::of(self.integers, &bytes);
             while !reader.is_empty() {
                 let record = T::read(&mut reader).map_err(malformed)?;
                 keep(record).ok_or_else(|| malformed("a record names one that there is not".to_owned()))?;
@@ -256,7 +258,7 @@ impl<I: Iterator<Item = SnapshotChunk>> Chunks<I> {
             }
             let (name, bytes) = self.next(name)?;
             let malformed = |what: String| SnapshotError::Malformed { name: name.clone(), what };
-            let mut reader = Reader::new(&bytes);
+            let mut reader = Reader::of(self.integers, &bytes);
             while !reader.is_empty() {
                 let record = T::read(&mut reader).map_err(malformed)?;
                 keep(record).ok_or_else(|| malformed("a record names one that there is not".to_owned()))?;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use prost::bytes::Bytes;
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedEntry;
-use stockmesh_types::{Group, Incarnation};
+use stockmesh_types::{Group, Incarnation, chain_hash};
 
 use crate::cow::CowVec;
 use crate::index::IdIndex;
@@ -92,6 +92,14 @@ impl Feeds {
         let row = &mut self.rows[destination];
         let entry = row.head.append_encoded(&row.feed, body);
         (row.name.clone(), entry)
+    }
+
+    /// Advances a feed by an encoded entry. Returns the name of its destination, and its new head.
+    pub fn advance(&mut self, destination: u32, body: &[u8]) -> (&Arc<str>, Head) {
+        let row = &mut self.rows[destination];
+        let seq = row.head.seq + 1;
+        row.head = Head { seq, hash: chain_hash(&row.head.hash, &row.feed, seq, body) };
+        (&row.name, row.head)
     }
 
     /// Records that a feed's consumer has everything up to `cursor`.

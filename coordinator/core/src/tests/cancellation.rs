@@ -142,7 +142,7 @@ fn touched(world: &World, from: usize) -> Vec<usize> {
     let mut state = world.start.clone();
     let mut touched = Vec::new();
     for (index, entry) in &world.log {
-        touched.push(state.apply(*index, entry).unwrap().emitted.len());
+        touched.push(state.apply(*index, entry).unwrap().emitted.into_entries().count());
     }
     touched.split_off(from)
 }

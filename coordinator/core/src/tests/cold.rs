@@ -451,4 +451,6 @@ fn a_snapshot_puts_what_changed_and_is_opened_without_reading_orders() {
     let refused = |root: &[u8]| State::open_saved(&store, root).unwrap_err();
     assert!(matches!(refused(&root), SnapshotError::Incomplete { .. }), "a piece is missing");
     assert!(matches!(refused(&root[..root.len() - 1]), SnapshotError::Malformed { .. }), "the root is cut");
+    let older = refused(&[&[0, 0, 0, 1], &root[4..]].concat());
+    assert_eq!(older.to_string(), "chunk root has version 1, and this build reads 2");
 }

@@ -3,10 +3,12 @@
 use proptest::prelude::*;
 use prost::Message;
 use stockmesh_proto::common::v1::ShortagePolicy;
+use stockmesh_proto::raft::v1::command::Kind;
 
 use super::audit::audit;
 use super::network::{Network, step};
-use super::world::{World, order};
+use super::world::{World, command, hash, order};
+use crate::decide::{self, OrderDecision, Overlay};
 use crate::{SnapshotChunk, SnapshotError, State};
 
 fn bytes(state: &State) -> Vec<SnapshotChunk> {
@@ -54,6 +56,29 @@ proptest! {
     }
 }
 
+/// The caller of an order stands only in the feed entries, and these are not the last ones of their feeds.
+#[test]
+fn the_digest_covers_every_emitted_entry() {
+    let digest = |level: u32, first_caller: &str| {
+        let mut world = World::of_level(level, 1, 1);
+        world.grant("n0", "A", 5);
+        let commands = [("o1", first_caller), ("o2", "shop")].map(|(id, caller)| {
+            let order = order(id, ShortagePolicy::Backorder, &[("A", 1)]);
+            let decided = decide::order(&world.state, &Overlay::new(), &order, hash(&order), 0, world.now());
+            let Ok(OrderDecision::Commit(commit)) = decided else { panic!("{decided:?}") };
+            let mut command = command(Kind::CommitOrder(commit), String::new());
+            command.principal.get_or_insert_default().id = caller.to_owned();
+            command
+        });
+        assert!(world.apply(commands.into()).iter().all(Result::is_ok));
+        world.state.digest()
+    };
+    for level in [3, 4] {
+        assert_eq!(digest(level, "shop"), digest(level, "shop"));
+        assert_ne!(digest(level, "shop"), digest(level, "till"), "level {level}");
+    }
+}
+
 #[test]
 fn another_log_has_another_digest() {
     let run = |quantity| {
@@ -97,7 +122,10 @@ fn damaged_snapshots_are_refused() {
     let mut newer = whole;
     newer[0].version = 2;
     newer[0].checksum = SnapshotChunk::checksum_of("head", 2, &newer[0].bytes);
-    assert_eq!(State::restore(newer).unwrap_err(), SnapshotError::Version { name: "head".into(), version: 2 });
+    assert_eq!(
+        State::restore(newer).unwrap_err(),
+        SnapshotError::Version { name: "head".into(), version: 2, readable: 1 }
+    );
 }
 
 #[test]

@@ -107,7 +107,7 @@ impl World {
             commands,
         };
         let applied = self.state.apply(self.index, &entry).unwrap();
-        for emitted in applied.emitted {
+        for emitted in applied.emitted.into_entries() {
             self.emitted.entry(emitted.destination.to_string()).or_default().push(emitted.entry);
         }
         self.notices.extend(applied.notices);

@@ -43,9 +43,9 @@ pub(crate) use saved::RestoreRecord;
 
 use super::{Standing, Work};
 use crate::State;
-use crate::answer::Emitted;
 use crate::apply::Tx;
 use crate::cow::CowMap;
+use crate::emissions::Emitted;
 use crate::records::DestinationRecord;
 
 /// Progress of a restore, for people and for reporting participants.
