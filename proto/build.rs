@@ -85,8 +85,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     ]);
     // Services need tonic, messages only prost: the cores take the package without its grpc feature.
     let grpc_only = "#[cfg(feature = \"grpc\")]";
-    let streaming =
-        tonic_prost_build::configure().client_mod_attribute(".", grpc_only).server_mod_attribute(".", grpc_only);
+    let streaming = tonic_prost_build::configure()
+        .codec_path("crate::streams::Messages")
+        .client_mod_attribute(".", grpc_only)
+        .server_mod_attribute(".", grpc_only);
     config.service_generator(Box::new(services::Services { streaming: streaming.service_generator() }));
     config.compile_fds(compiler.file_descriptor_set())?;
     Ok(())

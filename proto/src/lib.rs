@@ -23,6 +23,8 @@ pub mod entry;
 pub mod prices;
 #[cfg(feature = "grpc")]
 pub mod rpc;
+#[cfg(feature = "grpc")]
+mod streams;
 pub mod tax_rates;
 
 /// Identities, money, orders.
