@@ -25,6 +25,11 @@ pub(crate) fn touch<'a, T: 'a, R>(
     values
 }
 
+/// One value in each cache line of a slice.
+pub(crate) fn cache_lines<T>(values: &[T]) -> impl Iterator<Item = &T> {
+    values.iter().step_by((64 / size_of::<T>()).max(1))
+}
+
 /// A vector in shared chunks of `N` values, grown at its end and changed in place.
 #[derive(Debug)]
 pub(crate) struct CowVec<T, const N: usize> {
@@ -256,6 +261,13 @@ impl<V: Clone, const N: usize> CowMap<u32, V, N> {
             return Some(&chunk[furthest].1);
         }
         chunk[..furthest].binary_search_by(|(k, _)| k.cmp(&key)).ok().map(|at| &chunk[at].1)
+    }
+
+    /// Loads the chunks of these keys into the processor's cache. An insertion searches its chunk, and moves half of it.
+    pub fn prefetch(&self, keys: impl Iterator<Item = u32>) {
+        let chunks = touch(keys.filter_map(|key| self.chunks.get(self.chunk_of(&key))), |chunk| chunk.len());
+        let pairs = chunks.iter().flat_map(|chunk| cache_lines(chunk));
+        std::hint::black_box(pairs.fold(0, |all, (key, _)| all ^ key));
     }
 
     /// The pair where `get_dense` begins its search. Does not read the pair.

@@ -8,7 +8,7 @@ use smol_str::SmolStr;
 
 use crate::codec::{Reader, Saved, Writer, Wrong};
 use crate::cold::{Cold, ColdVec};
-use crate::cow::{Shared, touch};
+use crate::cow::{Shared, cache_lines, touch};
 use crate::piece::{ColdStore, List, Saver};
 
 /// Shards of an id index. With more shards, a write after a snapshot copies less. With fewer, a snapshot has fewer shards to share.
@@ -193,14 +193,14 @@ impl RecordIndex {
         }
     }
 
-    /// Loads the first slot of each id into the processor's cache.
+    /// Loads two cache lines of slots for each id. The search for a new id passes seven slots on average.
     pub fn prefetch<'a>(&self, ids: impl Iterator<Item = &'a str>) {
         let first = |id| {
             let hash = hash_of(id);
             let slots = &self.shards.get(shard_of(hash))?.slots;
-            slots.get(home(hash, slots.len()))
+            Some(cache_lines(&slots[home(hash, slots.len())..]).take(2))
         };
-        touch(ids.filter_map(first), |slot| *slot);
+        touch(ids.filter_map(first).flatten(), |slot| *slot);
     }
 
     pub fn at_minute(&mut self, minute: u32) {

@@ -16,9 +16,19 @@ pub const PREFETCHED: usize = 32;
 /// Lines of one order that are prefetched.
 const LINES: usize = 16;
 
+/// The texts that a usual order has. Each is an allocation of its own.
+fn texts(order: &Order) -> impl Iterator<Item = &String> {
+    let items = order.lines.iter().take(LINES).filter_map(|line| Some(&line.stock_key.as_ref()?.item));
+    let customer = order.customer.as_ref().map(|customer| &customer.id);
+    let country = order.ship_to.as_ref().map(|place| &place.country_code);
+    [&order.order_id, &order.channel, &order.currency_code].into_iter().chain(customer).chain(country).chain(items)
+}
+
 impl State {
     /// Prepares the decisions on up to [`PREFETCHED`] orders.
     pub fn prefetch<'a>(&self, orders: impl Iterator<Item = &'a Order> + Clone) {
+        // Another thread decoded the orders.
+        touch(orders.clone().flat_map(texts).filter_map(|text| text.as_bytes().first()), |byte| *byte);
         self.orders.ids().prefetch(orders.clone().map(|order| order.order_id.as_str()));
         let keys = orders.flat_map(|order| order.lines.iter().take(LINES)).filter_map(|line| line.stock_key.as_ref());
         let keys = self.prefetch_keys(&keys.map(|key| key.item.as_str()).collect::<Vec<_>>());
@@ -40,8 +50,7 @@ impl State {
         let keys = self.prefetch_keys(&items);
         let cells = keys.into_iter().zip(nodes).filter_map(|(key, node)| key?.cells.likely(node));
         let cells = touch(cells, |(node, cell)| (*node, cell.open, cell.last_open));
-        let latest = cells.iter().filter_map(|(_, cell)| self.orders.recent_allocation(cell.last_open));
-        touch(latest, |allocation| allocation.later_in_cell);
+        self.orders.prefetch_links(cells.iter().map(|(_, cell)| cell.last_open));
     }
 
     /// Loads and returns the usual stock key of each item.

@@ -185,7 +185,8 @@ pub(crate) struct OrderRecord {
 impl OrderRecord {
     /// Joins both parts for storage; also returns the length of the first.
     pub fn body_of(order: &[u8], sourcing: &[u8]) -> (Arc<[u8]>, u32) {
-        let mut body: SmallVec<[u8; 512]> = SmallVec::from_slice(order);
+        let mut body: SmallVec<[u8; 512]> = SmallVec::new();
+        body.extend_from_slice(order);
         body.extend_from_slice(sourcing);
         // An order of most lines takes some 400 KB.
         (Arc::from(&body[..]), u32::try_from(order.len()).unwrap_or(u32::MAX))

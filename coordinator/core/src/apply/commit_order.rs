@@ -6,6 +6,7 @@ mod amend;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use smallvec::SmallVec;
 use stockmesh_proto::common::v1::{CancelReason, ShortagePolicy};
 use stockmesh_proto::convert::{self, required};
 use stockmesh_proto::raft::v1::Promise;
@@ -32,7 +33,7 @@ struct Line {
 /// A stock key that exists, or the parts of a new one.
 enum Key {
     Known(u32),
-    New(StockKey),
+    New(Box<StockKey>),
 }
 
 impl Tx<'_> {
@@ -132,12 +133,12 @@ impl Tx<'_> {
         order: &OrderParts<'_>,
         promises: &[Promise],
         reservation: Option<u64>,
-    ) -> Result<Vec<Line>, Reject> {
+    ) -> Result<SmallVec<[Line; 4]>, Reject> {
         if order.lines.is_empty() || order.lines.len() > MAX_LINES {
             let message = format!("{} lines, and an order holds 1 to {MAX_LINES}", order.lines.len());
             return Err(Reject::new(Reason::TooManyLines, message).field("order.lines"));
         }
-        let mut lines = Vec::with_capacity(order.lines.len());
+        let mut lines = SmallVec::<[Line; 4]>::with_capacity(order.lines.len());
         for (n, line) in order.lines.iter().enumerate() {
             let at = |reject: Reject| reject.within(&format!("order.lines[{n}]"));
             let (item, key) = self.line_key(line).map_err(at)?;
@@ -150,7 +151,7 @@ impl Tx<'_> {
             return Err(Reject::new(Reason::DuplicateLine, message).field("order.lines"));
         }
         self.check_keys(&lines)?;
-        let mut taken = Vec::with_capacity(promises.len());
+        let mut taken = SmallVec::<[_; 4]>::with_capacity(promises.len());
         for promise in promises {
             let Promise { line, node_index, quantity } = *promise;
             let known = lines.binary_search_by_key(&line, |line| line.number).ok();
@@ -193,7 +194,7 @@ impl Tx<'_> {
         }
         let stock_key = convert::stock_key(&line.stock_key.map(KeyParts::to_wire), "stock_key")?;
         let item = self.state.items.known(stock_key.item.as_str(), "stock_key.item")?;
-        Ok((item, Key::New(stock_key)))
+        Ok((item, Key::New(Box::new(stock_key))))
     }
 
     /// Checks that every item has room for the lines' new stock keys.

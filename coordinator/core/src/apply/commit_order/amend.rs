@@ -151,7 +151,7 @@ impl Tx<'_> {
             let message = format!("{short} units can't be promised now, and the order is all or nothing");
             return Err(Reject::new(Reason::InsufficientRights, message).field("add"));
         }
-        Ok(lines)
+        Ok(lines.into_vec())
     }
 
     /// Replaces the stored body of an order.

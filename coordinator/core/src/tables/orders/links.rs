@@ -5,7 +5,7 @@
 //! map has at most one entry per open allocation.
 
 use super::Orders;
-use crate::cow::CowMap;
+use crate::cow::{CowMap, touch};
 use crate::records::{AllocationRecord, NONE};
 
 /// Number of latest allocations whose links change in their records. Unit tests have few allocations, and must reach the map too.
@@ -25,10 +25,12 @@ impl Orders {
         }
     }
 
-    /// An allocation that is in memory, and whose link would change in its record.
-    pub fn recent_allocation(&self, allocation: u32) -> Option<&AllocationRecord> {
-        (self.allocations.has(allocation) && self.is_recent(allocation))
-            .then(|| self.allocations.in_memory(allocation))?
+    /// Loads the links of these allocations into the processor's cache. Reads nothing from disk.
+    pub fn prefetch_links(&self, allocations: impl Iterator<Item = u32> + Clone) {
+        let known = allocations.filter(|allocation| self.allocations.has(*allocation));
+        let recent = known.clone().filter(|allocation| self.is_recent(*allocation));
+        touch(recent.filter_map(|allocation| self.allocations.in_memory(allocation)), |record| record.later_in_cell);
+        self.later.prefetch(known.filter(|allocation| !self.is_recent(*allocation)));
     }
 
     /// An allocation never becomes recent again, so the map has no entry for a recent one.
