@@ -64,8 +64,8 @@ pub type Outcomes = mpsc::Sender<Vec<StreamOutcome>>;
 /// Orders of a stream, taken together.
 #[derive(Debug)]
 pub struct Bundle {
-    /// Orders.
-    pub orders: Vec<OrderRequest>,
+    /// Orders, boxed as the leader queues them.
+    pub orders: Vec<Box<OrderRequest>>,
     /// Queue for the orders' outcomes. The stream reserves room for all of them.
     pub outcomes: Outcomes,
 }

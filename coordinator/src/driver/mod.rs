@@ -401,7 +401,7 @@ impl<P: Peers> Driver<P> {
         let Bundle { orders, outcomes } = bundle;
         for order in orders {
             let reply = Reply::Stream(outcomes.clone(), order.order.order_id.clone());
-            self.leader.queue(Asked::Order(Box::new(order)), reply);
+            self.leader.queue(Asked::Order(order), reply);
         }
     }
 

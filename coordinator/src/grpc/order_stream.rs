@@ -138,13 +138,16 @@ impl Reader {
         // Given back as answers are taken.
         self.window.acquire_many(room).await.map_err(|_| stopped())?.forget();
         let (mut bundle, mut refused) = (Vec::with_capacity(orders.len()), Vec::new());
+        let mut encoded = Vec::new();
         for request in orders {
             let PlaceOrderRequest { order, incarnation, reservation_id, holds, compute_taxes, price_signature } =
                 request;
             let mut order = order.unwrap_or_default();
             let checked = validate::order(&order).and_then(|()| validate::order_reservation(&reservation_id));
             let checked = checked.and_then(|()| validate::order_holds(&holds));
-            let hash = Sha256::digest(order.encode_to_vec()).into();
+            encoded.clear();
+            order.encode_raw(&mut encoded);
+            let hash = Sha256::digest(&encoded).into();
             let tax_difference = match checked.and_then(|()| self.context.tax(&mut order, compute_taxes)) {
                 Ok(difference) => difference,
                 Err(reject) => {
@@ -154,7 +157,8 @@ impl Reader {
             };
             let holds = self.context.holds(&order, &price_signature, holds);
             let principal = self.principal.clone();
-            bundle.push(OrderRequest { principal, order, hash, incarnation, reservation_id, holds, tax_difference });
+            let request = OrderRequest { principal, order, hash, incarnation, reservation_id, holds, tax_difference };
+            bundle.push(Box::new(request));
         }
         if !refused.is_empty() {
             // There is room: these orders were given some above.

@@ -1,10 +1,11 @@
 //! Requests to the leader, and the leader's decisions about them. For orders, cart reservations and new order lines, the leader first chooses nodes.
 //! Other commands are logged unchanged.
 
+use prost::Message;
 use stockmesh_coordinator_core::decide::{self, Beside, Overlay};
 use stockmesh_coordinator_core::{Answer, State};
 use stockmesh_proto::common::v1::Order;
-use stockmesh_proto::raft::v1::{Command, CommitOrder, command};
+use stockmesh_proto::raft::v1::{Command, command};
 use stockmesh_types::{OrderId, Principal, Reject};
 
 /// An order to be decided and placed.
@@ -71,7 +72,7 @@ impl Asked {
         }
     }
 
-    /// Decides the request; `now_ms` is the leader's clock. An order is moved into the command that promises its units, until [`Asked::take_back`].
+    /// Decides the request; `now_ms` is the leader's clock. An order moves into the command that promises its units, and leaves its id behind.
     pub(super) fn decide(&mut self, state: &State, overlay: &Overlay, now_ms: i64) -> Result<Decision, Reject> {
         let command = match self {
             Self::Order(request) => return request.decide(state, overlay, now_ms),
@@ -90,14 +91,12 @@ impl Asked {
         Ok(Decision::Promise(Box::new(Command { kind: Some(kind), ..(**command).clone() })))
     }
 
-    /// Moves an order back out of its command, to be decided again if rights change after the decision.
-    pub(super) fn take_back(&mut self, command: Command) {
-        if let (Self::Order(request), Some(command::Kind::CommitOrder(CommitOrder { order: Some(order), .. }))) =
-            (self, command.kind)
-        {
-            let placed_time_ms = request.order.placed_time_ms;
-            request.order = Order { placed_time_ms, ..order };
-        }
+    /// Restores a decided request from its encoded command, to be decided again. `None`: the command lacks the order.
+    pub(super) fn take_back(&mut self, logged: &[u8]) -> Option<()> {
+        let Self::Order(request) = self else { return Some(()) };
+        let command::Kind::CommitOrder(commit) = Command::decode(logged).ok()?.kind? else { return None };
+        request.order = Order { placed_time_ms: request.order.placed_time_ms, ..commit.order? };
+        Some(())
     }
 }
 
@@ -115,9 +114,8 @@ impl OrderRequest {
         commit.holds.dedup();
         commit.tax_difference.clone_from(tax_difference);
         // The time that the client said stays here: another decision may set another.
-        let said_ms = order.placed_time_ms;
-        commit.order = Some(Order { placed_time_ms, ..std::mem::take(order) });
-        order.placed_time_ms = said_ms;
+        let left = Order { order_id: order.order_id.clone(), placed_time_ms: order.placed_time_ms, ..Order::default() };
+        commit.order.insert(std::mem::replace(order, left)).placed_time_ms = placed_time_ms;
         let kind = Some(command::Kind::CommitOrder(commit));
         let command = Command { principal: Some((&*principal).into()), kind, ..Command::default() };
         Ok(Decision::Promise(Box::new(command)))

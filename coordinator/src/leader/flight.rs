@@ -3,9 +3,11 @@
 //! Commands that wait together share an entry, and so a disk sync.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::vec::Drain;
 
-use prost::{Message, encoding};
+use prost::Message;
+use prost::encoding::{self, WireType};
 use stockmesh_coordinator_core::decide::{self, Overlay};
 use stockmesh_coordinator_core::{Answer, State, required_feature_level};
 use stockmesh_proto::FEATURE_LEVEL;
@@ -31,12 +33,20 @@ const MAX_DECISIONS: u32 = 3;
 enum Waiter<W> {
     /// The caller of a command that is logged unchanged.
     Call(W),
-    /// The caller of a decided request. The request is decided again if rights change after the decision.
-    Decided(Undecided<W>),
+    /// The caller of a decided request, and the place of its command in the batch. The request is decided again if rights change after the decision.
+    Decided(Undecided<W>, Range<usize>),
     /// The backlog worker.
     Backlog,
     /// The first command of the group.
     Initialize,
+}
+
+/// A proposed batch.
+struct Proposed<W> {
+    batch: u64,
+    waiters: Vec<Waiter<W>>,
+    /// The encoded commands. Thousands of decoded orders in flight would not fit the processor's cache.
+    commands: Vec<u8>,
 }
 
 /// Consequences of an applied entry, beyond its answers.
@@ -57,7 +67,7 @@ pub(super) struct Flight<W> {
     /// Number of the batch being gathered. It is separate from the proposal number, which a membership change may take before the batch is proposed.
     batch: u64,
     /// Batches in flight, by proposal.
-    proposed: BTreeMap<u64, (u64, Vec<Waiter<W>>)>,
+    proposed: BTreeMap<u64, Proposed<W>>,
     in_flight: usize,
     /// The group's feature level; 0 before its first command.
     level: u32,
@@ -144,21 +154,15 @@ impl<W> Flight<W> {
             return;
         }
         match undecided.asked.decide(state, &self.overlay, now_ms) {
-            Ok(Decision::Promise(command)) => {
-                let encoded = self.encode(&command);
-                if encoded.is_ok() {
+            Ok(Decision::Promise(command)) => match self.encode(&command) {
+                Ok(place) => {
                     command.kind.iter().for_each(|kind| self.overlay.add(self.batch, state, kind));
+                    undecided.asked.name().into_iter().for_each(|name| self.under_way.begin(name, self.batch));
+                    undecided.decided += 1;
+                    self.waiters.push(Waiter::Decided(undecided, place));
                 }
-                undecided.asked.take_back(*command);
-                match encoded {
-                    Ok(()) => {
-                        undecided.asked.name().into_iter().for_each(|name| self.under_way.begin(name, self.batch));
-                        undecided.decided += 1;
-                        self.waiters.push(Waiter::Decided(undecided));
-                    }
-                    Err(reject) => self.refuse(undecided, reject),
-                }
-            }
+                Err(reject) => self.refuse(undecided, reject),
+            },
             Ok(Decision::AsAsked) => {
                 if let super::Asked::Command(command) = undecided.asked {
                     self.gather(&command, Waiter::Call(undecided.waiter));
@@ -177,7 +181,7 @@ impl<W> Flight<W> {
         if self.refusals.is_empty() {
             return;
         }
-        let in_flight = self.proposed.values().next_back().map(|(batch, _)| *batch);
+        let in_flight = self.proposed.values().next_back().map(|proposed| proposed.batch);
         let last = if self.waiters.is_empty() { in_flight } else { Some(self.batch) };
         match last {
             Some(last) => self.behind.entry(last).or_default().append(&mut self.refusals),
@@ -223,7 +227,7 @@ impl<W> Flight<W> {
     /// Adds a command to the next entry. Returns false, and answers the caller, if the group's feature level does not support the command yet.
     fn gather(&mut self, command: &Command, waiter: Waiter<W>) -> bool {
         match self.encode(command) {
-            Ok(()) => self.waiters.push(waiter),
+            Ok(_) => self.waiters.push(waiter),
             Err(reject) => {
                 self.fail(waiter, &reject);
                 return false;
@@ -232,8 +236,8 @@ impl<W> Flight<W> {
         true
     }
 
-    /// Encodes a command into the next entry. The caller adds the waiter afterwards.
-    fn encode(&mut self, command: &Command) -> Result<(), Reject> {
+    /// Encodes a command into the next entry, and returns its place. The caller adds the waiter afterwards.
+    fn encode(&mut self, command: &Command) -> Result<Range<usize>, Reject> {
         let needed = command.kind.as_ref().map_or(0, required_feature_level);
         if self.level > 0 && needed > self.level {
             let message = format!(
@@ -243,18 +247,21 @@ impl<W> Flight<W> {
             );
             return Err(Reject::new(Reason::FeatureLevelTooLow, message));
         }
-        encoding::message::encode(COMMANDS, command, &mut self.gathered);
-        Ok(())
+        encoding::encode_key(COMMANDS, WireType::LengthDelimited, &mut self.gathered);
+        encoding::encode_varint(command.encoded_len() as u64, &mut self.gathered);
+        let start = self.gathered.len();
+        command.encode_raw(&mut self.gathered);
+        Ok(start..self.gathered.len())
     }
 
-    /// The gathered entry, encoded.
-    pub(super) fn take_entry(&mut self, proposer: u64, number: u64, stamp_ms: i64) -> Vec<u8> {
+    /// The gathered entry, encoded. [`Flight::proposed`] or [`Flight::refused`] must follow.
+    pub(super) fn entry(&self, proposer: u64, number: u64, stamp_ms: i64) -> Vec<u8> {
         // A fresh group begins at what its first leader speaks; from then on only a command of its own raises the level.
         let feature_level = if self.level == 0 { FEATURE_LEVEL } else { self.level };
         let head = LogEntry { feature_level, stamp_ms, proposer, proposal: number, commands: Vec::new() };
         let mut entry = Vec::with_capacity(head.encoded_len() + self.gathered.len());
         head.encode_raw(&mut entry);
-        entry.append(&mut self.gathered);
+        entry.extend_from_slice(&self.gathered);
         entry
     }
 
@@ -262,13 +269,18 @@ impl<W> Flight<W> {
     pub(super) fn proposed(&mut self, number: u64) {
         let waiters = std::mem::take(&mut self.waiters);
         self.in_flight += waiters.len();
-        self.proposed.insert(number, (self.batch, waiters));
+        let commands = std::mem::take(&mut self.gathered);
+        // The next batch is likely to be as large.
+        self.gathered.reserve(commands.len().min(MAX_BYTES).next_power_of_two());
+        self.waiters.reserve(waiters.len());
+        self.proposed.insert(number, Proposed { batch: self.batch, waiters, commands });
         self.batch += 1;
     }
 
     /// The entry was not appended, so it can have no effect.
     pub(super) fn refused(&mut self, reject: &Reject) {
         let waiters = std::mem::take(&mut self.waiters);
+        self.gathered.clear();
         self.give_up(self.batch, waiters, reject);
         self.batch += 1;
     }
@@ -290,14 +302,16 @@ impl<W> Flight<W> {
 
     fn fail(&mut self, waiter: Waiter<W>, reject: &Reject) {
         match waiter {
-            Waiter::Call(waiter) | Waiter::Decided(Undecided { waiter, .. }) => self.tell(waiter, Err(reject.clone())),
+            Waiter::Call(waiter) | Waiter::Decided(Undecided { waiter, .. }, _) => {
+                self.tell(waiter, Err(reject.clone()))
+            }
             Waiter::Backlog | Waiter::Initialize => {}
         }
     }
 
     /// A command is not in flight any more.
     fn arrived(&mut self, waiter: &Waiter<W>) {
-        if let Waiter::Decided(undecided) = waiter {
+        if let Waiter::Decided(undecided, _) = waiter {
             undecided.asked.name().into_iter().for_each(|name| self.under_way.end(name));
         }
     }
@@ -305,7 +319,7 @@ impl<W> Flight<W> {
     /// An entry of ours was applied.
     pub(super) fn landed(&mut self, number: u64, outcomes: Vec<Result<Answer, Reject>>) -> Landed<W> {
         let mut landed = Landed { again: Vec::new(), backlog: None };
-        let Some((batch, waiters)) = self.proposed.remove(&number) else { return landed };
+        let Some(Proposed { batch, waiters, commands }) = self.proposed.remove(&number) else { return landed };
         self.overlay.remove(batch);
         self.in_flight -= waiters.len();
         self.told.reserve(waiters.len());
@@ -313,9 +327,12 @@ impl<W> Flight<W> {
             self.arrived(&waiter);
             match waiter {
                 Waiter::Call(waiter) => self.tell(waiter, outcome),
-                Waiter::Decided(request) => match outcome {
+                Waiter::Decided(mut request, place) => match outcome {
                     Err(reject) if reject.reason == Reason::RightsChanged && request.decided < MAX_DECISIONS => {
-                        landed.again.push(request);
+                        match request.asked.take_back(&commands[place]) {
+                            Some(()) => landed.again.push(request),
+                            None => self.refuse(request, reject),
+                        }
                     }
                     outcome => self.tell(request.waiter, outcome),
                 },
@@ -337,7 +354,7 @@ impl<W> Flight<W> {
     pub(super) fn unknown(&mut self, numbers: &[u64]) {
         let reject = outcome_unknown();
         for number in numbers {
-            let Some((batch, waiters)) = self.proposed.remove(number) else { continue };
+            let Some(Proposed { batch, waiters, .. }) = self.proposed.remove(number) else { continue };
             self.in_flight -= waiters.len();
             self.give_up(batch, waiters, &reject);
         }
@@ -357,5 +374,95 @@ fn moved(outcome: &Result<Answer, Reject>) -> i64 {
             tracing::info!(%reject, "a step of the backlog was refused; it is decided again");
             0
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_proto::common::v1::{Grade, Order, OrderLine, Place, ShortagePolicy, StockKey};
+    use stockmesh_proto::coordinator::v1::Item;
+    use stockmesh_proto::raft::v1::command::Kind;
+    use stockmesh_proto::raft::v1::{CreateItems, InitializeGroup};
+    use stockmesh_service::clock::now_ms;
+    use stockmesh_service::request::new_request_id;
+    use stockmesh_types::PrincipalKind;
+
+    use super::*;
+    use crate::leader::{Asked, OrderRequest};
+
+    fn shop() -> Principal {
+        Principal { kind: PrincipalKind::User, id: "shop".into() }
+    }
+
+    fn state_with_tea() -> State {
+        let mut state = State::new();
+        let group = Kind::InitializeGroup(InitializeGroup { group: 1, incarnation: 1, finance: Vec::new() });
+        let items = vec![Item { item: "TEA".into(), weight_grams: 250, ..Item::default() }];
+        let tea = Kind::CreateItems(CreateItems { items });
+        for (index, stamp_ms, request_id, kind) in
+            [(1, now_ms() - 60_000, String::new(), group), (2, now_ms(), new_request_id(), tea)]
+        {
+            let command =
+                Command { principal: Some((&shop()).into()), request_id, request_hash: vec![1; 32], kind: Some(kind) };
+            let entry =
+                LogEntry { feature_level: FEATURE_LEVEL, stamp_ms, commands: vec![command], ..LogEntry::default() };
+            state.apply_logged(index, &entry.encode_to_vec()).unwrap().outcomes.remove(0).unwrap();
+        }
+        state
+    }
+
+    fn order(quantity: i64, placed_time_ms: i64) -> Order {
+        let stock_key = Some(StockKey { item: "TEA".into(), grade: Grade::New.into(), ..StockKey::default() });
+        Order {
+            order_id: format!("o-{quantity}"),
+            placed_time_ms,
+            ship_to: Some(Place { country_code: "GB".into(), ..Place::default() }),
+            lines: vec![OrderLine { line: 1, stock_key, quantity, ..OrderLine::default() }],
+            shortage_policy: ShortagePolicy::Backorder.into(),
+            ..Order::default()
+        }
+    }
+
+    fn ask(flight: &mut Flight<()>, state: &State, order: Order) {
+        let (reservation_id, holds, tax_difference) = Default::default();
+        let request = OrderRequest {
+            principal: shop(),
+            order,
+            hash: [7; 32],
+            incarnation: 0,
+            reservation_id,
+            holds,
+            tax_difference,
+        };
+        flight.decide(state, Undecided::new(Asked::Order(Box::new(request)), ()), now_ms());
+    }
+
+    #[test]
+    fn orders_are_decided_again_as_they_were_sent_until_the_limit() {
+        let (state, mut flight) = (state_with_tea(), Flight::default());
+        let orders = [order(1, 0), order(300, 5_000), order(2, 0)];
+        orders.iter().for_each(|order| ask(&mut flight, &state, order.clone()));
+        let changed = Err(Reject::new(Reason::RightsChanged, "rights changed"));
+        for decided in 1..=MAX_DECISIONS {
+            flight.proposed(decided.into());
+            let again = flight.landed(decided.into(), vec![changed.clone(); 3]).again;
+            let restored: Vec<Order> = again.iter().filter_map(|request| request.asked.order().cloned()).collect();
+            assert_eq!(restored, if decided < MAX_DECISIONS { &orders[..] } else { &[] });
+            again.into_iter().for_each(|request| flight.decide(&state, request, now_ms()));
+        }
+        assert_eq!(flight.take_told().collect::<Vec<_>>(), vec![((), changed); 3]);
+    }
+
+    #[test]
+    fn an_entry_holds_no_command_of_a_proposed_or_refused_batch() {
+        let (state, mut flight) = (state_with_tea(), Flight::default());
+        ask(&mut flight, &state, order(1, 5_000));
+        flight.proposed(1);
+        ask(&mut flight, &state, order(2, 5_000));
+        flight.refused(&Reject::new(Reason::Overloaded, "the log is busy"));
+        ask(&mut flight, &state, order(3, 5_000));
+        let commands = LogEntry::decode(&flight.entry(1, 2, now_ms())[..]).unwrap().commands;
+        let [Command { kind: Some(Kind::CommitOrder(commit)), .. }] = &commands[..] else { panic!("{commands:?}") };
+        assert_eq!(commit.order, Some(order(3, 5_000)));
     }
 }

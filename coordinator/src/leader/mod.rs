@@ -292,7 +292,7 @@ impl<W> Leader<W> {
 
     fn propose_now<L: Storage>(&mut self, view: &mut View<'_, L>) {
         let number = view.replica.next_proposal();
-        let entry = self.flight.take_entry(self.origin.replica_id, number, view.now_ms());
+        let entry = self.flight.entry(self.origin.replica_id, number, view.now_ms());
         // It may have been held back since the clock was found right.
         let proposed = if view.may_stamp {
             view.replica.propose(entry).map_err(|error| match error {
