@@ -52,6 +52,7 @@ pub(crate) fn item_name(n: u32) -> String {
 pub(super) struct Orders {
     /// Cumulative weights of items.
     cumulative: Arc<Vec<f64>>,
+    names: Arc<[String]>,
     lines: u32,
 }
 
@@ -64,7 +65,7 @@ impl Orders {
             sum += 1.0 / f64::from(rank).powf(1.05);
             sum
         });
-        Self { cumulative: Arc::new(weights.collect()), lines }
+        Self { cumulative: Arc::new(weights.collect()), names: (0..items).map(item_name).collect(), lines }
     }
 
     fn draw(&self, id: String, random: &mut Random) -> Order {
@@ -74,8 +75,7 @@ impl Orders {
             let item = self.cumulative.partition_point(|sum| *sum < at).min(self.cumulative.len() - 1);
             OrderLine {
                 line,
-                // Items are numbered by 32 bits.
-                stock_key: Some(stock_key(&item_name(item as u32))),
+                stock_key: Some(stock_key(&self.names[item])),
                 quantity: 1 + random.below(3) as i64,
                 price: Some(LinePrice { sales_minor: 1_000, ..LinePrice::default() }),
                 ..OrderLine::default()
