@@ -57,17 +57,26 @@ impl Supply {
         }
     }
 
-    /// Opening stock for a demand.
-    fn opening(self, demand: i64) -> i64 {
+    /// Opening stock for a demand. `half_way` is the result of [`half_way_percent`].
+    fn opening(self, demand: i64, half_way: i64) -> i64 {
         // Rounded down: of an item that is wanted once, nothing stands there when it opens short.
         let percent = |percent: i64| demand * percent / 100;
         match self {
             Self::Plenty => percent(110) + 1,
-            Self::HalfWay => percent(50),
+            Self::HalfWay => percent(half_way),
             Self::Late => percent(40),
             Self::Discontinued => percent(70),
         }
     }
+}
+
+/// Mean order lines of an item from which its demand is about equal in both halves of a stream.
+const EVEN_DEMAND_LINES: usize = 50;
+
+/// Opening stock of an item that is replenished half-way, in percent of its demand. Half of an even demand would last until the delivery.
+fn half_way_percent(stream: &Stream) -> i64 {
+    let lines: usize = stream.orders().map(|order| order.lines.len()).sum();
+    if lines < stream.items.len() * EVEN_DEMAND_LINES { 50 } else { 30 }
 }
 
 /// Layout indexes of the two distribution centers and the 3PL.
@@ -150,6 +159,7 @@ pub fn plan(stream: &Stream, layout: &Layout, seed: u64) -> StockPlan {
     }
     let warehouses = Warehouses::of(layout);
     let assortment = Assortment::of(stream);
+    let half_way = half_way_percent(stream);
     let mut plan = StockPlan { ranged: vec![Vec::new(); layout.nodes.len()], ..StockPlan::default() };
     for (item, demand) in ordered.iter().copied().enumerate() {
         let draw = stable_hash(&format!("{seed}/{}", stream.items[item].item));
@@ -157,7 +167,7 @@ pub fn plan(stream: &Stream, layout: &Layout, seed: u64) -> StockPlan {
         if demand > 0 {
             let supply = Supply::of(draw);
             let spread = warehouses.spread(assortment, draw >> 16);
-            let total = supply.opening(demand);
+            let total = supply.opening(demand, half_way);
             let mut left = total;
             for (node, percent) in spread.iter().rev() {
                 let units = if *node == spread[0].0 { left } else { total * percent / 100 };
@@ -192,16 +202,16 @@ pub fn plan(stream: &Stream, layout: &Layout, seed: u64) -> StockPlan {
             }
         }
     }
-    plan.assumptions = assumptions(&plan, layout, assortment);
+    plan.assumptions = assumptions(&plan, layout, assortment, half_way);
     plan
 }
 
-fn assumptions(plan: &StockPlan, layout: &Layout, assortment: Assortment) -> Vec<String> {
+fn assumptions(plan: &StockPlan, layout: &Layout, assortment: Assortment, half_way: i64) -> Vec<String> {
     let [both, ..] = assortment.percent();
     let units = |deliveries: &[Delivery]| deliveries.iter().map(|delivery| delivery.quantity).sum::<i64>();
     vec![
         format!(
-            "opening stock is not in the data: sized from the demand of the stream, {} units in {} cells; 72 % of the items open with 110 % of it, 18 % with 50 %, 7 % with 40 %, 3 % with 70 %",
+            "opening stock is not in the data: sized from the demand of the stream, {} units in {} cells; 72 % of the items open with 110 % of it, 18 % with {half_way} %, 7 % with 40 %, 3 % with 70 %",
             units(&plan.opening),
             plan.opening.len()
         ),
@@ -222,6 +232,17 @@ fn assumptions(plan: &StockPlan, layout: &Layout, assortment: Assortment) -> Vec
 mod tests {
     use super::*;
     use crate::streams::generate::{GenerateOptions, generate};
+
+    #[test]
+    fn items_of_a_long_stream_run_out_before_their_half_way_delivery() {
+        let stream = generate(GenerateOptions { seed: 1, orders: 4_000, items: 200, stores: 3 });
+        let plan = plan(&stream, &Layout::european(), 1);
+        let mut left = vec![0; stream.items.len()];
+        plan.opening.iter().for_each(|delivery| left[delivery.item] += delivery.quantity);
+        stream.orders().take(2_000).flat_map(|order| &order.lines).for_each(|line| left[line.item] -= line.quantity);
+        let short = plan.half_way.iter().filter(|delivery| left[delivery.item] < 0).count();
+        assert!(short * 4 > plan.half_way.len() * 3, "{short} of {}", plan.half_way.len());
+    }
 
     #[test]
     fn stock_is_short_at_first_and_covers_all_but_the_discontinued_in_the_end() {
