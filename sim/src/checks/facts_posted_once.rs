@@ -1,6 +1,7 @@
 //! Every fact of every feed took effect in the books exactly once.
 
 use stockmesh_proto::entry::Head;
+use stockmesh_proto::finance::v1::SuspenseItem;
 
 use super::{Check, Findings};
 use crate::demo::DemoResult;
@@ -38,7 +39,10 @@ fn run(result: &DemoResult) -> Findings {
     let head = &evidence.finance_feed_head;
     let at = cursor(&format!("coordinator/{}", crate::network::GROUP));
     findings.equal(|| "cursor and head of the coordinator's feed".into(), &at, &(head.seq, hex(&head.hash)));
-    findings.equal(|| "facts in suspense".into(), &evidence.suspense.len(), &0);
+    for SuspenseItem { source, seq, reason, description, .. } in &evidence.suspense {
+        let feed = source.as_ref().map_or("an unknown feed", |feed| &feed.participant);
+        findings.expect(false, || format!("fact {seq} of {feed} is in suspense: {reason}, {description}"));
+    }
     for again in &evidence.journal.posted_again {
         findings.expect(false, || format!("posted more than once: {again}"));
     }
