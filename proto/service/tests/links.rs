@@ -207,7 +207,7 @@ async fn a_lagging_replica_is_no_fork() {
     eventually("ten entries", || first.state.applied_seq() == 10).await;
     first.stopped().await;
     let link = Link::pull(&books, feed, &[behind.address.to_string()]);
-    eventually("refused for now", || link.state.last_error().contains("FEED_GAP")).await;
+    eventually("refused for now", || link.state.last_error().contains("FEED_BEHIND")).await;
     lagging.append(8, 0, 0);
     eventually("caught up", || link.state.applied_seq() == 12).await;
     assert_eq!(books.effects(), up_to(12));
@@ -290,7 +290,7 @@ async fn a_replica_that_lags_behind_an_acknowledgement_is_no_fork() {
     let link = Link::pull(&books, feed.clone(), &[behind.address.to_string()]);
     eventually("four are sent", || !lagging.reads.lock().unwrap().is_empty()).await;
     overtake(&books, &feed, log.head(), 1..=10);
-    eventually("refused for now", || link.state.last_error().contains("FEED_GAP")).await;
+    eventually("refused for now", || link.state.last_error().contains("FEED_BEHIND")).await;
     lagging.append(8, 0, 0);
     eventually("caught up", || link.state.applied_seq() == 12).await;
     assert_eq!(books.effects(), up_to(12));

@@ -178,6 +178,7 @@ reasons! {
     301 FeedForked "FEED_FORKED" FailedPrecondition "The same sequence number came with another hash: the feed is halted.",
     302 StaleEpoch "STALE_EPOCH" FailedPrecondition "The feed names an epoch that is over.",
     303 UnknownFact "UNKNOWN_FACT" FailedPrecondition "A fact that this build does not know.",
+    304 FeedBehind "FEED_BEHIND" Unavailable "This replica has fewer entries than the consumer: ask another replica, or repeat later.",
 
     // 310-349: stock, expected receipts and counts of a node.
     310 UnknownPack "UNKNOWN_PACK" InvalidArgument "The item has no such pack.",

@@ -61,7 +61,7 @@ impl<S: FeedSource> Window<S> {
         let what = format!("{peer} has entry {}, and it ends here at {}", cursor.seq, head.seq);
         Err(match self.beyond {
             Beyond::Fork => forked(feed, what),
-            Beyond::Lag => Reject::new(Reason::FeedGap, format!("{feed}: {what}: ask another replica")).into(),
+            Beyond::Lag => Reject::new(Reason::FeedBehind, format!("{feed}: {what}: ask another replica")).into(),
         })
     }
 
