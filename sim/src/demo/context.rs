@@ -1,8 +1,7 @@
 //! Context that every task of a run shares.
 
-use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use stockmesh_proto::common::v1::{Grade, StockKey};
@@ -10,6 +9,7 @@ use tokio::sync::watch;
 use tonic::Status;
 
 use super::acks::AckBook;
+use super::doors::Doors;
 use super::stock_plan::StockPlan;
 use crate::network::{Clients, Layout};
 use crate::streams::{Stream, stable_hash};
@@ -47,10 +47,8 @@ pub struct Context {
     pub declines: bool,
     /// How long people at a node take for an order.
     pub handling: Duration,
-    /// Nodes at which nobody works now.
-    pub closed: Mutex<BTreeSet<String>>,
-    /// Shared by receipts under way. Held exclusively while a store is put back, which would lose a receipt that finance has not heard.
-    pub docks: tokio::sync::RwLock<()>,
+    /// Nodes at which people may work now.
+    pub doors: Doors,
 }
 
 impl Context {
@@ -64,22 +62,6 @@ impl Context {
     #[must_use]
     pub fn draw(&self, what: &str) -> u64 {
         stable_hash(&format!("{}/{what}", self.seed))
-    }
-
-    /// Stops work at these nodes.
-    pub fn close(&self, nodes: &[String]) {
-        self.closed.lock().unwrap_or_else(PoisonError::into_inner).extend(nodes.iter().cloned());
-    }
-
-    /// Resumes work at these nodes.
-    pub fn open(&self, nodes: &[String]) {
-        self.closed.lock().unwrap_or_else(PoisonError::into_inner).retain(|node| !nodes.contains(node));
-    }
-
-    /// Whether work at the node is stopped.
-    #[must_use]
-    pub fn is_closed(&self, node: &str) -> bool {
-        self.closed.lock().unwrap_or_else(PoisonError::into_inner).contains(node)
     }
 
     /// Waits until a share of the stream is done.

@@ -10,10 +10,12 @@
 pub mod acks;
 pub mod aftermath;
 pub mod context;
+pub mod doors;
 pub mod faults;
 pub mod pause;
 pub mod place;
 pub mod quiet;
+pub mod rollback;
 pub mod samples;
 pub mod setup;
 pub mod stock_plan;
@@ -136,6 +138,7 @@ pub async fn run(options: DemoOptions) -> Result<(Network, DemoResult), DemoErro
     durations.start_ms = lap();
     let context = Context {
         stream: Arc::new(stream),
+        doors: doors::Doors::of(&layout),
         layout,
         stock,
         clients: network.clients().clone(),
@@ -145,8 +148,6 @@ pub async fn run(options: DemoOptions) -> Result<(Network, DemoResult), DemoErro
         done: watch::Sender::new(0),
         declines: true,
         handling: Duration::ZERO,
-        closed: Default::default(),
-        docks: Default::default(),
     };
     setup::set_up(&context, |what| bar.set_message(what.to_owned())).await?;
     durations.set_up_ms = lap();

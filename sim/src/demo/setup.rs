@@ -123,7 +123,7 @@ async fn receive_one(
         lines,
         ..node::ReceiveStockRequest::default()
     };
-    let _docks = context.docks.read().await;
+    let _inside = context.doors.enter(&node).await;
     let answer = patiently(|| context.clients.receive_stock(request.clone())).await;
     answer.tried(format!("receipt {receipt_id} can't be booked in at {node}"))?;
     let mut acks = context.book.lock();

@@ -6,32 +6,22 @@ use std::path::Path;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use stockmesh_proto::node::v1::recovery_service_client::RecoveryServiceClient;
-use stockmesh_proto::node::v1::{
-    BeginRecoveryRequest, GetNodeStatusRequest, GetRecoveryRequest, OpenNodeRequest, RecoveryStage,
-};
-use stockmesh_service::request::new_request_id;
-use stockmesh_service::status::known_reason;
-use stockmesh_types::Reason;
 
 use super::DemoError;
-use super::context::{CallError, Context, Tried};
+use super::context::Context;
 use super::faults::FaultReport;
+use super::rollback::{recover, stop_once_heard};
 use crate::network::small_disk::SmallDisk;
 use crate::network::{Network, NetworkError};
 
-/// Polling interval for a state that is waited for.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// How long a node usually takes to end after a failed write. A later end is seen after a later round.
 const ENDS_WITHIN: Duration = Duration::from_secs(1);
-/// How long a recovery may take.
-const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The assumption, for the report.
 #[must_use]
 pub fn assumption() -> String {
     "faults follow each other as long as orders come, drawn by seed; before the store of a node is put back, its people stop, and finance \
-     has heard what they did"
+     has heard every entry of its feed"
         .to_owned()
 }
 
@@ -187,13 +177,9 @@ impl Storm<'_> {
             return Ok(false);
         };
         let context = self.context;
-        let _docks = context.docks.write().await;
-        context.close(&nodes);
-        for node in &nodes {
-            heard_by_finance(context, node).await?;
-        }
+        let _closed = context.doors.close(&nodes).await;
+        stop_once_heard(self.network, &name).await?;
         context.book.mark(format!("the stores of {name} are put back"));
-        self.network.stop(&name).await?;
         for node in &nodes {
             let store = data.join(node);
             std::fs::remove_dir_all(&store).map_err(|source| failed("can't remove a store of", source))?;
@@ -203,7 +189,6 @@ impl Storm<'_> {
         for node in &nodes {
             recover(context, node).await?;
         }
-        context.open(&nodes);
         Ok(true)
     }
 
@@ -263,70 +248,4 @@ fn copy_folder(from: &Path, to: &Path) -> std::io::Result<()> {
         }
     }
     Ok(())
-}
-
-/// Waits until finance has everything that a node's people did.
-async fn heard_by_finance(context: &Context, node: &str) -> Result<(), CallError> {
-    let status = || async {
-        let request = GetNodeStatusRequest { node: node.to_owned() };
-        context.clients.get_node_status(request).await.tried(format!("the status of {node} can't be read"))
-    };
-    // People who were at work when the node was closed are done by then.
-    tokio::time::sleep(LOOK_EVERY * 4).await;
-    let until = status().await?.feed_seq;
-    loop {
-        let heard = status()
-            .await?
-            .links
-            .iter()
-            .any(|link| link.peer.starts_with("finance/") && link.acknowledged_seq >= until);
-        if heard {
-            return Ok(());
-        }
-        tokio::time::sleep(LOOK_EVERY).await;
-    }
-}
-
-/// Recovers a node whose store was rolled back, as an operator would. The audit finds stock as recorded.
-async fn recover(context: &Context, node: &str) -> Result<(), CallError> {
-    let cluster = context.clients.node(node).tried("a node is missing")?;
-    let end = tokio::time::Instant::now() + PATIENCE;
-    loop {
-        let request = GetRecoveryRequest { node: node.to_owned() };
-        let asked = cluster.call(|channel| {
-            let request = request.clone();
-            async move { RecoveryServiceClient::new(channel).get_recovery(request).await }
-        });
-        let found = asked.await.tried(format!("the recovery of {node} can't be read"))?;
-        match found.stage() {
-            RecoveryStage::None => return Ok(()),
-            RecoveryStage::Waiting => {
-                let request = BeginRecoveryRequest { node: node.to_owned() };
-                let begun = cluster.call(|channel| {
-                    let request = request.clone();
-                    async move { RecoveryServiceClient::new(channel).begin_recovery(request).await }
-                });
-                begun.await.tried(format!("{node} can't begin to recover: {}", found.last_error))?;
-            }
-            RecoveryStage::Auditing => {
-                let request = OpenNodeRequest { node: node.to_owned(), request_id: new_request_id() };
-                let opened = cluster.call(|channel| {
-                    let request = request.clone();
-                    async move { RecoveryServiceClient::new(channel).open_node(request).await }
-                });
-                let opened = opened.await;
-                // The node opens only when no request from before the loss can pass for a new one.
-                let is_early = opened.as_ref().is_err_and(|status| known_reason(status) == Some(Reason::Recovering));
-                if !is_early || tokio::time::Instant::now() > end {
-                    return opened.map(drop).tried(format!("{node} can't be opened"));
-                }
-            }
-            _ if tokio::time::Instant::now() > end => {
-                let message = format!("it stands at {found:?}");
-                return Err(tonic::Status::deadline_exceeded(message)).tried(format!("{node} does not recover"));
-            }
-            _ => {}
-        }
-        tokio::time::sleep(LOOK_EVERY).await;
-    }
 }

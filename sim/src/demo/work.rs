@@ -63,7 +63,7 @@ impl<'a> Worker<'a> {
     pub async fn run(&self, mut stop: watch::Receiver<bool>) -> Result<(), CallError> {
         let mut worked = Instant::now();
         while !*stop.borrow() {
-            if self.context.is_closed(self.node) {
+            if self.context.doors.try_enter(self.node).is_none() {
                 let _ = tokio::time::timeout(pause(worked.elapsed()), stop.changed()).await;
                 continue;
             }
@@ -98,9 +98,7 @@ impl<'a> Worker<'a> {
     }
 
     async fn order(&self, order_id: String, tasks: Vec<Task>) -> Result<(), CallError> {
-        if self.context.is_closed(self.node) {
-            return Ok(());
-        }
+        let Some(_inside) = self.context.doors.try_enter(self.node) else { return Ok(()) };
         if !self.context.handling.is_zero() {
             tokio::time::sleep(self.context.handling).await;
         }

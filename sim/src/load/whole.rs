@@ -18,6 +18,7 @@ use super::floor::UNIT_COST_MINOR;
 use super::scenario::{Scenario, WholeNetwork};
 use crate::demo::acks::AckBook;
 use crate::demo::context::{Context, Gauges};
+use crate::demo::doors::Doors;
 use crate::demo::setup;
 use crate::demo::stock_plan::{Delivery, StockPlan};
 use crate::network::config::FINANCE_PROCESS;
@@ -107,6 +108,7 @@ pub async fn start(
     let context = Context {
         stock: stock(shape, &layout),
         stream: Arc::new(stream),
+        doors: Doors::of(&layout),
         layout,
         clients: network.clients().clone(),
         seed,
@@ -115,8 +117,6 @@ pub async fn start(
         done: watch::Sender::new(0),
         declines,
         handling: Duration::from_secs_f64(shape.handling_seconds),
-        closed: Default::default(),
-        docks: Default::default(),
     };
     setup::set_up(&context, |what| eprintln!("{what}")).await?;
     Ok((network, context))
@@ -151,12 +151,12 @@ pub async fn happen(
             }
             Step::Stop(node) => {
                 say(format!("{node} is down"));
-                context.close(std::slice::from_ref(&node));
+                context.doors.set_down(&node, true);
                 network.kill(&process(network, &node)).await?;
             }
             Step::Start(node) => {
                 network.restart(&process(network, &node)).await?;
-                context.open(std::slice::from_ref(&node));
+                context.doors.set_down(&node, false);
                 say(format!("{node} is back"));
             }
             Step::Halt(node) => signal(network, &process(network, &node), Signal::SIGSTOP)?,

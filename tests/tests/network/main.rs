@@ -32,6 +32,7 @@ mod recipients;
 mod refund_people;
 mod repeats;
 mod restores;
+mod rollbacks;
 mod sftp;
 mod signed_in;
 mod site;

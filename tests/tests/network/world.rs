@@ -43,37 +43,43 @@ impl World {
 
     /// Starts a network whose store keeps `reserve` units of each item for its counter.
     pub async fn start_keeping(reserve: i64) -> Self {
-        Self::start_as(reserve, false, false).await
+        Self::start_as(reserve, |_| ()).await
     }
 
     /// With a desk.
     pub async fn start_with_desk() -> Self {
-        Self::start_as(STORE_RESERVE, true, false).await
+        Self::start_as(STORE_RESERVE, |options| options.desk = true).await
     }
 
     /// Starts a network with a desk that gets labels from a simulated carrier.
     pub async fn start_with_carrier() -> Self {
-        Self::start_as(STORE_RESERVE, true, true).await
+        Self::start_as(STORE_RESERVE, |options| (options.desk, options.carrier) = (true, true)).await
     }
 
-    async fn start_as(reserve: i64, desk: bool, carrier: bool) -> Self {
+    /// Starts a network whose links can be cut.
+    pub async fn start_relayed() -> Self {
+        Self::start_as(STORE_RESERVE, |options| options.relayed = true).await
+    }
+
+    async fn start_as(reserve: i64, change: impl FnOnce(&mut NetworkOptions)) -> Self {
         let mut layout = Layout::european();
         layout.nodes.retain(|node| NODES.contains(&node.node.as_str()));
         for node in &mut layout.nodes {
             node.walk_in_reserve = if node.node == "store-1" { reserve } else { 0 };
         }
-        let options = NetworkOptions {
+        let mut options = NetworkOptions {
             layout,
             dir: None,
             program: env!("CARGO_BIN_EXE_stockmesh-services").into(),
             log_filter: "info".into(),
             ready_within: PATIENCE,
             relayed: false,
-            desk,
+            desk: false,
             kept: false,
             floor: None,
-            carrier,
+            carrier: false,
         };
+        change(&mut options);
         let network =
             Network::start(options).await.unwrap_or_else(|error| panic!("the network does not start: {error}"));
         let clients = network.clients().clone();
