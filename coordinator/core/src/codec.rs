@@ -131,6 +131,11 @@ impl<'a> Reader<'a> {
     pub fn i64(&mut self) -> Result<i64, Wrong> {
         self.u64().map(u64::cast_signed)
     }
+    /// Reads `count` fixed-width `u64` at once.
+    pub fn words(&mut self, count: u64) -> Result<impl Iterator<Item = u64> + use<'a>, Wrong> {
+        let length = usize::try_from(count.saturating_mul(8)).map_err(|_| "a length is beyond this machine")?;
+        Ok(self.take(length)?.as_chunks().0.iter().copied().map(u64::from_be_bytes))
+    }
     pub fn slice(&mut self) -> Result<&'a [u8], Wrong> {
         let length = usize::try_from(self.u64()?).map_err(|_| "a length is beyond this machine")?;
         self.take(length)

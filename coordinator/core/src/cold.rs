@@ -9,13 +9,13 @@
 //!
 //! A snapshot stores every chunk as a piece, a content-addressed block of bytes ([`ColdVec::save`]). Evicting a saved chunk costs nothing, and the
 //! next snapshot skips it unless it changed. Beyond [`MOST_WARM`] records, saved chunks are evicted regardless of age, so a peak of orders does not
-//! fill memory.
+//! fill memory. A saved group of evicted chunks shrinks to its list of pieces, so an old chunk takes no allocation of its own.
 //!
 //! Eviction affects only this replica's memory: commands, answers, snapshots and digests stay the same. The core sees no disk, only slower memory
 //! (a read of about 20 KB). A clone shares every chunk and every piece, as with [`crate::cow`].
 //! Must not know: the meaning of records, where their bytes are stored.
 
-use std::borrow::Borrow;
+use std::borrow::{Borrow, Cow};
 use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::ops::{Deref, Index, IndexMut};
@@ -63,9 +63,34 @@ impl<T: Cold> Chunk<T> {
 /// Chunks that a clone shares as a unit, because there are thousands of chunks.
 #[derive(Clone, Debug)]
 struct Group<T> {
-    chunks: Vec<Shared<Chunk<T>>>,
+    /// Unset while all chunks are evicted, and the list names them.
+    chunks: OnceLock<Vec<Shared<Chunk<T>>>>,
     /// The chunks' pieces, if a snapshot was taken since the latest change.
     list: OnceLock<Arc<List>>,
+}
+
+impl<T: Cold> Group<T> {
+    fn away(list: &Arc<List>) -> Shared<Self> {
+        Shared::new(Self { chunks: OnceLock::new(), list: OnceLock::from(list.clone()) })
+    }
+
+    fn chunks(&self) -> &[Shared<Chunk<T>>] {
+        self.chunks.get_or_init(|| {
+            let pieces = self.list.get().into_iter().flat_map(|list| list.members());
+            pieces.map(|piece| Shared::new(Chunk::away(piece, 0))).collect()
+        })
+    }
+
+    /// The chunks, to be changed. The caller drops the list if their content changes.
+    fn chunks_mut(&mut self) -> &mut Vec<Shared<Chunk<T>>> {
+        self.chunks();
+        self.chunks.get_mut().unwrap_or_else(|| unreachable!("the chunks were set above"))
+    }
+
+    /// Number of chunks whose values are in memory.
+    fn warm(&self) -> usize {
+        self.chunks.get().into_iter().flatten().filter(|chunk| chunk.values.get().is_some()).count()
+    }
 }
 
 /// A vector in shared, evictable chunks of `N` values. It grows at its end and is changed in place.
@@ -82,6 +107,8 @@ pub(crate) struct ColdVec<T: Cold, const N: usize> {
     warm: VecDeque<u32>,
     /// Chunks reloaded since, by any clone: clones share their values.
     warmed: Arc<Mutex<Vec<u32>>>,
+    /// The group that [`ColdVec::cool`] examined last.
+    examined: usize,
 }
 
 impl<T: Cold, const N: usize> Clone for ColdVec<T, N> {
@@ -93,6 +120,7 @@ impl<T: Cold, const N: usize> Clone for ColdVec<T, N> {
             minute: self.minute,
             warm: self.warm.clone(),
             warmed: self.warmed.clone(),
+            examined: self.examined,
         }
     }
 }
@@ -106,6 +134,7 @@ impl<T: Cold, const N: usize> Default for ColdVec<T, N> {
             minute: 0,
             warm: VecDeque::new(),
             warmed: Arc::default(),
+            examined: 0,
         }
     }
 }
@@ -128,7 +157,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
 
     /// The value at an index, unless it is evicted.
     pub fn in_memory(&self, index: u32) -> Option<&T> {
-        self.has(index).then(|| self.chunk(index as usize / N))?.values.get()?.get(index as usize % N)
+        self.chunk_in_memory(index as usize / N)?.values.get()?.get(index as usize % N)
     }
 
     /// Adds a value; `None` if the index would overflow.
@@ -152,19 +181,25 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         Some(index)
     }
 
+    /// Adds the chunk of the last key.
     fn add(&mut self, chunk: Shared<Chunk<T>>) {
-        if self.groups.last().is_none_or(|group| group.chunks.len() >= LIST) {
-            self.groups.push(Shared::new(Group { chunks: Vec::new(), list: OnceLock::new() }));
+        if self.groups.len() * LIST < self.keys.len() {
+            self.groups.push(Shared::new(Group { chunks: OnceLock::new(), list: OnceLock::new() }));
         }
         if let Some(group) = self.groups.last_mut() {
             let group = Shared::make_mut(group);
+            group.chunks_mut().push(chunk);
             group.list.take();
-            group.chunks.push(chunk);
         }
     }
 
     fn chunk(&self, at: usize) -> &Shared<Chunk<T>> {
-        &self.groups[at / LIST].chunks[at % LIST]
+        &self.groups[at / LIST].chunks()[at % LIST]
+    }
+
+    /// `None`: there is no such chunk, or its whole group is evicted.
+    fn chunk_in_memory(&self, at: usize) -> Option<&Shared<Chunk<T>>> {
+        self.groups.get(at / LIST)?.chunks.get()?.get(at % LIST)
     }
 
     /// Values of a chunk, reloaded if evicted.
@@ -188,7 +223,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         let minute = self.minute;
         let group = Shared::make_mut(&mut self.groups[at / LIST]);
         group.list.take();
-        let chunk = Shared::make_mut(&mut group.chunks[at % LIST]);
+        let chunk = Shared::make_mut(&mut group.chunks.get_mut()?[at % LIST]);
         chunk.piece.take();
         chunk.changed = minute;
         chunk.values.get_mut()
@@ -210,13 +245,14 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         (index / N..self.keys.len()).flat_map(|at| Pinned::all(self.chunk(at))).skip(index % N)
     }
 
-    /// Visits the values of each chunk in order. Evicted chunks stay evicted.
-    pub fn for_each_chunk(&self, mut visit: impl FnMut(&[T])) {
-        for chunk in self.groups.iter().flat_map(|group| &group.chunks) {
-            match chunk.values.get() {
-                Some(values) => visit(values),
-                None => visit(&chunk.read()),
-            }
+    /// Visits the values from `index` on, each with its index. Evicted chunks stay evicted.
+    pub fn for_each_from(&self, index: usize, mut visit: impl FnMut(u32, &T)) {
+        for at in index / N..self.keys.len() {
+            let chunk = self.chunk(at);
+            let values = chunk.values.get().map_or_else(|| Cow::Owned(chunk.read()), Cow::Borrowed);
+            // Values are numbered by u32.
+            let numbered = ((at * N) as u32..).zip(values.iter());
+            numbered.skip(index.saturating_sub(at * N)).for_each(|(index, value)| visit(index, value));
         }
     }
 
@@ -257,6 +293,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
     /// Evicts chunks unchanged since the minute `before`, and saved chunks beyond [`MOST_WARM`]. Examines `looks` chunks in memory. The last chunk
     /// still grows, and is never evicted.
     pub fn cool(&mut self, store: &Arc<dyn ColdStore>, before: u32, looks: usize) {
+        self.cool_next_group();
         self.warm.append(&mut VecDeque::from(std::mem::take(
             &mut *self.warmed.lock().unwrap_or_else(PoisonError::into_inner),
         )));
@@ -264,7 +301,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
             let Some(number) = self.warm.pop_front() else { return };
             let at = number as usize;
             // One that a clone went on with alone is not here.
-            let Some(chunk) = (at < self.keys.len()).then(|| self.chunk(at)) else { continue };
+            let Some(chunk) = self.chunk_in_memory(at) else { continue };
             let Some(values) = chunk.values.get() else { continue };
             let is_excess = self.warm.len() * N >= MOST_WARM && chunk.piece.get().is_some();
             if (chunk.changed > before && !is_excess) || at + 1 == self.keys.len() {
@@ -277,7 +314,17 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
                 return;
             };
             let away = Shared::new(Chunk::away(piece, chunk.changed));
-            Shared::make_mut(&mut self.groups[at / LIST]).chunks[at % LIST] = away;
+            Shared::make_mut(&mut self.groups[at / LIST]).chunks_mut()[at % LIST] = away;
+        }
+    }
+
+    /// Examines the groups in turn, one for each call. The last group still grows.
+    fn cool_next_group(&mut self) {
+        let Some(next) = (self.examined + 1).checked_rem(self.groups.len().saturating_sub(1)) else { return };
+        self.examined = next;
+        let group = &mut self.groups[next];
+        if let Some(list) = group.list.get().filter(|_| group.chunks.get().is_some() && group.warm() == 0) {
+            *group = Group::away(list);
         }
     }
 
@@ -286,7 +333,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         let save = |group: &Shared<Group<T>>| {
             saver.keep_list(&group.list, |saver| {
                 let values = |chunk: &Chunk<T>| chunk.values.get().map(|values| encode(values)).unwrap_or_default();
-                group.chunks.iter().map(|chunk| saver.keep(&chunk.piece, || values(chunk))).collect()
+                group.chunks().iter().map(|chunk| saver.keep(&chunk.piece, || values(chunk))).collect()
             })
         };
         self.groups.iter().map(save).collect()
@@ -294,15 +341,11 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
 
     /// Opens saved lists with `len` values and these keys, all evicted. `None`: the counts are inconsistent.
     pub fn saved(lists: &[Arc<List>], keys: Vec<T::Key>, len: usize) -> Option<Self> {
-        let group = |list: &Arc<List>| {
-            let chunks = list.members().iter().map(|piece| Shared::new(Chunk::away(piece.clone(), 0))).collect();
-            Shared::new(Group { chunks, list: OnceLock::from(list.clone()) })
-        };
-        let groups: Vec<_> = lists.iter().map(group).collect();
-        let full = groups.iter().rev().skip(1).all(|group| group.chunks.len() == LIST);
-        let chunks: usize = groups.iter().map(|group| group.chunks.len()).sum();
-        (full && chunks == len.div_ceil(N) && chunks == keys.len()).then(|| Self {
-            groups,
+        let full = lists.iter().rev().skip(1).all(|list| list.len() == LIST);
+        let chunks: usize = lists.iter().map(|list| list.len()).sum();
+        let counted = chunks == len.div_ceil(N) && chunks == keys.len() && lists.len() == chunks.div_ceil(LIST);
+        (full && counted).then(|| Self {
+            groups: lists.iter().map(Group::away).collect(),
             keys: Shared::new(keys),
             len,
             ..Self::default()
@@ -311,8 +354,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
 
     /// Chunks that are out of memory.
     pub fn cold_chunks(&self) -> usize {
-        let chunks = self.groups.iter().flat_map(|group| &group.chunks);
-        chunks.filter(|chunk| chunk.values.get().is_none()).count()
+        self.keys.len() - self.groups.iter().map(|group| group.warm()).sum::<usize>()
     }
 }
 

@@ -86,15 +86,7 @@ impl Piece {
 
     /// Decodes the piece's records.
     pub fn records<T: Saved>(&self, integers: Integers) -> Vec<T> {
-        let bytes = self.bytes();
-        let (mut reader, mut values) = (Reader::of(integers, &bytes), Vec::new());
-        while !reader.is_empty() {
-            match T::read(&mut reader) {
-                Ok(value) => values.push(value),
-                Err(why) => self.store.unreadable(self.stored.place, &why),
-            }
-        }
-        values
+        records(&*self.store, self.stored.place, integers)
     }
 
     fn is_in(&self, store: &Arc<dyn ColdStore>) -> bool {
@@ -102,11 +94,30 @@ impl Piece {
     }
 }
 
-/// Pieces in order, and the piece that holds their names, 32 bytes each.
+fn records<T: Saved>(store: &dyn ColdStore, place: u64, integers: Integers) -> Vec<T> {
+    let bytes = store.get(place);
+    let (mut reader, mut values) = (Reader::of(integers, &bytes), Vec::new());
+    while !reader.is_empty() {
+        match T::read(&mut reader) {
+            Ok(value) => values.push(value),
+            Err(why) => store.unreadable(place, &why),
+        }
+    }
+    values
+}
+
+/// Pieces in order, and the piece that holds their names, 32 bytes each. The list keeps its members in the store. Only their places are in memory,
+/// because ten million orders have 240,000 pieces.
 #[derive(Debug)]
 pub(crate) struct List {
     piece: Arc<Piece>,
-    members: Vec<Arc<Piece>>,
+    places: Vec<u64>,
+}
+
+impl Drop for List {
+    fn drop(&mut self) {
+        self.places.iter().for_each(|place| self.piece.store.free(*place));
+    }
 }
 
 impl List {
@@ -114,16 +125,47 @@ impl List {
     pub fn find(store: &Arc<dyn ColdStore>, name: &PieceName) -> Option<Arc<Self>> {
         let piece = Piece::find(store, name)?;
         let names = piece.bytes();
-        let members = names.as_chunks().0.iter().map(|name| Piece::find(store, name)).collect::<Option<_>>()?;
-        Some(Arc::new(Self { piece, members }))
+        Self::of(piece, names.as_chunks().0)
+    }
+
+    fn of(piece: Arc<Piece>, names: &[PieceName]) -> Option<Arc<Self>> {
+        let mut list = Self { piece, places: Vec::with_capacity(names.len()) };
+        for name in names {
+            list.places.push(list.piece.store.find(name)?);
+        }
+        Some(Arc::new(list))
     }
 
     pub fn name(&self) -> &PieceName {
         self.piece.name()
     }
 
-    pub fn members(&self) -> &[Arc<Piece>] {
-        &self.members
+    /// Number of members.
+    pub fn len(&self) -> usize {
+        self.places.len()
+    }
+
+    /// Reads the names of the members.
+    pub fn names(&self) -> Vec<PieceName> {
+        self.piece.bytes().as_chunks().0.to_vec()
+    }
+
+    /// The members, as pieces that outlive the list.
+    pub fn members(&self) -> Vec<Arc<Piece>> {
+        let Piece { store, stored } = &*self.piece;
+        let find =
+            |name| Piece::find(store, name).unwrap_or_else(|| store.unreadable(stored.place, "a member is gone"));
+        self.names().iter().map(find).collect()
+    }
+
+    /// Reads a member.
+    pub fn bytes(&self, member: usize) -> Vec<u8> {
+        self.piece.store.get(self.places[member])
+    }
+
+    /// Decodes a member's records.
+    pub fn records<T: Saved>(&self, member: usize, integers: Integers) -> Vec<T> {
+        records(&*self.piece.store, self.places[member], integers)
     }
 }
 
@@ -165,19 +207,19 @@ impl Saver<'_> {
             return Some(list.clone());
         }
         let members = members(self)?;
-        let list = self.list(members)?;
+        let list = self.list(&members)?;
         let _ = kept.set(list.clone());
         Some(list)
     }
 
-    pub fn list(&mut self, members: Vec<Arc<Piece>>) -> Option<Arc<List>> {
-        let names: Vec<u8> = members.iter().flat_map(|piece| *piece.name()).collect();
-        Some(Arc::new(List { piece: self.put(&names)?, members }))
+    fn list(&mut self, members: &[Arc<Piece>]) -> Option<Arc<List>> {
+        let names: Vec<PieceName> = members.iter().map(|piece| *piece.name()).collect();
+        List::of(self.put(names.as_flattened())?, &names)
     }
 
     /// Pieces in as many lists as they need.
     pub fn lists(&mut self, members: &[Arc<Piece>]) -> Option<Vec<Arc<List>>> {
-        members.chunks(LIST).map(|members| self.list(members.to_vec())).collect()
+        members.chunks(LIST).map(|members| self.list(members)).collect()
     }
 }
 

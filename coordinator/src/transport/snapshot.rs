@@ -113,7 +113,9 @@ async fn progress(
 
 /// Names of the pieces that the other side does not have.
 async fn lacking(handle: &Handle, channel: &Channel, place: Place, needed: &Needed) -> Result<Vec<[u8; 32]>, String> {
-    let names: Vec<[u8; 32]> = needed.names().collect();
+    let needed = needed.clone();
+    let names = tokio::task::spawn_blocking(move || needed.names().collect::<Vec<_>>()).await;
+    let names = names.map_err(|error| error.to_string())?;
     let mut all = Vec::new();
     for names in names.chunks(ASKED_AT_ONCE) {
         let answer = progress(handle, channel.clone(), place, names).await;
@@ -151,7 +153,7 @@ impl Sending {
         tracing::info!(
             index = self.place.index,
             pieces = lacking.len(),
-            of = needed.names().count(),
+            of = needed.pieces(),
             "sending the pieces of a snapshot that a replica lacks"
         );
         self.send_pieces(&lacking)?;

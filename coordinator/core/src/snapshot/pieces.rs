@@ -8,6 +8,7 @@
 //!
 //!   feeds, items, nodes, keys, orders, lines, allocations       a piece is a chunk of the state: cut at fixed numbers of records
 //!   ids                                                         hashes of the ids of orders, by number
+//!   runs                                                        the index of older ids: one list for each shard (see `index/run.rs`)
 //!   derived                                                     sums that would otherwise require reading every order
 //!   all others                                                  cut by a record's first bytes, so a change moves no other cut
 //! ```
@@ -36,7 +37,7 @@ const DECIDING: usize = 9;
 /// Kinds whose pieces are the state's own chunks, and are read at once.
 const NETWORK: [&str; 4] = ["feeds", "items", "nodes", "keys"];
 /// Kinds whose pieces are the state's own chunks, and are loaded on demand.
-const AWAY: [&str; 4] = ["orders", "ids", "lines", "allocations"];
+const AWAY: [&str; 5] = ["orders", "ids", "runs", "lines", "allocations"];
 
 /// Pieces that a saved snapshot needs: the store keeps them for as long as this lives.
 #[derive(Clone, Debug, Default)]
@@ -73,10 +74,16 @@ impl Needed {
         Ok(read_root(root)?.1.into_iter().flat_map(|(_, lists)| lists).collect())
     }
 
-    /// Names of all pieces. Each list comes after its pieces, so a store that has a list has its pieces.
+    /// Names of all pieces. Each list comes after its pieces, so a store that has a list has its pieces. Reads every list.
     pub fn names(&self) -> impl Iterator<Item = PieceName> {
         let lists = self.0.iter().flat_map(|(_, lists)| lists);
-        lists.flat_map(|list| list.members().iter().map(|piece| *piece.name()).chain([*list.name()]))
+        lists.flat_map(|list| list.names().into_iter().chain([*list.name()]))
+    }
+
+    /// Number of [`Needed::names`].
+    #[must_use]
+    pub fn pieces(&self) -> usize {
+        self.0.iter().flat_map(|(_, lists)| lists).map(|list| list.len() + 1).sum()
     }
 
     /// Positions of our feeds in the snapshot with this root.
@@ -167,7 +174,8 @@ impl Snapshot {
             kinds.push((kind.to_owned(), saver.lists(&pieces)?));
         }
         kinds.push(("orders".to_owned(), state.orders.save(&mut saver)?));
-        kinds.push(("ids".to_owned(), state.orders.ids().save(&mut saver)?));
+        kinds.push(("ids".to_owned(), state.orders.ids().save_hashes(&mut saver)?));
+        kinds.push(("runs".to_owned(), state.orders.ids().save_runs(&mut saver)?));
         kinds.push(("lines".to_owned(), state.orders.lines().save(&mut saver)?));
         kinds.push(("allocations".to_owned(), state.orders.allocations().save(&mut saver)?));
         let derived = cut_owned::<_, Derived>("derived", derived::records(state), ends);
@@ -212,7 +220,7 @@ impl State {
             name: kind.to_owned(),
             what: "its pieces do not have the records that the head counts".to_owned(),
         };
-        let keys = |lists: &[Arc<List>]| vec![(); lists.iter().map(|list| list.members().len()).sum()];
+        let keys = |lists: &[Arc<List>]| vec![(); lists.iter().map(|list| list.len()).sum()];
         let (orders, lines, ids) = (needed.lists("orders"), needed.lists("lines"), needed.lists("ids"));
         let orders = ColdVec::saved(orders, keys(orders), counts.orders).ok_or_else(|| malformed("orders"))?;
         let lines = ColdVec::saved(lines, keys(lines), counts.lines).ok_or_else(|| malformed("lines"))?;
@@ -222,7 +230,7 @@ impl State {
             .ok_or_else(|| malformed("allocations"))?;
         let indexed = derived.iter().find_map(|one| if let Derived::Ids(count) = one { Some(*count) } else { None });
         let indexed = indexed.and_then(|count| usize::try_from(count).ok()).unwrap_or(0);
-        let ids = RecordIndex::saved(ids, indexed).ok_or_else(|| malformed("ids"))?;
+        let ids = RecordIndex::saved(ids, indexed, needed.lists("runs")).ok_or_else(|| malformed("ids"))?;
         state.orders.restore_rows(orders, lines, allocations, ids);
         for one in derived {
             state.restore_derived(one).ok_or_else(|| malformed("derived"))?;

@@ -8,14 +8,15 @@ use sha2::{Digest, Sha256};
 use stockmesh_proto::common::v1::ShortagePolicy;
 use stockmesh_proto::raft::v1::CancelOrder;
 use stockmesh_proto::raft::v1::command::Kind;
-use stockmesh_types::{AllocationId, Incarnation, OrderId};
+use stockmesh_types::{AllocationId, Incarnation, OrderId, Reason};
 
 use super::audit::audit;
 use super::network::{Network, step};
 use super::world::{World, order};
 use crate::codec::{Reader, Saved, Writer};
 use crate::cold::{Cold, ColdVec, MOST_WARM};
-use crate::piece::Saver;
+use crate::index::ids_of_one_shard;
+use crate::piece::{LIST, Saver};
 use crate::snapshot::Needed;
 use crate::{ColdStore, PieceName, SavedSnapshot, SnapshotChunk, SnapshotError, State, Stored};
 
@@ -23,24 +24,33 @@ use crate::{ColdStore, PieceName, SavedSnapshot, SnapshotChunk, SnapshotError, S
 #[derive(Debug, Default)]
 pub struct Shelf {
     kept: Mutex<BTreeMap<u64, Vec<u8>>>,
+    /// Every place that a name ever had. Places are not reused.
+    named: Mutex<BTreeMap<PieceName, Vec<u64>>>,
+    places: Mutex<u64>,
     reads: Mutex<usize>,
     puts: Mutex<usize>,
     full: Mutex<bool>,
 }
 
 impl Shelf {
-    fn pieces(&self) -> usize {
+    pub fn pieces(&self) -> usize {
         self.kept.lock().unwrap().len()
     }
 
     /// Puts and reads since the last call.
-    fn work(&self) -> (usize, usize) {
+    pub fn work(&self) -> (usize, usize) {
         (std::mem::take(&mut *self.puts.lock().unwrap()), std::mem::take(&mut *self.reads.lock().unwrap()))
     }
-}
 
-fn name_of(bytes: &[u8]) -> PieceName {
-    Sha256::digest(bytes).into()
+    /// Each use of a piece has a place of its own, so that a second free is noticed.
+    fn keep(&self, name: PieceName, bytes: Vec<u8>) -> u64 {
+        let mut next = self.places.lock().unwrap();
+        let place = *next;
+        *next += 1;
+        self.kept.lock().unwrap().insert(place, bytes);
+        self.named.lock().unwrap().entry(name).or_default().push(place);
+        place
+    }
 }
 
 impl ColdStore for Shelf {
@@ -49,19 +59,14 @@ impl ColdStore for Shelf {
             return None;
         }
         *self.puts.lock().unwrap() += 1;
-        let mut kept = self.kept.lock().unwrap();
-        let place = kept.last_key_value().map_or(0, |(place, _)| place + 1);
-        kept.insert(place, bytes.to_vec());
-        Some(Stored { place, name: name_of(bytes) })
+        let name = Sha256::digest(bytes).into();
+        Some(Stored { place: self.keep(name, bytes.to_vec()), name })
     }
 
     fn find(&self, name: &PieceName) -> Option<u64> {
-        let mut kept = self.kept.lock().unwrap();
-        let found = kept.values().find(|bytes| name_of(bytes) == *name).cloned()?;
-        // Freed on its own.
-        let place = kept.last_key_value().map_or(0, |(place, _)| place + 1);
-        kept.insert(place, found);
-        Some(place)
+        let places = self.named.lock().unwrap().get(name)?.clone();
+        let found = places.iter().find_map(|place| self.kept.lock().unwrap().get(place).cloned())?;
+        Some(self.keep(*name, found))
     }
 
     fn get(&self, place: u64) -> Vec<u8> {
@@ -236,6 +241,59 @@ fn young_records_beyond_the_limit_leave_memory_once_they_are_saved() {
     assert_eq!((vector[0].number, shelf.work()), (0, (0, 1)));
 }
 
+#[test]
+fn a_saved_group_of_evicted_chunks_keeps_only_its_list_and_is_read_and_changed_as_before() {
+    let shelf = Arc::new(Shelf::default());
+    let store: Arc<dyn ColdStore> = shelf.clone();
+    let save = |vector: &ColdVec<Value, 1>| vector.save(&mut Saver { store: &store, pause: &mut || () }).unwrap();
+    let cool = |vector: &mut ColdVec<Value, 1>| (0..3).for_each(|_| vector.cool(&store, u32::MAX, usize::MAX));
+    let value = |number| Value { number, text: String::new() };
+    let mut vector = ColdVec::default();
+    (0..2 * LIST as u32 + 1).for_each(|number| _ = vector.push(value(number)));
+    cool(&mut vector);
+    save(&vector);
+    let (chunks, lists) = (2 * LIST + 1, 3);
+    assert_eq!(shelf.pieces(), 2 * chunks + lists, "a chunk and its list each keep the piece");
+    cool(&mut vector);
+    assert_eq!((shelf.pieces(), vector.cold_chunks()), (chunks + 1 + lists, chunks - 1), "only the last group grows");
+
+    let before = vector.clone();
+    shelf.work();
+    assert_eq!((vector.in_memory(3), shelf.work()), (None, (0, 0)));
+    assert_eq!((&vector[3], shelf.work()), (&value(3), (0, 2)), "the list and the chunk");
+    vector[300].text.push('x');
+    cool(&mut vector);
+    let saved = save(&vector);
+    cool(&mut vector);
+    let mut opened = ColdVec::<Value, 1>::saved(&saved, vector.keys().to_vec(), chunks).unwrap();
+    opened.push(value(chunks as u32));
+    assert_eq!((&*before[300].text, &*vector[300].text, &*opened[300].text), ("", "x", "x"));
+    assert!(opened.iter().map(|value| value.number).eq(0..=chunks as u32));
+    drop((before, vector, opened, saved));
+    assert_eq!(shelf.pieces(), 0);
+}
+
+#[test]
+fn a_repeat_is_recognised_when_its_id_has_left_memory() {
+    let store: Arc<dyn ColdStore> = Arc::new(Shelf::default());
+    let mut world = World::with(1, 1);
+    world.state.keep_in(store.clone());
+    world.grant("n0", "A", 1_000);
+    let orders = ids_of_one_shard().take(450).map(|id| order(&id, ShortagePolicy::Backorder, &[("A", 1)]));
+    let orders: Vec<_> = orders.collect();
+    let placed: Vec<_> = orders.iter().map(|order| world.place(order).unwrap()).collect();
+    let saved = save(&world.state, &store);
+    let whole = State::restore_in(Some(store.clone()), bytes(&world.state)).unwrap();
+    assert_eq!(save(&whole, &store).root, saved.root, "a replica from a whole snapshot has the same index");
+    world.state = State::open_saved(&store, &saved.root).unwrap().0;
+    for (order, placed) in orders.iter().zip(&placed).step_by(7) {
+        assert_eq!(&world.place(order).unwrap(), placed);
+    }
+    let other = order(&orders[0].order_id, ShortagePolicy::Backorder, &[("A", 2)]);
+    assert_eq!(world.place(&other).unwrap_err().reason, Reason::OrderIdReused);
+    assert_eq!(world.state.counters().orders, 450);
+}
+
 fn bytes(state: &State) -> Vec<SnapshotChunk> {
     state.snapshot().to_be_written().chunks().collect()
 }
@@ -366,7 +424,7 @@ fn an_order_neither_loads_nor_rewrites_the_old_open_allocation_of_its_cell() {
     }
     let first_chunk = |state: &State| {
         let lists = state.orders.allocations().save(&mut Saver { store: &store, pause: &mut || () }).unwrap();
-        *lists[0].members()[0].name()
+        lists[0].names()[0]
     };
     let before = first_chunk(&world.state);
     world.state.orders.cool(u32::MAX, usize::MAX);

@@ -5,7 +5,7 @@ mod amendments;
 mod audit;
 mod bounded;
 mod cancellation;
-mod cold;
+pub(crate) mod cold;
 mod counter_refunds;
 mod declines;
 mod desks;

@@ -20,11 +20,12 @@ mod pack;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError, TryLockError};
 
+use hashbrown::HashTable;
 use sha2::{Digest, Sha256};
 use stockmesh_coordinator_core::{ColdStore, PieceName, Stored};
 
@@ -66,7 +67,8 @@ struct Writing {
 struct Table {
     slots: Vec<Slot>,
     vacant: Vec<u32>,
-    by_name: HashMap<PieceName, u32>,
+    /// Places of the slots that are in use, by [`hash_of`] their names. A map would hold each name a second time.
+    by_name: HashTable<u32>,
     packs: BTreeMap<u32, Kept>,
     /// Packs that nobody needs: removed after the next seal.
     emptied: Vec<PathBuf>,
@@ -327,7 +329,7 @@ impl Pieces {
     /// Whether a piece is here.
     #[must_use]
     pub fn has(&self, name: &PieceName) -> bool {
-        lock(&self.table).by_name.contains_key(name)
+        lock(&self.table).place_of(name).is_some()
     }
 
     /// Bytes of pieces that were written since the start.
@@ -360,11 +362,21 @@ impl Pieces {
     }
 }
 
+/// A name is a hash already.
+fn hash_of(name: &PieceName) -> u64 {
+    u64::from_le_bytes(name.as_chunks().0[0])
+}
+
 impl Table {
+    fn place_of(&self, name: &PieceName) -> Option<usize> {
+        let place = self.by_name.find(hash_of(name), |place| self.slots[*place as usize].name == *name)?;
+        Some(*place as usize)
+    }
+
     /// Adds a piece that has no users yet. Returns its new or existing slot.
     fn add(&mut self, name: PieceName, pack: u32, span: Span) -> usize {
-        if let Some(place) = self.by_name.get(&name) {
-            return *place as usize;
+        if let Some(place) = self.place_of(&name) {
+            return place;
         }
         let slot = Slot { name, pack, span, users: 0 };
         let place = match self.vacant.pop() {
@@ -378,7 +390,7 @@ impl Table {
                 u32::try_from(self.slots.len() - 1).unwrap_or(u32::MAX)
             }
         };
-        self.by_name.insert(name, place);
+        self.by_name.insert_unique(hash_of(&name), place, |place| hash_of(&self.slots[*place as usize].name));
         place as usize
     }
 
@@ -400,11 +412,9 @@ impl Table {
 
     /// Removes a piece from the table, and frees its slot.
     fn forget(&mut self, place: usize) {
-        let Slot { name, .. } = self.slots[place];
-        // Places that are vacant already have a name that leads elsewhere, or nowhere.
-        if self.by_name.get(&name).is_some_and(|at| *at as usize == place) {
-            self.by_name.remove(&name);
-            self.vacant.extend(u32::try_from(place));
+        // A slot that is vacant already has no entry.
+        if let Ok(entry) = self.by_name.find_entry(hash_of(&self.slots[place].name), |at| *at as usize == place) {
+            self.vacant.push(entry.remove().0);
         }
     }
 
@@ -473,7 +483,7 @@ impl ColdStore for Pieces {
 
     fn find(&self, name: &PieceName) -> Option<u64> {
         let mut table = lock(&self.table);
-        let place = *table.by_name.get(name)? as usize;
+        let place = table.place_of(name)?;
         table.take(place);
         Some(place as u64)
     }

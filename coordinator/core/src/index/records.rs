@@ -1,0 +1,313 @@
+//! The index of order ids, whose memory hardly grows with their number.
+//!
+//! Each shard has a hash table of recent ids, and a [`Run`] of older ids. The table is merged into the run when it has a quarter of the run's ids.
+//! So an id is written five times on average, however many ids there are. Merges depend only on the sequence of ids, so replicas have equal runs.
+//!
+//! The index stores no ids: the caller compares the record's id. All hashes are also stored in record order, and evicted like the records. A start
+//! rebuilds the tables from the last fifth of these hashes.
+
+use std::sync::Arc;
+
+use super::run::Run;
+use super::{EMPTY, SHARDS, hash_of, shard_of};
+use crate::codec::{Reader, Saved, Writer, Wrong};
+use crate::cold::{Cold, ColdVec};
+use crate::cow::{Shared, cache_lines, touch};
+use crate::piece::{ColdStore, List, Saver};
+
+/// Least number of ids in a run. A group with fewer than 131,000 orders has no runs.
+const FIRST_RUN: usize = 256;
+
+/// Maps a text id to a dense index.
+#[derive(Clone, Debug)]
+pub(crate) struct RecordIndex {
+    tables: Vec<Shared<Table>>,
+    /// By shard. Empty until the first merge.
+    runs: Shared<Vec<Option<Run>>>,
+    hashes: ColdVec<IdHash, 8_192>,
+    /// The run that [`RecordIndex::cool`] examined last.
+    examined: usize,
+}
+
+/// Hash of a record's id; [`EMPTY`] for one that is not indexed.
+#[derive(Clone, Copy, Debug)]
+struct IdHash(u64);
+
+impl Saved for IdHash {
+    fn write(&self, to: &mut Writer) {
+        to.array(&self.0.to_be_bytes());
+    }
+    fn read(from: &mut Reader<'_>) -> Result<Self, Wrong> {
+        from.array().map(u64::from_be_bytes).map(Self)
+    }
+}
+
+impl Cold for IdHash {
+    type Key = ();
+    fn key(&self) {}
+}
+
+/// An open-addressing table of slots: see [`slot_of`].
+#[derive(Clone, Debug, Default)]
+struct Table {
+    /// At most four fifths are used.
+    slots: Vec<u64>,
+    taken: usize,
+}
+
+impl Default for RecordIndex {
+    fn default() -> Self {
+        let tables = vec![Shared::default(); SHARDS];
+        Self { tables, runs: Shared::default(), hashes: ColdVec::default(), examined: 0 }
+    }
+}
+
+impl RecordIndex {
+    /// The index of an id. `is` checks whether the record at an index has that id, and sees a wrong record once in 100,000 calls.
+    pub fn get(&self, id: &str, is: impl Fn(u32) -> bool) -> Option<u32> {
+        let hash = hash_of(id);
+        debug_assert!(!self.tables.is_empty(), "a copy without tables is asked for an id");
+        let slots = &self.tables.get(shard_of(hash))?.slots;
+        let (before, from) = slots.split_at(home(hash, slots.len()));
+        let probed = from.iter().chain(before).take_while(|slot| **slot != EMPTY);
+        among(probed.copied(), hash, &is).or_else(|| self.run(shard_of(hash))?.get(hash, &is))
+    }
+
+    fn run(&self, shard: usize) -> Option<&Run> {
+        self.runs.get(shard)?.as_ref()
+    }
+
+    /// Sets the index of an id that has none. Indices ascend.
+    pub fn insert(&mut self, id: &str, index: u32) {
+        debug_assert!(!self.hashes.has(index), "records are indexed in order");
+        let hash = hash_of(id);
+        // Records between are not indexed.
+        while self.hashes.len() < index as usize && self.hashes.push(IdHash(EMPTY)).is_some() {}
+        self.hashes.push(IdHash(hash));
+        let shard = shard_of(hash);
+        // Shards fill equally fast. Their first runs differ by up to a quarter, so that they never merge all at once.
+        let most = self.run(shard).map_or(FIRST_RUN + FIRST_RUN * shard / (4 * SHARDS), |run| run.len() / 4);
+        let table = Shared::make_mut(&mut self.tables[shard]);
+        table.insert(hash, index);
+        if table.taken >= most {
+            let mut recent = std::mem::take(table).slots;
+            recent.retain(|slot| *slot != EMPTY);
+            let runs = Shared::make_mut(&mut self.runs);
+            runs.resize(SHARDS, None);
+            runs[shard] = Some(Run::merged(runs[shard].as_ref(), recent, index + 1));
+        }
+    }
+
+    /// Loads two cache lines of slots for each id, and its block of the filter. The search for a new id passes seven slots on average.
+    pub fn prefetch<'a>(&self, ids: impl Iterator<Item = &'a str>) {
+        let words = |id| {
+            let hash = hash_of(id);
+            let slots = &self.tables.get(shard_of(hash))?.slots;
+            let filter = self.run(shard_of(hash)).map(|run| run.filter_word(hash));
+            Some(cache_lines(&slots[home(hash, slots.len())..]).take(2).chain(filter))
+        };
+        touch(ids.filter_map(words).flatten(), |word| *word);
+    }
+
+    pub fn at_minute(&mut self, minute: u32) {
+        self.hashes.at_minute(minute);
+    }
+
+    /// Evicts hashes as [`ColdVec::cool`] does. Examines `looks` runs in turn, and evicts the saved ones.
+    pub fn cool(&mut self, store: &Arc<dyn ColdStore>, before: u32, looks: usize) {
+        self.hashes.cool(store, before, looks);
+        for _ in 0..looks.min(self.runs.len()) {
+            self.examined = (self.examined + 1) % SHARDS;
+            if let Some(evicted) = self.run(self.examined).and_then(Run::evicted) {
+                Shared::make_mut(&mut self.runs)[self.examined] = Some(evicted);
+            }
+        }
+    }
+
+    /// One past the number of the last record with an id; see [`RecordIndex::saved`].
+    pub fn len(&self) -> usize {
+        self.hashes.len()
+    }
+
+    /// A copy without the tables. It must not be searched, and lets the original change its tables in place.
+    pub fn without_tables(&self) -> Self {
+        Self { tables: Vec::new(), runs: self.runs.clone(), hashes: self.hashes.clone(), examined: 0 }
+    }
+
+    pub fn save_hashes(&self, saver: &mut Saver<'_>) -> Option<Vec<Arc<List>>> {
+        self.hashes.save(saver)
+    }
+
+    /// One list for each run.
+    pub fn save_runs(&self, saver: &mut Saver<'_>) -> Option<Vec<Arc<List>>> {
+        (0..).zip(self.runs.iter()).filter_map(|(shard, run)| Some(run.as_ref()?.save(shard, saver))).collect()
+    }
+
+    /// Opens saved lists of `len` hashes, and of runs. `None`: they are inconsistent.
+    pub fn saved(hashes: &[Arc<List>], len: usize, saved_runs: &[Arc<List>]) -> Option<Self> {
+        let keys = vec![(); hashes.iter().map(|list| list.len()).sum()];
+        let hashes: ColdVec<IdHash, 8_192> = ColdVec::saved(hashes, keys, len)?;
+        let mut runs = vec![None; SHARDS];
+        for list in saved_runs {
+            let (shard, run) = Run::saved(list).filter(|(_, run)| run.end() as usize <= len)?;
+            *runs.get_mut(shard as usize)? = Some(run);
+        }
+        let ends: Vec<u32> = runs.iter().map(|run| run.as_ref().map_or(0, Run::end)).collect();
+        // One table after the other, because a table fits the processor's cache and the whole index does not.
+        let mut recent = vec![Vec::new(); SHARDS];
+        hashes.for_each_from(*ends.iter().min()? as usize, |index, IdHash(hash)| {
+            if *hash != EMPTY && index >= ends[shard_of(*hash)] {
+                recent[shard_of(*hash)].push(slot_of(*hash, index));
+            }
+        });
+        let tables = recent.into_iter().enumerate().map(|(shard, slots)| Shared::new(Table::of(shard, &slots)));
+        Some(Self { tables: tables.collect(), runs: Shared::new(runs), hashes, examined: 0 })
+    }
+}
+
+/// The high half of a hash, and a record's index.
+fn slot_of(hash: u64, index: u32) -> u64 {
+    (hash >> 32 << 32) | u64::from(index)
+}
+
+/// The index of a hash's record among these slots.
+pub(super) fn among(slots: impl Iterator<Item = u64>, hash: u64, is: &impl Fn(u32) -> bool) -> Option<u32> {
+    slots.filter(|slot| slot >> 32 == hash >> 32).map(|slot| slot as u32).find(|index| is(*index))
+}
+
+/// The place of a hash or slot among so many places. It ascends with the hash, so tables and runs are copied front to back.
+pub(super) fn home(hash: u64, places: usize) -> usize {
+    (((hash >> 32) * places as u64) >> 32) as usize
+}
+
+impl Table {
+    /// Size of a table with room for one id more than `ids`. Sizes rise by half. Each shard has sizes of its own, because shards would otherwise all
+    /// grow at once.
+    fn slots_for(shard: usize, ids: usize) -> usize {
+        const FRACTION_BITS: u32 = 7;
+        let mut size = 2 * SHARDS + shard;
+        while Self::is_full(size >> FRACTION_BITS, ids) {
+            size += size / 2;
+        }
+        size >> FRACTION_BITS
+    }
+
+    fn is_full(slots: usize, ids: usize) -> bool {
+        slots * 4 < (ids + 1) * 5
+    }
+
+    fn of(shard: usize, taken: &[u64]) -> Self {
+        let mut slots = vec![EMPTY; Self::slots_for(shard, taken.len())];
+        taken.iter().for_each(|slot| put(&mut slots, *slot));
+        Self { slots, taken: taken.len() }
+    }
+
+    fn insert(&mut self, hash: u64, index: u32) {
+        let Self { slots, taken } = self;
+        if Self::is_full(slots.len(), *taken) {
+            let old = std::mem::replace(slots, vec![EMPTY; Self::slots_for(shard_of(hash), *taken)]);
+            old.into_iter().filter(|slot| *slot != EMPTY).for_each(|slot| put(slots, slot));
+        }
+        *taken += 1;
+        put(slots, slot_of(hash, index));
+    }
+}
+
+/// Inserts into the first free slot from its [`home`] on. Some slots are always free.
+fn put(slots: &mut [u64], slot: u64) {
+    let mut at = home(slot, slots.len());
+    while slots[at] != EMPTY {
+        at = if at + 1 == slots.len() { 0 } else { at + 1 };
+    }
+    slots[at] = slot;
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::LazyLock;
+
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::index::ids_of_one_shard;
+    use crate::tests::cold::Shelf;
+
+    static IDS: LazyLock<Vec<String>> = LazyLock::new(|| ids_of_one_shard().take(3_000).collect());
+
+    fn save(index: &RecordIndex, store: &Arc<dyn ColdStore>) -> [Vec<Arc<List>>; 2] {
+        let (copy, mut saver) = (index.without_tables(), Saver { store, pause: &mut || () });
+        [copy.save_hashes(&mut saver).unwrap(), copy.save_runs(&mut saver).unwrap()]
+    }
+
+    /// Record `2n` has id `n`. Odd records have no id.
+    fn has_first(index: &RecordIndex, count: usize) -> bool {
+        let found = |n: usize| index.get(&IDS[n], |at| at as usize == 2 * n).is_some();
+        (0..IDS.len()).step_by(7).chain(count.checked_sub(1)).all(|n| found(n) == (n < count))
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: 40, ..ProptestConfig::default() })]
+
+        #[test]
+        fn ids_are_found_whenever_the_index_is_saved_evicted_or_opened(steps in prop::collection::vec((0..300usize, 0..5u8), 1..10)) {
+            let shelves = [Arc::new(Shelf::default()), Arc::new(Shelf::default())];
+            let [mut store, mut other] = shelves.clone().map(|shelf| shelf as Arc<dyn ColdStore>);
+            let (mut index, mut undisturbed, mut count) = (RecordIndex::default(), RecordIndex::default(), 0);
+            for (more, act) in steps {
+                let before = (index.clone(), count);
+                for n in count..count + more {
+                    index.insert(&IDS[n], 2 * n as u32);
+                    undisturbed.insert(&IDS[n], 2 * n as u32);
+                }
+                count += more;
+                // A restore saves the state of a backup into another store.
+                if act == 4 {
+                    std::mem::swap(&mut store, &mut other);
+                }
+                if act > 0 {
+                    let [hashes, runs] = save(&index, &store);
+                    if act > 2 {
+                        index = RecordIndex::saved(&hashes, index.len(), &runs).unwrap();
+                    }
+                }
+                if act != 1 {
+                    index.cool(&store, u32::MAX, usize::MAX);
+                }
+                prop_assert!(has_first(&index, count));
+                prop_assert!(has_first(&before.0, before.1), "a clone stands still");
+            }
+            let names = |index| save(index, &store).map(|lists| lists.iter().map(|list| *list.name()).collect::<Vec<_>>());
+            prop_assert_eq!(names(&index), names(&undisturbed), "replicas have equal pieces");
+            drop((index, undisturbed));
+            prop_assert_eq!(shelves.map(|shelf| shelf.pieces()), [0, 0]);
+        }
+    }
+
+    #[test]
+    fn a_large_index_takes_three_bytes_an_id_and_seldom_reads_the_disk() {
+        const COUNT: u32 = 600_000;
+        let shelf = Arc::new(Shelf::default());
+        let store: Arc<dyn ColdStore> = shelf.clone();
+        let mut index = RecordIndex::default();
+        for count in 1..=COUNT {
+            index.insert(&format!("order-{count}"), count - 1);
+            if count >= 400_000 && count.is_multiple_of(20_000) {
+                save(&index, &store);
+                index.cool(&store, u32::MAX, usize::MAX);
+                let tables = index.tables.iter().map(|table| size_of_val(&table.slots[..]));
+                let bytes: usize = tables.chain(index.runs.iter().flatten().map(Run::memory)).sum();
+                assert!(bytes <= 3 * count as usize, "{bytes} bytes for {count} ids");
+            }
+        }
+        let [hashes, runs] = save(&index, &store);
+        shelf.work();
+        let opened = RecordIndex::saved(&hashes, index.len(), &runs).unwrap();
+        let (_, reads) = shelf.work();
+        assert!(reads <= SHARDS + hashes[0].len() / 3, "{reads} pieces are read at a start");
+        assert!((1..=COUNT).step_by(13).all(|n| opened.get(&format!("order-{n}"), |at| at == n - 1).is_some()));
+        shelf.work();
+        assert!((0..100_000).all(|n| opened.get(&format!("new-{n}"), |_| false).is_none()));
+        let (_, reads) = shelf.work();
+        assert!(reads < 700, "{reads} of 100,000 new ids passed the filter");
+    }
+}
