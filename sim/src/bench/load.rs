@@ -97,6 +97,7 @@ impl Orders {
 }
 
 /// Orders by number. Each is drawn from its number alone, so that it is the same whenever it is sent.
+#[derive(Clone)]
 pub(super) struct Series {
     orders: Orders,
     /// Prefix of the order ids, unique to the series.
@@ -109,9 +110,10 @@ impl Series {
         Self { orders, prefix: prefix.into(), seed }
     }
 
-    /// The order of a number.
-    pub fn order(&self, number: u64) -> Order {
-        self.orders.draw(self.id(number), &mut Random::new((self.seed << 32) + number))
+    /// The request for the order of a number.
+    pub fn request(&self, number: u64) -> PlaceOrderRequest {
+        let order = self.orders.draw(self.id(number), &mut Random::new((self.seed << 32) + number));
+        PlaceOrderRequest { order: Some(order), ..Default::default() }
     }
 
     fn id(&self, number: u64) -> String {
@@ -249,8 +251,7 @@ impl Load {
 async fn place_one(client: &mut OrderServiceClient<Channel>, series: &Series, number: u64) -> Result<bool, Status> {
     let began = Instant::now();
     loop {
-        let request = PlaceOrderRequest { order: Some(series.order(number)), ..Default::default() };
-        match client.place_order(request).await {
+        match client.place_order(series.request(number)).await {
             Ok(_) => return Ok(true),
             Err(status) if status.code() == Code::ResourceExhausted => return Ok(false),
             Err(status) if is_retryable(&status) && began.elapsed() < REPEATS => {

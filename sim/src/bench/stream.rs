@@ -9,10 +9,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, bail};
 use stockmesh_proto::coordinator::v1::order_outcome::Outcome;
 use stockmesh_proto::coordinator::v1::order_stream_service_client::OrderStreamServiceClient;
-use stockmesh_proto::coordinator::v1::{OrderOutcome, PlaceOrderRequest, PlaceOrdersRequest};
+use stockmesh_proto::coordinator::v1::{OrderOutcome, PlaceOrdersRequest};
 use stockmesh_service::status::{explain, is_retryable};
 use stockmesh_types::Reason;
 use tokio::sync::mpsc;
+use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
@@ -47,8 +48,8 @@ impl UnderWay {
         Self { width, orders: BTreeMap::new(), again: VecDeque::new(), next: 1 }
     }
 
-    /// The next message; `None`: there is no room, or nothing to send. `more` tells whether a new order is to be sent.
-    fn message(&mut self, series: &Series, more: &mut impl FnMut(u64) -> bool) -> Option<PlaceOrdersRequest> {
+    /// The numbers of the next message; `None`: there is no room, or nothing to send. `more` tells whether a new order is to be sent.
+    fn message(&mut self, more: &mut impl FnMut(u64) -> bool) -> Option<Vec<u64>> {
         let now = Instant::now();
         let again = self.again.len().min(self.width.message);
         let mut numbers: Vec<u64> = self.again.drain(..again).collect();
@@ -57,9 +58,7 @@ impl UnderWay {
             numbers.push(self.next);
             self.next += 1;
         }
-        let request = |number| PlaceOrderRequest { order: Some(series.order(number)), ..Default::default() };
-        let orders: Vec<PlaceOrderRequest> = numbers.into_iter().map(request).collect();
-        (!orders.is_empty()).then_some(PlaceOrdersRequest { orders })
+        (!numbers.is_empty()).then_some(numbers)
     }
 
     /// Returns when the order was first sent, and whether it was placed; `None`: it must be resent.
@@ -119,14 +118,19 @@ async fn stream(
     mut answered: impl FnMut(Instant, bool),
 ) -> Option<Status> {
     let (requests, outgoing) = mpsc::channel(4);
-    let opened = OrderStreamServiceClient::new(channel).place_orders(ReceiverStream::new(outgoing)).await;
+    // Orders are drawn on the thread that encodes and frees them, which takes less processor time from the replicas.
+    let drawn = series.clone();
+    let outgoing = ReceiverStream::new(outgoing).map(move |numbers: Vec<u64>| PlaceOrdersRequest {
+        orders: numbers.into_iter().map(|number| drawn.request(number)).collect(),
+    });
+    let opened = OrderStreamServiceClient::new(channel).place_orders(outgoing).await;
     let mut answers = match opened {
         Ok(answers) => answers.into_inner(),
         Err(status) => return Some(status),
     };
     let mut message = None;
     loop {
-        message = message.or_else(|| under_way.message(series, more));
+        message = message.or_else(|| under_way.message(more));
         if message.is_none() && under_way.orders.is_empty() {
             return None;
         }
@@ -170,9 +174,9 @@ mod tests {
         let series = Series::new(Orders::new(10, 1, false), "o", 1);
         let mut under_way = UnderWay::new(Width { in_flight: 5, message: 2 });
         let mut more = |number| number <= 7;
-        let sent: Vec<PlaceOrdersRequest> = std::iter::from_fn(|| under_way.message(&series, &mut more)).collect();
-        let sizes: Vec<usize> = sent.iter().map(|message| message.orders.len()).collect();
-        assert_eq!(sizes, [2, 2, 1], "no more than five under way");
+        let sent: Vec<Vec<u64>> = std::iter::from_fn(|| under_way.message(&mut more)).collect();
+        assert_eq!(sent, [&[1, 2][..], &[3, 4], &[5]], "no more than five under way");
+        let first = series.request(1);
         let refused = |reason: Reason| {
             Outcome::Refused(RefusedOrder { reason: reason.code().to_owned(), ..RefusedOrder::default() })
         };
@@ -186,7 +190,7 @@ mod tests {
         assert_eq!(answered("other-4", placed), None, "of another series");
         assert_eq!(under_way.orders.keys().collect::<Vec<_>>(), [&1, &4, &5], "the first is to be sent again");
         under_way.again = under_way.orders.keys().copied().collect();
-        let again = under_way.message(&series, &mut more).unwrap();
-        assert_eq!((&again.orders[0], &again.orders[1]), (&sent[0].orders[0], &sent[1].orders[1]), "as they were");
+        assert_eq!(under_way.message(&mut more), Some(vec![1, 4]));
+        assert_eq!(series.request(1), first, "a resent order is the same");
     }
 }
