@@ -55,6 +55,18 @@ impl Writer {
     pub fn i64(&mut self, value: i64) {
         self.u64(value.cast_unsigned());
     }
+    /// Writes a record's counters. Usually each takes one byte.
+    #[inline]
+    pub fn counters<const N: usize>(&mut self, values: [i64; N]) {
+        if self.integers == Integers::Short && values.iter().fold(0, |all, value| all | value) >> 7 == 0 {
+            return self.bytes.extend_from_slice(&values.map(|value| value as u8));
+        }
+        values.into_iter().for_each(|value| self.i64(value));
+    }
+    /// Writes fixed-width `u64` at once.
+    pub fn words(&mut self, values: &[u64]) {
+        self.bytes.extend(values.iter().flat_map(|value| value.to_be_bytes()));
+    }
     pub fn len(&mut self, value: usize) {
         self.u64(value as u64);
     }
@@ -176,6 +188,18 @@ mod tests {
             };
             assert_eq!(read(to.bytes.len()), Ok(values), "{integers:?}");
             assert!((0..to.bytes.len()).all(|length| read(length).is_err()), "{edge} {integers:?}");
+        }
+    }
+
+    #[test]
+    fn counters_are_written_like_single_integers() {
+        for integers in [Integers::Fixed, Integers::Short] {
+            for values in [[0, 1, 127], [0, 128, 0], [-1, 0, 0], [5, 0, i64::MIN], [256, 0, 0]] {
+                let [mut together, mut single] = [(); 2].map(|()| Writer::new(integers, Vec::new()));
+                together.counters(values);
+                values.into_iter().for_each(|value| single.i64(value));
+                assert_eq!(together.bytes, single.bytes, "{values:?}");
+            }
         }
     }
 

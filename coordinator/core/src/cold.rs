@@ -23,7 +23,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use crate::codec::{Integers, Saved};
 use crate::cow::Shared;
-use crate::piece::{ColdStore, LIST, List, Piece, Saver, encode};
+use crate::piece::{ColdStore, LIST, List, Piece, Saver};
 
 /// Approximate number of records of one kind that stay in memory because they are recent.
 pub(crate) const MOST_WARM: usize = 1 << 17;
@@ -332,8 +332,8 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
     pub fn save(&self, saver: &mut Saver<'_>) -> Option<Vec<Arc<List>>> {
         let save = |group: &Shared<Group<T>>| {
             saver.keep_list(&group.list, |saver| {
-                let values = |chunk: &Chunk<T>| chunk.values.get().map(|values| encode(values)).unwrap_or_default();
-                group.chunks().iter().map(|chunk| saver.keep(&chunk.piece, || values(chunk))).collect()
+                let chunks = group.chunks().iter();
+                saver.keep(chunks.map(|chunk| (&chunk.piece, chunk.values.get().map_or(&[][..], Vec::as_slice))))
             })
         };
         self.groups.iter().map(save).collect()

@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use smallvec::SmallVec;
 
 use crate::codec::Saved;
-use crate::piece::{Piece, Saver, encode};
+use crate::piece::{Piece, Saver};
 
 /// A shared chunk. The standard `Arc::make_mut` takes an atomic lock against weak references, which stalls each of an order's thirty writes.
 pub(crate) type Shared<T> = triomphe::Arc<T>;
@@ -111,7 +111,7 @@ impl<T: Clone, const N: usize> CowVec<T, N> {
     where
         T: Saved,
     {
-        self.chunks.iter().map(|chunk| saver.keep(&chunk.piece, || encode(&chunk.values))).collect()
+        saver.keep(self.chunks.iter().map(|chunk| (&chunk.piece, &chunk.values[..])))
     }
 }
 
@@ -205,6 +205,8 @@ impl<K: Ord + Clone, V: Clone, const N: usize> CowMap<K, V, N> {
                     // Appending is the common case: a full last chunk is left full, not halved.
                     let cut = if place == N { N } else { N / 2 };
                     let tail = chunk.split_off(cut);
+                    // The last insertion may have doubled the chunk's room.
+                    *chunk = chunk.clone();
                     self.firsts.insert(at + 1, tail[0].0.clone());
                     self.chunks.insert(at + 1, Shared::new(tail));
                 }

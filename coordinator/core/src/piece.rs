@@ -14,6 +14,9 @@ pub type PieceName = [u8; 32];
 /// Maximum pieces per list, because a change rewrites the piece's whole list.
 pub(crate) const LIST: usize = 256;
 
+/// Approximate bytes of pieces that are written together. A byte costs the kernel three times as much in a write of one piece.
+const WRITTEN_AT_ONCE: usize = 256 << 10;
+
 /// A piece that is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stored {
@@ -27,6 +30,16 @@ pub struct Stored {
 pub trait ColdStore: Debug + Send + Sync {
     /// Stores bytes until [`ColdStore::free`]. `None`: the store can't take them now.
     fn put(&self, bytes: &[u8]) -> Option<Stored>;
+
+    /// Stores several pieces, all or none.
+    fn put_all(&self, pieces: &[Vec<u8>]) -> Option<Vec<Stored>> {
+        let stored: Vec<Stored> = pieces.iter().map_while(|bytes| self.put(bytes)).collect();
+        if stored.len() < pieces.len() {
+            stored.iter().for_each(|stored| self.free(stored.place));
+            return None;
+        }
+        Some(stored)
+    }
 
     /// Non-blocking `put`: also returns `None` while others write.
     fn offer(&self, bytes: &[u8]) -> Option<Stored> {
@@ -60,11 +73,6 @@ impl Drop for Piece {
 }
 
 impl Piece {
-    pub fn put(store: &Arc<dyn ColdStore>, bytes: &[u8]) -> Option<Arc<Self>> {
-        let stored = store.put(bytes)?;
-        Some(Arc::new(Self { store: store.clone(), stored }))
-    }
-
     /// Encodes records one after the other, if the store takes them at once.
     pub fn of<T: Saved>(store: &Arc<dyn ColdStore>, values: &[T]) -> Option<Arc<Self>> {
         let stored = store.offer(&encode(values))?;
@@ -172,29 +180,44 @@ impl List {
 /// Puts the pieces of a snapshot into a store, one after the other.
 pub(crate) struct Saver<'a> {
     pub store: &'a Arc<dyn ColdStore>,
-    /// Called after each written piece, so that a long save can yield the disk.
+    /// Called after each write, so that a long save can yield the disk.
     pub pause: &'a mut dyn FnMut(),
 }
 
 impl Saver<'_> {
-    pub fn put(&mut self, bytes: &[u8]) -> Option<Arc<Piece>> {
-        let piece = Piece::put(self.store, bytes)?;
-        (self.pause)();
-        Some(piece)
+    /// Writes pieces, several at a time.
+    pub fn put(&mut self, pieces: impl IntoIterator<Item = Vec<u8>>) -> Option<Vec<Arc<Piece>>> {
+        let (mut pieces, mut put) = (pieces.into_iter().peekable(), Vec::new());
+        while pieces.peek().is_some() {
+            let (mut batch, mut bytes) = (Vec::new(), 0);
+            while let Some(piece) = pieces.next_if(|_| bytes < WRITTEN_AT_ONCE) {
+                bytes += piece.len();
+                batch.push(piece);
+            }
+            let stored = self.store.put_all(&batch)?;
+            put.extend(stored.into_iter().map(|stored| Arc::new(Piece { store: self.store.clone(), stored })));
+            (self.pause)();
+        }
+        Some(put)
     }
 
-    /// The piece cached in `kept`, or a new piece that is then cached there.
-    pub fn keep(&mut self, kept: &OnceLock<Arc<Piece>>, encode: impl FnOnce() -> Vec<u8>) -> Option<Arc<Piece>> {
-        match kept.get() {
-            Some(piece) if piece.is_in(self.store) => Some(piece.clone()),
-            // Of a backup that is being restored.
-            Some(piece) => self.put(&piece.bytes()),
-            None => {
-                let piece = self.put(&encode())?;
-                // Another thread may have been first: its piece has the same name.
-                Some(kept.get_or_init(|| piece).clone())
-            }
-        }
+    /// A piece for each chunk: the chunk's cached piece, or a new piece of its values that is then cached.
+    pub fn keep<'b, T: Saved + 'b>(
+        &mut self,
+        chunks: impl Iterator<Item = (&'b OnceLock<Arc<Piece>>, &'b [T])>,
+    ) -> Option<Vec<Arc<Piece>>> {
+        let here = |cached: &OnceLock<Arc<Piece>>| cached.get().filter(|piece| piece.is_in(self.store)).cloned();
+        let chunks: Vec<_> = chunks.map(|(cached, values)| (here(cached), cached, values)).collect();
+        let lacking = chunks.iter().filter(|(here, ..)| here.is_none());
+        // A piece in another store is from a backup that is being restored.
+        let bytes =
+            lacking.map(|(_, cached, values)| cached.get().map_or_else(|| encode(values), |piece| piece.bytes()));
+        let mut new = self.put(bytes)?.into_iter();
+        let pieces = chunks.into_iter().map(|(here, cached, _)| {
+            // Another thread may have been first: its piece has the same name.
+            here.or_else(|| new.next().inspect(|piece| _ = cached.set(piece.clone())))
+        });
+        pieces.collect()
     }
 
     /// The list cached in `kept`, or a new list of these pieces.
@@ -214,7 +237,7 @@ impl Saver<'_> {
 
     fn list(&mut self, members: &[Arc<Piece>]) -> Option<Arc<List>> {
         let names: Vec<PieceName> = members.iter().map(|piece| *piece.name()).collect();
-        List::of(self.put(names.as_flattened())?, &names)
+        List::of(self.put([names.concat()])?.pop()?, &names)
     }
 
     /// Pieces in as many lists as they need.

@@ -33,7 +33,6 @@ impl State {
         let keys = orders.flat_map(|order| order.lines.iter().take(LINES)).filter_map(|line| line.stock_key.as_ref());
         let keys = self.prefetch_keys(&keys.map(|key| key.item.as_str()).collect::<Vec<_>>());
         touch(keys.iter().flatten().filter_map(|key| self.items.get(key.item)), |item| item.weight_grams);
-        touch(keys.into_iter().flatten(), |key| key.cells.first().is_some());
     }
 
     /// Prepares to apply the orders among these commands.
@@ -61,7 +60,9 @@ impl State {
         let fields =
             |key: &KeyRecord| (key.item, key.free_total, key.key.owner.len(), key.cells.len(), key.waiting.len());
         touch(keys.iter().flatten().copied(), fields);
-        touch(keys.iter().flatten().copied(), |key| key.key.item.as_str().as_bytes().first().copied());
+        touch(keys.iter().flatten().copied(), |key| {
+            (key.key.item.as_str().bytes().next(), key.cells.first().is_some())
+        });
         keys
     }
 }

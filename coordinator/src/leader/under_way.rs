@@ -2,13 +2,15 @@
 
 use std::collections::HashMap;
 
+use smol_str::SmolStr;
+
 use super::asked::Name;
 
 /// Maps each id to its batch number. Never iterated.
 #[derive(Debug, Default)]
 pub(super) struct UnderWay {
-    orders: HashMap<String, u64>,
-    requests: HashMap<String, u64>,
+    orders: HashMap<SmolStr, u64>,
+    requests: HashMap<SmolStr, u64>,
 }
 
 impl UnderWay {
@@ -22,8 +24,8 @@ impl UnderWay {
 
     pub(super) fn begin(&mut self, name: Name<'_>, batch: u64) {
         match name {
-            Name::Order(id) => self.orders.insert(id.to_owned(), batch),
-            Name::Request(id) => self.requests.insert(id.to_owned(), batch),
+            Name::Order(id) => self.orders.insert(id.into(), batch),
+            Name::Request(id) => self.requests.insert(id.into(), batch),
         };
     }
 

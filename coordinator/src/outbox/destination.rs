@@ -22,7 +22,9 @@ use crate::storage::{StorageFault, make_folder};
 pub(super) const SEGMENT_BYTES: u64 = 4 << 20;
 const VERIFY_BYTES: usize = 256 << 10;
 /// Pending entries are written once they reach this many bytes.
-const WRITE_BYTES: usize = 64 << 10;
+pub(super) const WRITE_BYTES: usize = 64 << 10;
+/// The same while all feeds together have few pending bytes. A byte costs the kernel a third less in such a write.
+pub(super) const LARGE_WRITE_BYTES: usize = 256 << 10;
 const EXPORT_HEADER: usize = 40;
 
 pub(super) struct Destination {
@@ -155,9 +157,9 @@ impl Destination {
         }
     }
 
-    /// Makes appended entries visible to readers. Writes them if there are enough, or if `must` is set.
-    pub(super) fn flush(&mut self, must: bool) -> Result<(), OutboxFault> {
-        if must || self.pending_bytes() >= WRITE_BYTES {
+    /// Makes appended entries visible to readers. Writes them if they have at least `least_bytes`.
+    pub(super) fn flush(&mut self, least_bytes: usize) -> Result<(), OutboxFault> {
+        if self.pending_bytes() >= least_bytes {
             self.write()?;
         }
         self.announce();
@@ -181,8 +183,9 @@ impl Destination {
         self.behind += pending.records().len() as u64;
         // Only a busy feed keeps its memory: a group may have thousands of quiet ones.
         if pending.records().len() >= WRITE_BYTES {
+            let room = 2 * pending.records().len().min(LARGE_WRITE_BYTES);
             self.pending = pending;
-            self.pending.clear(2 * WRITE_BYTES);
+            self.pending.clear(room);
         }
         Ok(())
     }

@@ -34,7 +34,7 @@ use stockmesh_types::LogTime;
 use tokio::sync::watch;
 
 use crate::storage::{StorageFault, make_folder};
-use destination::{Destination, folder_of, sync_files};
+use destination::{Destination, LARGE_WRITE_BYTES, WRITE_BYTES, folder_of, sync_files};
 use kept::Kept;
 pub use kept::{KeptStanding, Missing, Retention};
 pub use refill::{Piece, Span};
@@ -82,6 +82,8 @@ pub enum OutboxFault {
 
 /// Approximate limit on unwritten bytes across all feeds. Above it, each batch is written immediately.
 const MAX_PENDING: usize = 16 << 20;
+/// Below this many unwritten bytes, feeds wait for large writes.
+const FEW_PENDING: usize = 2 << 20;
 /// Folder of acknowledged entries. It can't clash with a destination's folder, whose name has a dot.
 const KEPT: &str = "kept";
 
@@ -251,7 +253,11 @@ impl Outbox {
         let mut feed = lock(&shared);
         let before = feed.pending_bytes();
         append(&mut feed)?;
-        feed.flush(self.pending.load(Ordering::Relaxed) > MAX_PENDING)?;
+        feed.flush(match self.pending.load(Ordering::Relaxed) {
+            ..FEW_PENDING => LARGE_WRITE_BYTES,
+            FEW_PENDING..MAX_PENDING => WRITE_BYTES,
+            _ => 0,
+        })?;
         feed.take_behind().into_iter().for_each(|(path, bytes)| self.syncing.ask(path, bytes));
         self.count_pending(before, feed.pending_bytes());
         Ok(())

@@ -134,7 +134,7 @@ mod tests {
         for n in 0..5 {
             let destination = format!("node/dc-{n}");
             let feed = FeedId { participant: "coordinator/1".into(), destination: destination.clone(), epoch: 1 };
-            let entry = { Head::START }.append_encoded(&feed, vec![0; 100 << 10].into());
+            let entry = { Head::START }.append_encoded(&feed, vec![0; 300 << 10].into());
             outbox.take(&[Emitted { destination: destination.into(), entry }]).unwrap();
         }
         assert!(lock(&outbox.syncing.shared.unsynced).0.len() >= 4);

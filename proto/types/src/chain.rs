@@ -82,30 +82,45 @@ impl fmt::Display for FeedId {
 /// When a participant's name is longer than 4 GiB.
 #[must_use]
 pub fn chain_hash(previous: &ChainHash, feed: &FeedId, seq: u64, body: &[u8]) -> ChainHash {
-    let mut hasher = Sha256::new();
-    // The parts before the body go in as one piece: hashing many small ones costs more than copying them together.
-    let (mut head, mut length) = ([0; 256], 0);
-    let mut put = |bytes: &[u8]| {
-        if let Some(room) = head.get_mut(length..length + bytes.len()) {
-            room.copy_from_slice(bytes);
-            length += bytes.len();
-        } else {
-            hasher.update(&head[..length]);
-            hasher.update(bytes);
-            length = 0;
-        }
-    };
-    put(b"stockmesh-feed-v1");
-    put(&previous.0);
+    let length = |text: &str| u32::try_from(text.len()).expect("a name shorter than 4 GiB").to_be_bytes();
+    let mut input = Gathered { hasher: Sha256::new(), bytes: [0; GATHERED], length: 0 };
+    input.put(b"stockmesh-feed-v1");
+    input.put(&previous.0);
     for text in [&feed.participant, &feed.destination] {
-        put(&u32::try_from(text.len()).expect("a name shorter than 4 GiB").to_be_bytes());
-        put(text.as_bytes());
+        input.put(&length(text));
+        input.put(text.as_bytes());
     }
-    put(&feed.epoch.to_be_bytes());
-    put(&seq.to_be_bytes());
-    hasher.update(&head[..length]);
-    hasher.update(body);
-    ChainHash(hasher.finalize().into())
+    input.put(&feed.epoch.to_be_bytes());
+    input.put(&seq.to_be_bytes());
+    input.put(body);
+    input.hasher.update(&input.bytes[..input.length]);
+    ChainHash(input.hasher.finalize().into())
+}
+
+/// Room for a usual entry, in bytes.
+const GATHERED: usize = 384;
+
+/// Input of a hash. Hashing many small parts costs more than copying them together.
+struct Gathered {
+    hasher: Sha256,
+    bytes: [u8; GATHERED],
+    length: usize,
+}
+
+impl Gathered {
+    // Inlined, so that a part of fixed length is copied without a call.
+    #[inline(always)]
+    fn put(&mut self, part: &[u8]) {
+        let Some(room) = self.bytes.get_mut(self.length..self.length + part.len()) else { return self.spill(part) };
+        room.copy_from_slice(part);
+        self.length += part.len();
+    }
+
+    #[inline(never)]
+    fn spill(&mut self, part: &[u8]) {
+        self.hasher.update(&self.bytes[..std::mem::take(&mut self.length)]);
+        self.hasher.update(part);
+    }
 }
 
 #[cfg(test)]
@@ -132,7 +147,7 @@ mod tests {
 
     #[test]
     fn long_names_are_hashed_like_short_ones() {
-        for length in [1, 100, 150, 190, 200, 256, 1_000] {
+        for length in 0..=GATHERED + 1 {
             let feed = FeedId { participant: "p".repeat(length), destination: "d".repeat(length), epoch: 2 };
             let plain = [
                 &b"stockmesh-feed-v1"[..],

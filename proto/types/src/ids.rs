@@ -1,12 +1,14 @@
 //! Identifiers. Each has its own type, so that an order id can't be passed where an item id is expected.
 //!
+//! An id of up to 23 characters needs no allocation.
+//!
 //! Must not know: where an id comes from. Ids that need randomness or a clock (request ids) are made by shells.
 
 use std::fmt;
 use std::str::FromStr;
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use smol_str::SmolStr;
 
 use crate::reject::{Reason, Reject};
 
@@ -79,7 +81,7 @@ macro_rules! text_id {
         $(#[$doc])*
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(try_from = "String", into = "String")]
-        pub struct $name(Arc<str>);
+        pub struct $name(SmolStr);
 
         impl $name {
             /// Validates a text, and creates the id from it.
@@ -88,7 +90,7 @@ macro_rules! text_id {
             /// [`Reason::MissingField`] when it is empty, [`Reason::InvalidId`] when it has the wrong length or characters.
             pub fn new(text: &str) -> Result<Self, Reject> {
                 Self::check(text)?;
-                Ok(Self(Arc::from(text)))
+                Ok(Self(SmolStr::new(text)))
             }
 
             /// Validates a text without creating an id.
@@ -123,7 +125,7 @@ macro_rules! text_id {
 
         impl From<$name> for String {
             fn from(id: $name) -> Self {
-                id.0.as_ref().to_owned()
+                id.as_str().to_owned()
             }
         }
 

@@ -50,7 +50,7 @@ impl Cold for IdHash {
 /// An open-addressing table of slots: see [`slot_of`].
 #[derive(Clone, Debug, Default)]
 struct Table {
-    /// At most four fifths are used.
+    /// At most two thirds are used.
     slots: Vec<u64>,
     taken: usize,
 }
@@ -98,7 +98,7 @@ impl RecordIndex {
         }
     }
 
-    /// Loads two cache lines of slots for each id, and its block of the filter. The search for a new id passes seven slots on average.
+    /// Loads two cache lines of slots for each id, and its block of the filter. The search for a new id passes three slots on average.
     pub fn prefetch<'a>(&self, ids: impl Iterator<Item = &'a str>) {
         let words = |id| {
             let hash = hash_of(id);
@@ -193,7 +193,7 @@ impl Table {
     }
 
     fn is_full(slots: usize, ids: usize) -> bool {
-        slots * 4 < (ids + 1) * 5
+        slots * 2 < (ids + 1) * 3
     }
 
     fn of(shard: usize, taken: &[u64]) -> Self {
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_index_takes_three_bytes_an_id_and_seldom_reads_the_disk() {
+    fn a_large_index_takes_under_four_bytes_an_id_and_seldom_reads_the_disk() {
         const COUNT: u32 = 600_000;
         let shelf = Arc::new(Shelf::default());
         let store: Arc<dyn ColdStore> = shelf.clone();
@@ -296,7 +296,7 @@ mod tests {
                 index.cool(&store, u32::MAX, usize::MAX);
                 let tables = index.tables.iter().map(|table| size_of_val(&table.slots[..]));
                 let bytes: usize = tables.chain(index.runs.iter().flatten().map(Run::memory)).sum();
-                assert!(bytes <= 3 * count as usize, "{bytes} bytes for {count} ids");
+                assert!(bytes < 4 * count as usize, "{bytes} bytes for {count} ids");
             }
         }
         let [hashes, runs] = save(&index, &store);
@@ -308,6 +308,6 @@ mod tests {
         shelf.work();
         assert!((0..100_000).all(|n| opened.get(&format!("new-{n}"), |_| false).is_none()));
         let (_, reads) = shelf.work();
-        assert!(reads < 700, "{reads} of 100,000 new ids passed the filter");
+        assert!(reads < 200, "{reads} of 100,000 new ids passed the filter");
     }
 }

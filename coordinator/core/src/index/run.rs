@@ -6,7 +6,7 @@
 //!   page    slots (u64), then the slots (u64 each) whose hashes fall into the page's range          all big-endian
 //! ```
 //!
-//! The slots leave memory once a snapshot has them. A blocked Bloom filter stays, because most look-ups are for new ids. One new id in 200 passes the
+//! The slots leave memory once a snapshot has them. A blocked Bloom filter stays, because most look-ups are for new ids. One new id in 700 passes the
 //! filter, and costs the read of a page.
 
 use std::sync::{Arc, OnceLock};
@@ -17,7 +17,7 @@ use crate::piece::{List, Saver};
 
 /// Most slots in an average page.
 const PAGE: usize = 1_024;
-const FILTER_BITS_PER_ID: usize = 12;
+const FILTER_BITS_PER_ID: usize = 16;
 
 /// A part of the filter within one cache line. An id sets one bit in each half of each word.
 #[derive(Clone, Copy, Debug, Default)]
@@ -51,7 +51,7 @@ struct Page(Vec<u64>);
 impl Saved for Page {
     fn write(&self, to: &mut Writer) {
         to.len(self.0.len());
-        self.0.iter().for_each(|slot| to.u64(*slot));
+        to.words(&self.0);
     }
     fn read(from: &mut Reader<'_>) -> Result<Self, Wrong> {
         let count = from.u64()?;
@@ -133,14 +133,13 @@ impl Run {
             to.u32(shard);
             to.u32(*end);
             to.len(*len);
-            filter.iter().flat_map(|block| block.0).for_each(|word| to.u64(word));
-            let mut pieces = vec![saver.put(&to.bytes)?];
-            for page in 0..self.pages() {
-                to.bytes.clear();
+            filter.iter().for_each(|block| to.words(&block.0));
+            let page = |page| {
+                let mut to = Writer::default();
                 self.page(page).write(&mut to);
-                pieces.push(saver.put(&to.bytes)?);
-            }
-            Some(pieces)
+                to.bytes
+            };
+            saver.put([to.bytes].into_iter().chain((0..self.pages()).map(page)))
         })
     }
 

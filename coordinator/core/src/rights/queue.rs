@@ -29,7 +29,7 @@ impl State {
     /// node's.
     pub(crate) fn is_ready(&self, key: u32) -> bool {
         let record = &self.keys[key];
-        if self.recovery.free_of(record) <= 0 {
+        if record.waiting.is_empty() || self.recovery.free_of(record) <= 0 {
             return false;
         }
         let excluding = record.waiting_excluding as usize;

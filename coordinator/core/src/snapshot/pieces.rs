@@ -25,7 +25,7 @@ use super::{CHUNK_BYTES, Snapshot, SnapshotChunk, SnapshotError, cut_owned, othe
 use crate::codec::{Integers, Reader, Saved, Writer};
 use crate::cold::ColdVec;
 use crate::index::RecordIndex;
-use crate::piece::{ColdStore, List, Piece, PieceName, Saver};
+use crate::piece::{ColdStore, List, PieceName, Saver};
 use crate::{FeedStanding, State};
 
 /// Version of the root that this build writes and reads.
@@ -160,8 +160,7 @@ fn ends(bytes: &[u8], record: &[u8]) -> bool {
 }
 
 impl Snapshot {
-    /// Writes the pieces that a store lacks, and returns the root. Calls `pause` after each written piece. `None`: the store can't take the snapshot
-    /// now.
+    /// Writes the pieces that a store lacks, and returns the root. Calls `pause` after each write. `None`: the store can't take the snapshot now.
     pub fn save(&self, store: &Arc<dyn ColdStore>, pause: &mut dyn FnMut()) -> Option<SavedSnapshot> {
         let (state, mut saver) = (&self.0, Saver { store, pause });
         let mut kinds: Vec<(String, Vec<Arc<List>>)> = Vec::new();
@@ -179,15 +178,12 @@ impl Snapshot {
         kinds.push(("lines".to_owned(), state.orders.lines().save(&mut saver)?));
         kinds.push(("allocations".to_owned(), state.orders.allocations().save(&mut saver)?));
         let derived = cut_owned::<_, Derived>("derived", derived::records(state), ends);
-        let mut of_kind: (&str, Vec<Arc<Piece>>) = ("derived", Vec::new());
-        for part in derived.chain(others(state, ends)) {
-            if part.kind != of_kind.0 {
-                let (kind, pieces) = std::mem::replace(&mut of_kind, (part.kind, Vec::new()));
-                kinds.push((kind.to_owned(), saver.lists(&pieces)?));
-            }
-            of_kind.1.push(saver.put(&part.bytes)?);
+        let mut parts = derived.chain(others(state, ends)).peekable();
+        while let Some(kind) = parts.peek().map(|part| part.kind) {
+            let of_kind = std::iter::from_fn(|| parts.next_if(|part| part.kind == kind));
+            let pieces = saver.put(of_kind.map(|part| part.bytes))?;
+            kinds.push((kind.to_owned(), saver.lists(&pieces)?));
         }
-        kinds.push((of_kind.0.to_owned(), saver.lists(&of_kind.1)?));
         let (mut root, mut head) = (Writer::default(), Writer::default());
         Head::of(state).write(&mut head);
         root.u32(VERSION);

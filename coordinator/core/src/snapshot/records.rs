@@ -163,9 +163,8 @@ impl Saved for Cell {
     fn write(&self, to: &mut Writer) {
         // `life` stands in a section of its own, for the few cells that are not in their first.
         let Self { granted, returned, shipped, open, held, level, aim, asked, last_open, life: _ } = self;
-        for counter in [granted, returned, shipped, open, held, level, aim, asked] {
-            to.i64(*counter);
-        }
+        to.i64(*granted);
+        to.counters([*returned, *shipped, *open, *held, *level, *aim, *asked]);
         to.u32(*last_open);
     }
     fn read(from: &mut Reader<'_>) -> Result<Self, Wrong> {
@@ -236,9 +235,7 @@ impl Saved for LineRecord {
         for index in [order, line, key, first_allocation, last_allocation] {
             to.u32(*index);
         }
-        for units in [ordered, cancelled, waiting, shipped, returned] {
-            to.i64(*units);
-        }
+        to.counters([*ordered, *cancelled, *waiting, *shipped, *returned]);
         to.u8(u8::from(*excludes) | (u8::from(*fetched) << 1));
     }
     fn read(from: &mut Reader<'_>) -> Result<Self, Wrong> {
@@ -300,9 +297,7 @@ impl Saved for AllocationRecord {
             Declined::ForGood => 1,
             Declined::ForNow => 2,
         });
-        for units in [quantity, shipped, cancelled, lost, requested, ask_customer, ask_broken] {
-            to.i64(*units);
-        }
+        to.counters([*quantity, *shipped, *cancelled, *lost, *requested, *ask_customer, *ask_broken]);
     }
     fn read(from: &mut Reader<'_>) -> Result<Self, Wrong> {
         let id = AllocationId { incarnation: Incarnation(from.u32()?), log_index: from.u64()?, n: from.u32()? };

@@ -20,7 +20,7 @@ mod pack;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError, TryLockError};
@@ -128,7 +128,7 @@ impl Pieces {
                 writing.open = vec![(number, pack.clone(), Vec::new())];
                 table.packs.insert(number, Kept { pack, open: false, live: 0, pieces: 0 });
                 // One that was moved when the process ended stands in both packs.
-                index.into_iter().for_each(|(name, span)| _ = table.add(name, number, span));
+                index.into_iter().for_each(|(name, span)| table.add(name, number, span));
             }
         }
         // The latest is gone on with.
@@ -248,7 +248,8 @@ impl Pieces {
         };
         let bytes = pack.read(slot.span)?;
         let mut writing = lock(&self.writing);
-        let (number, span) = self.append(&mut writing, slot.name, &bytes)?;
+        let (number, index) = self.append(&mut writing, &[(slot.name, &bytes)])?;
+        let span = index[0].1;
         let mut table = lock(&self.table);
         if is_there(&table).is_some_and(|now| now.name == slot.name) {
             table.count(from, slot.span, false);
@@ -260,7 +261,7 @@ impl Pieces {
     }
 
     /// Appends to the open pack, or to a new one.
-    fn append(&self, writing: &mut Writing, name: PieceName, bytes: &[u8]) -> Result<(u32, Span), StorageFault> {
+    fn append(&self, writing: &mut Writing, new: &[(PieceName, &[u8])]) -> Result<(u32, Index), StorageFault> {
         if writing.open.last().is_none_or(|(_, pack, _)| pack.end >= self.pack_bytes) {
             let number = writing.next;
             let pack = Pack::create(&self.folder, number)?;
@@ -271,33 +272,40 @@ impl Pieces {
         let Some((number, pack, pieces)) = writing.open.last_mut() else {
             return Err(StorageFault::Corrupt("no pack is open".to_owned()));
         };
-        let span = pack.append(bytes)?;
-        pieces.push((name, span));
-        writing.unsynced += bytes.len() as u64;
-        self.written.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+        let before = pack.end;
+        let index = pack.append(new)?;
+        pieces.extend(&index);
+        writing.unsynced += pack.end - before;
+        self.written.fetch_add(pack.end - before, Ordering::Relaxed);
         if let Some(kept) = lock(&self.table).packs.get_mut(number) {
             kept.pack.end = pack.end;
         }
-        Ok((*number, span))
+        Ok((*number, index))
     }
 
+    /// Writes the pieces that are not here, and begins one use of each piece.
     fn write(
         &self,
         mut writing: MutexGuard<'_, Writing>,
-        name: PieceName,
-        bytes: &[u8],
-    ) -> Result<Stored, StorageFault> {
-        if let Some(place) = self.find(&name) {
-            return Ok(Stored { place, name });
-        }
-        let (number, span) = self.append(&mut writing, name, bytes)?;
+        pieces: &[(PieceName, &[u8])],
+    ) -> Result<Vec<Stored>, StorageFault> {
+        // Known pieces are used from here on, so that none is freed during the write.
+        let known: Vec<Option<u64>> = pieces.iter().map(|(name, _)| self.find(name)).collect();
+        let mut names = BTreeSet::new();
+        let new = pieces.iter().zip(&known).filter(|((name, _), known)| known.is_none() && names.insert(name));
+        let new: Vec<_> = new.map(|(piece, _)| *piece).collect();
+        let appended = if new.is_empty() { Ok((0, Index::new())) } else { self.append(&mut writing, &new) };
+        let (number, index) = appended.inspect_err(|_| known.iter().flatten().for_each(|place| self.free(*place)))?;
         let mut table = lock(&self.table);
-        let place = table.add(name, number, span);
-        table.take(place);
-        Ok(Stored { place: place as u64, name })
+        index.into_iter().for_each(|(name, span)| table.add(name, number, span));
+        let stored = pieces
+            .iter()
+            .zip(known)
+            .map(|((name, _), known)| known.or_else(|| table.find(name)).map(|place| Stored { place, name: *name }));
+        stored.collect::<Option<_>>().ok_or_else(|| StorageFault::Corrupt("a written piece is gone".to_owned()))
     }
 
-    fn told(&self, written: Result<Stored, StorageFault>) -> Option<Stored> {
+    fn told(&self, written: Result<Vec<Stored>, StorageFault>) -> Option<Vec<Stored>> {
         match written {
             Ok(stored) => {
                 self.failing.store(false, Ordering::Relaxed);
@@ -373,10 +381,10 @@ impl Table {
         Some(*place as usize)
     }
 
-    /// Adds a piece that has no users yet. Returns its new or existing slot.
-    fn add(&mut self, name: PieceName, pack: u32, span: Span) -> usize {
-        if let Some(place) = self.place_of(&name) {
-            return place;
+    /// Adds a piece without users, unless it is known.
+    fn add(&mut self, name: PieceName, pack: u32, span: Span) {
+        if self.place_of(&name).is_some() {
+            return;
         }
         let slot = Slot { name, pack, span, users: 0 };
         let place = match self.vacant.pop() {
@@ -391,7 +399,6 @@ impl Table {
             }
         };
         self.by_name.insert_unique(hash_of(&name), place, |place| hash_of(&self.slots[*place as usize].name));
-        place as usize
     }
 
     fn count(&mut self, pack: u32, span: Span, more: bool) {
@@ -401,13 +408,16 @@ impl Table {
             if more { (kept.live + length, kept.pieces + 1) } else { (kept.live - length, kept.pieces - 1) };
     }
 
-    fn take(&mut self, place: usize) {
+    /// Begins one use of a piece, and returns its place.
+    fn find(&mut self, name: &PieceName) -> Option<u64> {
+        let place = self.place_of(name)?;
         let slot = &mut self.slots[place];
         slot.users += 1;
         if slot.users == 1 {
             let (pack, span) = (slot.pack, slot.span);
             self.count(pack, span, true);
         }
+        Some(place as u64)
     }
 
     /// Removes a piece from the table, and frees its slot.
@@ -465,10 +475,19 @@ fn remove_all(paths: Vec<PathBuf>) -> Result<(), StorageFault> {
     })
 }
 
+fn named(bytes: &[u8]) -> (PieceName, &[u8]) {
+    (Sha256::digest(bytes).into(), bytes)
+}
+
 impl ColdStore for Pieces {
     fn put(&self, bytes: &[u8]) -> Option<Stored> {
-        let name = Sha256::digest(bytes).into();
-        self.told(self.write(lock(&self.writing), name, bytes))
+        let piece = named(bytes);
+        self.told(self.write(lock(&self.writing), &[piece]))?.pop()
+    }
+
+    fn put_all(&self, pieces: &[Vec<u8>]) -> Option<Vec<Stored>> {
+        let pieces: Vec<_> = pieces.iter().map(|bytes| named(bytes)).collect();
+        self.told(self.write(lock(&self.writing), &pieces))
     }
 
     fn offer(&self, bytes: &[u8]) -> Option<Stored> {
@@ -477,15 +496,11 @@ impl ColdStore for Pieces {
             Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
             Err(TryLockError::WouldBlock) => return None,
         };
-        let name = Sha256::digest(bytes).into();
-        self.told(self.write(writing, name, bytes))
+        self.told(self.write(writing, &[named(bytes)]))?.pop()
     }
 
     fn find(&self, name: &PieceName) -> Option<u64> {
-        let mut table = lock(&self.table);
-        let place = table.place_of(name)?;
-        table.take(place);
-        Some(place as u64)
+        lock(&self.table).find(name)
     }
 
     fn get(&self, place: u64) -> Vec<u8> {

@@ -101,14 +101,19 @@ impl Pack {
         Ok(bytes)
     }
 
-    /// Appends a piece.
-    pub fn append(&mut self, bytes: &[u8]) -> Result<Span, StorageFault> {
-        let length =
-            u32::try_from(bytes.len()).map_err(|_| StorageFault::Corrupt("a piece beyond 4 GiB".to_owned()))?;
-        let span = Span { offset: self.end, length, crc32: crc32fast::hash(bytes) };
-        self.file.write_all_at(bytes, self.end).map_err(StorageFault::io("could not write", &self.path))?;
-        self.end += bytes.len() as u64;
-        Ok(span)
+    /// Appends pieces in one write.
+    pub fn append(&mut self, pieces: &[(PieceName, &[u8])]) -> Result<Index, StorageFault> {
+        let mut all = Vec::with_capacity(pieces.iter().map(|(_, bytes)| bytes.len()).sum());
+        let mut index = Vec::with_capacity(pieces.len());
+        for (name, bytes) in pieces {
+            let length =
+                u32::try_from(bytes.len()).map_err(|_| StorageFault::Corrupt("a piece beyond 4 GiB".to_owned()))?;
+            index.push((*name, Span { offset: self.end + all.len() as u64, length, crc32: crc32fast::hash(bytes) }));
+            all.extend_from_slice(bytes);
+        }
+        self.file.write_all_at(&all, self.end).map_err(StorageFault::io("could not write", &self.path))?;
+        self.end += all.len() as u64;
+        Ok(index)
     }
 
     /// Makes everything durable, with the index of the pieces since the last seal.

@@ -50,6 +50,31 @@ fn a_piece_is_kept_once_for_as_long_as_somebody_needs_it() {
 }
 
 #[test]
+fn pieces_of_one_write_are_stored_once_each_or_not_at_all() {
+    let folder = tempfile::tempdir().unwrap();
+    let pieces = Pieces::with_packs_of(folder.path(), 300).unwrap();
+    let mut places = put(&pieces, 1..2);
+    let numbers = [2, 1, 3, 2];
+    for (stored, n) in pieces.put_all(&numbers.map(piece)).unwrap().into_iter().zip(numbers) {
+        assert_eq!((stored.name, pieces.get(stored.place)), (name(n), piece(n)));
+        places.push(stored.place);
+    }
+    assert_eq!(pieces.written(), 300);
+    pieces.seal().unwrap();
+    let again = Pieces::open(folder.path()).unwrap();
+    assert_eq!(numbers.map(|n| again.get(again.find(&name(n)).unwrap())), numbers.map(piece));
+
+    // The next pack can't be made.
+    std::fs::create_dir(folder.path().join(pack::file_name(1))).unwrap();
+    assert_eq!(pieces.put_all(&[1, 4].map(piece)), None);
+    let left = places.into_iter().map(|place| {
+        pieces.free(place);
+        pieces.standing().pieces
+    });
+    assert_eq!(left.collect::<Vec<_>>(), [3, 3, 2, 1, 0], "each piece goes with its last use");
+}
+
+#[test]
 fn whenever_the_process_ends_sealed_pieces_are_there_and_nothing_else_stays() {
     let folder = tempfile::tempdir().unwrap();
     let pieces = Pieces::with_packs_of(folder.path(), 1_500).unwrap();
