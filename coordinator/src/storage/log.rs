@@ -24,6 +24,7 @@ use super::StorageFault;
 use behind::{Behind, Later};
 
 mod behind;
+mod spare;
 #[cfg(test)]
 mod tests;
 
@@ -144,6 +145,10 @@ impl DiskLog {
             )));
         }
         drop(kept);
+        // Only now is the log known to be whole without the files that the engine skipped.
+        if !fresh {
+            spare::remove_skipped(folder)?;
+        }
         Ok(log)
     }
 

@@ -170,3 +170,34 @@ fn newest_log_file(folder: &Path) -> std::path::PathBuf {
     files.sort();
     files.pop().unwrap()
 }
+
+#[test]
+fn a_spare_file_from_before_a_crash_is_removed_and_the_log_stays() {
+    let folder = tempfile::tempdir().unwrap();
+    append(&DiskLog::open(folder.path(), &[1]).unwrap(), 1..=3, 1, 3);
+    let file = |number: u64| folder.path().join(format!("{number:016}.raftlog"));
+    let spare = std::fs::read(file(1)).unwrap();
+    let engine = Engine::open(Config {
+        dir: folder.path().to_string_lossy().into_owned(),
+        target_file_size: ReadableSize(1),
+        purge_threshold: ReadableSize(1),
+        enable_log_recycle: false,
+        ..Config::default()
+    })
+    .unwrap();
+    for index in 4..=12 {
+        let mut batch = LogBatch::default();
+        batch.add_entries::<Entries>(FIRST_LOG_REGION, &[entry(index, 1)]).unwrap();
+        engine.write(&mut batch, true).unwrap();
+    }
+    engine.purge_expired_files().unwrap();
+    drop(engine);
+    let numbers = || (1..20).filter(|number| file(*number).exists()).collect::<Vec<_>>();
+    let needed = numbers();
+    assert!(needed[0] > 2 && needed.len() > 1, "{needed:?}");
+    std::fs::write(file(1), spare).unwrap();
+    for _ in 0..2 {
+        let log = DiskLog::open(folder.path(), &[1]).unwrap();
+        assert_eq!((read(&log, 1, 13).len(), &numbers()), (12, &needed));
+    }
+}
