@@ -62,6 +62,18 @@ fn entries_are_read_back_in_bounded_pieces_and_over_a_restart() {
 }
 
 #[test]
+fn many_busy_feeds_do_not_wait_for_large_writes() {
+    let folder = tempfile::tempdir().unwrap();
+    let outbox = Outbox::open(folder.path()).unwrap();
+    let (entries, _) = entries(1, &"x".repeat(2 * WRITE_BYTES));
+    for n in 0..40 {
+        outbox.take(&[Emitted { destination: format!("node/store-{n}").into(), entry: entries[0].clone() }]).unwrap();
+    }
+    let pending = outbox.pending.load(Ordering::Relaxed);
+    assert!((FEW_PENDING..FEW_PENDING + LARGE_WRITE_BYTES).contains(&pending), "{pending}");
+}
+
+#[test]
 fn what_is_not_in_a_file_yet_is_read_like_the_rest_and_bounded() {
     let folder = tempfile::tempdir().unwrap();
     let (entries, heads) = entries(2_000, &"x".repeat(100));
@@ -72,7 +84,7 @@ fn what_is_not_in_a_file_yet_is_read_like_the_rest_and_bounded() {
         assert_eq!(outbox.head(NODE).unwrap(), heads[have]);
         assert_eq!(outbox.read(NODE, have as u64 - 1, 0).unwrap(), entries[have - 1..have]);
         assert_eq!(outbox.position(NODE, have as u64 - 3).unwrap(), Some(heads[have - 3]));
-        assert!(outbox.pending.load(Ordering::Relaxed) < 70_000);
+        assert!(outbox.pending.load(Ordering::Relaxed) < LARGE_WRITE_BYTES);
     }
     assert!(std::fs::metadata(&segments(folder.path())[0]).unwrap().len() > 200_000, "most of it is written");
     let mut read = Vec::new();
