@@ -11,7 +11,7 @@ use crate::codec::{Integers, Reader, Saved, Writer};
 /// SHA-256 of a piece's bytes.
 pub type PieceName = [u8; 32];
 
-/// Maximum pieces per list, because a change rewrites the piece's whole list.
+/// Maximum chunks of a table per list, because a change rewrites the piece's whole list.
 pub(crate) const LIST: usize = 256;
 
 /// Approximate bytes of pieces that are written together. A byte costs the kernel three times as much in a write of one piece.

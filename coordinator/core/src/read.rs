@@ -55,14 +55,13 @@ impl State {
     /// An order in its current state.
     #[must_use]
     pub fn order(&self, id: &OrderId) -> Option<api::OrderStatus> {
-        let record = self.orders.get(self.orders.by_id(id.as_str())?)?;
-        Some(self.order_status(record))
+        self.order_at(self.orders.by_id(id.as_str())?)
     }
 
     /// An order in its current state, by the dense index that answers use.
     #[must_use]
     pub fn order_at(&self, index: u32) -> Option<api::OrderStatus> {
-        Some(self.order_status(self.orders.get(index)?))
+        Some(self.order_status(index, self.orders.get(index)?))
     }
 
     /// Dense indices of the customers' orders, from `first` on. Decodes no order.
@@ -82,7 +81,8 @@ impl State {
             limit,
             records.map(|(next, record)| {
                 let wanted = !record.is_transfer() && state.is_none_or(|state| self.order_state(&record) == state);
-                (next, wanted.then(|| self.order_status(&record)))
+                // Orders are numbered by u32.
+                (next, wanted.then(|| self.order_status((next - 1) as u32, &record)))
             }),
         )
     }
@@ -227,7 +227,7 @@ impl State {
         wire::Order::decode(record.order()).unwrap_or_default()
     }
 
-    pub(crate) fn order_status(&self, record: &OrderRecord) -> api::OrderStatus {
+    pub(crate) fn order_status(&self, index: u32, record: &OrderRecord) -> api::OrderStatus {
         let lines = self.orders.lines_of(record).map(|(index, line)| api::OrderLineStatus {
             line: line.line,
             stock_key: self.keys.get(line.key).map(|key| (&key.key).into()),
@@ -248,8 +248,8 @@ impl State {
             lines: lines.collect(),
             committed_time_ms: record.committed_ms,
             sourcing: sourcing.map(|sourcing| api::SourcingSummary { place_assumed, ..sourcing }),
-            shipments: self.shipments_of_order(record.id.as_str()),
-            holds: self.orders.by_id(record.id.as_str()).map_or_else(Vec::new, |order| self.order_holds(order)),
+            shipments: self.shipments_of_order(index),
+            holds: self.order_holds(index),
         }
     }
 

@@ -15,14 +15,14 @@ use crate::cold::{Cold, ColdVec};
 use crate::cow::{Shared, cache_lines, touch};
 use crate::piece::{ColdStore, List, Saver};
 
-/// Least number of ids in a run. A group with fewer than 131,000 orders has no runs.
+/// Least number of ids in a run. The first run is made at some 115,000 orders.
 const FIRST_RUN: usize = 256;
 
 /// Maps a text id to a dense index.
 #[derive(Clone, Debug)]
 pub(crate) struct RecordIndex {
     tables: Vec<Shared<Table>>,
-    /// By shard. Empty until the first merge.
+    /// By shard. May be empty until the first merge.
     runs: Shared<Vec<Option<Run>>>,
     hashes: ColdVec<IdHash, 8_192>,
     /// The run that [`RecordIndex::cool`] examined last.

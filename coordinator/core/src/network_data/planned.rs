@@ -96,11 +96,7 @@ impl State {
     }
 
     /// Shipments of an order that have not fully left, by node.
-    pub(crate) fn shipments_of_order(&self, id: &str) -> Vec<PlannedShipment> {
-        if self.network.all_planned().is_empty() {
-            return Vec::new();
-        }
-        let Some(order) = self.orders.by_id(id) else { return Vec::new() };
+    pub(crate) fn shipments_of_order(&self, order: u32) -> Vec<PlannedShipment> {
         let planned = self.network.planned_of(order);
         planned
             .map(|(node, planned)| PlannedShipment {

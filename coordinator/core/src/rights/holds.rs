@@ -60,7 +60,7 @@ impl State {
     pub fn list_held_orders(&self, after: u64, limit: usize, reason: i32) -> Page<OrderStatus> {
         let from = u32::try_from(after).unwrap_or(u32::MAX);
         let wanted = |order: u32| reason == 0 || self.holds.get(order, reason).is_some();
-        let status = |order: u32| wanted(order).then(|| self.order_status(&self.orders[order]));
+        let status = |order: u32| wanted(order).then(|| self.order_status(order, &self.orders[order]));
         page(limit, self.holds.orders_from(from).map(|order| (u64::from(order) + 1, status(order))))
     }
 

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!   root       version, head (see `head.rs`), then for each kind: its name and the names of its lists
-//!   list       names of up to 256 pieces, 32 bytes each                              a piece itself
+//!   list       names of up to 256 pieces, or of one run, 32 bytes each               a piece itself
 //!   piece      records of one kind, one after the other
 //!
 //!   feeds, items, nodes, keys, orders, lines, allocations       a piece is a chunk of the state: cut at fixed numbers of records
@@ -29,7 +29,7 @@ use crate::piece::{ColdStore, List, PieceName, Saver};
 use crate::{FeedStanding, State};
 
 /// Version of the root that this build writes and reads.
-const VERSION: u32 = 2;
+const VERSION: u32 = 3;
 /// Minimum bytes of a piece before a record may end it.
 const SHORT: usize = 4 << 10;
 /// Leading bytes of a record that decide whether it ends a piece: a tag and a number, or two numbers.

@@ -275,7 +275,8 @@ fn a_saved_group_of_evicted_chunks_keeps_only_its_list_and_is_read_and_changed_a
 
 #[test]
 fn a_repeat_is_recognised_when_its_id_has_left_memory() {
-    let store: Arc<dyn ColdStore> = Arc::new(Shelf::default());
+    let shelf = Arc::new(Shelf::default());
+    let store: Arc<dyn ColdStore> = shelf.clone();
     let mut world = World::with(1, 1);
     world.state.keep_in(store.clone());
     world.grant("n0", "A", 1_000);
@@ -292,6 +293,10 @@ fn a_repeat_is_recognised_when_its_id_has_left_memory() {
     let other = order(&orders[0].order_id, ShortagePolicy::Backorder, &[("A", 2)]);
     assert_eq!(world.place(&other).unwrap_err().reason, Reason::OrderIdReused);
     assert_eq!(world.state.counters().orders, 450);
+    shelf.work();
+    let listed = world.state.list_orders(0, 100, None).items;
+    assert_eq!(world.state.order(&OrderId::new(&orders[99].order_id).unwrap()).as_ref(), listed.last());
+    assert_eq!(shelf.work(), (0, 1), "one look-up reads one page of ids, and a list reads none");
 }
 
 fn bytes(state: &State) -> Vec<SnapshotChunk> {
