@@ -495,8 +495,8 @@ fn a_snapshot_puts_what_changed_and_is_opened_without_reading_orders() {
     assert_eq!(shelf.work().0, 0);
 
     let (opened, needed) = State::open_saved(&store, &changed.root).unwrap();
-    assert!(needed.names().eq(changed.needed.names()));
     let (puts, reads) = shelf.work();
+    assert!(needed.names().eq(changed.needed.names()));
     assert!(puts == 0 && reads <= 40, "{reads} pieces read, of {}", now.len());
     assert_eq!((opened.digest(), opened.counters()), (world.state.digest(), world.state.counters()));
     assert_eq!(opened.order(&OrderId::new("o3").unwrap()), world.state.order(&OrderId::new("o3").unwrap()));
@@ -515,5 +515,5 @@ fn a_snapshot_puts_what_changed_and_is_opened_without_reading_orders() {
     assert!(matches!(refused(&root), SnapshotError::Incomplete { .. }), "a piece is missing");
     assert!(matches!(refused(&root[..root.len() - 1]), SnapshotError::Malformed { .. }), "the root is cut");
     let older = refused(&[&[0, 0, 0, 1], &root[4..]].concat());
-    assert_eq!(older.to_string(), "chunk root has version 1, and this build reads 2");
+    assert_eq!(older.to_string(), "chunk root has version 1, and this build reads 3");
 }

@@ -170,7 +170,7 @@ fn a_piece_of_another_history_is_not_taken() {
     let span = Span { after: missing.after, upto: missing.upto.seq };
     let piece = whole.piece(BOOKS, span, LogTime(0)).unwrap().unwrap();
     let mut changed = piece.clone();
-    changed.entries[3].body = EntryBody::default().encode_to_vec().into();
+    changed.entries[0].body = EntryBody::default().encode_to_vec().into();
     let mut short = piece.clone();
     short.entries.pop();
     for wrong in [changed, short] {
