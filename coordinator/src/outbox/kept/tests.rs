@@ -169,11 +169,15 @@ fn a_piece_of_another_history_is_not_taken() {
     let missing = outbox.missing(BOOKS).unwrap().unwrap();
     let span = Span { after: missing.after, upto: missing.upto.seq };
     let piece = whole.piece(BOOKS, span, LogTime(0)).unwrap().unwrap();
-    let mut changed = piece.clone();
-    changed.entries[0].body = EntryBody::default().encode_to_vec().into();
+    assert!(piece.entries.len() > 1);
+    let changed = (0..piece.entries.len()).map(|at| {
+        let mut changed = piece.clone();
+        changed.entries[at].body = EntryBody::default().encode_to_vec().into();
+        changed
+    });
     let mut short = piece.clone();
     short.entries.pop();
-    for wrong in [changed, short] {
+    for wrong in changed.chain([short]) {
         assert!(!outbox.fill(&feed(), missing, wrong, LogTime(0)).unwrap());
     }
     assert!(outbox.fill(&feed(), missing, piece, LogTime(0)).unwrap());
