@@ -205,7 +205,7 @@ impl<K: Ord + Clone, V: Clone, const N: usize> CowMap<K, V, N> {
                     // Appending is the common case: a full last chunk is left full, not halved.
                     let cut = if place == N { N } else { N / 2 };
                     let tail = chunk.split_off(cut);
-                    // The last insertion may have doubled the chunk's room.
+                    // The last insertion may have doubled the chunk's room. The allocator may keep that room after `shrink_to_fit`.
                     *chunk = chunk.clone();
                     self.firsts.insert(at + 1, tail[0].0.clone());
                     self.chunks.insert(at + 1, Shared::new(tail));
