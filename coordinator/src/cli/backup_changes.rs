@@ -14,7 +14,7 @@ use tonic::Streaming;
 use super::backup::TOLD;
 use super::{Asking, CliError};
 use crate::restore::read_root;
-use crate::storage::backup_pieces::{BackupPieces, PIECES_AT_ONCE};
+use crate::storage::backup_pieces::{BackupPieces, Condition, PIECES_AT_ONCE};
 
 /// Writes an incremental backup into `file`, and syncs its pieces.
 pub(super) async fn fetch(asking: &Asking, file: &mut NewFile) -> Result<(), CliError> {
@@ -79,9 +79,13 @@ impl Source {
 
     /// Fetches the named pieces that the folder lacks.
     async fn complete(&mut self, pieces: &BackupPieces, names: &[PieceName]) -> Result<(), CliError> {
-        let lacking: Vec<&PieceName> = names.iter().filter(|name| pieces.read(name).is_err()).collect();
+        let mut lacking: Vec<&PieceName> = Vec::new();
+        for name in names {
+            let condition = pieces.condition(name);
+            self.damaged += usize::from(condition == Condition::Damaged);
+            lacking.extend((condition != Condition::Intact).then_some(name));
+        }
         self.fetched += lacking.len();
-        self.damaged += lacking.iter().filter(|name| pieces.has_file(name)).count();
         self.reused += names.len() - lacking.len();
         // An empty request keeps the stream open. If the stream has ended, the next answer says why.
         let _ = self

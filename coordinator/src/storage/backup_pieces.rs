@@ -26,6 +26,17 @@ pub const PIECES_AT_ONCE: usize = 256;
 /// Name of the folder of pieces.
 pub const FOLDER: &str = "pieces";
 
+/// The condition of a piece's file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Condition {
+    /// Its bytes match its name.
+    Intact,
+    /// There is no file.
+    Missing,
+    /// Its bytes differ, or can't be read.
+    Damaged,
+}
+
 /// The folder of pieces.
 #[derive(Clone, Debug)]
 pub struct BackupPieces(PathBuf);
@@ -42,10 +53,14 @@ impl BackupPieces {
         self.0.join(hex(&name[..1])).join(hex(name))
     }
 
-    /// Whether a piece has a file, intact or not.
+    /// Checks a piece with a single read. Between two looks, a concurrent backup could add a missing piece, which would then seem damaged.
     #[must_use]
-    pub fn has_file(&self, name: &PieceName) -> bool {
-        self.path(name).exists()
+    pub fn condition(&self, name: &PieceName) -> Condition {
+        match fs::read(self.path(name)) {
+            Ok(bytes) if Sha256::digest(&bytes)[..] == name[..] => Condition::Intact,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Condition::Missing,
+            Ok(_) | Err(_) => Condition::Damaged,
+        }
     }
 
     /// Reads a piece, and checks it against its name.
@@ -154,5 +169,27 @@ impl ColdStore for Checked {
     fn unreadable(&self, place: u64, why: &str) -> ! {
         eprintln!("error: piece {} of the backup can't be read: {why}", hex(&self.names[place as usize]));
         std::process::exit(1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_piece_that_another_backup_is_adding_never_seems_damaged() {
+        let folder = tempfile::tempdir().unwrap();
+        let pieces = BackupPieces::beside(&folder.path().join("monday"));
+        for bytes in (0..200_u32).map(u32::to_be_bytes) {
+            let name = Sha256::digest(bytes).into();
+            assert_eq!(pieces.condition(&name), Condition::Missing);
+            std::thread::scope(|scope| {
+                let other = scope.spawn(|| pieces.write(&name, &bytes).unwrap());
+                while !other.is_finished() {
+                    assert_ne!(pieces.condition(&name), Condition::Damaged);
+                }
+            });
+            assert_eq!(pieces.condition(&name), Condition::Intact);
+        }
     }
 }
