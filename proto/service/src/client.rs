@@ -9,10 +9,12 @@ use std::future::Future;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use hyper_util::client::legacy::connect::HttpConnector;
 use tokio::time::Instant;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Response, Status};
 
+use crate::batching::Batching;
 use crate::status::{explain, is_retryable, leader_of, reason_of};
 use crate::tls::{Certificates, Connector, Security};
 use crate::{MAX_FRAME_BYTES, MAX_MESSAGE_BYTES};
@@ -66,18 +68,23 @@ impl Dialer {
         let wrong = |error| DialError { address: address.to_owned(), error };
         let endpoint = Endpoint::from_shared(format!("http://{address}"))
             .map_err(wrong)?
-            .connect_timeout(CONNECT_TIMEOUT)
-            .tcp_nodelay(true)
             .max_frame_size(MAX_FRAME_BYTES)
             .http2_keep_alive_interval(self.keepalive.0)
             .keep_alive_timeout(self.keepalive.1)
             .keep_alive_while_idle(true);
+        let mut tcp = HttpConnector::new();
+        tcp.set_nodelay(true);
+        tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
         Ok(match &self.security {
-            Security::InsecureDev => endpoint.connect_lazy(),
+            Security::InsecureDev => endpoint.connect_with_connector_lazy(Batching(tcp)),
             Security::Mtls(identity) => {
                 // To the endpoint the connection is plain: the connector brings TLS along. Requests say what it is.
                 let origin = Endpoint::from_shared(format!("https://{address}")).map_err(wrong)?.uri().clone();
-                endpoint.origin(origin).connect_with_connector_lazy(Connector::new(identity.clone(), CONNECT_TIMEOUT))
+                // This second timeout covers the handshake.
+                endpoint
+                    .connect_timeout(CONNECT_TIMEOUT)
+                    .origin(origin)
+                    .connect_with_connector_lazy(Batching(Connector::new(identity.clone(), tcp)))
             }
         })
     }

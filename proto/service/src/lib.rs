@@ -18,6 +18,7 @@
 
 pub mod access;
 mod allocator;
+mod batching;
 pub mod certs;
 pub mod client;
 pub mod clock;

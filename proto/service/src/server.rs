@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::FutureExt;
+use futures::{FutureExt, TryStreamExt};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
@@ -21,6 +21,7 @@ use tonic_health::server::HealthReporter;
 use crate::MAX_FRAME_BYTES;
 use crate::access::AccessLayer;
 use crate::access::provider::TokenCheck;
+use crate::batching::Batched;
 use crate::metrics::{self, Monitoring};
 use crate::tls::{self, Security};
 use crate::traffic::Traffic;
@@ -185,10 +186,10 @@ pub async fn serve(
         let _ = stopped.await;
     };
     let mut server = match security {
-        Security::InsecureDev => router.serve_with_incoming_shutdown(incoming, stopped).boxed(),
+        Security::InsecureDev => router.serve_with_incoming_shutdown(incoming.map_ok(Batched::new), stopped).boxed(),
         Security::Mtls(identity) => {
             let proven = tls::accept(identity, incoming, limits.handshake_timeout);
-            router.serve_with_incoming_shutdown(proven, stopped).boxed()
+            router.serve_with_incoming_shutdown(proven.map_ok(Batched::new), stopped).boxed()
         }
     };
     tokio::select! {

@@ -57,10 +57,7 @@ pub(crate) struct Connector {
 }
 
 impl Connector {
-    pub(crate) fn new(identity: Identity, patience: Duration) -> Self {
-        let mut tcp = HttpConnector::new();
-        tcp.set_nodelay(true);
-        tcp.set_connect_timeout(Some(patience));
+    pub(crate) fn new(identity: Identity, tcp: HttpConnector) -> Self {
         Self { identity, tcp }
     }
 }
