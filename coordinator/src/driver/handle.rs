@@ -317,9 +317,9 @@ impl Handle {
     ///
     /// # Errors
     /// A refusal by the state; `NOT_LEADER`, `OVERLOADED`, `OUTCOME_UNKNOWN`, `SHUTTING_DOWN`.
-    pub async fn place_order(&self, request: OrderRequest) -> Result<Answer, Reject> {
+    pub async fn place_order(&self, request: Box<OrderRequest>) -> Result<Answer, Reject> {
         let (reply, answer) = oneshot::channel();
-        self.ask(Request::Order(Box::new(request), reply))?;
+        self.ask(Request::Order(request, reply))?;
         answer.await.map_err(|_| shutting_down())?
     }
 

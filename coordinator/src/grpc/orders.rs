@@ -42,7 +42,8 @@ impl OrderService for Orders {
         self.await_leader().await;
         if !self.leads() {
             let forward = |channel, request| async move { OrderServiceClient::new(channel).place_order(request).await };
-            return self.forward(&asked, message, forward).await;
+            // Boxed, because every order would otherwise carry and copy the room for this call.
+            return Box::pin(self.forward(&asked, message, forward)).await;
         }
         let PlaceOrderRequest { order, incarnation, reservation_id, holds, compute_taxes, price_signature } = message;
         let mut order = order.unwrap_or_default();
@@ -50,7 +51,8 @@ impl OrderService for Orders {
         let tax_difference = self.tax(&mut order, compute_taxes).map_err(|reject| to_status(&reject))?;
         let holds = self.holds(&order, &price_signature, holds);
         let principal = asked.principal;
-        let request = OrderRequest { principal, order, hash, incarnation, reservation_id, holds, tax_difference };
+        let request =
+            Box::new(OrderRequest { principal, order, hash, incarnation, reservation_id, holds, tax_difference });
         match self.handle.place_order(request).await.map_err(|reject| self.refuse(&reject))? {
             Answer::OrderPlaced { order_id, already_placed } => Ok(Response::new(PlaceOrderResponse {
                 status: Some(self.status_of(&order_id)?),

@@ -53,7 +53,7 @@ async fn what_does_not_fit_is_refused_at_once_and_what_was_taken_is_answered() {
     };
     let (mut waiting, mut refused) = (Vec::new(), 0);
     for n in 0..10 * QUEUE {
-        let mut placing = Box::pin(handle.place_order(request(n)));
+        let mut placing = Box::pin(handle.place_order(request(n).into()));
         match placing.as_mut().now_or_never() {
             None => waiting.push(placing),
             Some(outcome) => {
@@ -84,7 +84,7 @@ async fn what_does_not_fit_is_refused_at_once_and_what_was_taken_is_answered() {
         );
     }
     // And it goes on: there is room again.
-    let next = handle.place_order(request(0)).await.unwrap_err();
+    let next = handle.place_order(request(0).into()).await.unwrap_err();
     assert_ne!(next.reason, Reason::ShuttingDown);
     handle.tell(Control::Stop).await;
     thread.join().unwrap().unwrap();
