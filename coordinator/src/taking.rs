@@ -3,13 +3,13 @@
 //! In a group below [`PIECES_LEVEL`], a replica may still be rolled back to a release that can't read such incremental snapshots. So each snapshot of
 //! such a group holds the whole state and every pending feed.
 
+mod pace;
 #[cfg(test)]
 mod tests;
 
 use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use stockmesh_coordinator_core::{FeedStanding, Snapshot, State};
 
@@ -18,16 +18,13 @@ use crate::fault::Fault;
 use crate::machine::load;
 use crate::outbox::{Outbox, Pin};
 use crate::storage::partial::Partial;
-use crate::storage::pieces::Pieces;
 use crate::storage::snapshots::{Manifest, Place, ROOT, Snapshots};
 use crate::storage::{StorageFault, backup, steps};
+use pace::Pace;
+pub use pace::Spread;
 
 /// The first feature level at which every replica reads snapshots of pieces.
 const PIECES_LEVEL: u32 = 4;
-/// Approximate bytes between two syncs. The log's own sync waits for at most this much.
-const SYNCED_AT_ONCE: u64 = 1 << 20;
-/// Longest rest.
-const REST: Duration = Duration::from_millis(50);
 
 /// A snapshot to be written.
 pub struct SnapshotJob {
@@ -36,13 +33,26 @@ pub struct SnapshotJob {
     /// For a whole snapshot: prevents deletion of feeds before they are copied.
     _pin: Option<Pin>,
     manifest: Manifest,
+    spread: Spread,
 }
 
 impl SnapshotJob {
     /// Creates a job for a state and its feeds. Call it on the thread that acknowledges, if there is one.
     pub(crate) fn of(state: &State, outbox: &Arc<Outbox>, manifest: Manifest) -> Self {
         let pin = (state.feature_level() < PIECES_LEVEL).then(|| outbox.pin());
-        Self { snapshot: state.snapshot().to_be_written(), outbox: outbox.clone(), _pin: pin, manifest }
+        Self {
+            snapshot: state.snapshot().to_be_written(),
+            outbox: outbox.clone(),
+            _pin: pin,
+            manifest,
+            spread: Spread::default(),
+        }
+    }
+
+    /// Slows a snapshot of pieces that nobody waits for.
+    #[must_use]
+    pub fn spread(self, spread: Spread) -> Self {
+        Self { spread, ..self }
     }
 
     /// Writes the snapshot, and syncs the feeds up to it. The log may then be compacted up to the snapshot.
@@ -57,7 +67,7 @@ impl SnapshotJob {
             snapshots.pieces().seal()?;
             return self.write_whole(snapshots);
         }
-        let mut pace = Pace { pieces: snapshots.pieces(), since: Instant::now(), failed: None };
+        let mut pace = Pace::new(snapshots.pieces(), self.spread);
         let saved = self.snapshot.save(&snapshots.store(), &mut || pace.pause());
         steps::done("pieces are written");
         snapshots.pieces().tidy(&mut || pace.pause())?;
@@ -131,7 +141,8 @@ pub fn back_up(
     match kind {
         BackupKind::Whole => {
             let snapshot = load(snapshots, place, &manifest)?.snapshot();
-            SnapshotJob { snapshot, outbox: outbox.clone(), _pin: None, manifest }.write_whole(beside.snapshots())?;
+            SnapshotJob { snapshot, outbox: outbox.clone(), _pin: None, manifest, spread: Spread::default() }
+                .write_whole(beside.snapshots())?;
         }
         BackupKind::Incremental => {
             let mut partial = beside.snapshots().begin("taken")?;
@@ -143,30 +154,4 @@ pub fn back_up(
     // After the copy, because entries are only ever removed.
     feeds.iter().try_for_each(|standing| outbox.check_unacknowledged(standing))?;
     Ok(backup::write(beside.snapshots(), place, out)?)
-}
-
-/// Throttles a snapshot in favour of orders: syncs a little at a time, then rests as long as the write took.
-struct Pace<'a> {
-    pieces: &'a Pieces,
-    /// End of the last rest.
-    since: Instant,
-    failed: Option<StorageFault>,
-}
-
-impl Pace<'_> {
-    fn pause(&mut self) {
-        match self.pieces.sync_beyond(SYNCED_AT_ONCE) {
-            Ok(true) => {
-                std::thread::sleep(self.since.elapsed().min(REST));
-                self.since = Instant::now();
-            }
-            Ok(false) => {}
-            // Unsynced pieces may be gone, and a later sync need not say so.
-            Err(fault) => self.failed = Some(fault),
-        }
-    }
-
-    fn end(self) -> Result<(), StorageFault> {
-        self.failed.map_or(Ok(()), Err)
-    }
 }

@@ -122,7 +122,9 @@ pub struct Driver<P: Peers> {
     control: mpsc::WeakSender<Control>,
     last_snapshot: Place,
     applied_bytes: u64,
-    snapshotting: bool,
+    snapshotting: Option<snapshotting::Running>,
+    /// Start of the last snapshot, or of the driver.
+    snapshot_begun: Instant,
     snapshot_costs: snapshotting::Costs,
     /// The members changed since the last snapshot. A new member can only be sent a snapshot that lists it.
     snapshot_wanted: bool,
@@ -209,7 +211,8 @@ impl<P: Peers> Driver<P> {
             control: control_sender.downgrade(),
             last_snapshot: snapshot,
             applied_bytes: 0,
-            snapshotting: false,
+            snapshotting: None,
+            snapshot_begun: Instant::now(),
             snapshot_costs: snapshotting::Costs::default(),
             snapshot_wanted: false,
             transfers: BTreeMap::new(),
@@ -226,6 +229,9 @@ impl<P: Peers> Driver<P> {
     pub fn run(mut self, inbox: Inbox) -> Result<(), Fault> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().map_err(Fault::Thread)?;
         let ended = runtime.block_on(self.serve(inbox));
+        if let Some(running) = self.snapshotting.take() {
+            running.finish();
+        }
         // It holds the log's lock: whoever opens the folder next must not find it taken.
         if let Some(purge) = self.purge.take()
             && purge.join().is_err()

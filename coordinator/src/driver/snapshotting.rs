@@ -11,14 +11,35 @@
 //! Replicas apply the same log at the same time, so they stagger their snapshots. After a start, the first snapshots are spread over one snapshot
 //! interval, and later snapshots stay apart. So snapshots never slow orders on a majority at once by competing for processors and disks.
 
+use std::sync::mpsc::{Receiver, channel};
+use std::time::{Duration, Instant};
+
 use super::{Control, Driver, Peers, SnapshotPolicy};
 use crate::fault::Fault;
 use crate::storage::snapshots::{Manifest, Place, ROOT, Snapshots};
+use crate::taking::Spread;
 
 /// Snapshots that write at most this many bytes count as free.
 const CHEAP: u64 = 4 << 20;
 /// A log this many times its configured size is compacted even by a whole snapshot, because a restart replays it.
 const LONGEST_WHOLE: u64 = 4;
+/// How long a stopping replica waits for its snapshot. The next start removes an unfinished one.
+const STOP_PATIENCE: Duration = Duration::from_secs(5);
+
+/// A snapshot that is being written.
+pub(super) struct Running {
+    spread: Spread,
+    /// Closes after the last write.
+    written: Receiver<()>,
+}
+
+impl Running {
+    /// Waits for the last write, because this process may open the folder again.
+    pub(super) fn finish(self) {
+        self.spread.hurry();
+        let _ = self.written.recv_timeout(STOP_PATIENCE);
+    }
+}
 
 /// Bytes that snapshots write.
 #[derive(Clone, Copy, Debug, Default)]
@@ -69,21 +90,33 @@ impl<P: Peers> Driver<P> {
             None => spread(logged, rank, voters.len()),
         };
         let is_due = policy.is_due(counted(entries), counted(self.applied_bytes), self.snapshot_costs);
-        if self.snapshotting || entries == 0 || !(self.snapshot_wanted || is_due) {
+        if let Some(running) = &self.snapshotting {
+            // The next snapshot is wanted now, or the load has risen.
+            if self.snapshot_wanted || self.applied_bytes >= policy.every_bytes / 2 {
+                running.spread.hurry();
+            }
+            return Ok(());
+        }
+        if entries == 0 || !(self.snapshot_wanted || is_due) {
             return Ok(());
         }
         let Some(control) = self.control.upgrade() else { return Ok(()) };
         let place = Place { index, term };
-        let job = self.machine.begin_snapshot(self.identity, place, self.replica.members());
+        let interval = std::mem::replace(&mut self.snapshot_begun, Instant::now()).elapsed();
+        let expected = self.snapshot_costs.last.unwrap_or(0).max(self.applied_bytes);
+        let spread = if self.snapshot_wanted { Spread::default() } else { Spread::new(expected, interval) };
+        let job = self.machine.begin_snapshot(self.identity, place, self.replica.members()).spread(spread.clone());
         let snapshots = self.snapshots.clone();
         self.snapshot_costs.before = snapshots.pieces().written();
-        self.snapshotting = true;
+        let (writing, written) = channel();
+        self.snapshotting = Some(Running { spread, written });
         self.snapshot_wanted = false;
         self.applied_bytes = 0;
         std::thread::Builder::new()
             .name("snapshot".to_owned())
             .spawn(move || {
                 let taken = job.write(&snapshots);
+                drop(writing);
                 // The driver has stopped when this fails: nobody is left to tell.
                 let _ = control.blocking_send(Control::SnapshotTaken { place, taken });
             })
@@ -93,7 +126,7 @@ impl<P: Peers> Driver<P> {
 
     /// Handles a snapshot that was written and synced, or that failed.
     pub(super) fn snapshot_taken(&mut self, place: Place, taken: Result<Manifest, Fault>) -> Result<(), Fault> {
-        self.snapshotting = false;
+        self.snapshotting = None;
         if place <= self.last_snapshot {
             // A newer one was installed meanwhile, and may have replaced feeds while this one was written.
             return Ok(());

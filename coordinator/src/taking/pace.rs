@@ -1,0 +1,117 @@
+//! Throttles a snapshot in favour of orders. It syncs a little at a time, and then rests as long as it has worked.
+//!
+//! That alone takes half a processor, which delays orders. So a routine snapshot is also spread over a part of the time until the next one.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use crate::storage::StorageFault;
+use crate::storage::pieces::Pieces;
+
+/// Approximate bytes between two syncs. The log's own sync waits for at most this much.
+const SYNCED_AT_ONCE: u64 = 1 << 20;
+/// Longest rest after a sync.
+const REST: Duration = Duration::from_millis(50);
+/// Longest spread, because changed records take their memory twice until the snapshot ends.
+const LONGEST: Duration = Duration::from_secs(8);
+/// Bytes a second that orders hardly notice. No snapshot is slowed below this rate.
+const SLOWEST: u64 = 8 << 20;
+
+/// The least time for a snapshot's expected bytes. Further bytes are not slowed. The default slows nothing.
+#[derive(Clone, Debug, Default)]
+pub struct Spread {
+    bytes: u64,
+    period: Duration,
+    /// Shared by clones.
+    is_hurried: Arc<AtomicBool>,
+}
+
+impl Spread {
+    /// Spreads `bytes` over a quarter of the `interval` between snapshots. So the snapshots of three replicas stay apart.
+    #[must_use]
+    pub fn new(bytes: u64, interval: Duration) -> Self {
+        let slowest = Duration::from_secs_f64(bytes as f64 / SLOWEST as f64);
+        Self { bytes, period: (interval / 4).min(slowest).min(LONGEST), is_hurried: Arc::default() }
+    }
+
+    /// Ends the spread, because somebody waits for the snapshot.
+    pub fn hurry(&self) {
+        self.is_hurried.store(true, Ordering::Relaxed);
+    }
+
+    /// The least time for the first `written` bytes.
+    fn time_for(&self, written: u64) -> Duration {
+        if self.is_hurried.load(Ordering::Relaxed) {
+            return Duration::ZERO;
+        }
+        self.period.mul_f64(written.min(self.bytes) as f64 / self.bytes.max(1) as f64)
+    }
+}
+
+pub(super) struct Pace<'a> {
+    pieces: &'a Pieces,
+    spread: Spread,
+    /// The snapshot's start, and the store's written bytes then.
+    begun: (Instant, u64),
+    /// End of the last rest.
+    since: Instant,
+    /// Time worked since the last sync, less the rests.
+    owed: Duration,
+    failed: Option<StorageFault>,
+}
+
+impl<'a> Pace<'a> {
+    pub fn new(pieces: &'a Pieces, spread: Spread) -> Self {
+        let since = Instant::now();
+        Self { pieces, spread, begun: (since, pieces.written()), since, owed: Duration::ZERO, failed: None }
+    }
+
+    /// Call it after each write.
+    pub fn pause(&mut self) {
+        let synced = self.pieces.sync_beyond(SYNCED_AT_ONCE);
+        self.owed += self.since.elapsed();
+        let (begun, before) = self.begun;
+        let due = self.spread.time_for(self.pieces.written().saturating_sub(before));
+        let mut rest = due.saturating_sub(begun.elapsed());
+        match synced {
+            Ok(true) => rest = rest.max(std::mem::take(&mut self.owed).min(REST)),
+            Ok(false) => self.owed = self.owed.saturating_sub(rest),
+            // Unsynced pieces may be gone, and a later sync need not say so.
+            Err(fault) => self.failed = Some(fault),
+        }
+        std::thread::sleep(rest);
+        self.since = Instant::now();
+    }
+
+    pub fn end(self) -> Result<(), StorageFault> {
+        self.failed.map_or(Ok(()), Err)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_running_snapshot_can_be_hurried() {
+        let of_driver = Spread::new(80 << 20, Duration::from_secs(20));
+        let of_job = of_driver.clone();
+        assert!(!of_job.time_for(1 << 20).is_zero());
+        of_driver.hurry();
+        assert!(of_job.time_for(1 << 20).is_zero());
+    }
+
+    #[test]
+    fn a_snapshot_is_spread_evenly_and_within_bounds() {
+        let ms = |expected_mib: u64, interval_s, written_mib: u64| {
+            Spread::new(expected_mib << 20, Duration::from_secs(interval_s)).time_for(written_mib << 20).as_millis()
+        };
+        assert_eq!([0, 20, 80].map(|written| ms(80, 20, written)), [0, 1_250, 5_000]);
+        assert_eq!(ms(80, 20, 5_000), 5_000, "unexpected bytes are not slowed");
+        assert_eq!(ms(1, 86_400, 1), 125, "a small snapshot after a quiet day");
+        assert_eq!(ms(5_000, 86_400, 5_000), 8_000, "a large one");
+        assert_eq!(ms(0, 20, 80), 0);
+        assert_eq!(Spread::default().time_for(u64::MAX), Duration::ZERO);
+    }
+}
