@@ -299,7 +299,7 @@ fn play(options: DemoOptions, output: &OutputArgs) -> anyhow::Result<bool> {
 }
 
 fn bench(args: &BenchArgs) -> anyhow::Result<bool> {
-    let reports = until_interrupted(crate::bench::run(args))?;
+    let reports = until_interrupted(crate::bench::runtime(), crate::bench::run(args))?;
     reports.iter().for_each(crate::bench::Report::print);
     Ok(reports.iter().all(|report| report.replicas_agree))
 }
@@ -308,13 +308,16 @@ fn load(args: &LoadArgs) -> anyhow::Result<bool> {
     if args.answers()? {
         return Ok(true);
     }
-    let report = until_interrupted(crate::load::run(args))?;
+    let report = until_interrupted(tokio::runtime::Builder::new_multi_thread(), crate::load::run(args))?;
     report.print();
     Ok(report.passed())
 }
 
-fn until_interrupted<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().context("no runtime")?;
+fn until_interrupted<T>(
+    mut runtime: tokio::runtime::Builder,
+    work: impl Future<Output = anyhow::Result<T>>,
+) -> anyhow::Result<T> {
+    let runtime = runtime.enable_all().build().context("no runtime")?;
     // Boxed: see `stockmesh_service::verb`.
     let work = Box::pin(work);
     runtime.block_on(async {

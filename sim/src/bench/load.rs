@@ -1,6 +1,6 @@
 //! Generates random orders, and places them as single calls or on a stream.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use hdrhistogram::Histogram;
@@ -176,35 +176,38 @@ impl Measured {
     }
 }
 
+fn lock(measured: &Mutex<Measured>) -> MutexGuard<'_, Measured> {
+    measured.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 impl Load {
     /// Places orders with one call each.
     pub async fn unary(&self, channels: Vec<Channel>) -> anyhow::Result<Figures> {
-        let measured = Measured::over(self.period)?;
+        // Shared, because a histogram for each worker would not fit the processor's cache.
+        let measured = Arc::new(Mutex::new(Measured::over(self.period)?));
+        let until = lock(&measured).until;
         let mut workers = Vec::with_capacity(self.in_flight);
         for worker in 0..self.in_flight {
             let channel = channels[worker % channels.len()].clone();
-            let mut measured = measured.clone();
+            let measured = measured.clone();
             let series = Series::new(self.orders.clone(), format!("{}-{worker}", self.prefix), worker as u64 + 1);
             workers.push(tokio::spawn(async move {
                 let mut client = OrderServiceClient::new(channel);
                 for number in 0u64.. {
-                    if !measured.goes_on() {
+                    let sent = Instant::now();
+                    if sent >= until {
                         break;
                     }
-                    let sent = Instant::now();
-                    measured.note(sent, place_one(&mut client, &series, number).await?);
+                    let placed = place_one(&mut client, &series, number).await?;
+                    lock(&measured).note(sent, placed);
                 }
-                Ok::<_, Status>(measured)
+                Ok::<_, Status>(())
             }));
         }
-        let mut all = measured;
         for worker in workers {
-            let Measured { placed, refused, latency_us, .. } = worker.await??;
-            all.placed += placed;
-            all.refused += refused;
-            all.latency_us.add(latency_us)?;
+            worker.await??;
         }
-        Ok(all.figures())
+        Ok(lock(&measured).clone().figures())
     }
 
     /// Places orders with one call each, at a fixed rate however slow the answers are. Latency counts from when an order was due.
@@ -225,14 +228,13 @@ impl Load {
             let (series, measured) = (series.clone(), measured.clone());
             tokio::spawn(async move {
                 let placed = place_one(&mut client, &series, n.into()).await.unwrap_or(false);
-                measured.lock().unwrap_or_else(PoisonError::into_inner).note(due, placed);
+                lock(&measured).note(due, placed);
                 drop(place);
             });
         }
         // All places are free once all have answered.
         let _all = places.acquire_many(u32::try_from(self.in_flight)?).await?;
-        let measured = measured.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        Ok(measured.figures())
+        Ok(lock(&measured).clone().figures())
     }
 
     /// Places all orders on one stream that follows the leader.

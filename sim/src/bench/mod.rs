@@ -36,6 +36,7 @@ mod subject;
 use std::path::PathBuf;
 
 use anyhow::Context as _;
+use tokio::runtime::Builder;
 
 pub(crate) use group::Group;
 pub(crate) use hardware::Hardware;
@@ -96,6 +97,17 @@ pub struct BenchArgs {
     /// Write the figures as JSON, too; several groups give a list
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
+}
+
+/// The runtime of the load generator, which leaves half of the processors to the replicas. Calls that move between two threads cost more than on one.
+pub(crate) fn runtime() -> Builder {
+    let threads = std::thread::available_parallelism().map_or(1, |processors| processors.get() / 2);
+    if threads <= 1 {
+        return Builder::new_current_thread();
+    }
+    let mut runtime = Builder::new_multi_thread();
+    runtime.worker_threads(threads);
+    runtime
 }
 
 /// Runs the benchmark. Returns one report for each group.
