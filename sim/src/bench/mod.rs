@@ -99,7 +99,7 @@ pub struct BenchArgs {
     json: Option<PathBuf>,
 }
 
-/// The runtime of the load generator, which leaves half of the processors to the replicas. Calls that move between two threads cost more than on one.
+/// The runtime of the load generator, which leaves half of the processors to the replicas.
 pub(crate) fn runtime() -> Builder {
     let threads = std::thread::available_parallelism().map_or(1, |processors| processors.get() / 2);
     if threads <= 1 {
