@@ -79,7 +79,7 @@ impl<'a> dyn Archive + 'a {
     }
 
     /// The body hash of a remembered request.
-    pub(crate) fn request(&self, id: RequestId) -> Option<BodyHash> {
+    pub fn request(&self, id: RequestId) -> Option<BodyHash> {
         match self.change(Key::Request(id))? {
             Change::Request(_, body, _) => Some(body),
             _ => None,

@@ -190,7 +190,7 @@ impl Engine {
     }
 
     /// Runs a lookup. A store fault is recorded, and the open group is then never handed out.
-    fn look<T>(&mut self, look: impl FnOnce(&dyn Archive) -> T) -> T {
+    pub(super) fn look<T>(&mut self, look: impl FnOnce(&dyn Archive) -> T) -> T {
         let archive = self.archive();
         let found = look(&archive);
         if let Some(fault) = archive.fault() {

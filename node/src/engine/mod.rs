@@ -168,6 +168,11 @@ impl Engine {
         Overlay::new(&*self.store, &self.batch)
     }
 
+    /// Whether a request with this id took effect. Handling it again writes nothing.
+    pub(crate) fn remembers(&mut self, id: RequestId) -> bool {
+        self.look(|archive| archive.request(id)).is_some()
+    }
+
     /// Executes a command into the open group. A repeated request gets its original answer.
     ///
     /// # Errors

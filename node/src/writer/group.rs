@@ -140,6 +140,11 @@ impl Question {
         self.refusal(reject)();
     }
 
+    /// A repeat needs no room on the disk, and a refusal would hide that its request took effect. A handheld's step needs room for its number.
+    fn is_repeat(&self, engine: &mut Engine) -> bool {
+        matches!(self, Self::Command { by: By { step: None, .. }, request: Some(request), .. } if engine.remembers(request.id))
+    }
+
     fn refusal(self, reject: Reject) -> Release {
         match self {
             Self::Command { reply, .. } => release(reply, Err(reject)),
@@ -227,7 +232,7 @@ impl Forming {
             | Question::Follow { .. }
             | Question::Recover { .. }
             | Question::Refused { .. }
-                if self.disk_is_low =>
+                if self.disk_is_low && !question.is_repeat(engine) =>
             {
                 question.refusal(read_only())
             }

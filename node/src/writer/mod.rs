@@ -189,7 +189,7 @@ impl WriterHandle {
         }
     }
 
-    /// The disk is nearly full: only reads are answered.
+    /// The disk is nearly full: only reads and repeated requests are answered.
     #[must_use]
     pub fn disk_is_low(&self) -> bool {
         self.disk_is_low.load(Ordering::Relaxed)

@@ -340,10 +340,15 @@ fn a_nearly_full_disk_is_read_only_until_there_is_room_again() {
         let node = node_on(&disk, false);
         node.range(&coordinator).await;
         node.room.store(1_000_000, Ordering::Relaxed);
-        node.receive(1).await.unwrap();
+        let first = node.receive(1).await.unwrap();
         for n in 2..5 {
             assert_eq!(node.receive(n).await.unwrap_err().reason, Reason::ReadOnly);
         }
+        let stored = node.disk.0.lock().unwrap().durable.clone();
+        assert_eq!(node.receive(1).await, Ok(first), "a repeat gets the first answer");
+        let other = node.node.command(Principal::insecure(), Some(stamp(2)), sale("s-1", "A", 1)).await;
+        assert_eq!(other.unwrap_err().reason, Reason::ReadOnly, "a refused id is not remembered");
+        assert_eq!(node.disk.0.lock().unwrap().durable, stored);
         let followed = node.node.follow(coordinator.feed.clone(), coordinator.entries.clone()).await;
         assert_eq!(followed.unwrap_err().reason, Reason::ReadOnly);
         let on_hand = node.node.read(|view| Ok(view.state.cell(&key("A")).unwrap().on_hand)).await.unwrap();

@@ -130,7 +130,7 @@ impl<'a> Worker<'a> {
                 Ok(())
             }
             // It takes nothing on just now: open work is looked for again.
-            Some(Reason::Recovering | Reason::Fenced | Reason::ReadOnly) => Ok(()),
+            Some(Reason::Recovering | Reason::Fenced) => Ok(()),
             // Counted, and judged at the end: the run goes on, to see what else there is.
             Some(Reason::InsufficientOnHand) => {
                 let item = |task: &Task| task.stock_key.clone().unwrap_or_default().item;

@@ -1,4 +1,6 @@
-//! A client that waits out overload. Without it, a machine that stalls for half a second would end a demo.
+//! A client that waits out overload and full disks. Without it, a machine that stalls for half a second would end a demo.
+//!
+//! An earlier attempt of a refused request may still take effect, so only a repeat with the same id tells the outcome.
 
 use std::ops::Deref;
 use std::time::{Duration, Instant};
@@ -13,7 +15,7 @@ use tonic::{Response, Status};
 #[derive(Clone)]
 pub struct Patient {
     cluster: Cluster,
-    /// How long `OVERLOADED` is retried.
+    /// How long `OVERLOADED` and `READ_ONLY` are retried.
     patience: Duration,
 }
 
@@ -27,7 +29,7 @@ impl Patient {
         Self { cluster: self.cluster.with_deadline(deadline), patience: Duration::ZERO }
     }
 
-    /// As [`Cluster::call`], and retries `OVERLOADED` too.
+    /// As [`Cluster::call`], and retries `OVERLOADED` and `READ_ONLY` too.
     ///
     /// # Errors
     /// Any other refusal, or the last failure at the deadline.
@@ -36,7 +38,7 @@ impl Patient {
         F: Fn(Channel) -> Fut,
         Fut: Future<Output = Result<Response<R>, Status>>,
     {
-        retry(&[Reason::Overloaded], self.patience, || self.cluster.call(&ask)).await
+        retry(&[Reason::Overloaded, Reason::ReadOnly], self.patience, || self.cluster.call(&ask)).await
     }
 }
 
@@ -85,10 +87,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_overload_is_retried_and_not_in_load_tests() {
+    async fn only_passing_refusals_are_retried_and_not_in_load_tests() {
         let hour = Duration::from_secs(3_600);
         let client = Patient::new(Dialer::new(Security::InsecureDev), vec!["127.0.0.1:1".to_owned()], hour);
         assert_eq!(refused_twice(&client, Reason::Overloaded).await, (3, true));
+        assert_eq!(refused_twice(&client, Reason::ReadOnly).await, (3, true));
         assert_eq!(refused_twice(&client, Reason::UnknownOrder).await, (1, false));
         assert_eq!(refused_twice(&client.hasty(hour), Reason::Overloaded).await, (1, false));
     }
