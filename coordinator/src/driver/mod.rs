@@ -43,7 +43,7 @@ pub use handle::{
 pub use open::{Beginning, Opened, open};
 
 use crate::fault::Fault;
-use crate::leader::{Asked, Leader, Origin, View};
+use crate::leader::{Asked, Leader, Origin, View, not_leader};
 use crate::machine::Machine;
 use crate::replica::Replica;
 use crate::replica::members::{Members, StoreId};
@@ -449,6 +449,11 @@ impl<P: Peers> Driver<P> {
 
     fn request(&mut self, (since, request): (Instant, Request)) {
         if since.elapsed() > handle::MAX_WAIT {
+            // A follower stalls while it replays its log or installs a snapshot. The group is not overloaded then: another replica can answer.
+            if !self.replica.leads() {
+                request.refuse(&not_leader());
+                return;
+            }
             request.refuse(&Reject::new(
                 Reason::Overloaded,
                 format!("it waited for {} ms and was not begun: repeat after a delay", handle::MAX_WAIT.as_millis()),

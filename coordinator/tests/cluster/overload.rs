@@ -1,10 +1,13 @@
 //! Tests a load of ten times a replica's queue capacity: excess requests are refused at once with a retry delay, and accepted ones are answered.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::time::Duration;
 
 use futures::FutureExt;
-use stockmesh_coordinator::driver::{self, Beginning, Control, Driver, DriverOptions, Peers, SnapshotPolicy};
+use stockmesh_coordinator::driver::{
+    self, Beginning, Control, Driver, DriverOptions, Handle, Inbox, Peers, SnapshotPolicy,
+};
 use stockmesh_coordinator::leader::OrderRequest;
 use stockmesh_coordinator::replica::members::Members;
 use stockmesh_coordinator::storage::identity::{FORMAT, Identity};
@@ -27,12 +30,11 @@ impl Peers for Nobody {
     fn members(&mut self, _: &Members) {}
 }
 
-#[tokio::test]
-async fn what_does_not_fit_is_refused_at_once_and_what_was_taken_is_answered() {
-    let folder = tempfile::tempdir().unwrap();
+/// Replica 1 of these voters, not running yet.
+fn stalled(folder: &Path, voters: Vec<u64>) -> (Driver<Nobody>, Inbox, Handle) {
     let identity = Identity { format: FORMAT, group: 1, incarnation: 1, replica_id: 1 };
-    let beginning = Beginning { voters: vec![1], addresses: BTreeMap::new() };
-    let opened = driver::open(folder.path(), identity, &beginning, 1).unwrap();
+    let beginning = Beginning { voters, addresses: BTreeMap::new() };
+    let opened = driver::open(folder, identity, &beginning, 1).unwrap();
     let options = DriverOptions {
         tick: Duration::from_millis(10),
         snapshots: SnapshotPolicy { every_entries: 1_000, every_bytes: 1 << 20, keep_entries: 10 },
@@ -40,7 +42,27 @@ async fn what_does_not_fit_is_refused_at_once_and_what_was_taken_is_answered() {
         desks: Vec::new(),
         clock: || 1_795_000_000_000,
     };
-    let (driver, inbox, handle) = Driver::new(opened, Nobody, options).unwrap();
+    Driver::new(opened, Nobody, options).unwrap()
+}
+
+#[tokio::test]
+async fn a_stalled_follower_sends_its_callers_to_another_replica() {
+    let folder = tempfile::tempdir().unwrap();
+    let (driver, inbox, handle) = stalled(folder.path(), vec![1, 2, 3]);
+    let mut read = Box::pin(handle.linearize());
+    assert!(read.as_mut().now_or_never().is_none());
+    // Longer than a request may wait, as during the replay of a log.
+    tokio::time::sleep(Duration::from_millis(600)).await;
+    let thread = std::thread::spawn(move || driver.run(inbox));
+    assert_eq!(read.await.unwrap_err().reason, Reason::NotLeader);
+    handle.tell(Control::Stop).await;
+    thread.join().unwrap().unwrap();
+}
+
+#[tokio::test]
+async fn what_does_not_fit_is_refused_at_once_and_what_was_taken_is_answered() {
+    let folder = tempfile::tempdir().unwrap();
+    let (driver, inbox, handle) = stalled(folder.path(), vec![1]);
     // Nobody takes them yet: the queue fills up.
     let request = |n: usize| OrderRequest {
         principal: Principal::insecure(),
