@@ -159,6 +159,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_stopping_replica_waits_for_the_last_write_of_its_snapshot() {
+        let ((writing, written), (write, disk)) = (channel(), channel());
+        std::thread::spawn(move || {
+            std::thread::sleep(Duration::from_millis(20));
+            write.send("root").unwrap();
+            drop(writing);
+        });
+        Running { spread: Spread::default(), written }.finish();
+        assert_eq!(disk.try_recv(), Ok("root"));
+    }
+
+    #[test]
     fn a_whole_snapshot_writes_no_more_than_was_logged_unless_the_log_grows_too_long() {
         let policy = SnapshotPolicy { every_entries: 100, every_bytes: 64 << 20, keep_entries: 10 };
         let costs = |last: u64| Costs { last: Some(last << 20), before: 0, whole: true };

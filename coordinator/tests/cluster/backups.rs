@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use futures::StreamExt;
 use stockmesh_coordinator::config::Config;
-use stockmesh_coordinator::driver::{self, Beginning};
-use stockmesh_coordinator::restore::restore;
+use stockmesh_coordinator::driver::{self, Beginning, Opened};
+use stockmesh_coordinator::restore::{Restored, restore};
 use stockmesh_coordinator::storage::identity::{FORMAT, Identity};
 use stockmesh_proto::coordinator::v1::BackupChangesRequest;
 use stockmesh_proto::coordinator::v1::backup_service_client::BackupServiceClient;
@@ -21,7 +21,7 @@ async fn place_many(group: &Group, numbers: std::ops::Range<u32>) {
 }
 
 /// Runs a subcommand of `cluster` on a file, and returns its output.
-async fn cluster(group: &Group, words: &[&str], file: &Path) -> Result<String, String> {
+pub(crate) async fn cluster(group: &Group, words: &[&str], file: &Path) -> Result<String, String> {
     let output = verb(&group.addresses, 120, &[&["cluster"], words, &[file.to_str().unwrap()]].concat()).await;
     if output.status.success() { Ok(said(&output)) } else { Err(said(&output)) }
 }
@@ -32,7 +32,18 @@ fn pieces(folder: &Path) -> BTreeMap<PathBuf, u64> {
     files.map(Result::unwrap).map(|file| (file.path(), file.metadata().unwrap().len())).collect()
 }
 
-const INCREMENTAL: &[&str] = &["backup", "--incremental"];
+pub(crate) const INCREMENTAL: &[&str] = &["backup", "--incremental"];
+
+/// Restores a backup as a group of one replica.
+pub(crate) fn restore_alone(backup: &Path, data_dir: &Path, now: LogTime) -> Restored {
+    let settings = "group = 1\nreplica_id = 1\nlisten = '127.0.0.1:1'\ndata_dir = 'x'\nfinance = ['main']\nreplicas = [{ id = 1, address = '127.0.0.1:1' }]";
+    restore(backup, &toml::from_str::<Config>(settings).unwrap(), data_dir, now, &mut |_| ()).unwrap()
+}
+
+pub(crate) fn open_restored(data_dir: &Path) -> Opened {
+    let identity = Identity { format: FORMAT, group: 1, incarnation: 2, replica_id: 1 };
+    driver::open(data_dir, identity, &Beginning { voters: vec![1], ..Beginning::default() }, 1).unwrap()
+}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_second_backup_fetches_only_changes_and_restores_like_a_whole_one() {
@@ -52,18 +63,13 @@ async fn a_second_backup_fetches_only_changes_and_restores_like_a_whole_one() {
     cluster(&group, &["backup"], &file("whole")).await.unwrap();
     group.end().await;
 
-    let settings = "group = 1\nreplica_id = 1\nlisten = '127.0.0.1:1'\ndata_dir = 'x'\nfinance = ['main']\nreplicas = [{ id = 1, address = '127.0.0.1:1' }]";
-    let (config, now) = (toml::from_str::<Config>(settings).unwrap(), LogTime(stockmesh_service::clock::now_ms()));
-    let names = ["first", "second", "whole"];
-    let carried =
-        names.map(|name| restore(&file(name), &config, &replicas.path().join(name), now, &mut |_| ()).unwrap().carried);
+    let (names, now) = (["first", "second", "whole"], LogTime(stockmesh_service::clock::now_ms()));
+    let carried = names.map(|name| restore_alone(&file(name), &replicas.path().join(name), now).carried);
     assert!(carried[0] >= 1_030 && carried[1..] == [carried[0] + 10; 2], "{carried:?}");
     // A restored replica needs nothing from the backup's folder.
     drop(backups);
     let [first, second, whole] = names.map(|name| {
-        let identity = Identity { format: FORMAT, group: 1, incarnation: 2, replica_id: 1 };
-        let beginning = Beginning { voters: vec![1], ..Beginning::default() };
-        let opened = driver::open(&replicas.path().join(name), identity, &beginning, 1).unwrap();
+        let opened = open_restored(&replicas.path().join(name));
         let state = opened.machine.state().read().snapshot();
         // Between two backups the log may advance, which changes the head and with it the tail.
         let chunks = state.chunks().filter(|chunk| chunk.name.contains('/') && !chunk.name.starts_with("restore/"));

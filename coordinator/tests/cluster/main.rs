@@ -6,6 +6,7 @@ mod cold;
 mod diverged;
 mod faults;
 mod group;
+mod large;
 mod load;
 mod members;
 mod namespaces;

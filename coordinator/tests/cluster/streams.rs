@@ -20,7 +20,11 @@ use tonic::{Status, Streaming};
 use super::group::*;
 
 /// Sends orders on one stream, in messages of 20, and collects their outcomes.
-async fn place_all(group: &Group, at: usize, orders: &[wire::Order]) -> Result<BTreeMap<String, Vec<Outcome>>, Status> {
+pub(crate) async fn place_all(
+    group: &Group,
+    at: usize,
+    orders: &[wire::Order],
+) -> Result<BTreeMap<String, Vec<Outcome>>, Status> {
     let (sender, requests) = mpsc::channel(4);
     let mut client = OrderStreamServiceClient::new(group.channel(at));
     let mut answers = client.place_orders(ReceiverStream::new(requests)).await?.into_inner();
