@@ -33,26 +33,20 @@ pub struct SnapshotJob {
     /// For a whole snapshot: prevents deletion of feeds before they are copied.
     _pin: Option<Pin>,
     manifest: Manifest,
-    spread: Spread,
+    spread: Option<Spread>,
 }
 
 impl SnapshotJob {
     /// Creates a job for a state and its feeds. Call it on the thread that acknowledges, if there is one.
     pub(crate) fn of(state: &State, outbox: &Arc<Outbox>, manifest: Manifest) -> Self {
         let pin = (state.feature_level() < PIECES_LEVEL).then(|| outbox.pin());
-        Self {
-            snapshot: state.snapshot().to_be_written(),
-            outbox: outbox.clone(),
-            _pin: pin,
-            manifest,
-            spread: Spread::default(),
-        }
+        Self { snapshot: state.snapshot().to_be_written(), outbox: outbox.clone(), _pin: pin, manifest, spread: None }
     }
 
-    /// Slows a snapshot of pieces that nobody waits for.
+    /// Throttles a snapshot of pieces in favour of orders. Without this it runs at full speed, as a restore should.
     #[must_use]
     pub fn spread(self, spread: Spread) -> Self {
-        Self { spread, ..self }
+        Self { spread: Some(spread), ..self }
     }
 
     /// Writes the snapshot, and syncs the feeds up to it. The log may then be compacted up to the snapshot.
@@ -141,7 +135,7 @@ pub fn back_up(
     match kind {
         BackupKind::Whole => {
             let snapshot = load(snapshots, place, &manifest)?.snapshot();
-            SnapshotJob { snapshot, outbox: outbox.clone(), _pin: None, manifest, spread: Spread::default() }
+            SnapshotJob { snapshot, outbox: outbox.clone(), _pin: None, manifest, spread: None }
                 .write_whole(beside.snapshots())?;
         }
         BackupKind::Incremental => {

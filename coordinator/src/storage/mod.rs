@@ -14,6 +14,7 @@
 
 pub mod backup;
 pub mod backup_pieces;
+pub(crate) mod gradual;
 pub mod identity;
 pub mod log;
 pub mod manifest;

@@ -10,6 +10,7 @@ use std::sync::{Arc, PoisonError};
 
 use stockmesh_coordinator_core::ColdStore;
 
+use super::gradual::{Gradual, SYNCED_AT_ONCE};
 use super::manifest::{Manifest, ManifestFile};
 use super::pieces::Pieces;
 use super::snapshots::{MANIFEST, Place, ROOT, Snapshots, check_name, names, verify};
@@ -20,8 +21,6 @@ use super::{StorageFault, steps};
 pub const PIECES: &str = "pieces";
 /// Largest piece; a longer piece means corruption. A piece holds a few hundred records, and an order's record is at most about 400 KB.
 const MAX_PIECE_BYTES: usize = 128 << 20;
-/// Approximate bytes received between two syncs.
-const SYNCED_AT_ONCE: u64 = 4 << 20;
 
 /// A snapshot that is being written or received.
 pub struct Partial {
@@ -29,7 +28,7 @@ pub struct Partial {
     folder: PathBuf,
     files: Vec<ManifestFile>,
     /// The file that is being received, with its name and length so far. Files come one after the other.
-    open: Option<(String, File, u64)>,
+    open: Option<(String, Gradual, u64)>,
     /// Keep the folder if abandoned half-way, so that a later attempt can resume.
     keep: bool,
     /// For the `pieces` stream: the incomplete piece, and the bytes received so far.
@@ -79,12 +78,12 @@ impl Partial {
         check_name(name)?;
         let path = self.folder.join(name);
         let file = File::create_new(&path).map_err(StorageFault::io("could not create", &path))?;
-        let mut summed = Summed::new(std::io::BufWriter::with_capacity(256 << 10, file));
+        let mut summed = Summed::new(std::io::BufWriter::with_capacity(256 << 10, Gradual::new(file)));
         fill(&mut summed)?;
         let (inner, bytes, crc32, sha256) = summed.finish();
         let file =
             inner.into_inner().map_err(|error| StorageFault::io("could not write", &path)(error.into_error()))?;
-        file.sync_all().map_err(StorageFault::io("could not sync", &path))?;
+        file.finish().map_err(StorageFault::io("could not sync", &path))?;
         steps::done("a file is written");
         self.files.push(ManifestFile { name: name.to_owned(), bytes, crc32, sha256 });
         Ok(())
@@ -132,7 +131,7 @@ impl Partial {
                 file.set_len(0).map_err(StorageFault::io("could not cut", &path))?;
                 length = 0;
             }
-            self.open = Some((name.to_owned(), file, length));
+            self.open = Some((name.to_owned(), Gradual::new(file), length));
         }
         let Some((_, file, written)) = &mut self.open else { return Ok(()) };
         if *written != offset {
@@ -174,7 +173,7 @@ impl Partial {
 
     fn close(&mut self) -> Result<(), StorageFault> {
         if let Some((name, file, _)) = self.open.take() {
-            file.sync_all().map_err(StorageFault::io("could not sync", &self.folder.join(name)))?;
+            file.finish().map_err(StorageFault::io("could not sync", &self.folder.join(name)))?;
         }
         Ok(())
     }

@@ -7,10 +7,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::storage::StorageFault;
+use crate::storage::gradual::SYNCED_AT_ONCE;
 use crate::storage::pieces::Pieces;
 
-/// Approximate bytes between two syncs. The log's own sync waits for at most this much.
-const SYNCED_AT_ONCE: u64 = 1 << 20;
 /// Longest rest after a sync.
 const REST: Duration = Duration::from_millis(50);
 /// Longest spread, because changed records take their memory twice until the snapshot ends.
@@ -51,7 +50,8 @@ impl Spread {
 
 pub(super) struct Pace<'a> {
     pieces: &'a Pieces,
-    spread: Spread,
+    /// `None`: no order waits, so nothing is throttled.
+    spread: Option<Spread>,
     /// The snapshot's start, and the store's written bytes then.
     begun: (Instant, u64),
     /// End of the last rest.
@@ -62,17 +62,18 @@ pub(super) struct Pace<'a> {
 }
 
 impl<'a> Pace<'a> {
-    pub fn new(pieces: &'a Pieces, spread: Spread) -> Self {
+    pub fn new(pieces: &'a Pieces, spread: Option<Spread>) -> Self {
         let since = Instant::now();
         Self { pieces, spread, begun: (since, pieces.written()), since, owed: Duration::ZERO, failed: None }
     }
 
     /// Call it after each write.
     pub fn pause(&mut self) {
+        let Some(spread) = &self.spread else { return };
         let synced = self.pieces.sync_beyond(SYNCED_AT_ONCE);
         self.owed += self.since.elapsed();
         let (begun, before) = self.begun;
-        let due = self.spread.time_for(self.pieces.written().saturating_sub(before));
+        let due = spread.time_for(self.pieces.written().saturating_sub(before));
         let mut rest = due.saturating_sub(begun.elapsed());
         match synced {
             Ok(true) => rest = rest.max(std::mem::take(&mut self.owed).min(REST)),

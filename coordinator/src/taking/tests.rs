@@ -104,7 +104,7 @@ impl Replica {
     fn job(&self) -> SnapshotJob {
         let place = Place { index: self.index, term: 1 };
         let members = Members { conf: self.opened.log.members(), directory: self.opened.settings.directory.clone() };
-        self.opened.machine.begin_snapshot(IDENTITY, place, &members)
+        self.opened.machine.begin_snapshot(IDENTITY, place, &members).spread(Spread::default())
     }
 
     fn written(&self) -> u64 {
