@@ -56,7 +56,7 @@ impl State {
     fn sold(&self, line: u32, charge: u32, price: &wire::LinePrice, ordered: Quantity) -> SoldLine {
         let price = Charge::from(price);
         let mut sold = SoldLine { ordered, ..SoldLine::default() };
-        let refunds = self.supply.line_refunds(line).map(|known| known.refunds.as_slice()).unwrap_or_default();
+        let refunds = self.supply.refunds.of_line(line).map(|known| known.refunds.as_slice()).unwrap_or_default();
         for refund in refunds.iter().filter(|refund| refund.charge == charge && !refund.cancelled) {
             let amount = amount_of(refund, &price, ordered);
             if !refund.with_return {
@@ -100,7 +100,7 @@ impl State {
     /// Amount refunded for cancelled units and charges of an order, minor units.
     fn cancelled_refunded_minor(&self, order: &OrderRecord) -> i64 {
         let refunds =
-            self.supply.line_refunds(order.first_line).map(|known| known.refunds.as_slice()).unwrap_or_default();
+            self.supply.refunds.of_line(order.first_line).map(|known| known.refunds.as_slice()).unwrap_or_default();
         let of_cancelled = refunds.iter().filter(|refund| refund.cancelled);
         of_cancelled.map(|refund| refund.amount.as_ref().map_or(0, |amount| amount.minor)).sum()
     }
@@ -124,7 +124,7 @@ impl State {
         let mut accounts = Vec::new();
         for (index, line) in self.orders.lines_of(record) {
             let Sold { account, .. } = self.sold_line(index, &order);
-            let refunds = self.supply.line_refunds(index);
+            let refunds = self.supply.refunds.of_line(index);
             let cancelled_minor = if terms == Terms::Prepaid { account.cancelled_minor() } else { 0 };
             if refunds.is_some() || line.shipped != 0 || line.returned != 0 || cancelled_minor != 0 {
                 let known = refunds.cloned().unwrap_or_default();

@@ -169,6 +169,24 @@ pub(crate) trait Saved: Sized {
     fn read(from: &mut Reader<'_>) -> Result<Self, Wrong>;
 }
 
+impl Saved for u32 {
+    fn write(&self, to: &mut Writer) {
+        to.u32(*self);
+    }
+    fn read(from: &mut Reader<'_>) -> Result<Self, Wrong> {
+        from.u32()
+    }
+}
+
+impl Saved for Arc<str> {
+    fn write(&self, to: &mut Writer) {
+        to.slice(self.as_bytes());
+    }
+    fn read(from: &mut Reader<'_>) -> Result<Self, Wrong> {
+        from.shared_text()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -32,6 +32,8 @@ pub(crate) const MOST_WARM: usize = 1 << 17;
 pub(crate) trait Cold: Saved + Clone {
     /// Search key of a record; never changes. The key of each chunk's first record stays in memory.
     type Key: Copy + Debug;
+    /// A record counts this many times towards [`MOST_WARM`].
+    const WEIGHT: usize = 1;
 
     fn key(&self) -> Self::Key;
 }
@@ -303,7 +305,7 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
             // One that a clone went on with alone is not here.
             let Some(chunk) = self.chunk_in_memory(at) else { continue };
             let Some(values) = chunk.values.get() else { continue };
-            let is_excess = self.warm.len() * N >= MOST_WARM && chunk.piece.get().is_some();
+            let is_excess = self.warm.len() * N * T::WEIGHT >= MOST_WARM && chunk.piece.get().is_some();
             if (chunk.changed > before && !is_excess) || at + 1 == self.keys.len() {
                 self.warm.push_back(number);
                 continue;

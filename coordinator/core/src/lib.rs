@@ -20,6 +20,7 @@ mod answer;
 mod apply;
 mod codec;
 mod cold;
+mod cold_map;
 mod cow;
 pub mod decide;
 mod emissions;

@@ -195,8 +195,8 @@ impl State {
 
     /// Line and position of a committed refund that was requested directly at the coordinator.
     pub(crate) fn own_refund_key(&self, id: &str) -> Option<(u32, u32)> {
-        let line = self.supply.own_refund(id)?;
-        let of_line = &self.supply.line_refunds(line)?.refunds;
+        let line = self.supply.refunds.named(id)?;
+        let of_line = &self.supply.refunds.of_line(line)?.refunds;
         let place = of_line.iter().position(|refund| refund.node.is_empty() && refund.refund_id == id)?;
         Some((line, u32::try_from(place).ok()?))
     }

@@ -87,20 +87,30 @@ impl State {
         self.orders.keep_in(store);
     }
 
-    /// Evicts records of open and closed orders that were unchanged for `idle_minutes` of log time. They are reloaded when next needed. In a peak,
+    /// Evicts records of orders and refunds that were unchanged for `idle_minutes` of log time. They are reloaded when next needed. In a peak,
     /// newer records are evicted too once a snapshot has them. Examines a bounded number of records, so call it after each entry.
     ///
     /// Only memory use changes: commands, answers, snapshots and digests are unaffected.
     pub fn cool(&mut self, idle_minutes: u32) {
         let before = minute(self.log_time()).saturating_sub(idle_minutes);
         self.orders.cool(before, LOOKS);
+        self.cool_refunds(before);
+    }
+
+    /// Evicts some refunds that were unchanged since the minute `before`.
+    pub(crate) fn cool_refunds(&mut self, before: u32) {
+        if let Some(store) = self.orders.store() {
+            self.supply.refunds.cool(store, before, LOOKS);
+        }
     }
 
     /// Begins an entry of the log. Its stamp is the time of all its changes.
     pub(crate) fn begin_entry(&mut self, feature_level: u32, stamp: LogTime) {
         self.position.raise_feature_level(feature_level);
         self.position.stamp(stamp);
-        self.orders.at_minute(minute(self.log_time()));
+        let now = minute(self.log_time());
+        self.orders.at_minute(now);
+        self.supply.refunds.at_minute(now);
     }
 
     /// Number of evicted chunks, each with some hundred records of orders.

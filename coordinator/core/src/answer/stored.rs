@@ -83,7 +83,7 @@ records! {
     Reservation: u64, |state, number| state.reservations.numbered(*number).cloned();
     // By line, and its place among the refunds of the line.
     Refund: (u32, u32), |state, (line, number)| {
-        let refunds = state.supply.line_refunds(*line).map(|known| known.refunds.as_slice()).unwrap_or_default();
+        let refunds = state.supply.refunds.of_line(*line).map(|known| known.refunds.as_slice()).unwrap_or_default();
         Ok(refunds.get(*number as usize).cloned().unwrap_or_default())
     };
     // By stock key and node.

@@ -85,7 +85,8 @@ impl Priced {
 impl State {
     /// Sum of an order's refunds so far: for returned or cancelled goods if `without_goods`, otherwise for kept goods and charges.
     fn order_refunds_minor(&self, order: u32, without_goods: bool) -> i64 {
-        let refunds = self.orders.lines_of(&self.orders[order]).filter_map(|(line, _)| self.supply.line_refunds(line));
+        let refunds =
+            self.orders.lines_of(&self.orders[order]).filter_map(|(line, _)| self.supply.refunds.of_line(line));
         let alike = refunds
             .flat_map(|line| &line.refunds)
             .filter(|refund| (refund.with_return || refund.cancelled) == without_goods);
@@ -104,7 +105,7 @@ impl State {
     #[must_use]
     pub fn refund_above_limit(&self, command: &RequestRefund) -> Option<(Money, i64)> {
         // A repeat of one that was given gets its first answer.
-        if self.supply.own_refund(&command.refund_id).is_some() {
+        if self.supply.refunds.named(&command.refund_id).is_some() {
             return None;
         }
         let asked = asked(command);
@@ -147,7 +148,7 @@ impl State {
         if asked.amount_minor < 0 {
             return Err(Reject::new(Reason::AmountNegative, "amount_minor is negative").field("amount_minor"));
         }
-        if self.supply.line_refunds(line).is_some_and(|refunds| refunds.refunds.len() >= MAX_REFUNDS) {
+        if self.supply.refunds.of_line(line).is_some_and(|refunds| refunds.refunds.len() >= MAX_REFUNDS) {
             let message = format!(
                 "line {} has {MAX_REFUNDS} refunds: put the rest into one by hand",
                 self.orders.line(line).line

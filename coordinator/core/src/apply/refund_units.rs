@@ -76,7 +76,7 @@ impl State {
     fn check_units(&self, line: u32, units: Quantity, with_return: bool) -> Result<(), Reject> {
         let record = self.orders.line(line);
         let (with, without) =
-            self.supply.line_refunds(line).map_or((0, 0), |known| (known.with_return, known.without_return));
+            self.supply.refunds.of_line(line).map_or((0, 0), |known| (known.with_return, known.without_return));
         let returned = record.returned.min(record.shipped);
         let refuse = |message: String| Err(Reject::new(Reason::RefundExceedsUnits, message).field("quantity"));
         if with_return && with + units > returned {
@@ -105,7 +105,7 @@ impl State {
 }
 
 fn refunded_units(supply: &SupplyState, line: u32) -> Quantity {
-    supply.line_refunds(line).map_or(0, |refunds| refunds.with_return + refunds.without_return)
+    supply.refunds.of_line(line).map_or(0, |refunds| refunds.with_return + refunds.without_return)
 }
 
 fn price_of(orders: &Orders, line: u32) -> LinePrice {

@@ -22,7 +22,7 @@ use crate::answer::{Answer, Shown};
 impl Tx<'_> {
     pub(super) fn request_refund(&mut self, command: &RequestRefund) -> Result<Answer, Stop> {
         let id = OrderId::new(&command.refund_id).map_err(|reject| reject.field("refund_id"))?;
-        if self.state.supply.own_refund(id.as_str()).is_some() {
+        if self.state.supply.refunds.named(id.as_str()).is_some() {
             let message = format!("refund {id} exists: give the new one an id of its own");
             return Err(Reject::new(Reason::DocumentIdReused, message).field("refund_id").into());
         }
@@ -46,8 +46,8 @@ impl Tx<'_> {
     /// Commits a refund that was requested directly at the coordinator.
     pub(super) fn commit_own_refund(&mut self, asked: &Asked<'_>) -> Result<Answer, Stop> {
         let line = self.commit_refund(asked)?;
-        self.state.supply.name_refund(Arc::from(asked.refund_id), line);
-        let number = self.state.supply.line_refunds(line).map_or(0, |refunds| refunds.refunds.len() - 1);
+        self.state.supply.refunds.name(Arc::from(asked.refund_id), line);
+        let number = self.state.supply.refunds.of_line(line).map_or(0, |refunds| refunds.refunds.len() - 1);
         Ok(Answer::Refunded { refund: Shown::at((line, u32::try_from(number).unwrap_or(u32::MAX))) })
     }
 
@@ -87,7 +87,7 @@ impl Tx<'_> {
                     return Err(Reject::new(Reason::RefundNeedsApproval, message).into());
                 }
                 let line = self.commit_refund(&asked)?;
-                let last = self.state.supply.line_refunds(line).and_then(|refunds| refunds.refunds.last());
+                let last = self.state.supply.refunds.of_line(line).and_then(|refunds| refunds.refunds.last());
                 Ok(last.and_then(|refund| refund.amount.clone()))
             }),
         };
@@ -116,7 +116,7 @@ impl Tx<'_> {
                 return Ok(());
             }
         };
-        let known = self.state.supply.line_refunds(line).is_some_and(|refunds| {
+        let known = self.state.supply.refunds.of_line(line).is_some_and(|refunds| {
             refunds.refunds.iter().any(|refund| refund.node == name && refund.refund_id == fact.refund_id)
         });
         if known {
@@ -224,13 +224,13 @@ impl Tx<'_> {
     /// The amount of this node's refund, if it was already committed under the same number.
     fn known_refund(&self, asked: &Asked<'_>) -> Option<Option<Money>> {
         let line = self.state.kept_with(asked).ok()?;
-        let refunds = &self.state.supply.line_refunds(line)?.refunds;
+        let refunds = &self.state.supply.refunds.of_line(line)?.refunds;
         let same = refunds.iter().find(|refund| refund.node == asked.node && refund.refund_id == asked.refund_id)?;
         Some(same.amount.clone())
     }
 
     pub(crate) fn record_refund(&mut self, line: u32, refund: Refund) {
-        let mut known = self.state.supply.line_refunds(line).cloned().unwrap_or_default();
+        let mut known = self.state.supply.refunds.of_line(line).cloned().unwrap_or_default();
         if refund.with_return {
             known.with_return = known.with_return.saturating_add(refund.quantity);
         } else {
@@ -246,7 +246,7 @@ impl Tx<'_> {
         for number in [i64::from(line), known.with_return, known.without_return, known.minor] {
             self.effects.note(&number.to_be_bytes());
         }
-        known.refunds.push(refund);
-        self.state.supply.set_refunds(line, known);
+        known.push(refund);
+        self.state.supply.refunds.set(line, Arc::new(known));
     }
 }

@@ -44,6 +44,7 @@ use crate::records::{AllocationRecord, LineRecord, OrderRecord};
 use crate::recovery::{Kept, NodeRights, RestoreRecord, Scope, Velocity, Work};
 use crate::reservations::ReservationRecord;
 use crate::rights::HoldRecord;
+use crate::supply::Refunds;
 use crate::tables::Remembered;
 
 /// The version of the chunks that this build writes.
@@ -196,7 +197,7 @@ impl Snapshot {
             .chain(cut_owned::<_, OrderRecord>("orders", state.orders.stream_from(0), is_long))
             .chain(cut_owned::<_, LineRecord>("lines", state.orders.lines().stream_from(0), is_long))
             .chain(cut_owned::<_, AllocationRecord>("allocations", state.orders.linked_allocations(), is_long))
-            .chain(others(state, is_long))
+            .chain(others(state, Some(&state.supply.refunds), is_long))
             .map(|part| Some(part.into()))
             .chain(std::iter::once(None));
         let chunks = chunks.map(move |chunk: Option<SnapshotChunk>| match chunk {
@@ -231,7 +232,7 @@ fn is_long(bytes: &[u8], _: &[u8]) -> bool {
 }
 
 /// All sections after the records of orders, in restore order.
-fn others(state: &State, ends: Cut) -> impl Iterator<Item = Part> {
+fn others(state: &State, refunds: Option<&Refunds>, ends: Cut) -> impl Iterator<Item = Part> {
     cut_owned::<_, (u32, u32)>("shortfalls", state.keys.shortfalls().iter().map(|(cell, ())| cell), ends)
         .chain(cut_owned::<_, ([u8; 16], Remembered)>("requests", state.requests.iter(), ends))
         .chain(cut_owned::<_, (u32, NodeRights)>("rights", state.recovery.all_rights().iter(), ends))
@@ -240,7 +241,7 @@ fn others(state: &State, ends: Cut) -> impl Iterator<Item = Part> {
         .chain(cut_owned::<_, ((u32, u32), Quantity)>("substitutes", state.recovery.broken.substitutes().iter(), ends))
         .chain(cut_owned::<_, (Scope, Kept)>("policies", state.recovery.policy.policies().iter(), ends))
         .chain(cut_owned::<_, ((u32, u32), Velocity)>("velocities", state.recovery.policy.velocities().iter(), ends))
-        .chain(cut_owned::<_, supply::SupplyRecord>("supply", supply::records(state), ends))
+        .chain(cut_owned::<_, supply::SupplyRecord>("supply", supply::records(state, refunds), ends))
         .chain(cut_owned::<_, RestoreRecord>("restore", state.restore_records(), ends))
         .chain(cut_owned::<_, ReservationRecord>("reservations", state.reservation_records(), ends))
         .chain(cut_owned::<_, NetworkDataRecord>("network", state.network_data_records(), ends))

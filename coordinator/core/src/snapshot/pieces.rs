@@ -9,6 +9,7 @@
 //!   feeds, items, nodes, keys, orders, lines, allocations       a piece is a chunk of the state: cut at fixed numbers of records
 //!   ids                                                         hashes of the ids of orders, by number
 //!   runs                                                        the index of older ids: one list for each shard (see `index/run.rs`)
+//!   refunds, refund names, and their bounds                     a piece is a leaf of a sorted map (see `cold_map.rs`)
 //!   derived                                                     sums that would otherwise require reading every order
 //!   all others                                                  cut by a record's first bytes, so a change moves no other cut
 //! ```
@@ -26,6 +27,7 @@ use crate::codec::{Integers, Reader, Saved, Writer};
 use crate::cold::ColdVec;
 use crate::index::RecordIndex;
 use crate::piece::{ColdStore, List, PieceName, Saver};
+use crate::supply::Refunds;
 use crate::{FeedStanding, State};
 
 /// Version of the root that this build writes and reads.
@@ -105,7 +107,9 @@ impl Needed {
     }
 
     fn others(&self) -> Chunks<impl Iterator<Item = SnapshotChunk>> {
-        let is_other = |kind: &str| kind != "derived" && !NETWORK.contains(&kind) && !AWAY.contains(&kind);
+        let is_other = |kind: &str| {
+            kind != "derived" && !NETWORK.contains(&kind) && !AWAY.contains(&kind) && !Refunds::KINDS.contains(&kind)
+        };
         Chunks::believed(self.chunks(is_other), Integers::Fixed)
     }
 
@@ -177,8 +181,9 @@ impl Snapshot {
         kinds.push(("runs".to_owned(), state.orders.ids().save_runs(&mut saver)?));
         kinds.push(("lines".to_owned(), state.orders.lines().save(&mut saver)?));
         kinds.push(("allocations".to_owned(), state.orders.allocations().save(&mut saver)?));
+        kinds.extend(Refunds::KINDS.map(str::to_owned).into_iter().zip(state.supply.refunds.save(&mut saver)?));
         let derived = cut_owned::<_, Derived>("derived", derived::records(state), ends);
-        let mut parts = derived.chain(others(state, ends)).peekable();
+        let mut parts = derived.chain(others(state, None, ends)).peekable();
         while let Some(kind) = parts.peek().map(|part| part.kind) {
             let of_kind = std::iter::from_fn(|| parts.next_if(|part| part.kind == kind));
             let pieces = saver.put(of_kind.map(|part| part.bytes))?;
@@ -228,6 +233,8 @@ impl State {
         let indexed = indexed.and_then(|count| usize::try_from(count).ok()).unwrap_or(0);
         let ids = RecordIndex::saved(ids, indexed, needed.lists("runs")).ok_or_else(|| malformed("ids"))?;
         state.orders.restore_rows(orders, lines, allocations, ids);
+        let refunds = Refunds::saved(Refunds::KINDS.map(|kind| needed.lists(kind)));
+        state.supply.refunds = refunds.ok_or_else(|| malformed("refunds"))?;
         for one in derived {
             state.restore_derived(one).ok_or_else(|| malformed("derived"))?;
         }

@@ -5,16 +5,14 @@ use std::sync::Arc;
 
 use prost::Message;
 use stockmesh_proto::common::v1::{ItemAttributes, StockKey};
-use stockmesh_proto::coordinator::v1::{
-    NodeCapacity, PendingRefund, PurchaseOrder, Refund, ReturnAuthorisation, Transfer,
-};
+use stockmesh_proto::coordinator::v1::{NodeCapacity, PendingRefund, PurchaseOrder, ReturnAuthorisation, Transfer};
 use stockmesh_types::Quantity;
 
 use super::records::message;
 use crate::State;
 use crate::apply::{accounted, line_day};
 use crate::codec::{Reader, Saved, Writer, Wrong};
-use crate::supply::{Details, Document, Incident, LineRefunds, Subject, day_of};
+use crate::supply::{Details, Document, Incident, LineRefunds, Refunds, Subject, day_of};
 
 /// One record, by its tag.
 pub(super) enum SupplyRecord {
@@ -40,7 +38,7 @@ pub(super) enum SupplyRecord {
         node: u32,
         units: Quantity,
     },
-    Refunds(u32, LineRefunds),
+    Refunds(u32, Arc<LineRefunds>),
     OwnRefund {
         name: Arc<str>,
         line: u32,
@@ -59,8 +57,8 @@ pub(super) enum SupplyRecord {
     PendingRefund(u64, PendingRefund),
 }
 
-/// All supply records of a state, in a fixed order.
-pub(super) fn records(state: &State) -> impl Iterator<Item = SupplyRecord> + '_ {
+/// All supply records of a state, in a fixed order. `refunds` is `None` if they have pieces of their own.
+pub(super) fn records(state: &State, refunds: Option<&Refunds>) -> impl Iterator<Item = SupplyRecord> {
     let supply = &state.supply;
     let counters = SupplyRecord::Counters {
         next_document: supply.last_document(),
@@ -86,10 +84,8 @@ pub(super) fn records(state: &State) -> impl Iterator<Item = SupplyRecord> + '_ 
             node: *node,
             units: *units,
         }))
-        .chain(supply.refunds().iter().map(|(line, refunds)| SupplyRecord::Refunds(*line, (**refunds).clone())))
-        .chain(
-            supply.own_refunds().iter().map(|(name, line)| SupplyRecord::OwnRefund { name: name.clone(), line: *line }),
-        )
+        .chain(refunds.into_iter().flat_map(Refunds::lines).map(|(line, of)| SupplyRecord::Refunds(line, of)))
+        .chain(refunds.into_iter().flat_map(Refunds::names).map(|(name, line)| SupplyRecord::OwnRefund { name, line }))
         .chain(supply.capacities().iter().map(|((node, day), capacity)| SupplyRecord::Capacity {
             node: *node,
             day: *day,
@@ -129,14 +125,10 @@ impl Saved for SupplyRecord {
                 to.u32(*node);
                 to.i64(*units);
             }
-            Self::Refunds(line, LineRefunds { with_return, without_return, minor, refunds }) => {
+            Self::Refunds(line, refunds) => {
                 to.u8(7);
                 to.u32(*line);
-                to.i64(*with_return);
-                to.i64(*without_return);
-                to.i64(*minor);
-                to.len(refunds.len());
-                refunds.iter().for_each(|refund| to.slice(&refund.encode_to_vec()));
+                refunds.write(to);
             }
             Self::OwnRefund { name, line } => {
                 to.u8(8);
@@ -178,12 +170,7 @@ impl Saved for SupplyRecord {
             4 => Self::TransferOrder { order: from.u32()?, transfer: from.u64()? },
             5 => Self::Day { day: from.i64()?, document: from.u64()? },
             6 => Self::Due { key: from.u32()?, node: from.u32()?, units: from.i64()? },
-            7 => {
-                let line = from.u32()?;
-                let (with_return, without_return, minor) = (from.i64()?, from.i64()?, from.i64()?);
-                let refunds = (0..from.u64()?).map(|_| message::<Refund>(from.slice()?)).collect::<Result<_, _>>()?;
-                Self::Refunds(line, LineRefunds { with_return, without_return, minor, refunds })
-            }
+            7 => Self::Refunds(from.u32()?, Saved::read(from)?),
             8 => Self::OwnRefund { name: from.shared_text()?, line: from.u32()? },
             9 => Self::Capacity { node: from.u32()?, day: from.i64()?, capacity: message(from.slice()?)? },
             10 => {
@@ -280,10 +267,12 @@ impl State {
             }
             SupplyRecord::Refunds(line, refunds) => {
                 self.orders.lines().has(line).then_some(())?;
-                supply.set_refunds(line, refunds);
+                supply.refunds.set(line, refunds);
+                self.cool_refunds(u32::MAX);
             }
             SupplyRecord::OwnRefund { name, line } => {
-                supply.name_refund(name, line);
+                supply.refunds.name(name, line);
+                self.cool_refunds(u32::MAX);
             }
             SupplyRecord::Capacity { node, day, capacity } => {
                 self.nodes.get(node)?;

@@ -7,6 +7,7 @@
 //!   fetched     pickup orders, and the goods that arrive at their node
 //!   items       attributes of items, and nodes that still have to hear of a change
 //!   incidents   exceptions that wait for a person
+//!   refunds     committed refunds, by order line and by name
 //!   table       stores all of the above
 //! ```
 //!
@@ -22,9 +23,9 @@ mod fetched;
 mod incidents;
 mod items;
 mod pickups;
+mod refunds;
 mod table;
 
-use stockmesh_proto::coordinator::v1::Refund;
 use stockmesh_types::{BusinessDate, Quantity};
 
 pub(crate) use documents::{Document, Documents};
@@ -33,6 +34,7 @@ pub(crate) use items::{Details, ItemBook};
 use pickups::Fetched;
 #[cfg(test)]
 pub(crate) use pickups::Waits;
+pub(crate) use refunds::{LineRefunds, Refunds};
 pub(crate) use table::SupplyState;
 
 /// Maximum open supplies per stock key, because every change of its queue walks them.
@@ -60,19 +62,6 @@ pub(crate) struct SupplyRow {
     pub remaining: Quantity,
     /// Base units of `remaining` that the queue claims, as told to the node.
     pub claimed: Quantity,
-}
-
-/// Refunds of one order line.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct LineRefunds {
-    /// Base units refunded after they came back.
-    pub with_return: Quantity,
-    /// Base units refunded that the customer keeps.
-    pub without_return: Quantity,
-    /// Refunded in all.
-    pub minor: i64,
-    /// At most [`MAX_REFUNDS`].
-    pub refunds: Vec<Refund>,
 }
 
 /// The day of a date; [`NO_DAY`] for an empty or invalid date. Invalid dates were refused earlier.

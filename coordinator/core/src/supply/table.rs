@@ -6,9 +6,7 @@ use std::sync::Arc;
 use stockmesh_proto::coordinator::v1::{NodeCapacity, PendingRefund, PurchaseOrder, ReturnAuthorisation, Transfer};
 use stockmesh_types::Quantity;
 
-use super::{
-    Documents, Fetched, Incidents, ItemBook, LineRefunds, PURCHASE_PREFIX, SupplyKey, SupplyRow, TRANSFER_PREFIX,
-};
+use super::{Documents, Fetched, Incidents, ItemBook, PURCHASE_PREFIX, Refunds, SupplyKey, SupplyRow, TRANSFER_PREFIX};
 use crate::cow::CowMap;
 
 /// Number of most recent days of labour kept per node.
@@ -63,10 +61,7 @@ pub(crate) struct SupplyState {
     days: CowMap<(i64, u64), (), 64>,
     /// Claimed base units that have arrived, by stock key and node. They await their rights, or their conversion into allocations.
     due: CowMap<(u32, u32), Quantity, 64>,
-    /// By dense index of the order line. As long-lived as the line is.
-    refunds: CowMap<u32, Arc<LineRefunds>, 64>,
-    /// Refunds that customer service named, by their name: the dense index of their line.
-    own_refunds: CowMap<Arc<str>, u32, 64>,
+    pub refunds: Refunds,
     /// Units that open return authorisations allow to be returned. Derived from the authorisations.
     pub authorised: Authorised,
     /// By node and day: at most [`MAX_DAYS`] for each node.
@@ -223,35 +218,6 @@ impl SupplyState {
         } else {
             self.due.insert((key, node), units);
         }
-    }
-}
-
-/// Refunds and returns.
-impl SupplyState {
-    /// Refunds of a line so far.
-    pub fn line_refunds(&self, line: u32) -> Option<&LineRefunds> {
-        self.refunds.get(&line).map(|refunds| &**refunds)
-    }
-
-    pub fn refunds(&self) -> &CowMap<u32, Arc<LineRefunds>, 64> {
-        &self.refunds
-    }
-
-    pub fn set_refunds(&mut self, line: u32, refunds: LineRefunds) {
-        self.refunds.insert(line, Arc::new(refunds));
-    }
-
-    /// The line of a refund that customer service named.
-    pub fn own_refund(&self, name: &str) -> Option<u32> {
-        self.own_refunds.get(&Arc::from(name)).copied()
-    }
-
-    pub fn own_refunds(&self) -> &CowMap<Arc<str>, u32, 64> {
-        &self.own_refunds
-    }
-
-    pub fn name_refund(&mut self, name: Arc<str>, line: u32) {
-        self.own_refunds.insert(name, line);
     }
 }
 

@@ -6,12 +6,14 @@ use std::sync::{Arc, Mutex};
 use proptest::prelude::*;
 use sha2::{Digest, Sha256};
 use stockmesh_proto::common::v1::ShortagePolicy;
-use stockmesh_proto::raft::v1::CancelOrder;
 use stockmesh_proto::raft::v1::command::Kind;
+use stockmesh_proto::raft::v1::{CancelOrder, RequestRefund};
 use stockmesh_types::{AllocationId, Incarnation, OrderId, Reason};
 
 use super::audit::audit;
 use super::network::{Network, step};
+use super::refunds::ship;
+use super::transfers::opened;
 use super::world::{World, order};
 use crate::codec::{Reader, Saved, Writer};
 use crate::cold::{Cold, ColdVec, MOST_WARM};
@@ -297,6 +299,49 @@ fn a_repeat_is_recognised_when_its_id_has_left_memory() {
     let listed = world.state.list_orders(0, 100, None).items;
     assert_eq!(world.state.order(&OrderId::new(&orders[99].order_id).unwrap()).as_ref(), listed.last());
     assert_eq!(shelf.work(), (0, 1), "one look-up reads one page of ids, and a list reads none");
+}
+
+#[test]
+fn old_refunds_cost_a_snapshot_and_a_start_nothing_and_still_count() {
+    let refund = |name: &str, n: i64| {
+        let (refund_id, order_id) = (format!("{name}-{n}"), format!("o{n}"));
+        Kind::RequestRefund(RequestRefund { refund_id, order_id, line: 1, quantity: 1, ..Default::default() })
+    };
+    let shelf = Arc::new(Shelf::default());
+    let store: Arc<dyn ColdStore> = shelf.clone();
+    let mut world = World::with(1, 1);
+    world.state.keep_in(store.clone());
+    world.grant("n0", "A", 601);
+    for n in 0..=600 {
+        world.place(&order(&format!("o{n}"), ShortagePolicy::Backorder, &[("A", 1)])).unwrap();
+    }
+    opened(&world, "n0").into_iter().for_each(|work| ship(&mut world, work, 1));
+    (0..600).for_each(|n| drop(world.write(refund("r", n * 7 % 600)).unwrap()));
+    let expected = bytes(&world.state);
+    let has_refunds = |piece: &&Vec<u8>| piece.windows(5).any(|text| text == b"r-317");
+    let copies = || shelf.kept.lock().unwrap().values().filter(has_refunds).count();
+    let first = save(&world.state, &store);
+    let before = copies();
+    let second = save(&world.state, &store);
+    assert!(before > 0 && copies() == before, "unchanged refunds are not encoded again");
+
+    let whole = State::restore_in(Some(store.clone()), expected.clone()).unwrap();
+    let saved = State::open_saved(&store, &second.root).unwrap().0;
+    drop((first, second));
+    for state in [whole, saved] {
+        assert_eq!(bytes(&state), expected);
+        shelf.work();
+        let line = state.supply.refunds.named("r-17").unwrap();
+        assert_eq!(state.supply.refunds.of_line(line).unwrap().refunds[0].refund_id, "r-17");
+        assert_eq!(shelf.work(), (0, 2), "the name and the refund were on disk");
+        world.state = state;
+        for n in (0..600).step_by(37) {
+            world.state.cool(0);
+            assert_eq!(world.write(refund("r", n)).unwrap_err().reason, Reason::DocumentIdReused);
+            assert_eq!(world.write(refund("again", n)).unwrap_err().reason, Reason::RefundExceedsCharge);
+        }
+        world.write(refund("r", 600)).unwrap();
+    }
 }
 
 fn bytes(state: &State) -> Vec<SnapshotChunk> {

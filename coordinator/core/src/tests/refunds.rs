@@ -45,6 +45,12 @@ fn priced(level: u32, (ordered, price): (i64, wire::LinePrice), shipped: i64) ->
     placed.lines[0].price = Some(price);
     world.place(&placed).unwrap();
     let work = opened(&world, "n0").remove(0);
+    ship(&mut world, work, shipped);
+    world
+}
+
+/// Ships units of an order's first line from n0.
+pub fn ship(world: &mut World, work: feed::AllocationOpened, shipped: i64) {
     let line = feed::ShipmentLine {
         allocation: work.allocation,
         line: 1,
@@ -55,12 +61,11 @@ fn priced(level: u32, (ordered, price): (i64, wire::LinePrice), shipped: i64) ->
     };
     let shipment = feed::ShipmentDispatched {
         shipment_id: "s".into(),
-        order_id: "o".into(),
+        order_id: work.order_id,
         lines: vec![line],
         ..Default::default()
     };
     world.fact("n0", Fact::ShipmentDispatched(shipment)).unwrap();
-    world
 }
 
 pub fn come_back(world: &mut World, id: &str, quantity: i64, authorisation: &str) {

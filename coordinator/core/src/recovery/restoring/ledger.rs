@@ -210,7 +210,7 @@ impl Tx<'_> {
             if is_of_line { self.state.orders.line_index(order, fact.line) } else { Some(order.first_line) }
         };
         let Some(line) = order.and_then(kept_with) else { return };
-        let known = self.state.supply.line_refunds(line).is_some_and(|refunds| {
+        let known = self.state.supply.refunds.of_line(line).is_some_and(|refunds| {
             refunds.refunds.iter().any(|refund| refund.node == fact.node && refund.refund_id == fact.refund_id)
         });
         if known {
@@ -241,7 +241,7 @@ impl Tx<'_> {
         self.effects.note(&refund.encode_to_vec());
         self.record_refund(line, refund);
         if fact.node.is_empty() {
-            self.state.supply.name_refund(Arc::from(fact.refund_id.as_str()), line);
+            self.state.supply.refunds.name(Arc::from(fact.refund_id.as_str()), line);
             self.approval_found(fact);
         }
     }

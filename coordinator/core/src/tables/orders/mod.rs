@@ -166,6 +166,10 @@ impl Orders {
         self.cold = Some(store);
     }
 
+    pub fn store(&self) -> Option<&Arc<dyn ColdStore>> {
+        self.cold.as_ref()
+    }
+
     /// Evicts rows unchanged since the minute `before`; examines `looks` chunks of each kind.
     pub fn cool(&mut self, before: u32, looks: usize) {
         let Self { cold: Some(store), rows, by_id, lines, allocations, .. } = self else { return };
