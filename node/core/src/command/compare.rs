@@ -6,8 +6,6 @@
 //!
 //! Must not know: how returns are booked.
 
-use std::ops::Bound;
-
 use stockmesh_proto::common::v1 as common;
 use stockmesh_types::{AllocationId, ExceptionCode, OrderId, Quantity, Reason, Reject, StockKey};
 
@@ -80,8 +78,7 @@ pub(super) fn may_be_sold_again(
                 && raised.document_id == return_id.as_str()
         })
     };
-    let open = draft.site.exceptions.range(Bound::Unbounded, |_| true);
-    if let Some((id, _)) = open.into_iter().find(|(_, open)| suspects(open)) {
+    if let Some(id) = draft.site.exceptions.matching(suspects).keys().next() {
         let message = format!(
             "other units came back by return {return_id} than had left: look at them, and close exception {id} first, or write them off"
         );

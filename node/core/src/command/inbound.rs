@@ -2,7 +2,6 @@
 //! that are held because a delivery differed from the expected receipt.
 
 use std::collections::BTreeMap;
-use std::ops::Bound;
 
 use prost::Message;
 use stockmesh_proto::convert;
@@ -311,7 +310,7 @@ fn decide(
 /// facts name those units by stock key only. Units no longer in receiving are deducted from the oldest exceptions first.
 pub(crate) fn fit_held(draft: &mut Draft<'_>) {
     let mut left: BTreeMap<StockKey, Quantity> = BTreeMap::new();
-    let open = draft.site.exceptions.range(Bound::Unbounded, |_| true);
+    let open = draft.site.exceptions.matching(|open| open.held.is_some());
     for (id, mut exception) in open.into_iter().rev() {
         let (Some(held), Some(raised)) = (&mut exception.held, &exception.raised) else { continue };
         let Some(key) = key_of(&raised.stock_key) else { continue };
@@ -338,8 +337,7 @@ pub(crate) fn fit_held(draft: &mut Draft<'_>) {
 fn take_in_announced(draft: &mut Draft<'_>, transfer_id: &OrderId) -> Result<(), Reject> {
     let announced = id_of_transfer(transfer_id);
     let waits = |open: &Exception| open.held.as_ref().is_some_and(|held| held.inbound_id == announced && !held.damaged);
-    let open = draft.site.exceptions.range(Bound::Unbounded, |_| true);
-    for (id, exception) in open.into_iter().filter(|(_, open)| waits(open)) {
+    for (id, exception) in draft.site.exceptions.matching(waits) {
         let (Some(held), Some(raised)) = (exception.held, exception.raised) else { continue };
         let key = convert::stock_key(&raised.stock_key, "stock_key")?;
         let Some(Document::Transfer(progress)) = draft.document(DocumentKind::Transfer, transfer_id) else { continue };

@@ -8,8 +8,6 @@
 //!
 //! Must not know: people's limits.
 
-use std::ops::Bound;
-
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{AdjustReason, MoveReason, StockAdjusted, StockWrittenOff};
@@ -203,7 +201,7 @@ fn book(
 /// # Errors
 /// [`Reason::ExceptionHolds`].
 pub(crate) fn free_of_reports(draft: &Draft<'_>, stock_key: &StockKey, asked: Quantity) -> Result<(), Reject> {
-    let waiting = draft.site.exceptions.range(Bound::Unbounded, |_| true).into_iter().filter_map(|(id, open)| {
+    let waiting = draft.site.exceptions.matching(|open| open.loss.is_some()).into_iter().filter_map(|(id, open)| {
         let of_key = open.raised.as_ref().and_then(|raised| key_of(&raised.stock_key)).as_ref() == Some(stock_key);
         open.loss.filter(|_| of_key).map(|loss| (id, loss.quantity))
     });

@@ -6,8 +6,6 @@
 //!
 //! Must not know: limits of refunds.
 
-use std::ops::Bound;
-
 use prost::Message;
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert::{self, money_text};
@@ -234,15 +232,14 @@ fn tell(draft: &mut Draft<'_>, (sale_id, node): (&OrderId, &NodeId), fit: &Fit) 
 
 /// Raises an exception for different content under a used number. One unreviewed exception is enough.
 fn conflict(draft: &mut Draft<'_>, return_id: &OrderId) -> String {
-    let open = draft.site.exceptions.range(Bound::Unbounded, |_| true);
-    let known = open.into_iter().find(|(_, open)| {
+    let known = draft.site.exceptions.matching(|open| {
         let is_it = |raised: &ExceptionRaised| {
             raised.code() == common::ExceptionCode::DocumentConflict
                 && (raised.document_kind.as_str(), raised.document_id.as_str()) == (RETURN, return_id.as_str())
         };
         open.raised.as_ref().is_some_and(is_it)
     });
-    if let Some((id, _)) = known {
+    if let Some(id) = known.keys().next() {
         return id.to_string();
     }
     let words = format!("return {return_id} came again with another content: the second one has no effect");

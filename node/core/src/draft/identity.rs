@@ -6,14 +6,12 @@
 //!
 //! Must not know: the command that takes or puts the units.
 
-use std::ops::Bound;
-
 use stockmesh_types::{ExceptionCode, Quantity, Reason, Reject, StockKey};
 
 use super::Draft;
 use super::units::{Source, too_few};
 use crate::site::raise::Raise;
-use crate::site::{Condition, ExceptionId, Label, Serial, UnitGroup};
+use crate::site::{Condition, Label, Serial, UnitGroup};
 
 impl Draft<'_> {
     /// Takes units that have already left or are in somebody's hand, and refuses no name. Known serial numbers are struck off the record. If a lot or
@@ -174,10 +172,8 @@ impl Draft<'_> {
     }
 
     fn close_unidentified(&mut self, key: &StockKey) {
-        let open = self.site.exceptions.range(Bound::Unbounded, |_| true);
-        let settled = open.into_iter().filter(|(_, open)| open.unidentified().is_some_and(|(of, _)| of == *key));
-        let settled: Vec<ExceptionId> = settled.map(|(id, _)| id).collect();
-        for id in settled {
+        let settled = self.site.exceptions.matching(|open| open.unidentified().is_some_and(|(of, _)| of == *key));
+        for id in settled.into_keys() {
             self.close_exception(id, "the serial numbers on record are those of the units again", Vec::new());
         }
     }

@@ -49,6 +49,13 @@ impl<'a, K: Ord + Clone, V: Clone + PartialEq> Overlay<'a, K, V> {
         found.into_iter().collect()
     }
 
+    /// Current values that are `wanted`, by key. Copies no other value.
+    pub(crate) fn matching(&self, wanted: impl Fn(&V) -> bool) -> BTreeMap<K, V> {
+        let unchanged = self.base.iter().filter(|(key, _)| !self.changed.contains_key(key));
+        let changed = self.changed.iter().filter_map(|(key, value)| Some((key, value.as_ref()?)));
+        unchanged.chain(changed).filter(|(_, value)| wanted(value)).map(pair_of).collect()
+    }
+
     /// Keys that were changed.
     pub(crate) fn touched(&self) -> impl Iterator<Item = &K> {
         self.changed.keys()
@@ -68,4 +75,18 @@ impl<'a, K: Ord + Clone, V: Clone + PartialEq> Overlay<'a, K, V> {
 
 fn pair_of<K: Clone, V: Clone>((key, value): (&K, &V)) -> (K, V) {
     (key.clone(), value.clone())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_search_sees_the_changes() {
+        let base = BTreeMap::from([(1, true), (2, true), (3, false), (4, true), (5, false)]);
+        let mut overlay = Overlay::new(&base);
+        overlay.remove(1);
+        [(0, true), (2, false), (3, true)].into_iter().for_each(|(key, value)| overlay.put(key, value));
+        assert!(overlay.matching(|value| *value).into_keys().eq([0, 3, 4]));
+    }
 }

@@ -1,7 +1,6 @@
 //! Books the difference of each count line as an adjustment that refers to the count.
 
 use std::collections::BTreeSet;
-use std::ops::Bound;
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -58,8 +57,7 @@ fn close_short_picks(draft: &mut Draft<'_>, counted: &BTreeSet<StockKey>) {
             |raised: &ExceptionRaised| key_of(&raised.stock_key).is_some_and(|key| counted.contains(&key));
         open.loss.is_none() && about.is_some_and(was_counted)
     };
-    let open = draft.site.exceptions.range(Bound::Unbounded, |_| true);
-    for (id, _) in open.into_iter().filter(|(_, open)| is_answered(open)) {
+    for id in draft.site.exceptions.matching(is_answered).into_keys() {
         draft.close_exception(id, "the stock key was counted", Vec::new());
     }
 }
