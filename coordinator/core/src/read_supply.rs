@@ -4,7 +4,7 @@
 
 use stockmesh_proto::common::v1::ExceptionCode as WireCode;
 use stockmesh_proto::coordinator::v1 as api;
-use stockmesh_types::{OrderId, Reject, Role, StockKey};
+use stockmesh_types::{ExceptionCode, OrderId, Reject, Role, StockKey};
 
 use crate::State;
 use crate::apply::line_day;
@@ -286,6 +286,11 @@ impl State {
     /// [`stockmesh_types::Reason::UnknownOrder`].
     pub fn check_order(&self, order_id: &str) -> Result<(), Reject> {
         if order_id.is_empty() { Ok(()) } else { self.orders.named(order_id).map(|_| ()) }
+    }
+
+    /// Numbers of open exceptions, by code; `None`: a code of a later release.
+    pub fn open_exceptions(&self) -> impl Iterator<Item = (Option<ExceptionCode>, u64)> {
+        self.supply.incidents.open_by_code().into_iter().map(|(code, count)| (ExceptionCode::from_number(code), count))
     }
 
     /// Exceptions in order of arrival, after number `after`, and the number of open exceptions that were evicted.

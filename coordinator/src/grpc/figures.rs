@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use stockmesh_coordinator_core::{ExceptionFilter, State};
+use stockmesh_coordinator_core::State;
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::NodeStanding;
 use stockmesh_service::metrics::{Figure, Observed, Reading};
@@ -12,7 +12,7 @@ use super::Context;
 use super::policy::SILENT_MS;
 use crate::outbox::{KeptStanding, Outbox, reads_again};
 
-/// Most nodes and exceptions scanned for one reading.
+/// Most nodes scanned for one reading.
 const LOOKED_AT: usize = 20_000;
 
 impl Observed for Context {
@@ -126,14 +126,13 @@ fn of_group(state: &State) -> Vec<Figure> {
             ),
         ]);
     }
-    let (open, _) = state.list_exceptions(0, LOOKED_AT, &ExceptionFilter::default());
-    let mut by_kind: BTreeMap<(String, String), u64> = BTreeMap::new();
-    for exception in open.items {
-        *by_kind.entry((exception.code_name, exception.severity)).or_default() += 1;
+    let mut by_kind: BTreeMap<(&str, &str), u64> = BTreeMap::new();
+    for (code, count) in state.open_exceptions() {
+        *by_kind.entry(code.map_or(("", ""), |code| (code.code(), code.severity().word()))).or_default() += count;
     }
     figures.extend(by_kind.into_iter().map(|((code, severity), count)| {
         let figure = Figure::new("stockmesh_coordinator_open_exceptions", "Exceptions that wait for somebody", count);
-        figure.of("code", &code).of("severity", &severity)
+        figure.of("code", code).of("severity", severity)
     }));
     figures
 }

@@ -3,6 +3,7 @@
 //! Open exceptions are kept up to a bound. The most recently resolved exceptions are kept too. Open exceptions beyond the bound are only
 //! counted, and stay in the feed of their node.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use stockmesh_proto::common::v1::StockKey;
@@ -111,6 +112,15 @@ impl Incidents {
         self.all.iter_from(&number).map(|(number, incident)| (*number, &**incident))
     }
 
+    /// Numbers of open exceptions, by code.
+    pub fn open_by_code(&self) -> BTreeMap<u32, u64> {
+        let mut counts = BTreeMap::new();
+        for (_, incident) in self.all.iter().filter(|(_, incident)| incident.resolved_ms == 0) {
+            *counts.entry(incident.code).or_default() += 1;
+        }
+        counts
+    }
+
     /// Adds an exception, or replaces the open exception with the same identity.
     pub fn raise(&mut self, incident: Incident) {
         let same = incident.same();
@@ -194,10 +204,12 @@ mod tests {
         assert!(all.resolve(1, 100, "counted") && !all.resolve(1, 101, "again"));
         all.raise(incident(0));
         assert_eq!((all.all.len(), all.open_one(0, "n0", &Subject::of_node("X-0"))), (2, Some(2)));
+        assert_eq!(all.open_by_code(), [(5, 1)].into());
         for n in 1..MAX_INCIDENTS as u64 {
             all.raise(incident(n));
         }
         assert_eq!((all.all.len(), all.forgotten), (MAX_INCIDENTS, 0));
+        assert_eq!(all.open_by_code(), [(5, MAX_INCIDENTS as u64)].into());
         assert!(all.get(1).is_none(), "the resolved one went");
         all.raise(incident(MAX_INCIDENTS as u64));
         assert_eq!((all.all.len(), all.forgotten), (MAX_INCIDENTS, 1));
