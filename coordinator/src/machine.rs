@@ -95,6 +95,13 @@ impl Machine {
         &self.outbox
     }
 
+    /// Evicts records that reads have loaded, also while no entry is applied. Never waits for a reader.
+    pub fn cool(&self) {
+        if let Ok(mut state) = self.state.0.try_write() {
+            state.cool(self.order_memory_minutes);
+        }
+    }
+
     /// Applies committed entries in order, and makes the entries that they emitted readable.
     ///
     /// # Errors

@@ -292,13 +292,13 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         self.minute = self.minute.max(minute);
     }
 
-    /// Evicts chunks unchanged since the minute `before`, and saved chunks beyond [`MOST_WARM`]. Examines `looks` chunks in memory. The last chunk
-    /// still grows, and is never evicted.
+    /// Evicts chunks unchanged since the minute `before`, and saved chunks beyond [`MOST_WARM`]. Examines `looks` chunks in memory, and two more for
+    /// each reloaded chunk, so that eviction keeps up with reads. The last chunk still grows, and is never evicted.
     pub fn cool(&mut self, store: &Arc<dyn ColdStore>, before: u32, looks: usize) {
         self.cool_next_group();
-        self.warm.append(&mut VecDeque::from(std::mem::take(
-            &mut *self.warmed.lock().unwrap_or_else(PoisonError::into_inner),
-        )));
+        let warmed = std::mem::take(&mut *self.warmed.lock().unwrap_or_else(PoisonError::into_inner));
+        let looks = looks.saturating_add(2 * warmed.len());
+        self.warm.extend(warmed);
         for _ in 0..looks.min(self.warm.len()) {
             let Some(number) = self.warm.pop_front() else { return };
             let at = number as usize;

@@ -343,6 +343,7 @@ impl<P: Peers> Driver<P> {
             self.replica.tick_starved();
         }
         self.leader.tick();
+        self.machine.cool();
         let gone: Vec<u64> = self.reads.iter().filter(|(_, reply)| reply.is_closed()).map(|(id, _)| *id).collect();
         for ticket in &gone {
             self.reads.remove(ticket);

@@ -172,6 +172,9 @@ fn a_snapshot_costs_what_changed_and_a_start_leaves_orders_where_they_are() {
         assert_eq!(found.lines.len(), 2);
     }
     assert!(state.read().cold_chunks() < cold, "what is asked for comes back");
+    let loaded = state.read().cold_chunks();
+    replica.opened.machine.cool();
+    assert!(state.read().cold_chunks() > loaded, "and leaves again without a new entry");
     assert_eq!(replica.written(), 0);
 }
 

@@ -1,7 +1,7 @@
 //! Counts and queues derived from the records of all orders. A replica's own snapshot (see `pieces`) stores them, because opening that snapshot reads
 //! no orders.
 
-use stockmesh_types::{AllocationId, Incarnation};
+use stockmesh_types::{AllocationId, Incarnation, Quantity};
 
 use crate::State;
 use crate::codec::{Reader, Saved, Writer, Wrong};
@@ -25,6 +25,8 @@ pub(super) enum Derived {
     Allocations(AllocationId),
     /// An old open allocation, and the next open allocation of its cell.
     Link(u32, u32),
+    /// A line, and its units that open authorisations allow to be returned.
+    Authorised(u32, Quantity),
 }
 
 /// All of a state.
@@ -41,6 +43,7 @@ pub(super) fn records(state: &State) -> impl Iterator<Item = Derived> {
         )
         .chain(state.orders.allocations().keys().iter().map(|first| Derived::Allocations(*first)))
         .chain(state.orders.links_beside().iter().map(|(allocation, later)| Derived::Link(*allocation, *later)))
+        .chain(state.supply.authorised.iter().map(|(line, units)| Derived::Authorised(*line, *units)))
 }
 
 impl State {
@@ -66,6 +69,10 @@ impl State {
                 self.recovery.broken.set_wanting(key, allocation, true);
             }
             Derived::Link(allocation, later) => self.orders.restore_link(allocation, later)?,
+            Derived::Authorised(line, units) => {
+                self.orders.lines().has(line).then_some(())?;
+                self.supply.authorised.change(line, units);
+            }
         }
         Some(())
     }
@@ -108,6 +115,11 @@ impl Saved for Derived {
                 to.u8(8);
                 [allocation, later].into_iter().for_each(|number| to.u32(*number));
             }
+            Self::Authorised(line, units) => {
+                to.u8(9);
+                to.u32(*line);
+                to.i64(*units);
+            }
         }
     }
 
@@ -124,6 +136,7 @@ impl Saved for Derived {
                 Self::Allocations(AllocationId { incarnation, log_index, n: from.u32()? })
             }
             8 => Self::Link(from.u32()?, from.u32()?),
+            9 => Self::Authorised(from.u32()?, from.i64()?),
             other => return Err(format!("{other} is no fact of a snapshot")),
         })
     }

@@ -63,6 +63,7 @@ impl State {
         chunks.end()?;
         state.orders.count_beyond();
         state.find_wanting();
+        state.work_out_authorised();
         state.work_out_rest();
         Ok(state)
     }

@@ -292,7 +292,7 @@ impl State {
         Some(())
     }
 
-    /// Recomputes records that were not written: dated supplies with their claims, and the units that open authorisations allow to be returned.
+    /// Recomputes records that were not written: dated supplies with their claims.
     pub(super) fn work_out_supply(&mut self) {
         let mut rows = Vec::new();
         for (number, order) in self.supply.purchase_orders.iter_from(0).filter(|(_, order)| order.ended_ms() == 0) {
@@ -320,16 +320,18 @@ impl State {
             self.supply.set_supply(at, node, transfer, remaining);
         }
         self.fill_claims();
-        let mut authorised = Vec::new();
+    }
+
+    /// Recomputes the units that open authorisations allow to be returned. Reads their orders, and evicts them again.
+    pub(super) fn work_out_authorised(&mut self) {
         for (_, of) in self.supply.authorisations.iter_from(0).filter(|(_, of)| of.ended_ms() == 0) {
             let order = self.orders.by_id(&of.order_id).map(|order| &self.orders[order]);
             for part in &of.lines {
-                let line = order.and_then(|order| self.orders.line_index(order, part.line));
-                authorised.extend(line.map(|line| (line, (part.quantity - part.received).max(0))));
+                if let Some(line) = order.and_then(|order| self.orders.line_index(order, part.line)) {
+                    self.supply.authorised.change(line, (part.quantity - part.received).max(0));
+                }
             }
-        }
-        for (line, units) in authorised {
-            self.supply.authorised.change(line, units);
+            self.orders.cool(u32::MAX, 1);
         }
     }
 }

@@ -12,7 +12,7 @@ use stockmesh_types::{AllocationId, Incarnation, OrderId, Reason};
 
 use super::audit::audit;
 use super::network::{Network, step};
-use super::refunds::ship;
+use super::refunds::{authorise, ship, sold};
 use super::transfers::opened;
 use super::world::{World, order};
 use crate::codec::{Reader, Saved, Writer};
@@ -344,6 +344,32 @@ fn old_refunds_cost_a_snapshot_and_a_start_nothing_and_still_count() {
     }
 }
 
+#[test]
+fn a_start_reads_no_order_for_its_return_authorisation() {
+    let store: Arc<dyn ColdStore> = Arc::new(Shelf::default());
+    let mut world = sold(5);
+    world.write(authorise("a1", 3, "")).unwrap();
+    let saved = save(&world.state, &store);
+    world.state = State::open_saved(&store, &saved.root).unwrap().0;
+    assert_eq!(world.state.cold_chunks(), 3, "the order, its line and its allocation");
+    assert_eq!(world.write(authorise("a2", 3, "")).unwrap_err().reason, Reason::ExceedsReturnable);
+    world.write(authorise("a2", 2, "")).unwrap();
+    audit(&world.state);
+}
+
+#[test]
+fn eviction_keeps_up_with_a_long_search() {
+    let store: Arc<dyn ColdStore> = Arc::new(Shelf::default());
+    let mut vector = ColdVec::<Value, 1>::default();
+    (0..1_000).for_each(|number| _ = vector.push(Value { number, text: String::new() }));
+    vector.cool(&store, u32::MAX, usize::MAX);
+    for page in 0..10 {
+        assert_eq!(vector.iter_from(page * 100).take(100).count(), 100);
+        vector.cool(&store, u32::MAX, 16);
+        assert_eq!(vector.cold_chunks(), 999, "page {page}");
+    }
+}
+
 fn bytes(state: &State) -> Vec<SnapshotChunk> {
     state.snapshot().to_be_written().chunks().collect()
 }
@@ -560,5 +586,5 @@ fn a_snapshot_puts_what_changed_and_is_opened_without_reading_orders() {
     assert!(matches!(refused(&root), SnapshotError::Incomplete { .. }), "a piece is missing");
     assert!(matches!(refused(&root[..root.len() - 1]), SnapshotError::Malformed { .. }), "the root is cut");
     let older = refused(&[&[0, 0, 0, 1], &root[4..]].concat());
-    assert_eq!(older.to_string(), "chunk root has version 1, and this build reads 3");
+    assert_eq!(older.to_string(), "chunk root has version 1, and this build reads 4");
 }

@@ -242,20 +242,21 @@ fn what_was_paid_offline_is_recorded_and_its_excess_is_an_exception() {
     audit(&world.state);
 }
 
+pub fn authorise(id: &str, quantity: i64, node: &str) -> Kind {
+    let lines = vec![api::ReturnAuthorisationLine { line: 1, quantity, received: 0 }];
+    let authorisation = api::ReturnAuthorisation {
+        authorisation_id: id.into(),
+        order_id: "o".into(),
+        lines,
+        node: node.into(),
+        ..Default::default()
+    };
+    Kind::AuthoriseReturn(log::AuthoriseReturn { authorisation: Some(authorisation) })
+}
+
 #[test]
 fn authorisations_share_what_may_come_back() {
     let mut world = sold(5);
-    let authorise = |id: &str, quantity: i64, node: &str| {
-        let lines = vec![api::ReturnAuthorisationLine { line: 1, quantity, received: 0 }];
-        let authorisation = api::ReturnAuthorisation {
-            authorisation_id: id.into(),
-            order_id: "o".into(),
-            lines,
-            node: node.into(),
-            ..Default::default()
-        };
-        Kind::AuthoriseReturn(log::AuthoriseReturn { authorisation: Some(authorisation) })
-    };
     let cancel = |id: &str| {
         let authorisation_id = id.to_owned();
         Kind::CancelReturnAuthorisation(log::CancelReturnAuthorisation { authorisation_id })
