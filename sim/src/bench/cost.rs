@@ -18,6 +18,8 @@ pub struct Cost {
     pub written: u64,
     /// Memory of the largest replica, bytes.
     pub memory: u64,
+    /// The most memory that a replica has held, bytes.
+    pub peak_memory: u64,
     /// Raft's term: it grows with each election.
     pub term: u64,
     /// Processor time of the replicas and of this process, which generates the load; microseconds.
@@ -49,6 +51,7 @@ impl Cost {
             all.busy_us += busy_us(&folder)?;
             all.written += figure(&folder.join("io"), "write_bytes:")?;
             all.memory = all.memory.max(figure(&folder.join("status"), "VmRSS:")? << 10);
+            all.peak_memory = all.peak_memory.max(figure(&folder.join("status"), "VmHWM:")? << 10);
         }
         Ok(all)
     }
@@ -112,7 +115,7 @@ mod tests {
     #[test]
     fn the_system_says_what_a_process_costs() {
         let cost = Cost::of(std::iter::once(std::process::id()), 10, 1).unwrap();
-        assert!(cost.memory > 1 << 20 && cost.replicas == 1, "{cost:?}");
+        assert!(cost.memory.min(cost.peak_memory) > 1 << 20 && cost.replicas == 1, "{cost:?}");
         let later = Cost { orders: 20, written: cost.written + 1_000, ..cost };
         assert_eq!(later.written_an_order(&cost), Some(100.0));
         assert_eq!(cost.written_an_order(&cost), None);

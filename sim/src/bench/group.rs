@@ -85,21 +85,20 @@ impl Group {
         Ok(group)
     }
 
-    /// Kills and restarts all replicas. Returns the time until a leader exists and all replicas have applied its log.
-    pub async fn restart(&mut self) -> anyhow::Result<Duration> {
+    /// Kills and restarts all replicas. Returns the time until a leader exists and all replicas hold these `orders` again.
+    pub async fn restart(&mut self, orders: u64) -> anyhow::Result<Duration> {
         for replica in &mut self.replicas {
             replica.kill().await.context("a replica can't be ended")?;
         }
         let began = Instant::now();
         self.replicas =
             (1..=self.replicas.len()).map(|id| spawn(&self.program, &self.dir, id)).collect::<anyhow::Result<_>>()?;
-        let leader = self.leader().await?;
-        let index = self.status(&leader).await.map_or(0, |status| status.applied_index);
+        self.leader().await?;
         let end = tokio::time::Instant::now() + PATIENCE;
         for address in &self.addresses {
-            while self.status(address).await.is_none_or(|status| status.applied_index < index) {
+            while self.status(address).await.is_none_or(|status| status.orders < orders) {
                 if tokio::time::Instant::now() > end {
-                    bail!("{address} was not back within {} s", PATIENCE.as_secs());
+                    bail!("{address} was not back with its {orders} orders within {} s", PATIENCE.as_secs());
                 }
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }

@@ -12,15 +12,15 @@
 //!   report.rs    table and JSON
 //! ```
 //!
-//! `--orders N` fills the group first: most orders ship at once, some stay open, and the feeds are confirmed, as in a real year.
+//! `--orders N` fills the group first: most orders ship at once, some stay open or are refunded, and the feeds are confirmed, as in a real year.
 //!
 //! Several sizes, or another build (`--beside`), give several groups. They take turns at each level, `--rounds` times. So a machine whose speed
 //! drifts slows all groups alike.
 //!
-//! The load is a closed loop: each load level keeps a fixed number of orders in flight, and sends the next when one is answered. After the last
-//! level, orders arrive evenly at half the highest measured rate, as on a usual day. That phase runs first with orders alone, then while one replica
-//! also serves availability reads. Every answer is durable on a majority. Replicas and load share the machine, and the loopback has no TLS, so
-//! compare only figures from the same machine.
+//! The load is a closed loop: each load level keeps a fixed number of orders in flight, and sends the next when one is answered. After the single
+//! calls, orders arrive evenly at half their highest rate, as on a usual day. That phase runs first with orders alone, then while one replica also
+//! serves availability reads. Streams come last, because they add millions of orders to a group. Every answer is durable on a majority. Replicas and
+//! load share the machine, and the loopback has no TLS, so compare only figures from the same machine.
 
 mod cost;
 mod group;
@@ -76,6 +76,9 @@ pub struct BenchArgs {
     /// How long orders arrive at half the highest rate, alone and with reads; should be long enough to include snapshots
     #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     steady_seconds: u64,
+    /// Also let orders arrive at these fixed rates, each for --steady-seconds; orders a second
+    #[arg(long, value_name = "N,…", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    steady_rate: Vec<u32>,
     /// Orders that the group holds before anything is measured; most of them are settled. Several numbers give one group each
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [0], value_parser = clap::value_parser!(u64).range(0..=1_000_000_000))]
     orders: Vec<u64>,
@@ -85,7 +88,7 @@ pub struct BenchArgs {
     /// Also measure groups whose replicas run this other build; may be repeated
     #[arg(long, value_name = "PROGRAM", value_parser = Program::named)]
     beside: Vec<Program>,
-    /// How often each level is measured; the groups take turns
+    /// How often each level and the start are measured; the groups take turns
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     rounds: u32,
     /// Connections for unary calls
@@ -110,6 +113,17 @@ pub(crate) fn runtime() -> Builder {
     runtime
 }
 
+async fn take_turns(subjects: &mut [Subject<'_>], way: Way, levels: &[usize], rounds: u32) -> anyhow::Result<()> {
+    for in_flight in levels {
+        for _ in 0..rounds {
+            for subject in &mut *subjects {
+                subject.measure(way, *in_flight).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Runs the benchmark. Returns one report for each group.
 ///
 /// # Errors
@@ -124,22 +138,20 @@ pub async fn run(args: &BenchArgs) -> anyhow::Result<Vec<Report>> {
             subjects.push(Subject::fill(args, program.cloned(), dir, *count).await?);
         }
     }
-    for (way, levels) in [(Way::Unary, &args.in_flight), (Way::Stream, &args.stream_in_flight)] {
-        for in_flight in levels {
-            for _ in 0..args.rounds {
-                for subject in &mut subjects {
-                    subject.measure(way, *in_flight).await?;
-                }
-            }
-        }
-    }
-    for way in [Way::Half, Way::HalfAndReads] {
+    take_turns(&mut subjects, Way::Unary, &args.in_flight, args.rounds).await?;
+    for way in [Way::Half, Way::HalfAndReads].into_iter().chain(args.steady_rate.iter().copied().map(Way::Fixed)) {
         for subject in &mut subjects {
-            subject.measure_half(way).await?;
+            subject.measure_steady(way).await?;
         }
     }
+    take_turns(&mut subjects, Way::Stream, &args.stream_in_flight, args.rounds).await?;
     for subject in &mut subjects {
         subject.finish().await?;
+    }
+    for _ in 0..args.rounds {
+        for subject in &mut subjects {
+            subject.measure_start().await?;
+        }
     }
     // Only now, because removing a group's files would slow the start of the next group.
     let reports: Vec<Report> = subjects.into_iter().map(Subject::into_report).collect();

@@ -39,15 +39,18 @@ pub(super) enum Way {
     Stream,
     Half,
     HalfAndReads,
+    /// Single calls, this many a second.
+    Fixed(u32),
 }
 
 impl Way {
-    fn name(self) -> &'static str {
+    fn name(self) -> String {
         match self {
-            Self::Unary => "unary",
-            Self::Stream => "stream",
-            Self::Half => "half the rate",
-            Self::HalfAndReads => "half, and reads",
+            Self::Unary => "unary".to_owned(),
+            Self::Stream => "stream".to_owned(),
+            Self::Half => "half the rate".to_owned(),
+            Self::HalfAndReads => "half, and reads".to_owned(),
+            Self::Fixed(rate) => format!("{rate} a second"),
         }
     }
 }
@@ -85,8 +88,8 @@ pub struct Report {
     pub(super) open_orders: u64,
     /// Resource use of the replicas, before and after.
     pub(super) cost: Option<(Cost, Cost)>,
-    /// Time from starting three replicas at once until all had the whole state.
-    pub(super) start: Duration,
+    /// Times from starting three replicas at once until all had the whole state.
+    pub(super) starts: Vec<Duration>,
 }
 
 impl Report {
@@ -107,7 +110,7 @@ impl Report {
             replicas_agree: false,
             open_orders: 0,
             cost: None,
-            start: Duration::ZERO,
+            starts: Vec::new(),
         }
     }
 
@@ -136,6 +139,14 @@ impl Report {
     /// Elections during the measurement.
     fn elections(&self) -> Option<u64> {
         self.cost.map(|(before, after)| after.elections(&before))
+    }
+
+    fn mean_start(&self) -> f64 {
+        self.starts.iter().sum::<Duration>().as_secs_f64() / self.starts.len().max(1) as f64
+    }
+
+    fn slowest_start(&self) -> f64 {
+        self.starts.iter().max().map_or(0.0, Duration::as_secs_f64)
     }
 
     fn written_an_order(&self) -> Option<f64> {
@@ -169,9 +180,11 @@ impl Report {
             "open_orders_before": self.open_orders,
             "bytes_written_an_order": self.written_an_order().map(f64::round),
             "memory_bytes": self.cost.map(|(_, after)| after.memory),
+            "peak_memory_bytes": self.cost.map(|(_, after)| after.peak_memory),
             "orders_after": self.cost.map(|(_, after)| after.orders),
             "elections": self.elections(),
-            "start_seconds": self.start.as_secs_f64(),
+            "start_seconds": self.mean_start(),
+            "slowest_start_seconds": self.slowest_start(),
             "replicas_agree": self.replicas_agree,
         })
     }
@@ -193,7 +206,7 @@ impl Report {
         for level @ Level { way, in_flight, figures, .. } in &self.levels {
             let at = |quantile: f64| format!("{:.2}", figures.latency_us.value_at_quantile(quantile) as f64 / 1e3);
             table.push(vec![
-                way.name().to_owned(),
+                way.name(),
                 in_flight.to_string(),
                 format!("{:.0}", figures.rate()),
                 at(0.5),
@@ -214,11 +227,12 @@ impl Report {
         if let Some((_, after)) = &self.cost {
             let written = self.written_an_order().unwrap_or_default();
             println!(
-                "\neach replica wrote {written:.0} bytes for an order, and held {} orders in {} MiB",
+                "\neach replica wrote {written:.0} bytes for an order, and held {} orders in {} MiB; at most {} MiB",
                 after.orders,
-                after.memory >> 20
+                after.memory >> 20,
+                after.peak_memory >> 20
             );
-            println!("all three started again in {:.1} s", self.start.as_secs_f64());
+            println!("all three started again in {:.1} s; at most {:.1} s", self.mean_start(), self.slowest_start());
             println!("elections while it was measured: {}", self.elections().unwrap_or_default());
         }
         let Hardware { processor, processors, memory_gib, kernel, build } = &self.hardware;
@@ -245,6 +259,8 @@ mod tests {
             let figures = Figures { placed, refused: 1, seconds: 2.0, latency_us };
             report.add(way, 8, figures, Busy { us: 6_000, stolen_us: 0, orders: placed }).unwrap();
         }
+        report.starts = [4, 1, 1].map(Duration::from_secs).to_vec();
+        assert_eq!((report.mean_start(), report.slowest_start()), (2.0, 4.0));
         let levels = &report.json()["levels"];
         assert_eq!(levels.as_array().map(Vec::len), Some(2));
         let unary = ["orders_per_second", "refused", "processor_us_an_order"].map(|name| levels[0][name].as_f64());

@@ -1,5 +1,5 @@
-//! Stubs of nodes and finance for the coordinator. They grant rights, ship their work at once, and acknowledge their feeds. So most of the group's
-//! orders are settled, as in a real year.
+//! Stubs of nodes and finance for the coordinator. They grant rights, ship their work at once, ask for some refunds, and acknowledge their feeds. So
+//! most of the group's orders are settled, as in a real year.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -8,7 +8,7 @@ use std::time::Duration;
 use stockmesh_proto::entry::{ChainError, Head};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
-    AllocationOpened, EntryBody, FeedEntry, RightsGranted, ShipmentDispatched, ShipmentLine,
+    AllocationOpened, EntryBody, FeedEntry, RefundRequested, RightsGranted, ShipmentDispatched, ShipmentLine,
 };
 use stockmesh_service::client::Dialer;
 use stockmesh_service::link::{FeedSink, FeedSource, HelloInfo, LinkError, LinkState, run_pull, run_push};
@@ -24,6 +24,8 @@ const UNITS: i64 = 100_000_000;
 const MOST_WAITING: usize = 20_000;
 /// One order in this many stays open.
 const OPEN_ONE_IN: u64 = 50;
+/// One shipment in this many has a unit refunded.
+const REFUNDED_ONE_IN: u64 = 10;
 const BUSINESS_DATE: &str = "2026-11-21";
 const GROUP: HelloInfo = HelloInfo { group: 1, incarnation: 1 };
 
@@ -42,13 +44,14 @@ struct Books {
     /// Of its work.
     cursor: Head,
     shipments: u64,
+    refunds: u64,
 }
 
 impl Site {
     /// Grants rights for every item.
     pub fn new(name: String, items: &[String]) -> Self {
         let feed = FeedId { participant: format!("node/{name}"), destination: String::new(), epoch: 1 };
-        let books = Books { head: Head::START, facts: VecDeque::new(), cursor: Head::START, shipments: 0 };
+        let books = Books { head: Head::START, facts: VecDeque::new(), cursor: Head::START, shipments: 0, refunds: 0 };
         let site = Self { name, feed, books: Mutex::new(books), heads: watch::channel(0).0 };
         let grant = |item: &String| {
             Fact::RightsGranted(RightsGranted { stock_key: Some(stock_key(item)), granted_total: UNITS })
@@ -82,6 +85,11 @@ impl Site {
         self.books().facts.len()
     }
 
+    /// Refunds that the coordinator has approved.
+    pub fn refunds(&self) -> u64 {
+        self.books().refunds
+    }
+
     /// Creates one shipment per order, for all allocations that were opened together.
     fn ship(&self, work: Vec<AllocationOpened>) {
         let mut shipments: Vec<ShipmentDispatched> = Vec::new();
@@ -101,12 +109,18 @@ impl Site {
             }
         }
         let before = self.books().shipments;
-        let numbered = (before + 1..).zip(shipments).map(|(number, shipment)| {
-            Fact::ShipmentDispatched(ShipmentDispatched { shipment_id: format!("{}-{number}", self.name), ..shipment })
-        });
-        let facts: Vec<Fact> = numbered.collect();
-        self.books().shipments += facts.len() as u64;
-        self.tell(facts.into_iter());
+        self.books().shipments += shipments.len() as u64;
+        self.tell((before + 1..).zip(shipments).flat_map(|(number, mut shipment)| {
+            shipment.shipment_id = format!("{}-{number}", self.name);
+            let refund = number.is_multiple_of(REFUNDED_ONE_IN).then(|| RefundRequested {
+                refund_id: shipment.shipment_id.clone(),
+                order_id: shipment.order_id.clone(),
+                line: shipment.lines[0].line,
+                quantity: 1,
+                ..RefundRequested::default()
+            });
+            std::iter::once(Fact::ShipmentDispatched(shipment)).chain(refund.map(Fact::RefundRequested))
+        }));
     }
 }
 
@@ -157,8 +171,10 @@ impl FeedSink for Site {
         let mut work = Vec::new();
         for entry in &entries {
             let body = cursor.accept(feed, entry).map_err(forked)?;
-            if let Some(Fact::AllocationOpened(opened)) = body.and_then(|body| body.fact) {
-                work.push(opened);
+            match body.and_then(|body| body.fact) {
+                Some(Fact::AllocationOpened(opened)) => work.push(opened),
+                Some(Fact::RefundDecided(decided)) => self.books().refunds += u64::from(decided.approved),
+                _ => {}
             }
         }
         self.ship(work);

@@ -13,8 +13,10 @@ use super::program::Program;
 use super::report::{Report, Way};
 use super::{BenchArgs, reads};
 
-/// Maximum orders in flight while they arrive at half the highest rate.
-const MOST_AT_HALF: usize = 10_000;
+/// Maximum orders in flight while they arrive at a steady rate.
+const MOST_STEADY: usize = 10_000;
+/// Orders in flight on the stream before each start, and the stream's length.
+const BEFORE_START: (usize, Duration) = (4_096, Duration::from_secs(1));
 
 pub(super) struct Subject<'a> {
     args: &'a BenchArgs,
@@ -46,18 +48,23 @@ impl<'a> Subject<'a> {
             group.told(&sites).await?;
             links.close().await;
             report.open_orders = group.open_orders().await?;
-            eprintln!("{} of them are open", report.open_orders);
+            let refunds: u64 = sites.iter().map(|site| site.refunds()).sum();
+            eprintln!("{} of them are open; about {refunds} have a refund", report.open_orders);
         }
         Ok(Self { args, filled: group.cost().await?, group, orders, report, phases: 0 })
     }
 
+    fn next_load(&mut self, in_flight: usize, period: Duration) -> Load {
+        self.phases += 1;
+        Load { orders: self.orders.clone(), in_flight, period, prefix: format!("P{}", self.phases) }
+    }
+
     /// Measures one turn of a level.
     pub async fn measure(&mut self, way: Way, in_flight: usize) -> anyhow::Result<()> {
-        let (args, group) = (self.args, &self.group);
+        let args = self.args;
         let seconds = if matches!(way, Way::Unary | Way::Stream) { args.seconds } else { args.steady_seconds };
         let period = Duration::from_secs(seconds);
-        self.phases += 1;
-        let load = Load { orders: self.orders.clone(), in_flight, period, prefix: format!("P{}", self.phases) };
+        let (load, group) = (self.next_load(in_flight, period), &self.group);
         let (leader, before) = (group.leader().await?, group.cost().await?);
         let channels =
             (0..args.connections).map(|_| group.channel(&leader)).collect::<anyhow::Result<Vec<Channel>>>()?;
@@ -66,6 +73,7 @@ impl<'a> Subject<'a> {
             Way::Unary => load.unary(channels).await.context("unary calls")?,
             Way::Stream => load.stream(group, args.message as usize).await.context("the stream")?,
             Way::Half => load.paced(channels, half).await?,
+            Way::Fixed(rate) => load.paced(channels, rate.into()).await?,
             Way::HalfAndReads => {
                 let follower = group.addresses().iter().find(|address| **address != leader).unwrap_or(&leader);
                 let reads = reads::read(group.channel(follower)?, args.items, period);
@@ -78,16 +86,26 @@ impl<'a> Subject<'a> {
         self.report.add(way, in_flight, figures, group.cost().await?.busy_since(&before))
     }
 
-    /// Measures orders at half the highest rate of single calls, if single calls were measured.
-    pub async fn measure_half(&mut self, way: Way) -> anyhow::Result<()> {
-        if self.report.highest_rate(Way::Unary) > 0.0 { self.measure(way, MOST_AT_HALF).await } else { Ok(()) }
+    /// Measures orders at a steady rate, if single calls were measured.
+    pub async fn measure_steady(&mut self, way: Way) -> anyhow::Result<()> {
+        if self.report.highest_rate(Way::Unary) > 0.0 { self.measure(way, MOST_STEADY).await } else { Ok(()) }
     }
 
-    /// Compares the replicas, and measures their start.
+    /// Compares the replicas, and notes their cost.
     pub async fn finish(&mut self) -> anyhow::Result<()> {
         self.report.replicas_agree = self.group.agree().await?;
         self.report.cost = Some((self.filled, self.group.cost().await?));
-        self.report.start = self.group.restart().await?;
+        Ok(())
+    }
+
+    /// Kills the replicas right after a stream, and measures their start. A start replays the log since the last snapshot, and the stream varies
+    /// that length from round to round.
+    pub async fn measure_start(&mut self) -> anyhow::Result<()> {
+        let load = self.next_load(BEFORE_START.0, BEFORE_START.1);
+        load.stream(&self.group, self.args.message as usize).await.context("the stream before a start")?;
+        let before = self.group.cost().await?.orders;
+        self.report.starts.push(self.group.restart(before).await?);
+        self.report.replicas_agree &= self.group.agree().await?;
         Ok(())
     }
 
