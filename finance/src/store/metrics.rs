@@ -98,8 +98,8 @@ impl Reader {
         })?;
         let mut statement = self.connection().prepare_cached(
             "SELECT iif(posting.channel <> '', posting.channel, coalesce(sale.state ->> 'channel', '')), entry.currency, \
-             account.name, sum(amount_minor) FROM entry JOIN posting ON posting.entry = entry.number \
-             JOIN account ON account.id = posting.account \
+             account.name, sum(amount_minor) FROM entry CROSS JOIN posting ON posting.entry = entry.number \
+             CROSS JOIN account ON account.id = posting.account \
              LEFT JOIN sale ON posting.channel = '' AND posting.order_id <> '' AND sale.id = 'order:' || posting.order_id \
              WHERE posting_date BETWEEN ?1 AND ?2 AND posting.account IN (SELECT value FROM json_each(?3)) GROUP BY 1, 2, 3",
         )?;
@@ -122,7 +122,7 @@ impl Reader {
         let wanted = self.accounts_where(entity, |name| section_of(name).is_some_and(Section::is_gross_profit))?;
         let mut statement = self.connection().prepare_cached(&format!(
             "SELECT {STEP}, node, entry.currency, account.name, sum(amount_minor) FROM entry \
-             JOIN posting ON posting.entry = entry.number JOIN account ON account.id = posting.account \
+             CROSS JOIN posting ON posting.entry = entry.number CROSS JOIN account ON account.id = posting.account \
              WHERE posting_date BETWEEN ?1 AND ?3 AND posting.account IN (SELECT value FROM json_each(?4)) \
              GROUP BY 1, 2, 3, 4"
         ))?;
@@ -155,7 +155,7 @@ impl Reader {
         })?;
         let mut statement = self.connection().prepare_cached(&format!(
             "SELECT {STEP}, node, entry.currency, sum(amount_minor) AS minor FROM entry \
-             JOIN posting ON posting.entry = entry.number WHERE posting_date BETWEEN ?1 AND ?3 \
+             CROSS JOIN posting ON posting.entry = entry.number WHERE posting_date BETWEEN ?1 AND ?3 \
              AND posting.account IN (SELECT value FROM json_each(?4)) GROUP BY 1, 2, 3 HAVING minor <> 0"
         ))?;
         let asked = params![steps.from.to_string(), steps.days, steps.to.to_string(), wanted];
@@ -169,7 +169,7 @@ impl Reader {
     /// See [`StoreError`].
     pub fn orders_shipped(&self, entity: &str, steps: &Steps) -> Result<BTreeMap<(usize, String), i64>, StoreError> {
         let mut statement = self.connection().prepare_cached(&format!(
-            "SELECT {STEP}, node, count(DISTINCT order_id) FROM entry JOIN posting ON posting.entry = entry.number \
+            "SELECT {STEP}, node, count(DISTINCT order_id) FROM entry CROSS JOIN posting ON posting.entry = entry.number \
              WHERE rule LIKE 'shipment.revenue/%' AND posting_date BETWEEN ?1 AND ?3 AND (?4 = '' OR entity = ?4) \
              GROUP BY 1, 2"
         ))?;
@@ -202,9 +202,11 @@ impl Reader {
         since_ms: i64,
         mut take: impl FnMut(&str, Bytes) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
+        // A `+` keeps a column's index out: the first row is found by its time, and the others are read in order.
         let mut statement = self.connection().prepare_cached(
-            "SELECT participant, bodies FROM archive JOIN feed ON feed.id = archive.feed \
-             WHERE arrived_time_ms >= ?1 AND substr(participant, 1, length(?2)) = ?2 ORDER BY archive.id",
+            "SELECT participant, bodies FROM archive CROSS JOIN feed ON feed.id = archive.feed \
+             WHERE archive.id >= (SELECT min(+id) FROM archive WHERE arrived_time_ms >= ?1) \
+             AND +arrived_time_ms >= ?1 AND substr(participant, 1, length(?2)) = ?2 ORDER BY archive.id",
         )?;
         let mut rows = statement.query(params![since_ms, writers])?;
         while let Some(row) = rows.next()? {

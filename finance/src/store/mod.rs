@@ -178,9 +178,12 @@ fn tables(connection: &Connection) -> Result<i64, StoreError> {
     Ok(connection.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0))?)
 }
 
-/// Indexes for frequent queries, also added to files of earlier builds. Customers who buy on account are looked up before their goods leave.
+/// Indexes for frequent queries, also added to files of earlier builds. Customers who buy on account are looked up before their goods leave. Reports
+/// on a few days must not read all years: their queries put `entry` before a `CROSS JOIN`, which SQLite never reorders.
 const INDEXES: &str = "CREATE INDEX IF NOT EXISTS sale_on_account ON sale (state ->> 'customer') \
-                       WHERE state ->> 'settlement' = 'receivable';";
+                       WHERE state ->> 'settlement' = 'receivable'; \
+                       CREATE INDEX IF NOT EXISTS entry_by_day ON entry (posting_date); \
+                       CREATE INDEX IF NOT EXISTS archive_by_arrival ON archive (arrived_time_ms);";
 
 /// Creates the tables and the meta row atomically.
 fn begin(connection: &Connection, finance_id: &str) -> Result<(), StoreError> {

@@ -231,14 +231,17 @@ impl Reader {
             // Days are text that sorts.
             None => (String::new(), "~".to_owned()),
         };
+        // With the index of days, each page would sort its whole period. The `+` keeps that index out.
         let mut statement = self.connection.prepare_cached(&format!(
-            "SELECT number FROM {from} AND number > ?1 AND ?3 IN ('', entity) AND posting_date BETWEEN ?4 AND ?5 \
+            "SELECT number FROM {from} AND number > ?1 AND ?3 IN ('', entity) AND +posting_date BETWEEN ?4 AND ?5 \
              AND (?7 = '' OR EXISTS (SELECT 1 FROM posting JOIN account ON account.id = posting.account \
              WHERE posting.entry = number AND (name = ?7 OR substr(name, 1, length(?7) + 1) = ?7 || ':'))) \
              AND number <= ?8 ORDER BY number LIMIT ?6"
         ))?;
         // The one entry begins the range of numbers, and ends it.
         let (after, up_to) = if number == 0 { (after, u64::MAX) } else { (after.max(number - 1), number) };
+        let (least, greatest) = period.map_or(Ok((0, u64::MAX)), |period| self.entry_numbers(period))?;
+        let (after, up_to) = (after.max(least.saturating_sub(1)), up_to.min(greatest));
         let asked = params![signed(after), order_id, entity, first, last, limit(size), account, signed(up_to)];
         let numbers = statement.query_map(asked, |row| row.get::<_, i64>(0))?.collect::<Result<Vec<_>, _>>()?;
         let numbers = Page::of(numbers, size);
@@ -255,6 +258,17 @@ impl Reader {
             page.rows.push(entry);
         }
         Ok(page)
+    }
+
+    /// The least and the greatest number of a period's entries; zeros if it has none. Takes two look-ups for each day.
+    fn entry_numbers(&self, period: Period) -> Result<(u64, u64), StoreError> {
+        let mut statement = self.connection.prepare_cached(
+            "WITH RECURSIVE days(day) AS (SELECT ?1 UNION ALL SELECT date(day, '+1 day') FROM days WHERE day < ?2) \
+             SELECT coalesce(min((SELECT min(number) FROM entry WHERE posting_date = day)), 0), \
+             coalesce(max((SELECT max(number) FROM entry WHERE posting_date = day)), 0) FROM days",
+        )?;
+        let days = [period.first_day().to_string(), period.last_day().to_string()];
+        Ok(statement.query_row(days, |row| Ok((unsigned(row.get(0)?), unsigned(row.get(1)?))))?)
     }
 
     /// Facts in suspense after `after`, by number.
@@ -304,10 +318,9 @@ impl Reader {
     /// # Errors
     /// See [`StoreError`].
     pub fn posting_dates(&self) -> Result<Option<(BusinessDate, BusinessDate)>, StoreError> {
+        let ends = "SELECT (SELECT min(posting_date) FROM entry), (SELECT max(posting_date) FROM entry)";
         let row: (Option<String>, Option<String>) =
-            self.connection.query_row("SELECT min(posting_date), max(posting_date) FROM entry", [], |row| {
-                Ok((row.get(0)?, row.get(1)?))
-            })?;
+            self.connection.query_row(ends, [], |row| Ok((row.get(0)?, row.get(1)?)))?;
         match row {
             (Some(first), Some(last)) => Ok(Some((date(&first)?, date(&last)?))),
             _ => Ok(None),

@@ -52,11 +52,11 @@ impl Reader {
     /// # Errors
     /// See [`StoreError`].
     pub fn on_order(&self, customer: &str) -> Result<Vec<OnOrder>, StoreError> {
-        // `LIKE` and alternatives within one statement would keep the index out.
-        const OPEN: &str = "SELECT substr(sale.id, 7), sale.state, sale_line.state FROM sale JOIN sale_line \
+        // `LIKE` and alternatives within one statement would keep the index out. So would an order by id without its `+`.
+        const OPEN: &str = "SELECT substr(sale.id, 7), sale.state, sale_line.state FROM sale CROSS JOIN sale_line \
              ON sale_line.sale = sale.id WHERE sale.state ->> 'settlement' = 'receivable' AND sale_line.state ->> 'quantity' \
              > (sale_line.state ->> 'shipped') + (sale_line.state ->> 'cancelled')";
-        const ORDERED: &str = " ORDER BY sale.id, sale_line.line";
+        const ORDERED: &str = " ORDER BY +sale.id, sale_line.line";
         let (mut of_all, mut of_one);
         let mut rows = if customer.is_empty() {
             of_all = self.connection().prepare_cached(&format!("{OPEN}{ORDERED}"))?;

@@ -170,7 +170,7 @@ impl Reader {
         let column = by.column();
         let mut statement = self.connection().prepare_cached(&format!(
             "SELECT entry.entity, entry.currency, posting.{column}, posting.account, sum(amount_minor) FROM entry \
-             JOIN posting ON posting.entry = entry.number WHERE posting_date BETWEEN ?1 AND ?2 \
+             CROSS JOIN posting ON posting.entry = entry.number WHERE posting_date BETWEEN ?1 AND ?2 \
              AND (?3 = '' OR entry.entity = ?3) AND posting.account IN (SELECT value FROM json_each(?4)) \
              GROUP BY 1, 2, 3, 4"
         ))?;

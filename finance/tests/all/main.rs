@@ -9,6 +9,7 @@ mod common;
 mod controller;
 mod corrections;
 mod defects;
+mod history;
 mod imports;
 mod names;
 mod office;

@@ -1,0 +1,65 @@
+//! Tests that reports on one month do not read the other years of the books.
+
+use std::path::Path;
+
+use rusqlite::Connection;
+use stockmesh_finance::metrics::{DEFINITIONS, Question, figures};
+use stockmesh_finance::store::{Dimension, EntryFilter, FILE_NAME, Reader, Store, open_reader};
+use stockmesh_finance_core::period::Period;
+
+/// 50,000 orders of 2020. Three entries among them were posted in March 2026, out of the order of their days.
+const HISTORY: &str = r#"
+    PRAGMA foreign_keys = OFF;
+    CREATE TEMP TABLE series AS WITH RECURSIVE up(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM up LIMIT 50000) SELECT n FROM up;
+    INSERT INTO feed (id, participant, destination, epoch, seq, hash) VALUES (1, 'node/dc-1', '', 1, 0, zeroblob(32));
+    INSERT INTO account VALUES (1, 'uk', 'Income:Sales:Web', 'GBP', 0, 0);
+    INSERT INTO entry SELECT n, 'uk', 'GBP', '2020-01-01',
+        CASE n WHEN 25000 THEN '2026-03-31' WHEN 25002 THEN '2026-03-15' WHEN 25004 THEN '2026-03-01' ELSE '2020-01-01' END,
+        'shipment.revenue/1', 1, n, 0, '', zeroblob(32), '' FROM series;
+    INSERT INTO posting SELECT n, 0, 1, -100, 'dc-1', 'MUG-1', 'web', 'o' || n, '', 0 FROM series;
+    INSERT INTO archive SELECT n, 1, n, n, zeroblob(32), n, x'' FROM series;
+    INSERT INTO sale SELECT 'order:o' || n, '{"settlement": "prepaid"}' FROM series;
+    INSERT INTO sale_line SELECT 'order:o' || n, 1, '{}' FROM series;
+"#;
+
+/// KiB that a fresh reader reads for a report.
+fn kib_read(dir: &Path, report: &dyn Fn(&Reader)) -> u64 {
+    let so_far = || -> u64 {
+        let counters = std::fs::read_to_string("/proc/thread-self/io").unwrap();
+        counters.lines().find_map(|line| line.strip_prefix("rchar: ")).unwrap().parse().unwrap()
+    };
+    let (reader, before) = (open_reader(dir).unwrap(), so_far());
+    report(&reader);
+    (so_far() - before) >> 10
+}
+
+#[test]
+fn reports_on_a_month_read_little_of_the_other_years() {
+    let dir = tempfile::tempdir().unwrap();
+    drop(Store::open(dir.path(), "main").unwrap());
+    Connection::open(dir.path().join(FILE_NAME)).unwrap().execute_batch(HISTORY).unwrap();
+    let march = Period::parse("2026-03").unwrap();
+    let metrics = kib_read(dir.path(), &|reader| {
+        let all: Vec<_> = DEFINITIONS.iter().collect();
+        figures(reader, &all, &Question::of_months(march, march, "")).unwrap();
+    });
+    let margins = kib_read(dir.path(), &|reader| {
+        let books = reader.margins("", march.first_day(), march.last_day(), Dimension::Channel).unwrap();
+        assert_eq!(books.values().map(|margins| margins["web"].sales_minor).sum::<i64>(), 300);
+    });
+    let journal = kib_read(dir.path(), &|reader| {
+        let page = |after, period| {
+            let page =
+                reader.entries(after, 2, &EntryFilter { period: Some(period), ..EntryFilter::default() }).unwrap();
+            (page.rows.iter().map(|entry| entry.number).collect::<Vec<_>>(), page.more)
+        };
+        assert_eq!(page(0, march), (vec![25_000, 25_002], true));
+        assert_eq!(page(25_002, march), (vec![25_004], false));
+        assert_eq!(page(0, march.next()), (vec![], false));
+        assert_eq!(page(7, Period::parse("2020-01").unwrap()), (vec![8, 9], true));
+    });
+    let on_order = kib_read(dir.path(), &|reader| assert_eq!(reader.on_order("").unwrap(), []));
+    let read = format!("KiB read: metrics {metrics}, margins {margins}, journal {journal}, on order {on_order}");
+    println!("{read}");
+    assert!([metrics, margins, journal, on_order].iter().all(|kib| *kib < 300), "{read}");
+}
