@@ -108,7 +108,11 @@ impl Group {
 
     /// Cost of the replicas so far.
     pub async fn cost(&self) -> anyhow::Result<Cost> {
-        let status = self.status(&self.leader().await?).await.unwrap_or_default();
+        let status = loop {
+            if let Some(status) = self.status(&self.leader().await?).await {
+                break status;
+            }
+        };
         Cost::of(self.replicas.iter().filter_map(Child::id), status.orders, status.term)
     }
 

@@ -86,9 +86,10 @@ impl<'a> Subject<'a> {
         self.report.add(way, in_flight, figures, group.cost().await?.busy_since(&before))
     }
 
-    /// Measures orders at a steady rate, if single calls were measured.
+    /// Measures orders at a steady rate. Half the rate needs measured single calls.
     pub async fn measure_steady(&mut self, way: Way) -> anyhow::Result<()> {
-        if self.report.highest_rate(Way::Unary) > 0.0 { self.measure(way, MOST_STEADY).await } else { Ok(()) }
+        let has_rate = matches!(way, Way::Fixed(_)) || self.report.highest_rate(Way::Unary) > 0.0;
+        if has_rate { self.measure(way, MOST_STEADY).await } else { Ok(()) }
     }
 
     /// Compares the replicas, and notes their cost.
