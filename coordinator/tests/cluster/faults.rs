@@ -59,6 +59,10 @@ async fn a_replica_with_a_full_disk_stops_loudly_and_comes_back_when_there_is_ro
     let full = processes.leader().await;
     load.more(20).await;
     disks[full].fill();
+    // The log has reserved room and feeds are buffered, so the first write fails only after some 1,800 orders.
+    while processes.runs(full) && load.count() < 5_000 {
+        load.more(20).await;
+    }
     let status = processes.ended(full).await;
     let log = processes.log(full);
     assert!(!status.success() && log.contains("ERROR") && log.contains("No space left"), "{status}: {log}");

@@ -6,12 +6,12 @@ mod cold;
 mod diverged;
 mod faults;
 mod group;
-mod large;
 mod load;
 mod members;
 mod namespaces;
 mod network_data;
 mod operating;
+mod order_ids;
 mod overload;
 #[path = "../../../sim/src/network/ports.rs"]
 mod ports;

@@ -147,6 +147,10 @@ impl Processes {
         assert!(status.success(), "{status}: {}", self.log(at));
     }
 
+    pub(crate) fn runs(&mut self, at: usize) -> bool {
+        self.children[at].as_mut().is_some_and(|child| child.try_wait().unwrap().is_none())
+    }
+
     /// Waits until a replica has ended by itself.
     pub(crate) async fn ended(&mut self, at: usize) -> ExitStatus {
         let end = Instant::now() + PATIENCE;

@@ -1,4 +1,6 @@
-//! Tests a group so large that most order ids are only on disk. A replica that forgot an id would promise stock for its order a second time.
+//! Tests that order ids survive replacement and restore. A replica that forgot an id would promise stock for its order a second time.
+//!
+//! With `STOCKMESH_ORDERS=250000`, a part of the id index is only on disk. That takes minutes.
 
 use stockmesh_coordinator::serve::Stop;
 use stockmesh_proto::coordinator::v1::TransferLeadershipRequest;
@@ -11,7 +13,6 @@ use super::group::*;
 use super::members::replace;
 use super::streams::place_all;
 
-const ORDERS: usize = 250_000;
 /// Orders of one stream, which is repeated as a whole after a change of leader.
 const STREAM: usize = 500;
 
@@ -20,10 +21,10 @@ fn id(n: usize) -> String {
 }
 
 /// Sends every order. Returns the number of orders that the group took for new.
-async fn send_all(group: &Group) -> usize {
+async fn send_all(group: &Group, count: usize) -> usize {
     let mut new = 0;
-    for first in (0..ORDERS).step_by(STREAM) {
-        let orders: Vec<_> = (first..first + STREAM).map(|n| order(&id(n), "MUG-1", 1)).collect();
+    for first in (0..count).step_by(STREAM) {
+        let orders: Vec<_> = (first..count.min(first + STREAM)).map(|n| order(&id(n), "MUG-1", 1)).collect();
         new += eventually("a stream to be placed", || async {
             let outcomes = place_all(group, group.leader().await, &orders).await.ok()?;
             let is_new = |outcome: &Vec<Outcome>| match &outcome[..] {
@@ -38,11 +39,11 @@ async fn send_all(group: &Group) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "takes minutes"]
 async fn a_new_replica_and_a_restored_one_know_every_order_id() {
+    let count: usize = std::env::var("STOCKMESH_ORDERS").map_or(1_000, |text| text.parse().unwrap());
     let (mut group, folder) = (Group::start(200).await, tempfile::tempdir().unwrap());
-    stock(&group, &[("MUG-1", ORDERS as i64 + 7)]).await;
-    send_all(&group).await;
+    stock(&group, &[("MUG-1", count as i64 + 7)]).await;
+    send_all(&group, count).await;
 
     let lost = (group.leader().await + 1) % 3;
     group.stop(lost, Stop::AtOnce).await;
@@ -55,7 +56,7 @@ async fn a_new_replica_and_a_restored_one_know_every_order_id() {
         (leader == fresh).then_some(())
     })
     .await;
-    assert_eq!(send_all(&group).await, 0);
+    assert_eq!(send_all(&group, count).await, 0);
     assert_eq!(available(&group, fresh, "MUG-1").await, 7);
     group.agree().await;
 
@@ -69,6 +70,6 @@ async fn a_new_replica_and_a_restored_one_know_every_order_id() {
         let opened = open_restored(&data_dir);
         let state = opened.machine.state();
         let is_known = |n: &usize| state.read().order(&OrderId::new(&id(*n)).unwrap()).is_some();
-        assert_eq!((0..=ORDERS).find(|n| !is_known(n)), Some(ORDERS), "{name}");
+        assert_eq!((0..=count).find(|n| !is_known(n)), Some(count), "{name}");
     }
 }
