@@ -219,7 +219,8 @@ impl Load {
         let series = Arc::new(Series::new(self.orders.clone(), &self.prefix, 1));
         for n in 0u32.. {
             let due = begun + Duration::from_secs_f64(f64::from(n) / per_second);
-            if due >= until {
+            // At a rate above the group's, the period ends before all due orders are sent.
+            if due.max(Instant::now()) >= until {
                 break;
             }
             tokio::time::sleep_until(due.into()).await;
