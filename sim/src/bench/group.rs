@@ -106,19 +106,24 @@ impl Group {
         Ok(began.elapsed())
     }
 
+    /// Asks again after a missed answer, which must not pass for an empty group.
+    async fn leader_status(&self) -> anyhow::Result<GetClusterStatusResponse> {
+        loop {
+            if let Some(status) = self.status(&self.leader().await?).await {
+                return Ok(status);
+            }
+        }
+    }
+
     /// Cost of the replicas so far.
     pub async fn cost(&self) -> anyhow::Result<Cost> {
-        let status = loop {
-            if let Some(status) = self.status(&self.leader().await?).await {
-                break status;
-            }
-        };
+        let status = self.leader_status().await?;
         Cost::of(self.replicas.iter().filter_map(Child::id), status.orders, status.term)
     }
 
     /// Open orders, according to the leader.
     pub async fn open_orders(&self) -> anyhow::Result<u64> {
-        Ok(self.status(&self.leader().await?).await.map_or(0, |status| status.open_orders))
+        Ok(self.leader_status().await?.open_orders)
     }
 
     /// Waits until at most this many orders are open.
