@@ -189,16 +189,6 @@ impl Engine {
         Ok(())
     }
 
-    /// Runs a lookup. A store fault is recorded, and the open group is then never handed out.
-    pub(super) fn look<T>(&mut self, look: impl FnOnce(&dyn Archive) -> T) -> T {
-        let archive = self.archive();
-        let found = look(&archive);
-        if let Some(fault) = archive.fault() {
-            self.failed(fault);
-        }
-        found
-    }
-
     /// Checks that a step is new, and that its handheld can be tracked. Returns the handheld to evict, if any.
     fn room_for(&mut self, now: LogTime, step: &Step) -> Result<Option<String>, Reject> {
         let last = self.look(|archive| last_step(archive, &step.handheld));

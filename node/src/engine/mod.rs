@@ -168,6 +168,16 @@ impl Engine {
         Overlay::new(&*self.store, &self.batch)
     }
 
+    /// Runs a lookup. A store fault is recorded, and the open group is then never handed out.
+    fn look<T>(&mut self, look: impl FnOnce(&dyn Archive) -> T) -> T {
+        let archive = self.archive();
+        let found = look(&archive);
+        if let Some(fault) = archive.fault() {
+            self.failed(fault);
+        }
+        found
+    }
+
     /// Whether a request with this id took effect. Handling it again writes nothing.
     pub(crate) fn remembers(&mut self, id: RequestId) -> bool {
         self.look(|archive| archive.request(id)).is_some()
@@ -218,12 +228,7 @@ impl Engine {
 
     /// The original answer to a request.
     fn remembered(&mut self, id: RequestId) -> Result<Answer, Reject> {
-        let overlay = self.archive();
-        let value = overlay.get(&Key::Request(id).encode());
-        let fault = overlay.fault();
-        if fault.is_some() {
-            self.fault = fault;
-        }
+        let value = self.look(|archive| archive.get(&Key::Request(id).encode()));
         let answer = value.as_deref().and_then(change::split_request).and_then(|(_, answer)| Answer::decode(answer));
         answer.ok_or_else(|| {
             Reject::new(Reason::RequestExpired, "the request took effect, and its answer is no longer kept: look it up")
