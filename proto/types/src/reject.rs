@@ -113,7 +113,7 @@ reasons! {
     124 MixedOrders "MIXED_ORDERS" InvalidArgument "One shipment has allocations of several orders.",
     125 ExceedsReturn "EXCEEDS_RETURN" FailedPrecondition "More than the return has left to inspect.",
     126 Recovering "RECOVERING" FailedPrecondition "The node's store is behind its marker: recover it first.",
-    127 ReadOnly "READ_ONLY" ResourceExhausted "The disk is nearly full: only reads are answered.",
+    127 ReadOnly "READ_ONLY" ResourceExhausted "The disk is nearly full: only reads and repeated requests are answered.",
 
     // 200-299: state at the coordinator.
     200 InsufficientRights "INSUFFICIENT_RIGHTS" FailedPrecondition "Fewer units can be promised than asked.",
