@@ -15,7 +15,9 @@ impl Tx<'_> {
     pub(super) fn authorise_return(&mut self, command: &AuthoriseReturn) -> Result<Answer, Stop> {
         let given = required(&command.authorisation, "authorisation")?;
         check_authorisation(given).map_err(|reject| reject.within("authorisation"))?;
-        let known = self.state.supply.authorisations.check_new(&given.authorisation_id);
+        let (displaced, authorisations) = (self.displaced_authorisation(), &self.state.supply.authorisations);
+        let id = &given.authorisation_id;
+        let known = if displaced.is_some() { authorisations.check_name(id) } else { authorisations.check_new(id) };
         known.map_err(|reject| reject.within("authorisation"))?;
         let order = self.state.orders.by_id(&given.order_id).ok_or_else(|| {
             Reject::new(Reason::UnknownOrder, format!("there is no order {:?}", given.order_id))
@@ -45,6 +47,9 @@ impl Tx<'_> {
             let stock_key = Some((&self.state.keys[record.key].key).into());
             told.push(AuthorisedLine { line: line.line, stock_key, quantity: line.quantity });
         }
+        if let Some((number, lapsed)) = displaced {
+            self.cancel_authorisation(number, lapsed)?;
+        }
         let mut authorisation = ReturnAuthorisation {
             state: ReturnAuthorisationState::Open.into(),
             created_time_ms: self.state.log_time().0,
@@ -71,6 +76,16 @@ impl Tx<'_> {
         Ok(Answer::ReturnAuthorised { authorisation: Shown::at(number) })
     }
 
+    /// The lapsed authorisation that makes room for a new one in a full table. Many customers never send their goods, so the table fills over the
+    /// years. Until then a lapsed authorisation stays open, because late goods may still come.
+    fn displaced_authorisation(&self) -> Option<(u64, ReturnAuthorisation)> {
+        let authorisations = &self.state.supply.authorisations;
+        // Yesterday is not over in every time zone.
+        let lapsed = authorisations.lapsed_before(self.state.log_time().date().days() - 1);
+        let lapsed = lapsed.filter(|_| authorisations.is_full() && self.state.feature_level() >= 4);
+        lapsed.map(|(number, authorisation)| (number, authorisation.clone()))
+    }
+
     pub(super) fn cancel_return_authorisation(&mut self, command: &CancelReturnAuthorisation) -> Result<Answer, Stop> {
         let id = &command.authorisation_id;
         let (number, known) = self.state.supply.authorisations.known(id)?;
@@ -78,10 +93,13 @@ impl Tx<'_> {
             let message = format!("return authorisation {id} is received or cancelled");
             return Err(Reject::new(Reason::AuthorisationEnded, message).field("authorisation_id").into());
         }
-        let mut authorisation = known.clone();
-        authorisation.state = ReturnAuthorisationState::Cancelled.into();
-        self.end_authorisation(number, authorisation)?;
+        self.cancel_authorisation(number, known.clone())?;
         Ok(Answer::ReturnAuthorised { authorisation: Shown::at(number) })
+    }
+
+    fn cancel_authorisation(&mut self, number: u64, mut authorisation: ReturnAuthorisation) -> Result<(), Stop> {
+        authorisation.state = ReturnAuthorisationState::Cancelled.into();
+        self.end_authorisation(number, authorisation)
     }
 
     /// Records goods returned under an authorisation.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use prost::Message;
 use stockmesh_proto::coordinator::v1::{PendingRefund, PurchaseOrder, ReturnAuthorisation, Transfer};
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use crate::cow::CowMap;
 
@@ -31,6 +31,10 @@ pub(crate) trait Document: Message + Clone + Default {
     fn lines(&self) -> usize;
     /// Log time of its end, milliseconds since 1970; 0: it is open.
     fn ended_ms(&self) -> i64;
+    /// The last day on which it is valid; `None`: it has no such limit.
+    fn last_day(&self) -> Option<i64> {
+        None
+    }
 }
 
 impl Document for PurchaseOrder {
@@ -70,6 +74,9 @@ impl Document for ReturnAuthorisation {
     fn name(&self) -> &str {
         &self.authorisation_id
     }
+    fn last_day(&self) -> Option<i64> {
+        BusinessDate::parse(&self.valid_until).ok().map(BusinessDate::days)
+    }
     fn lines(&self) -> usize {
         self.lines.len()
     }
@@ -102,11 +109,19 @@ pub(crate) struct Documents<T> {
     /// Ended documents, by end time.
     ended: CowMap<(i64, u64), (), 64>,
     ended_lines: usize,
+    /// Open documents that are valid until some day, by that day.
+    limited: CowMap<(i64, u64), (), 64>,
 }
 
 impl<T> Default for Documents<T> {
     fn default() -> Self {
-        Self { all: CowMap::default(), by_name: CowMap::default(), ended: CowMap::default(), ended_lines: 0 }
+        Self {
+            all: CowMap::default(),
+            by_name: CowMap::default(),
+            ended: CowMap::default(),
+            ended_lines: 0,
+            limited: CowMap::default(),
+        }
     }
 }
 
@@ -131,30 +146,53 @@ impl<T: Document> Documents<T> {
 
     /// Checks that a new document may be opened under this name.
     pub fn check_new(&self, name: &str) -> Result<(), Reject> {
-        if self.number(name).is_some() {
-            let message = format!("{} {name} exists: give the new one an id of its own", T::KIND);
-            return Err(Reject::new(Reason::DocumentIdReused, message).field(T::FIELD));
-        }
-        if self.all.len() - self.ended.len() >= MAX_OPEN {
+        self.check_name(name)?;
+        if self.is_full() {
             let message = format!("{MAX_OPEN} documents of kind {} are open: close some", T::KIND);
             return Err(Reject::new(Reason::TooManyDocuments, message));
         }
         Ok(())
     }
 
+    /// Checks that no document has this name.
+    pub fn check_name(&self, name: &str) -> Result<(), Reject> {
+        if self.number(name).is_some() {
+            let message = format!("{} {name} exists: give the new one an id of its own", T::KIND);
+            return Err(Reject::new(Reason::DocumentIdReused, message).field(T::FIELD));
+        }
+        Ok(())
+    }
+
+    /// Whether no further document may be opened.
+    pub fn is_full(&self) -> bool {
+        self.all.len() - self.ended.len() >= MAX_OPEN
+    }
+
+    /// The open document with the earliest last day, if that day is before `day`.
+    pub fn lapsed_before(&self, day: i64) -> Option<(u64, &T)> {
+        let ((_, number), ()) = self.limited.first().filter(|((last, _), ())| *last < day)?;
+        Some((*number, self.get(*number)?))
+    }
+
     /// Adds a document, or replaces the document with the same number. Evicts ended documents beyond the limit, earliest first. The caller has
     /// checked a new document's name.
     pub fn put(&mut self, number: u64, document: T) {
-        let (lines, ended_ms) = (document.lines(), document.ended_ms());
+        let (lines, ended_ms, last_day) = (document.lines(), document.ended_ms(), document.last_day());
         let name: Arc<str> = Arc::from(document.name());
         if let Some(before) = self.all.insert(number, Arc::new(document)) {
             if before.ended_ms() != 0 && self.ended.remove(&(before.ended_ms(), number)).is_some() {
                 self.ended_lines -= before.lines();
             }
+            if let Some(day) = before.last_day() {
+                self.limited.remove(&(day, number));
+            }
         } else {
             self.by_name.insert(name, number);
         }
         if ended_ms == 0 {
+            if let Some(day) = last_day {
+                self.limited.insert((day, number), ());
+            }
             return;
         }
         self.ended.insert((ended_ms, number), ());

@@ -28,6 +28,8 @@ mod table;
 
 use stockmesh_types::{BusinessDate, Quantity};
 
+#[cfg(test)]
+pub(crate) use documents::MAX_OPEN;
 pub(crate) use documents::{Document, Documents};
 pub(crate) use incidents::{Incident, Incidents, Subject};
 pub(crate) use items::{Details, ItemBook};

@@ -8,11 +8,12 @@ use stockmesh_proto::feed::v1 as feed;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::raft::v1 as log;
 use stockmesh_proto::raft::v1::command::Kind;
-use stockmesh_types::{OrderId, Reason};
+use stockmesh_types::{BusinessDate, OrderId, Reason};
 
 use super::audit::audit;
 use super::transfers::opened;
 use super::world::{World, key, order};
+use crate::supply::MAX_OPEN;
 use crate::{Answer, ExceptionFilter};
 
 /// An order of 7 units, charged 1,000 net and 201 tax, of which `shipped` have left n0.
@@ -252,6 +253,51 @@ pub fn authorise(id: &str, quantity: i64, node: &str) -> Kind {
         ..Default::default()
     };
     Kind::AuthoriseReturn(log::AuthoriseReturn { authorisation: Some(authorisation) })
+}
+
+#[test]
+fn a_lapsed_authorisation_makes_room_in_a_full_table_from_level_4_on() {
+    for level in [3, 4] {
+        let mut world = sold_at(level, 5);
+        let today = world.state.log_time().date().days();
+        let until = |id: &str, days_ago: i64| {
+            let mut kind = authorise(id, 1, "n0");
+            if let Kind::AuthoriseReturn(log::AuthoriseReturn { authorisation: Some(given) }) = &mut kind {
+                given.valid_until = BusinessDate::from_days(today - days_ago).to_string();
+            }
+            kind
+        };
+        for (id, days_ago) in [("yesterday", 1), ("lapsed", 2), ("received", 30)] {
+            world.write(until(id, days_ago)).unwrap();
+        }
+        come_back(&mut world, "r1", 1, "received");
+        let is_open = |world: &World| {
+            ["yesterday", "lapsed"].map(|id| world.state.authorisation(id).unwrap().closed_time_ms == 0)
+        };
+        assert_eq!(is_open(&world), [true, true], "while there is room");
+        for n in 2..MAX_OPEN {
+            let (number, authorisation_id) = (world.state.supply.next_document(), format!("other-{n:06}"));
+            world
+                .state
+                .supply
+                .authorisations
+                .put(number, api::ReturnAuthorisation { authorisation_id, ..Default::default() });
+        }
+        let mut refusal = |kind| world.write(kind).err().map(|reject| reject.reason);
+        if level == 3 {
+            assert_eq!(refusal(authorise("new", 1, "")), Some(Reason::TooManyDocuments));
+            continue;
+        }
+        assert_eq!(refusal(authorise("lapsed", 1, "")), Some(Reason::DocumentIdReused));
+        assert_eq!(refusal(authorise("new", 3, "")), Some(Reason::ExceedsReturnable));
+        assert_eq!(is_open(&world), [true, true], "a refusal changes nothing");
+        world.write(authorise("new", 2, "")).unwrap();
+        assert_eq!(is_open(&world), [true, false]);
+        assert!(
+            matches!(world.sent("node/n0").last(), Some(Fact::ReturnAuthorisationClosed(of)) if of.authorisation_id == "lapsed")
+        );
+        assert_eq!(world.write(authorise("next", 1, "")).unwrap_err().reason, Reason::TooManyDocuments);
+    }
 }
 
 #[test]
