@@ -1,7 +1,6 @@
 //! Decided requests in flight, indexed by the ids that a retry would carry.
 
-use std::collections::HashMap;
-
+use hashbrown::HashMap;
 use smol_str::SmolStr;
 
 use super::asked::Name;
