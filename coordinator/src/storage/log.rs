@@ -94,7 +94,9 @@ impl DiskLog {
         let config = Config {
             dir: folder.to_string_lossy().into_owned(),
             target_file_size: ReadableSize::mb(32),
-            purge_threshold: ReadableSize::mb(128),
+            // The engine reuses files only up to this size. It must hold the kept tail and a snapshot interval of full entries. A reused file needs
+            // no new pages, and its sync writes no block map.
+            purge_threshold: ReadableSize::mb(256),
             // Imports are compressed; of orders that wait together it took 4 % of the time of the thread that applies them.
             batch_compression_threshold: ReadableSize::mb(1),
             ..Config::default()
