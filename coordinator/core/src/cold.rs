@@ -23,7 +23,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use crate::codec::{Integers, Saved};
 use crate::cow::Shared;
-use crate::piece::{ColdStore, LIST, List, Piece, Saver};
+use crate::piece::{ColdStore, LIST, List, Piece, Reads, Saver};
 
 /// Approximate number of records of one kind that stay in memory because they are recent.
 pub(crate) const MOST_WARM: usize = 1 << 17;
@@ -34,6 +34,8 @@ pub(crate) trait Cold: Saved + Clone {
     type Key: Copy + Debug;
     /// A record counts this many times towards [`MOST_WARM`].
     const WEIGHT: usize = 1;
+    /// How often an evicted record is needed again.
+    const READS: Reads = Reads::Often;
 
     fn key(&self) -> Self::Key;
 }
@@ -335,7 +337,10 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         let save = |group: &Shared<Group<T>>| {
             saver.keep_list(&group.list, |saver| {
                 let chunks = group.chunks().iter();
-                saver.keep(chunks.map(|chunk| (&chunk.piece, chunk.values.get().map_or(&[][..], Vec::as_slice))))
+                saver.keep(
+                    T::READS,
+                    chunks.map(|chunk| (&chunk.piece, chunk.values.get().map_or(&[][..], Vec::as_slice))),
+                )
             })
         };
         self.groups.iter().map(save).collect()

@@ -105,7 +105,7 @@ impl<K: Saved + Clone + Ord + Default, V: Saved + Clone, const N: usize> ColdMap
     /// Opens the lists of [`ColdMap::save`], and reads no leaf. `None`: leaves and bounds don't match.
     pub fn saved([leaves, saved_bounds]: [&[Arc<List>]; 2]) -> Option<Self> {
         let mut bounds = CowVec::default();
-        let pieces = saved_bounds.iter().flat_map(|list| list.members());
+        let pieces = List::read_all(saved_bounds);
         let numbers = pieces.flat_map(|piece| piece.records::<K>(Integers::Short)).map(|bound| bounds.push(bound));
         let mut sorted: Vec<u32> = numbers.collect::<Option<_>>()?;
         sorted.sort_unstable_by_key(|leaf| &bounds[*leaf]);

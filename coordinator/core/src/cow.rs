@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use smallvec::SmallVec;
 
 use crate::codec::Saved;
-use crate::piece::{Piece, Saver};
+use crate::piece::{Piece, Reads, Saver};
 
 /// A shared chunk. The standard `Arc::make_mut` takes an atomic lock against weak references, which stalls each of an order's thirty writes.
 pub(crate) type Shared<T> = triomphe::Arc<T>;
@@ -111,7 +111,7 @@ impl<T: Clone, const N: usize> CowVec<T, N> {
     where
         T: Saved,
     {
-        saver.keep(self.chunks.iter().map(|chunk| (&chunk.piece, &chunk.values[..])))
+        saver.keep(Reads::Often, self.chunks.iter().map(|chunk| (&chunk.piece, &chunk.values[..])))
     }
 }
 
@@ -263,13 +263,6 @@ impl<V: Clone, const N: usize> CowMap<u32, V, N> {
             return Some(&chunk[furthest].1);
         }
         chunk[..furthest].binary_search_by(|(k, _)| k.cmp(&key)).ok().map(|at| &chunk[at].1)
-    }
-
-    /// Loads the chunks of these keys into the processor's cache. An insertion searches its chunk, and moves half of it.
-    pub fn prefetch(&self, keys: impl Iterator<Item = u32>) {
-        let chunks = touch(keys.filter_map(|key| self.chunks.get(self.chunk_of(&key))), |chunk| chunk.len());
-        let pairs = chunks.iter().flat_map(|chunk| cache_lines(chunk));
-        std::hint::black_box(pairs.fold(0, |all, (key, _)| all ^ key));
     }
 
     /// The pair where `get_dense` begins its search. Does not read the pair.

@@ -51,7 +51,7 @@ pub use apply::{COMMANDS, command_name, required_feature_level};
 pub use emissions::{Emissions, Emitted};
 pub use fault::Fault;
 pub use page::Page;
-pub use piece::{ColdStore, PieceName, Stored};
+pub use piece::{ColdStore, PieceName, Reads, Stored};
 pub use prefetch::PREFETCHED;
 pub use read::{LineTotals, OrderTotals};
 pub use read_channel::Offered;

@@ -4,6 +4,7 @@
 //! Must not know: the meaning of the bytes, their location.
 
 use std::fmt::Debug;
+use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use crate::codec::{Integers, Reader, Saved, Writer};
@@ -26,13 +27,22 @@ pub struct Stored {
     pub name: PieceName,
 }
 
+/// How often a piece will be read. A store may keep pieces that are often read at hand.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reads {
+    /// At each start, or for new orders.
+    Often,
+    /// Only when somebody asks for an old order.
+    Seldom,
+}
+
 /// Storage for pieces, provided by the shell. Bytes that are put twice may be stored once. Each put and each find needs one free.
 pub trait ColdStore: Debug + Send + Sync {
     /// Stores bytes until [`ColdStore::free`]. `None`: the store can't take them now.
     fn put(&self, bytes: &[u8]) -> Option<Stored>;
 
     /// Stores several pieces, all or none.
-    fn put_all(&self, pieces: &[Vec<u8>]) -> Option<Vec<Stored>> {
+    fn put_all(&self, pieces: &[Vec<u8>], _reads: Reads) -> Option<Vec<Stored>> {
         let stored: Vec<Stored> = pieces.iter().map_while(|bytes| self.put(bytes)).collect();
         if stored.len() < pieces.len() {
             stored.iter().for_each(|stored| self.free(stored.place));
@@ -51,6 +61,9 @@ pub trait ColdStore: Debug + Send + Sync {
 
     /// The bytes at a location. Ends the process loudly if they can't be read as written, because no answer is possible without them.
     fn get(&self, place: u64) -> Vec<u8>;
+
+    /// Announces a [`ColdStore::get`]. A disk answers many announced reads sooner than one read after the other.
+    fn read_ahead(&self, _place: u64) {}
 
     /// Ends one use of a piece, which a put or a find began.
     fn free(&self, place: u64);
@@ -129,11 +142,27 @@ impl Drop for List {
 }
 
 impl List {
-    /// The list of this name with all its pieces; `None` if a piece is missing.
-    pub fn find(store: &Arc<dyn ColdStore>, name: &PieceName) -> Option<Arc<Self>> {
-        let piece = Piece::find(store, name)?;
-        let names = piece.bytes();
-        Self::of(piece, names.as_chunks().0)
+    /// The lists of these names with all their pieces; `None` if a piece is missing.
+    pub fn find_all(store: &Arc<dyn ColdStore>, names: &[PieceName]) -> Option<Vec<Arc<Self>>> {
+        let pieces: Vec<_> = names.iter().map(|name| Piece::find(store, name)).collect::<Option<_>>()?;
+        pieces.iter().for_each(|piece| store.read_ahead(piece.stored.place));
+        let list = |piece: Arc<Piece>| {
+            let members = piece.bytes();
+            Self::of(piece, members.as_chunks().0)
+        };
+        pieces.into_iter().map(list).collect()
+    }
+
+    /// The members of all lists, for a caller that reads each.
+    pub fn read_all(lists: &[Arc<Self>]) -> impl Iterator<Item = Arc<Piece>> {
+        Self::read_ahead(lists, 0..usize::MAX);
+        lists.iter().flat_map(|list| list.members())
+    }
+
+    /// Announces reads of these members, counted through all lists.
+    pub fn read_ahead(lists: &[Arc<Self>], members: Range<usize>) {
+        let places = lists.iter().flat_map(|list| list.places.iter().map(|place| (&list.piece.store, *place)));
+        places.take(members.end).skip(members.start).for_each(|(store, place)| store.read_ahead(place));
     }
 
     fn of(piece: Arc<Piece>, names: &[PieceName]) -> Option<Arc<Self>> {
@@ -187,6 +216,10 @@ pub(crate) struct Saver<'a> {
 impl Saver<'_> {
     /// Writes pieces, several at a time.
     pub fn put(&mut self, pieces: impl IntoIterator<Item = Vec<u8>>) -> Option<Vec<Arc<Piece>>> {
+        self.put_for(Reads::Often, pieces)
+    }
+
+    fn put_for(&mut self, reads: Reads, pieces: impl IntoIterator<Item = Vec<u8>>) -> Option<Vec<Arc<Piece>>> {
         let (mut pieces, mut put) = (pieces.into_iter().peekable(), Vec::new());
         while pieces.peek().is_some() {
             let (mut batch, mut bytes) = (Vec::new(), 0);
@@ -194,7 +227,7 @@ impl Saver<'_> {
                 bytes += piece.len();
                 batch.push(piece);
             }
-            let stored = self.store.put_all(&batch)?;
+            let stored = self.store.put_all(&batch, reads)?;
             put.extend(stored.into_iter().map(|stored| Arc::new(Piece { store: self.store.clone(), stored })));
             (self.pause)();
         }
@@ -204,6 +237,7 @@ impl Saver<'_> {
     /// A piece for each chunk: the chunk's cached piece, or a new piece of its values that is then cached.
     pub fn keep<'b, T: Saved + 'b>(
         &mut self,
+        reads: Reads,
         chunks: impl Iterator<Item = (&'b OnceLock<Arc<Piece>>, &'b [T])>,
     ) -> Option<Vec<Arc<Piece>>> {
         let here = |cached: &OnceLock<Arc<Piece>>| cached.get().filter(|piece| piece.is_in(self.store)).cloned();
@@ -212,7 +246,7 @@ impl Saver<'_> {
         // A piece in another store is from a backup that is being restored.
         let bytes =
             lacking.map(|(_, cached, values)| cached.get().map_or_else(|| encode(values), |piece| piece.bytes()));
-        let mut new = self.put(bytes)?.into_iter();
+        let mut new = self.put_for(reads, bytes)?.into_iter();
         let pieces = chunks.into_iter().map(|(here, cached, _)| {
             // Another thread may have been first: its piece has the same name.
             here.or_else(|| new.next().inspect(|piece| _ = cached.set(piece.clone())))

@@ -14,6 +14,7 @@ use stockmesh_types::{
 
 use crate::cold::Cold;
 use crate::cow::CowMap;
+use crate::piece::Reads;
 
 /// No record: the end of a list.
 pub(crate) const NONE: u32 = u32::MAX;
@@ -312,16 +313,19 @@ impl AllocationRecord {
 
 impl Cold for OrderRecord {
     type Key = ();
+    const READS: Reads = Reads::Seldom;
     fn key(&self) {}
 }
 
 impl Cold for LineRecord {
     type Key = ();
+    const READS: Reads = Reads::Seldom;
     fn key(&self) {}
 }
 
 impl Cold for AllocationRecord {
     type Key = AllocationId;
+    const READS: Reads = Reads::Seldom;
     fn key(&self) -> AllocationId {
         self.id
     }

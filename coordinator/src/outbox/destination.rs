@@ -15,12 +15,13 @@ use tokio::sync::watch;
 
 use super::OutboxFault;
 use super::batch::Batch;
-use super::segment::{Found, Records, Segment, put_record};
+use super::segment::{Found, Reader, Records, Segment};
 use crate::storage::{StorageFault, make_folder};
 
 /// Size at which a new segment is started. An acknowledgement removes only whole segments.
 pub(super) const SEGMENT_BYTES: u64 = 4 << 20;
-const VERIFY_BYTES: usize = 256 << 10;
+/// Bytes of entries that a replay or an export reads at once.
+pub(super) const READ_BYTES: usize = 256 << 10;
 /// Pending entries are written once they reach this many bytes.
 pub(super) const WRITE_BYTES: usize = 64 << 10;
 /// The same while all feeds together have few pending bytes. A byte costs the kernel a third less in such a write.
@@ -36,11 +37,50 @@ pub(super) struct Destination {
     pending: Batch,
     /// Number of files, counted from the latest, with unsynced writes.
     unsynced: usize,
+    /// Number of full files, counted from the latest, that were not released from the page cache yet.
+    cached: usize,
     /// Bytes written to the last file since its sync was last requested.
     behind: u64,
     /// Positions of entries that are being regenerated, read ahead.
     verify: VecDeque<Head>,
     head: watch::Sender<u64>,
+}
+
+/// A read that ends without the feed's lock. The driver appends to the same feed, and must not wait for a reader's disk.
+pub(super) enum Read {
+    Done(Vec<FeedEntry>),
+    /// The file, and the most bytes to read.
+    FromFile(Reader, usize),
+}
+
+impl Read {
+    /// Returns at least one entry if any exists.
+    pub(super) fn finish(self) -> Result<Vec<FeedEntry>, OutboxFault> {
+        match self {
+            Self::Done(entries) => Ok(entries),
+            Self::FromFile(reader, max_bytes) => Ok(reader.read(max_bytes)?),
+        }
+    }
+}
+
+/// A look-up of an entry's position, which ends like a [`Read`].
+pub(super) enum Position {
+    Known(Option<Head>),
+    OfFirst(Read),
+}
+
+impl Position {
+    /// `None`: the entry is not kept.
+    pub(super) fn finish(self) -> Result<Option<Head>, OutboxFault> {
+        match self {
+            Self::Known(position) => Ok(position),
+            Self::OfFirst(read) => Ok(read.finish()?.first().and_then(head_of)),
+        }
+    }
+}
+
+fn head_of(entry: &FeedEntry) -> Option<Head> {
+    Some(Head { seq: entry.seq, hash: ChainHash::from_bytes(&entry.hash)? })
 }
 
 impl Destination {
@@ -83,6 +123,7 @@ impl Destination {
             segments,
             pending: Batch::default(),
             unsynced: 0,
+            cached: 0,
             behind: 0,
             verify: VecDeque::new(),
             head: watch::channel(0).0,
@@ -145,11 +186,7 @@ impl Destination {
             self.verify.pop_front();
         }
         if self.verify.front().is_none_or(|head| head.seq != seq) {
-            self.verify = self
-                .read(seq - 1, VERIFY_BYTES)?
-                .iter()
-                .filter_map(|entry| Some(Head { seq: entry.seq, hash: ChainHash::from_bytes(&entry.hash)? }))
-                .collect();
+            self.verify = self.begin_read(seq - 1, READ_BYTES)?.finish()?.iter().filter_map(head_of).collect();
         }
         match self.verify.front() {
             Some(head) if head.seq == seq => Ok(head.hash),
@@ -176,6 +213,7 @@ impl Destination {
             let base = self.last().head;
             self.segments.push_back(Segment::create(&self.folder, base)?);
             self.unsynced += 1;
+            self.cached += 1;
         }
         let pending = std::mem::take(&mut self.pending);
         self.last_mut().append(&pending)?;
@@ -210,35 +248,33 @@ impl Destination {
         Ok(paths)
     }
 
-    /// Reads entries after `after`, up to `max_bytes`. Returns at least one entry if any exists.
-    pub(super) fn read(&self, after: u64, max_bytes: usize) -> Result<Vec<FeedEntry>, OutboxFault> {
+    /// The files that were filled since the last call.
+    pub(super) fn take_filled(&mut self) -> Vec<PathBuf> {
+        let filled = self.segments.iter().rev().skip(1).take(std::mem::take(&mut self.cached));
+        filled.map(|segment| segment.path().to_owned()).collect()
+    }
+
+    /// Begins to read entries after `after`, up to `max_bytes`.
+    pub(super) fn begin_read(&self, after: u64, max_bytes: usize) -> Result<Read, OutboxFault> {
         if after < self.tail().seq {
             return Err(OutboxFault::Gone { destination: self.name.clone(), after, tail: self.tail().seq });
         }
         let at = self.segments.partition_point(|segment| segment.head.seq <= after);
         if let Some(segment) = self.segments.get(at) {
-            return Ok(segment.read(after, max_bytes)?);
+            return Ok(Read::FromFile(segment.reader(after)?, max_bytes));
         }
-        Ok(self.pending.read(after, max_bytes))
+        Ok(Read::Done(self.pending.read(after, max_bytes)))
     }
 
-    /// The position of entry `seq`; `None` when it is not kept.
-    pub(super) fn position(&self, seq: u64) -> Result<Option<Head>, OutboxFault> {
-        if let Some(segment) = self.segments.iter().find(|segment| segment.base.seq == seq) {
-            return Ok(Some(segment.base));
+    /// Begins to look up the position of entry `seq`.
+    pub(super) fn position(&self, seq: u64) -> Result<Position, OutboxFault> {
+        let bases = self.segments.iter().map(|segment| segment.base);
+        let known = bases.chain([self.last().head]).find(|position| position.seq == seq);
+        let known = known.or_else(|| self.pending.position(seq));
+        if known.is_some() || seq <= self.tail().seq || seq > self.head().seq {
+            return Ok(Position::Known(known));
         }
-        if let Some(position) = self.pending.position(seq) {
-            return Ok(Some(position));
-        }
-        if seq == self.last().head.seq {
-            return Ok(Some(self.last().head));
-        }
-        if seq <= self.tail().seq || seq > self.head().seq {
-            return Ok(None);
-        }
-        let entries = self.read(seq - 1, 0)?;
-        let hash = entries.first().and_then(|entry| ChainHash::from_bytes(&entry.hash));
-        Ok(hash.map(|hash| Head { seq, hash }))
+        self.begin_read(seq - 1, 0).map(Position::OfFirst)
     }
 
     /// Detaches fully acknowledged segments. Their files stay.
@@ -256,16 +292,6 @@ impl Destination {
     pub(super) fn export_base(&self, after: Head) -> Head {
         // A tail beyond `after`: deleted, because a later log entry acknowledges it.
         if self.tail().seq > after.seq { self.tail() } else { after }
-    }
-
-    /// The next exported records from entries `at+1..=up_to`, with the last entry's number; `None` at the end.
-    pub(super) fn export_piece(&self, at: u64, up_to: u64) -> Result<Option<(Vec<u8>, u64)>, OutboxFault> {
-        let entries = if at < up_to { self.read(at, VERIFY_BYTES)? } else { Vec::new() };
-        let mut buffer = Vec::new();
-        for entry in entries.iter().filter(|entry| entry.seq <= up_to) {
-            put_record(entry.seq, &entry.body, &entry.hash, &mut buffer);
-        }
-        Ok(entries.last().map(|last| (buffer, last.seq)))
     }
 
     /// Hands all segments to `retire`, and replaces them with the output of [`super::Outbox::export`], which must end at `head`. There is no exported

@@ -85,6 +85,8 @@ struct Shelf {
     files: VecDeque<KeptFile>,
     bytes: u64,
     short_of_room: bool,
+    /// Number of files, counted from the latest, that were not released from the page cache yet.
+    cached: usize,
 }
 
 /// Acknowledged entries to one destination. Readers never block the driver, which only moves and removes files.
@@ -113,7 +115,7 @@ impl Kept {
         }
         files.sort_by_key(|file| (file.first, file.last));
         let bytes = files.iter().map(|file| file.bytes).sum();
-        let shelf = Shelf { files: files.into(), bytes, short_of_room: false };
+        let shelf = Shelf { files: files.into(), bytes, short_of_room: false, cached: 0 };
         Ok(Self { destination: destination.to_owned(), folder, shelf: Mutex::new(shelf), reading: Mutex::default() })
     }
 
@@ -136,6 +138,7 @@ impl Kept {
                 bytes: segment.bytes,
             };
             self.add(segment.path(), file)?;
+            lock(&self.shelf).cached += 1;
         }
         self.remove_expired(now, retention)
     }
@@ -148,6 +151,13 @@ impl Kept {
         shelf.files.insert(at, file);
         shelf.bytes += file.bytes;
         Ok(())
+    }
+
+    /// The files that were taken over since the last call.
+    pub(super) fn take_added(&self) -> Vec<PathBuf> {
+        let mut shelf = lock(&self.shelf);
+        let added = std::mem::take(&mut shelf.cached);
+        shelf.files.iter().rev().take(added).map(|file| self.folder.join(file.name())).collect()
     }
 
     /// Removes expired files. The cost depends on the files removed, not on the files kept.

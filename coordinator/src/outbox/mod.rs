@@ -33,12 +33,12 @@ use stockmesh_proto::feed::v1::FeedEntry;
 use stockmesh_types::LogTime;
 use tokio::sync::watch;
 
-use crate::storage::{StorageFault, make_folder};
-use destination::{Destination, LARGE_WRITE_BYTES, WRITE_BYTES, folder_of, sync_files};
+use crate::storage::{StorageFault, cache, make_folder};
+use destination::{Destination, LARGE_WRITE_BYTES, READ_BYTES, WRITE_BYTES, folder_of, sync_files};
 use kept::Kept;
 pub use kept::{KeptStanding, Missing, Retention};
 pub use refill::{Piece, Span};
-use segment::Segment;
+use segment::{Segment, put_record};
 use syncing::Syncing;
 
 /// A fault in one of the coordinator's own feeds. All faults but `Gone` end the process.
@@ -178,7 +178,7 @@ impl Outbox {
                 }
                 destination.replace(exported.as_ref(), head, |old| self.put_away(&name, old, now))?;
                 self.count_pending(before, destination.pending_bytes());
-            } else if destination.position(head.seq)?.is_some_and(|position| position != head) {
+            } else if destination.position(head.seq)?.finish()?.is_some_and(|position| position != head) {
                 return Err(OutboxFault::Diverged { destination: name, seq: head.seq });
             }
         }
@@ -269,22 +269,25 @@ impl Outbox {
         self.pending.fetch_add(now.wrapping_sub(before), Ordering::Relaxed);
     }
 
-    /// Makes everything durable.
+    /// Makes everything durable. Full files then leave the page cache, because a replay now seldom reads them.
     ///
     /// # Errors
     /// I/O.
     pub fn sync(&self) -> Result<(), OutboxFault> {
         let feeds: Vec<Shared> = lock(&self.feeds).values().cloned().collect();
         for feed in feeds {
-            let paths = {
+            let (paths, filled) = {
                 let mut feed = lock(&feed);
                 let before = feed.pending_bytes();
                 let paths = feed.take_unsynced()?;
                 self.count_pending(before, feed.pending_bytes());
-                paths
+                (paths, feed.take_filled())
             };
             sync_files(&paths)?;
+            filled.iter().for_each(|path| cache::release_file(path));
         }
+        let kept: Vec<Arc<Kept>> = lock(&self.kept).values().cloned().collect();
+        kept.iter().flat_map(|kept| kept.take_added()).for_each(|path| cache::release_file(&path));
         Ok(self.syncing.check()?)
     }
 
@@ -311,8 +314,7 @@ impl Outbox {
         Pin(self.clone())
     }
 
-    /// Writes the part of a feed that a snapshot with this `standing` needs: the position before the first entry (u64, 32 bytes), then records. The
-    /// feed is locked for one piece at a time. The driver appends to the same feed, and must not be blocked by a consumer that is a week behind.
+    /// Writes the part of a feed that a snapshot with this `standing` needs: the position before the first entry (u64, 32 bytes), then records.
     ///
     /// # Errors
     /// I/O; [`OutboxFault::Gone`] when an installed snapshot replaced the feed meanwhile.
@@ -323,13 +325,17 @@ impl Outbox {
         let base = lock(&shared).export_base(standing.acknowledged);
         write(&[&base.seq.to_be_bytes()[..], &base.hash.0].concat())?;
         let mut at = base.seq;
-        loop {
-            // The feed is free again before the piece is written.
-            let next = lock(&shared).export_piece(at, standing.head.seq)?;
-            let Some((piece, last)) = next else { return Ok(()) };
-            write(&piece)?;
-            at = last;
+        while at < standing.head.seq {
+            let read = lock(&shared).begin_read(at, READ_BYTES)?;
+            let (entries, mut records) = (read.finish()?, Vec::new());
+            let Some(last) = entries.last() else { break };
+            for entry in entries.iter().filter(|entry| entry.seq <= standing.head.seq) {
+                put_record(entry.seq, &entry.body, &entry.hash, &mut records);
+            }
+            write(&records)?;
+            at = last.seq;
         }
+        Ok(())
     }
 
     /// Checks that the feed still has every entry that was unacknowledged at `standing`. A restore needs all of them.
@@ -366,13 +372,13 @@ impl Outbox {
     /// # Errors
     /// I/O, and [`OutboxFault::Gone`].
     pub fn read(&self, destination: &str, after: u64, max_bytes: usize) -> Result<Vec<FeedEntry>, OutboxFault> {
-        let read = lock(&*self.feed(destination)?).read(after, max_bytes);
+        let read = lock(&*self.feed(destination)?).begin_read(after, max_bytes);
         match read {
             Err(gone @ OutboxFault::Gone { .. }) => {
                 let kept = self.kept(destination)?.map(|kept| kept.read(after, max_bytes)).transpose()?.flatten();
                 kept.ok_or(gone)
             }
-            read => read,
+            read => read?.finish(),
         }
     }
 
@@ -381,7 +387,8 @@ impl Outbox {
     /// # Errors
     /// I/O.
     pub fn position(&self, destination: &str, seq: u64) -> Result<Option<Head>, OutboxFault> {
-        if let Some(position) = lock(&*self.feed(destination)?).position(seq)? {
+        let position = lock(&*self.feed(destination)?).position(seq)?;
+        if let Some(position) = position.finish()? {
             return Ok(Some(position));
         }
         Ok(self.kept(destination)?.map(|kept| kept.position(seq)).transpose()?.flatten())

@@ -9,14 +9,12 @@ use stockmesh_proto::feed::v1::FeedEntry;
 use stockmesh_types::{FeedId, LogTime};
 
 use super::batch::Batch;
-use super::destination::SEGMENT_BYTES;
+use super::destination::{READ_BYTES, SEGMENT_BYTES};
 use super::segment::Segment;
 use super::{Missing, Outbox, OutboxFault, lock};
 
 /// Approximate size limit of a piece. A segment is slightly longer than [`SEGMENT_BYTES`], and is sent whole.
 const PIECE_BYTES: u64 = SEGMENT_BYTES * 3 / 2;
-/// Bytes of entries read at once.
-const READ_BYTES: usize = 256 << 10;
 
 /// A part of a feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

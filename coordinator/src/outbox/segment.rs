@@ -11,7 +11,7 @@ use std::fs::{File, OpenOptions};
 use std::io::Write;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use prost::Message;
 use prost::encoding::{WireType, encode_key, encode_varint, uint64};
@@ -37,9 +37,12 @@ pub(super) struct Segment {
     pub(super) base: Head,
     pub(super) head: Head,
     pub(super) bytes: u64,
-    /// Sparse index: a record's sequence number and offset, every [`MARK_EVERY_BYTES`]. Built on first read if the file was not scanned when opened.
-    marks: OnceLock<Vec<(u64, u64)>>,
+    /// Built by the first reader if the file was not scanned when opened.
+    marks: Arc<Marks>,
 }
+
+/// Sparse index: a record's sequence number and offset, every [`MARK_EVERY_BYTES`].
+type Marks = OnceLock<Vec<(u64, u64)>>;
 
 /// Result of opening a file.
 pub(super) enum Found {
@@ -59,7 +62,7 @@ impl Segment {
         header.extend_from_slice(&crc32fast::hash(&header).to_be_bytes());
         let mut file = File::create(&path).map_err(StorageFault::io("could not create", &path))?;
         file.write_all(&header).map_err(StorageFault::io("could not write", &path))?;
-        Ok(Self { path, base, head: base, bytes: HEADER as u64, marks: OnceLock::from(Vec::new()) })
+        Ok(Self { path, base, head: base, bytes: HEADER as u64, marks: Arc::new(Vec::new().into()) })
     }
 
     /// The position before a file's first entry; `None` if the header is missing.
@@ -78,7 +81,7 @@ impl Segment {
     pub(super) fn believe(path: &Path, head: Head) -> Result<Found, StorageFault> {
         let Some(base) = Self::base_of(path)? else { return Ok(Found::Nothing) };
         let bytes = std::fs::metadata(path).map_err(StorageFault::io("could not read", path))?.len();
-        Ok(Found::Segment(Self { path: path.to_owned(), base, head, bytes, marks: OnceLock::new() }))
+        Ok(Found::Segment(Self { path: path.to_owned(), base, head, bytes, marks: Arc::default() }))
     }
 
     /// Scans a file, and truncates it at the first incomplete record.
@@ -105,21 +108,11 @@ impl Segment {
                 .and_then(|file| file.set_len(bytes).and_then(|()| file.sync_all()))
                 .map_err(StorageFault::io("could not cut", path))?;
         }
-        Ok(Found::Segment(Self { path: path.to_owned(), base, head, bytes, marks: OnceLock::from(marks) }))
+        Ok(Found::Segment(Self { path: path.to_owned(), base, head, bytes, marks: Arc::new(marks.into()) }))
     }
 
     fn marks(&self) -> &[(u64, u64)] {
-        self.marks.get_or_init(|| {
-            let mut marks = Vec::new();
-            // An unreadable file has no marks: the next read reports it.
-            if let Ok(file) = File::open(&self.path) {
-                let mut records = Records::new(&file, HEADER as u64, self.bytes);
-                while let Ok(Some((entry, offset, _))) = records.next() {
-                    mark(&mut marks, entry.seq, offset);
-                }
-            }
-            marks
-        })
+        self.marks.get_or_init(|| File::open(&self.path).map(|file| marks_of(&file, self.bytes)).unwrap_or_default())
     }
 
     /// Appends entries after the segment's head. They are readable at once, and durable once the file is synced.
@@ -130,8 +123,8 @@ impl Segment {
             .open(&self.path)
             .and_then(|mut file| file.write_all(batch.records()))
             .map_err(StorageFault::io("could not append to", &self.path))?;
-        // Only entries in the file are marked.
-        if let Some(marks) = self.marks.get_mut() {
+        // Only entries in the file are marked. A missing mark costs only a longer read.
+        if let Some(marks) = Arc::get_mut(&mut self.marks).and_then(OnceLock::get_mut) {
             batch.begins().for_each(|(seq, begin)| mark(marks, seq, self.bytes + begin));
         }
         self.bytes += batch.records().len() as u64;
@@ -149,27 +142,17 @@ impl Segment {
 
     /// Reads entries after `after`, up to `max_bytes`. Returns at least one entry if any exists.
     pub(super) fn read(&self, after: u64, max_bytes: usize) -> Result<Vec<FeedEntry>, StorageFault> {
-        let marks = self.marks();
-        let from = marks.partition_point(|(seq, _)| *seq <= after + 1);
-        let offset = from.checked_sub(1).map_or(HEADER as u64, |at| marks[at].1);
+        self.reader(after)?.read(max_bytes)
+    }
+
+    /// Opens the file for the entries after `after`.
+    pub(super) fn reader(&self, after: u64) -> Result<Reader, StorageFault> {
+        let begin = match self.marks.get() {
+            Some(marks) => Begin::At(offset_before(marks, after + 1)),
+            None => Begin::Unmarked(self.marks.clone()),
+        };
         let file = File::open(&self.path).map_err(StorageFault::io("could not open", &self.path))?;
-        let mut records = Records::new(&file, offset, self.bytes);
-        let (mut entries, mut bytes) = (Vec::new(), 0);
-        while let Some((entry, _, _)) = records.next().map_err(StorageFault::io("could not read", &self.path))? {
-            if entry.seq <= after {
-                continue;
-            }
-            bytes += entry.body.len() + entry.hash.len() + 16;
-            if bytes > max_bytes && !entries.is_empty() {
-                return Ok(entries);
-            }
-            entries.push(entry);
-        }
-        let complete = entries.last().is_some_and(|entry| entry.seq == self.head.seq) || after >= self.head.seq;
-        if complete {
-            return Ok(entries);
-        }
-        Err(StorageFault::Corrupt(format!("{} was damaged since it was opened", self.path.display())))
+        Ok(Reader { file, path: self.path.clone(), begin, end: self.bytes, after, last: self.head.seq })
     }
 
     /// The position of one of its entries.
@@ -192,6 +175,67 @@ impl Segment {
         let mark = marks[..next].get(from).or(marks[..next].last());
         mark.map_or(self.base.seq, |(seq, _)| seq - 1)
     }
+}
+
+/// An open segment. It needs no lock, because written records never change, and an open file outlives its removal.
+pub(super) struct Reader {
+    file: File,
+    path: PathBuf,
+    begin: Begin,
+    end: u64,
+    /// The wanted entries follow this one.
+    after: u64,
+    /// The segment's last entry when it was opened.
+    last: u64,
+}
+
+/// Where a read begins in its file.
+enum Begin {
+    At(u64),
+    /// The reader must scan the file first, and leaves its marks to later readers.
+    Unmarked(Arc<Marks>),
+}
+
+impl Reader {
+    /// Reads up to `max_bytes`. Returns at least one entry if any exists.
+    pub(super) fn read(self, max_bytes: usize) -> Result<Vec<FeedEntry>, StorageFault> {
+        let begin = match &self.begin {
+            Begin::At(offset) => *offset,
+            Begin::Unmarked(marks) => {
+                offset_before(marks.get_or_init(|| marks_of(&self.file, self.end)), self.after + 1)
+            }
+        };
+        let mut records = Records::new(&self.file, begin, self.end);
+        let (mut entries, mut bytes) = (Vec::new(), 0);
+        while let Some((entry, _, _)) = records.next().map_err(StorageFault::io("could not read", &self.path))? {
+            if entry.seq <= self.after {
+                continue;
+            }
+            bytes += entry.body.len() + entry.hash.len() + 16;
+            if bytes > max_bytes && !entries.is_empty() {
+                return Ok(entries);
+            }
+            entries.push(entry);
+        }
+        if entries.last().is_some_and(|entry| entry.seq == self.last) || self.after >= self.last {
+            return Ok(entries);
+        }
+        Err(StorageFault::Corrupt(format!("{} was damaged since it was opened", self.path.display())))
+    }
+}
+
+/// Marks the readable records. The next read reports any damage.
+fn marks_of(file: &File, end: u64) -> Vec<(u64, u64)> {
+    let (mut records, mut marks) = (Records::new(file, HEADER as u64, end), Vec::new());
+    while let Ok(Some((entry, offset, _))) = records.next() {
+        mark(&mut marks, entry.seq, offset);
+    }
+    marks
+}
+
+/// The offset of the last mark at or before an entry.
+fn offset_before(marks: &[(u64, u64)], entry: u64) -> u64 {
+    marks[..marks.partition_point(|(seq, _)| *seq <= entry)].last().map_or(HEADER as u64, |(_, offset)| *offset)
 }
 
 fn mark(marks: &mut Vec<(u64, u64)>, seq: u64, offset: u64) {

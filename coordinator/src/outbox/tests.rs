@@ -168,6 +168,49 @@ fn acknowledged_segments_are_deleted_unless_a_snapshot_is_written() {
 }
 
 #[test]
+fn a_begun_read_outlives_appends_and_the_removal_of_its_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let outbox = Outbox::open(folder.path()).unwrap();
+    let (entries, heads) = entries(30, &"x".repeat(200_000));
+    append(&outbox, &entries[..3]);
+    let position = lock(&*outbox.feed(NODE).unwrap()).position(2).unwrap();
+    let read = lock(&*outbox.feed(NODE).unwrap()).begin_read(1, usize::MAX).unwrap();
+    entries[3..].chunks(1).for_each(|entry| append(&outbox, entry));
+    outbox.acknowledge(NODE, 30, LogTime(0)).unwrap();
+    assert!(matches!(outbox.read(NODE, 1, 1), Err(OutboxFault::Gone { .. })));
+    assert_eq!(read.finish().unwrap(), entries[1..3]);
+    assert_eq!(position.finish().unwrap(), Some(heads[2]));
+}
+
+#[test]
+fn files_that_a_start_did_not_scan_are_read_from_any_entry() {
+    let folder = tempfile::tempdir().unwrap();
+    let (entries, heads) = entries(30, &"x".repeat(200_000));
+    let before = Outbox::open(folder.path()).unwrap();
+    entries.chunks(1).for_each(|entry| append(&before, entry));
+    let outbox = Outbox::open(folder.path()).unwrap();
+    let standing = FeedStanding { feed: feed(), head: heads[30], acknowledged: Head::START };
+    outbox.install(std::iter::once(standing), LogTime(0), |_| Ok(None)).unwrap();
+    for seq in [9, 3, 20, 25] {
+        assert_eq!(outbox.read(NODE, seq as u64, 0).unwrap(), entries[seq..=seq]);
+        assert_eq!(outbox.position(NODE, seq as u64).unwrap(), Some(heads[seq]));
+    }
+}
+
+#[test]
+fn each_full_file_leaves_the_page_cache_once_and_the_last_file_never() {
+    let folder = tempfile::tempdir().unwrap();
+    let outbox = Outbox::open(folder.path()).unwrap();
+    let (entries, mut released) = (entries(90, &"x".repeat(200_000)).0, Vec::new());
+    for between_snapshots in entries.chunks(45) {
+        between_snapshots.chunks(1).for_each(|entry| append(&outbox, entry));
+        released.extend(lock(&*outbox.feed(NODE).unwrap()).take_filled());
+    }
+    released.sort();
+    assert_eq!((released.len(), &released[..]), (4, segments(folder.path()).split_last().unwrap().1));
+}
+
+#[test]
 fn a_rotten_segment_takes_all_later_ones_with_it() {
     let (entries, heads) = entries(60, &"x".repeat(200_000));
     // In the header, so that nothing of the file can be read; and in its first record.

@@ -14,6 +14,7 @@
 
 pub mod backup;
 pub mod backup_pieces;
+pub(crate) mod cache;
 pub(crate) mod gradual;
 pub mod identity;
 pub mod log;
@@ -60,8 +61,7 @@ pub enum StorageFault {
 impl StorageFault {
     /// Wraps an I/O error with the operation that was tried.
     pub fn io(what: &'static str, path: &Path) -> impl FnOnce(std::io::Error) -> Self {
-        let path = path.to_owned();
-        move |source| Self::Io { what, path, source }
+        move |source| Self::Io { what, path: path.to_owned(), source }
     }
 }
 

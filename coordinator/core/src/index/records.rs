@@ -17,6 +17,8 @@ use crate::piece::{ColdStore, List, Saver};
 
 /// Least number of ids in a run. The first run is made at some 115,000 orders.
 const FIRST_RUN: usize = 256;
+/// Hashes in a chunk.
+const HASHES: usize = 8_192;
 
 /// Maps a text id to a dense index.
 #[derive(Clone, Debug)]
@@ -24,7 +26,7 @@ pub(crate) struct RecordIndex {
     tables: Vec<Shared<Table>>,
     /// By shard. May be empty until the first merge.
     runs: Shared<Vec<Option<Run>>>,
-    hashes: ColdVec<IdHash, 8_192>,
+    hashes: ColdVec<IdHash, HASHES>,
     /// The run that [`RecordIndex::cool`] examined last.
     examined: usize,
 }
@@ -144,9 +146,11 @@ impl RecordIndex {
     }
 
     /// Opens saved lists of `len` hashes, and of runs. `None`: they are inconsistent.
-    pub fn saved(hashes: &[Arc<List>], len: usize, saved_runs: &[Arc<List>]) -> Option<Self> {
-        let keys = vec![(); hashes.iter().map(|list| list.len()).sum()];
-        let hashes: ColdVec<IdHash, 8_192> = ColdVec::saved(hashes, keys, len)?;
+    pub fn saved(saved_hashes: &[Arc<List>], len: usize, saved_runs: &[Arc<List>]) -> Option<Self> {
+        let keys = vec![(); saved_hashes.iter().map(|list| list.len()).sum()];
+        let hashes: ColdVec<IdHash, HASHES> = ColdVec::saved(saved_hashes, keys, len)?;
+        // The head of each run.
+        saved_runs.chunks(1).for_each(|run| List::read_ahead(run, 0..1));
         let mut runs = vec![None; SHARDS];
         for list in saved_runs {
             let (shard, run) = Run::saved(list).filter(|(_, run)| run.end() as usize <= len)?;
@@ -155,7 +159,9 @@ impl RecordIndex {
         let ends: Vec<u32> = runs.iter().map(|run| run.as_ref().map_or(0, Run::end)).collect();
         // One table after the other, because a table fits the processor's cache and the whole index does not.
         let mut recent = vec![Vec::new(); SHARDS];
-        hashes.for_each_from(*ends.iter().min()? as usize, |index, IdHash(hash)| {
+        let first = *ends.iter().min()? as usize;
+        List::read_ahead(saved_hashes, first / HASHES..usize::MAX);
+        hashes.for_each_from(first, |index, IdHash(hash)| {
             if *hash != EMPTY && index >= ends[shard_of(*hash)] {
                 recent[shard_of(*hash)].push(slot_of(*hash, index));
             }

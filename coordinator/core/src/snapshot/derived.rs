@@ -23,8 +23,6 @@ pub(super) enum Derived {
     Wanting(u32, u32),
     /// The first allocation of a chunk.
     Allocations(AllocationId),
-    /// An old open allocation, and the next open allocation of its cell.
-    Link(u32, u32),
     /// A line, and its units that open authorisations allow to be returned.
     Authorised(u32, Quantity),
 }
@@ -42,7 +40,6 @@ pub(super) fn records(state: &State) -> impl Iterator<Item = Derived> {
             state.recovery.broken.wanting().iter().map(|((key, allocation), ())| Derived::Wanting(*key, *allocation)),
         )
         .chain(state.orders.allocations().keys().iter().map(|first| Derived::Allocations(*first)))
-        .chain(state.orders.links_beside().iter().map(|(allocation, later)| Derived::Link(*allocation, *later)))
         .chain(state.supply.authorised.iter().map(|(line, units)| Derived::Authorised(*line, *units)))
 }
 
@@ -68,7 +65,6 @@ impl State {
                 self.orders.allocations().has(allocation).then_some(())?;
                 self.recovery.broken.set_wanting(key, allocation, true);
             }
-            Derived::Link(allocation, later) => self.orders.restore_link(allocation, later)?,
             Derived::Authorised(line, units) => {
                 self.orders.lines().has(line).then_some(())?;
                 self.supply.authorised.change(line, units);
@@ -111,12 +107,8 @@ impl Saved for Derived {
                 to.u32(incarnation.0);
                 to.u32(*n);
             }
-            Self::Link(allocation, later) => {
-                to.u8(8);
-                [allocation, later].into_iter().for_each(|number| to.u32(*number));
-            }
             Self::Authorised(line, units) => {
-                to.u8(9);
+                to.u8(8);
                 to.u32(*line);
                 to.i64(*units);
             }
@@ -135,8 +127,7 @@ impl Saved for Derived {
                 let (log_index, incarnation) = (from.u64()?, Incarnation(from.u32()?));
                 Self::Allocations(AllocationId { incarnation, log_index, n: from.u32()? })
             }
-            8 => Self::Link(from.u32()?, from.u32()?),
-            9 => Self::Authorised(from.u32()?, from.i64()?),
+            8 => Self::Authorised(from.u32()?, from.i64()?),
             other => return Err(format!("{other} is no fact of a snapshot")),
         })
     }

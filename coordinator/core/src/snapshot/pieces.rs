@@ -7,6 +7,7 @@
 //!   piece      records of one kind, one after the other
 //!
 //!   feeds, items, nodes, keys, orders, lines, allocations       a piece is a chunk of the state: cut at fixed numbers of records
+//!   links                                                       pages of links between old open allocations (see `old_links.rs`)
 //!   ids                                                         hashes of the ids of orders, by number
 //!   runs                                                        the index of older ids: one list for each shard (see `index/run.rs`)
 //!   refunds, refund names, and their bounds                     a piece is a leaf of a sorted map (see `cold_map.rs`)
@@ -28,18 +29,19 @@ use crate::cold::ColdVec;
 use crate::index::RecordIndex;
 use crate::piece::{ColdStore, List, PieceName, Saver};
 use crate::supply::Refunds;
+use crate::tables::OldLinks;
 use crate::{FeedStanding, State};
 
 /// Version of the root that this build writes and reads.
-const VERSION: u32 = 4;
+const VERSION: u32 = 5;
 /// Minimum bytes of a piece before a record may end it.
 const SHORT: usize = 4 << 10;
 /// Leading bytes of a record that decide whether it ends a piece: a tag and a number, or two numbers.
 const DECIDING: usize = 9;
 /// Kinds whose pieces are the state's own chunks, and are read at once.
 const NETWORK: [&str; 4] = ["feeds", "items", "nodes", "keys"];
-/// Kinds whose pieces are the state's own chunks, and are loaded on demand.
-const AWAY: [&str; 5] = ["orders", "ids", "runs", "lines", "allocations"];
+/// Kinds that the table of orders opens. Most are loaded on demand.
+const ORDERS: [&str; 6] = ["orders", "ids", "runs", "lines", "allocations", "links"];
 
 /// Pieces that a saved snapshot needs: the store keeps them for as long as this lives.
 #[derive(Clone, Debug, Default)]
@@ -61,10 +63,7 @@ impl Needed {
     /// A root that can't be read.
     pub fn find(store: &Arc<dyn ColdStore>, root: &[u8]) -> Result<Option<Self>, SnapshotError> {
         let (_, kinds) = read_root(root)?;
-        let find = |(kind, lists): (String, Vec<PieceName>)| {
-            let lists = lists.iter().map(|name| List::find(store, name)).collect::<Option<_>>()?;
-            Some((kind, lists))
-        };
+        let find = |(kind, lists): (String, Vec<PieceName>)| Some((kind, List::find_all(store, &lists)?));
         Ok(kinds.into_iter().map(find).collect::<Option<_>>().map(Self))
     }
 
@@ -108,7 +107,7 @@ impl Needed {
 
     fn others(&self) -> Chunks<impl Iterator<Item = SnapshotChunk>> {
         let is_other = |kind: &str| {
-            kind != "derived" && !NETWORK.contains(&kind) && !AWAY.contains(&kind) && !Refunds::KINDS.contains(&kind)
+            kind != "derived" && !NETWORK.contains(&kind) && !ORDERS.contains(&kind) && !Refunds::KINDS.contains(&kind)
         };
         Chunks::believed(self.chunks(is_other), Integers::Fixed)
     }
@@ -117,8 +116,7 @@ impl Needed {
     fn chunks(&self, is_wanted: fn(&str) -> bool) -> impl Iterator<Item = SnapshotChunk> {
         let kinds = self.0.iter().filter(move |(kind, _)| is_wanted(kind));
         kinds.flat_map(|(kind, lists)| {
-            let pieces = lists.iter().flat_map(|list| list.members());
-            (0u64..).zip(pieces).map(move |(number, piece)| SnapshotChunk {
+            (0u64..).zip(List::read_all(lists)).map(move |(number, piece)| SnapshotChunk {
                 name: format!("{kind}/{number:08}"),
                 version: super::SNAPSHOT_VERSION,
                 checksum: *piece.name(),
@@ -181,6 +179,7 @@ impl Snapshot {
         kinds.push(("runs".to_owned(), state.orders.ids().save_runs(&mut saver)?));
         kinds.push(("lines".to_owned(), state.orders.lines().save(&mut saver)?));
         kinds.push(("allocations".to_owned(), state.orders.allocations().save(&mut saver)?));
+        kinds.push(("links".to_owned(), state.orders.links_beside().save(&mut saver)?));
         kinds.extend(Refunds::KINDS.map(str::to_owned).into_iter().zip(state.supply.refunds.save(&mut saver)?));
         let derived = cut_owned::<_, Derived>("derived", derived::records(state), ends);
         let mut parts = derived.chain(others(state, None, ends)).peekable();
@@ -215,8 +214,8 @@ impl State {
         let mut network = needed.network();
         state.restore_network(&mut network, &counts)?;
         network.end()?;
-        let lists = needed.lists("derived").iter().flat_map(|list| list.members());
-        let derived: Vec<Derived> = lists.flat_map(|piece| piece.records(Integers::Fixed)).collect();
+        let pieces = List::read_all(needed.lists("derived"));
+        let derived: Vec<Derived> = pieces.flat_map(|piece| piece.records(Integers::Fixed)).collect();
         let malformed = |kind: &str| SnapshotError::Malformed {
             name: kind.to_owned(),
             what: "its pieces do not have the records that the head counts".to_owned(),
@@ -232,7 +231,8 @@ impl State {
         let indexed = derived.iter().find_map(|one| if let Derived::Ids(count) = one { Some(*count) } else { None });
         let indexed = indexed.and_then(|count| usize::try_from(count).ok()).unwrap_or(0);
         let ids = RecordIndex::saved(ids, indexed, needed.lists("runs")).ok_or_else(|| malformed("ids"))?;
-        state.orders.restore_rows(orders, lines, allocations, ids);
+        let links = OldLinks::saved(needed.lists("links"), counts.allocations).ok_or_else(|| malformed("links"))?;
+        state.orders.restore_rows(orders, lines, allocations, ids, links);
         let refunds = Refunds::saved(Refunds::KINDS.map(|kind| needed.lists(kind)));
         state.supply.refunds = refunds.ok_or_else(|| malformed("refunds"))?;
         for one in derived {

@@ -23,6 +23,6 @@ pub(crate) use feeds::{DESK, Feeds};
 pub(crate) use items::Items;
 pub(crate) use keys::{CellTerms, StockKeys};
 pub(crate) use nodes::{Areas, Nodes};
-pub(crate) use orders::{Orders, Settled};
+pub(crate) use orders::{OldLinks, Orders, Settled};
 pub(crate) use position::Position;
 pub(crate) use requests::{Remembered, Requests};

@@ -31,7 +31,7 @@ pub fn audit(state: &State) {
         }
     }
     for (index, _) in state.orders.links_beside().iter() {
-        assert!(state.orders.allocation(*index).open() > 0, "closed allocation {index} keeps a link");
+        assert!(state.orders.allocation(index).open() > 0, "closed allocation {index} keeps a link");
     }
     let unheard = open.iter().map(|(cell, list)| {
         let of_cell = list.iter().filter(|index| !state.orders.allocation(**index).released).count();

@@ -16,6 +16,7 @@
 //! the replica must be replaced.
 //! Must not know: the meaning of the bytes.
 
+mod cached;
 mod pack;
 #[cfg(test)]
 mod tests;
@@ -27,9 +28,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError, TryLockError};
 
 use hashbrown::HashTable;
 use sha2::{Digest, Sha256};
-use stockmesh_coordinator_core::{ColdStore, PieceName, Stored};
+use stockmesh_coordinator_core::{ColdStore, PieceName, Reads, Stored};
 
-use super::{StorageFault, make_folder, steps, sync_folder};
+use super::{StorageFault, cache, make_folder, steps, sync_folder};
+use cached::Cached;
 use pack::{Index, Pack, Span};
 
 /// Size at which a new pack is started.
@@ -47,6 +49,7 @@ pub struct Pieces {
     /// The writer's side. Locked before the table.
     writing: Mutex<Writing>,
     table: Mutex<Table>,
+    cached: Mutex<Cached>,
     /// The last write failed. The failure is reported only once until a write succeeds.
     failing: AtomicBool,
     /// Bytes written since the start.
@@ -141,6 +144,7 @@ impl Pieces {
             pack_bytes,
             writing: Mutex::new(writing),
             table: Mutex::new(table),
+            cached: Mutex::default(),
             failing: AtomicBool::new(false),
             written: AtomicU64::new(0),
         })
@@ -288,6 +292,7 @@ impl Pieces {
         &self,
         mut writing: MutexGuard<'_, Writing>,
         pieces: &[(PieceName, &[u8])],
+        reads: Reads,
     ) -> Result<Vec<Stored>, StorageFault> {
         // Known pieces are used from here on, so that none is freed during the write.
         let known: Vec<Option<u64>> = pieces.iter().map(|(name, _)| self.find(name)).collect();
@@ -297,12 +302,28 @@ impl Pieces {
         let appended = if new.is_empty() { Ok((0, Index::new())) } else { self.append(&mut writing, &new) };
         let (number, index) = appended.inspect_err(|_| known.iter().flatten().for_each(|place| self.free(*place)))?;
         let mut table = lock(&self.table);
-        index.into_iter().for_each(|(name, span)| table.add(name, number, span));
+        index.iter().for_each(|(name, span)| table.add(*name, number, *span));
         let stored = pieces
             .iter()
             .zip(known)
             .map(|((name, _), known)| known.or_else(|| table.find(name)).map(|place| Stored { place, name: *name }));
-        stored.collect::<Option<_>>().ok_or_else(|| StorageFault::Corrupt("a written piece is gone".to_owned()))
+        let stored: Option<Vec<Stored>> = stored.collect();
+        drop((table, writing));
+        if reads == Reads::Seldom {
+            self.release_older(number, &index);
+        }
+        stored.ok_or_else(|| StorageFault::Corrupt("a written piece is gone".to_owned()))
+    }
+
+    /// Releases as many old pieces from the page cache as were just written.
+    fn release_older(&self, number: u32, written: &Index) {
+        let (Some((_, first)), Some((_, last))) = (written.first(), written.last()) else { return };
+        let runs = lock(&self.cached).add(number, first.offset..last.end());
+        for (number, run) in runs {
+            // A removed pack has no pages left.
+            let Some(file) = lock(&self.table).packs.get(&number).map(|kept| kept.pack.file.clone()) else { continue };
+            cache::release(&file, run);
+        }
     }
 
     fn told(&self, written: Result<Vec<Stored>, StorageFault>) -> Option<Vec<Stored>> {
@@ -325,13 +346,14 @@ impl Pieces {
     /// # Errors
     /// I/O and damage.
     pub fn read(&self, place: u64) -> Result<Vec<u8>, StorageFault> {
-        let (pack, span) = {
-            let table = lock(&self.table);
-            let slot = usize::try_from(place).ok().and_then(|place| table.slots.get(place));
-            let of = slot.and_then(|slot| Some((table.packs.get(&slot.pack)?.pack.clone(), slot.span)));
-            of.ok_or_else(|| StorageFault::Corrupt(format!("piece {place} is gone")))?
-        };
+        let (pack, span) = self.locate(place).ok_or_else(|| StorageFault::Corrupt(format!("piece {place} is gone")))?;
         pack.read(span)
+    }
+
+    fn locate(&self, place: u64) -> Option<(Pack, Span)> {
+        let table = lock(&self.table);
+        let slot = table.slots.get(usize::try_from(place).ok()?)?;
+        Some((table.packs.get(&slot.pack)?.pack.clone(), slot.span))
     }
 
     /// Whether a piece is here.
@@ -482,12 +504,12 @@ fn named(bytes: &[u8]) -> (PieceName, &[u8]) {
 impl ColdStore for Pieces {
     fn put(&self, bytes: &[u8]) -> Option<Stored> {
         let piece = named(bytes);
-        self.told(self.write(lock(&self.writing), &[piece]))?.pop()
+        self.told(self.write(lock(&self.writing), &[piece], Reads::Often))?.pop()
     }
 
-    fn put_all(&self, pieces: &[Vec<u8>]) -> Option<Vec<Stored>> {
+    fn put_all(&self, pieces: &[Vec<u8>], reads: Reads) -> Option<Vec<Stored>> {
         let pieces: Vec<_> = pieces.iter().map(|bytes| named(bytes)).collect();
-        self.told(self.write(lock(&self.writing), &pieces))
+        self.told(self.write(lock(&self.writing), &pieces, reads))
     }
 
     fn offer(&self, bytes: &[u8]) -> Option<Stored> {
@@ -496,7 +518,7 @@ impl ColdStore for Pieces {
             Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
             Err(TryLockError::WouldBlock) => return None,
         };
-        self.told(self.write(writing, &[named(bytes)]))?.pop()
+        self.told(self.write(writing, &[named(bytes)], Reads::Often))?.pop()
     }
 
     fn find(&self, name: &PieceName) -> Option<u64> {
@@ -505,6 +527,12 @@ impl ColdStore for Pieces {
 
     fn get(&self, place: u64) -> Vec<u8> {
         self.read(place).unwrap_or_else(|fault| self.end(&fault))
+    }
+
+    fn read_ahead(&self, place: u64) {
+        if let Some((pack, span)) = self.locate(place) {
+            cache::read_ahead(&pack.file, span.offset..span.end());
+        }
     }
 
     fn free(&self, place: u64) {

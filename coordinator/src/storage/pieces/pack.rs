@@ -34,6 +34,13 @@ pub(super) struct Span {
     pub crc32: u32,
 }
 
+impl Span {
+    /// The offset after the piece.
+    pub fn end(self) -> u64 {
+        self.offset + u64::from(self.length)
+    }
+}
+
 /// An open file.
 #[derive(Clone, Debug)]
 pub(super) struct Pack {
@@ -73,8 +80,7 @@ impl Pack {
         let io = || StorageFault::io("could not read", &path);
         let file = File::options().read(true).write(true).open(&path).map_err(io())?;
         let length = file.metadata().map_err(io())?.len();
-        let Some(end) = last_seal(&file, length).map_err(io())? else { return Ok(None) };
-        let (mut index, mut at) = (Vec::new(), end);
+        let Some((end, (mut index, mut at))) = last_seal(&file, length).map_err(io())? else { return Ok(None) };
         while at > 0 {
             // An earlier one that is damaged takes all with it: nobody knows what it named.
             let Some((pieces, before)) = seal_at(&file, at).map_err(io())? else { return Ok(None) };
@@ -144,8 +150,11 @@ impl Pack {
     }
 }
 
-/// The index that ends with the seal at `end`, and the end of the previous seal. `None`: there is no seal at `end`.
-fn seal_at(file: &File, end: u64) -> std::io::Result<Option<(Index, u64)>> {
+/// A seal's index, and the end of the previous seal.
+type Seal = (Index, u64);
+
+/// The seal that ends at `end`; `None`: there is none.
+fn seal_at(file: &File, end: u64) -> std::io::Result<Option<Seal>> {
     let Some(at) = end.checked_sub(SEAL as u64).filter(|at| *at >= MAGIC.len() as u64) else { return Ok(None) };
     let mut seal = [0; SEAL];
     file.read_exact_at(&mut seal, at)?;
@@ -164,8 +173,11 @@ fn seal_at(file: &File, end: u64) -> std::io::Result<Option<(Index, u64)>> {
     Ok(Some((index.as_chunks::<INDEXED>().0.iter().take(number(8) as usize).map(indexed).collect(), before)))
 }
 
-/// The end of the last seal. This is the end of the file, unless a write was interrupted.
-fn last_seal(file: &File, length: u64) -> std::io::Result<Option<u64>> {
+/// The last seal, and its end. This is the end of the file, unless a write was interrupted.
+fn last_seal(file: &File, length: u64) -> std::io::Result<Option<(u64, Seal)>> {
+    if let Some(seal) = seal_at(file, length)? {
+        return Ok(Some((length, seal)));
+    }
     let mut end = length;
     while end >= (MAGIC.len() + SEAL) as u64 {
         let from = end.saturating_sub(SEARCHED);
@@ -175,8 +187,8 @@ fn last_seal(file: &File, length: u64) -> std::io::Result<Option<u64>> {
         let ends = bytes.windows(SEALED.len()).enumerate().rev().filter(|(_, bytes)| *bytes == SEALED);
         for (at, _) in ends {
             let end = from + (at + SEALED.len()) as u64;
-            if seal_at(file, end)?.is_some() {
-                return Ok(Some(end));
+            if let Some(seal) = seal_at(file, end)? {
+                return Ok(Some((end, seal)));
             }
         }
         if from == 0 {

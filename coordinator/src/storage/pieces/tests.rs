@@ -55,7 +55,7 @@ fn pieces_of_one_write_are_stored_once_each_or_not_at_all() {
     let pieces = Pieces::with_packs_of(folder.path(), 300).unwrap();
     let mut places = put(&pieces, 1..2);
     let numbers = [2, 1, 3, 2];
-    for (stored, n) in pieces.put_all(&numbers.map(piece)).unwrap().into_iter().zip(numbers) {
+    for (stored, n) in pieces.put_all(&numbers.map(piece), Reads::Seldom).unwrap().into_iter().zip(numbers) {
         assert_eq!((stored.name, pieces.get(stored.place)), (name(n), piece(n)));
         places.push(stored.place);
     }
@@ -66,7 +66,7 @@ fn pieces_of_one_write_are_stored_once_each_or_not_at_all() {
 
     // The next pack can't be made.
     std::fs::create_dir(folder.path().join(pack::file_name(1))).unwrap();
-    assert_eq!(pieces.put_all(&[1, 4].map(piece)), None);
+    assert_eq!(pieces.put_all(&[1, 4].map(piece), Reads::Often), None);
     let left = places.into_iter().map(|place| {
         pieces.free(place);
         pieces.standing().pieces

@@ -4,8 +4,8 @@
 //! disk. An old predecessor's link is therefore changed in a map beside the records, so that a new order neither loads nor rewrites old records. The
 //! map has at most one entry per open allocation.
 
-use super::Orders;
-use crate::cow::{CowMap, touch};
+use super::{OldLinks, Orders};
+use crate::cow::touch;
 use crate::records::{AllocationRecord, NONE};
 
 /// Number of latest allocations whose links change in their records. Unit tests have few allocations, and must reach the map too.
@@ -14,11 +14,12 @@ const RECENT: usize = if cfg!(test) { 3 } else { 1 << 15 };
 impl Orders {
     /// The next open allocation of the same cell, or [`NONE`].
     pub fn later_in_cell(&self, allocation: u32) -> u32 {
-        self.later.get(&allocation).copied().unwrap_or_else(|| self.allocations[allocation].later_in_cell)
+        self.later.get(allocation).unwrap_or_else(|| self.allocations[allocation].later_in_cell)
     }
 
     pub(super) fn set_later_in_cell(&mut self, allocation: u32, later: u32) {
-        if self.is_recent(allocation) {
+        // The snapshot may be from a build that counts fewer allocations as recent.
+        if self.is_recent(allocation) && self.later.get(allocation).is_none() {
             self.allocations[allocation].later_in_cell = later;
         } else {
             self.later.insert(allocation, later);
@@ -33,7 +34,6 @@ impl Orders {
         self.later.prefetch(known.filter(|allocation| !self.is_recent(*allocation)));
     }
 
-    /// An allocation never becomes recent again, so the map has no entry for a recent one.
     fn is_recent(&self, allocation: u32) -> bool {
         self.allocations.len() - allocation as usize <= RECENT
     }
@@ -43,7 +43,7 @@ impl Orders {
         let row = &mut self.allocations[allocation];
         let earlier = std::mem::replace(&mut row.earlier_in_cell, NONE);
         let in_record = std::mem::replace(&mut row.later_in_cell, NONE);
-        let later = self.later.remove(&allocation).unwrap_or(in_record);
+        let later = self.later.remove(allocation).unwrap_or(in_record);
         if later != NONE {
             self.allocations[later].earlier_in_cell = earlier;
         }
@@ -60,20 +60,12 @@ impl Orders {
         let mut beside = self.later.iter().peekable();
         (0..).zip(self.allocations.stream_from(0)).map(move |(index, record)| {
             let later = beside.next_if(|(allocation, _)| *allocation == index);
-            AllocationRecord { later_in_cell: later.map_or(record.later_in_cell, |(_, later)| *later), ..*record }
+            AllocationRecord { later_in_cell: later.map_or(record.later_in_cell, |(_, later)| later), ..*record }
         })
     }
 
     /// Links that replace the `later_in_cell` of a record.
-    pub fn links_beside(&self) -> &CowMap<u32, u32, 256> {
+    pub fn links_beside(&self) -> &OldLinks {
         &self.later
-    }
-
-    /// Restores a link of [`Orders::links_beside`]. `None`: one of the allocations is missing.
-    pub fn restore_link(&mut self, allocation: u32, later: u32) -> Option<()> {
-        (self.allocations.has(allocation) && (later == NONE || self.allocations.has(later))).then_some(())?;
-        // Another build may count more allocations as recent.
-        self.set_later_in_cell(allocation, later);
-        Some(())
     }
 }

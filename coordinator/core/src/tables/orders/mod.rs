@@ -5,6 +5,7 @@
 //!   lines         units ordered, waiting, shipped, cancelled
 //!   allocations   promises to lines: opened, shipped, cancelled, asked back
 //!   links         the list of a cell's open allocations
+//!   old_links     the links of old allocations, beside their records
 //! ```
 //!
 //! Rows refer to each other by dense index: an order to its first line, a line to its first allocation, an allocation to the next one.
@@ -14,6 +15,7 @@
 mod allocations;
 mod lines;
 mod links;
+mod old_links;
 
 use std::collections::BTreeSet;
 use std::ops::Deref;
@@ -22,6 +24,7 @@ use std::sync::Arc;
 use stockmesh_types::{AllocationId, Quantity, Reason, Reject};
 
 pub(crate) use allocations::Settled;
+pub(crate) use old_links::OldLinks;
 
 use crate::cold::ColdVec;
 use crate::cow::CowMap;
@@ -42,7 +45,7 @@ pub(crate) struct Orders {
     beyond: CowMap<(u32, u32), Quantity, 64>,
     allocations: ColdVec<AllocationRecord, 256>,
     /// Links of old open allocations, which replace the `later_in_cell` of their records. See [`links`].
-    later: CowMap<u32, u32, 256>,
+    later: OldLinks,
     /// Open allocations that no node knows of yet, by stock key and node.
     unheard: CowMap<(u32, u32), u32, 64>,
     /// Allocations that nodes declined for lack of capacity or time, by the time from which the node may be asked again.
@@ -238,8 +241,9 @@ impl Orders {
         lines: ColdVec<LineRecord, 256>,
         allocations: ColdVec<AllocationRecord, 256>,
         by_id: RecordIndex,
+        later: OldLinks,
     ) {
-        (self.rows, self.lines, self.allocations, self.by_id) = (rows, lines, allocations, by_id);
+        (self.rows, self.lines, self.allocations, self.by_id, self.later) = (rows, lines, allocations, by_id, later);
     }
 
     /// Restores the live units of a line in excess of the order. [`Orders::count_beyond`] counts their orders.
