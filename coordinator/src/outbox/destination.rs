@@ -15,7 +15,7 @@ use tokio::sync::watch;
 
 use super::OutboxFault;
 use super::batch::Batch;
-use super::segment::{Found, Reader, Records, Segment};
+use super::segment::{Found, Reader, Records, Segment, head_of};
 use crate::storage::{StorageFault, make_folder};
 
 /// Size at which a new segment is started. An acknowledgement removes only whole segments.
@@ -77,10 +77,6 @@ impl Position {
             Self::OfFirst(read) => Ok(read.finish()?.first().and_then(head_of)),
         }
     }
-}
-
-fn head_of(entry: &FeedEntry) -> Option<Head> {
-    Some(Head { seq: entry.seq, hash: ChainHash::from_bytes(&entry.hash)? })
 }
 
 impl Destination {

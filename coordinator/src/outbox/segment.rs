@@ -160,9 +160,7 @@ impl Segment {
         if seq == self.head.seq {
             return Ok(Some(self.head));
         }
-        let entries = self.read(seq - 1, 0)?;
-        let hash = entries.first().and_then(|entry| ChainHash::from_bytes(&entry.hash));
-        Ok(hash.map(|hash| Head { seq, hash }))
+        Ok(self.read(seq - 1, 0)?.first().and_then(head_of))
     }
 
     /// The entry after which a piece must begin to end at `upto` with about `max_bytes`.
@@ -222,6 +220,11 @@ impl Reader {
         }
         Err(StorageFault::Corrupt(format!("{} was damaged since it was opened", self.path.display())))
     }
+}
+
+/// The position of an entry; `None`: its hash is malformed.
+pub(super) fn head_of(entry: &FeedEntry) -> Option<Head> {
+    Some(Head { seq: entry.seq, hash: ChainHash::from_bytes(&entry.hash)? })
 }
 
 /// Marks the readable records. The next read reports any damage.
