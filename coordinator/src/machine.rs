@@ -124,7 +124,7 @@ impl Machine {
                     emitted.push(applied.emitted);
                     notices.extend(applied.notices);
                     done.push(Done { proposal: *proposal, outcomes: applied.outcomes });
-                    state.cool(self.order_memory_minutes);
+                    state.cool_after(data.len(), self.order_memory_minutes);
                 }
                 if HashWatch::is_due(*index) {
                     hashes.push((*index, state.digest()));

@@ -13,12 +13,12 @@ use crate::piece::{Piece, Reads, Saver};
 /// A shared chunk. The standard `Arc::make_mut` takes an atomic lock against weak references, which stalls each of an order's thirty writes.
 pub(crate) type Shared<T> = triomphe::Arc<T>;
 
+/// Values of some orders that are prefetched together. They seldom need an allocation.
+pub(crate) type Few<T> = SmallVec<[T; 64]>;
+
 /// Reads from each value, only to load it into the processor's cache. All addresses are found first, so that the reads overlap.
-pub(crate) fn touch<'a, T: 'a, R>(
-    values: impl Iterator<Item = &'a T>,
-    read: impl Fn(&T) -> R,
-) -> SmallVec<[&'a T; 64]> {
-    let values: SmallVec<[&T; 64]> = values.collect();
+pub(crate) fn touch<'a, T: 'a, R>(values: impl Iterator<Item = &'a T>, read: impl Fn(&T) -> R) -> Few<&'a T> {
+    let values: Few<&T> = values.collect();
     for value in &values {
         std::hint::black_box(read(value));
     }

@@ -7,7 +7,12 @@
 //! Other fields are skipped, and stay in the bytes.
 //! Must not know: the state, the effect of an order.
 
+#[cfg(test)]
+mod tests;
+
 use std::borrow::Cow;
+use std::mem::take;
+use std::ops::Range;
 
 use prost::Message;
 use stockmesh_proto::common::v1 as wire;
@@ -114,6 +119,12 @@ impl<'a> KeyParts<'a> {
         Ok(key)
     }
 
+    /// Whether the key names the retailer's own new units, without a shelf-life class.
+    pub fn is_plain(&self) -> bool {
+        let is_new = matches!(wire::Grade::try_from(self.grade), Ok(wire::Grade::Unspecified | wire::Grade::New));
+        is_new && self.owner.is_empty() && self.shelf_life_class.is_empty()
+    }
+
     /// As a message.
     pub fn to_wire(self) -> wire::StockKey {
         let Self { item, grade, owner, shelf_life_class } = self;
@@ -148,6 +159,8 @@ pub(crate) struct LineParts<'a> {
     pub quantity: Quantity,
     pub allow_substitution: bool,
     pub ship_group: u32,
+    /// Dense index of `stock_key`, if a prefetch has found it. An index never changes.
+    pub found_key: Option<u32>,
 }
 
 impl<'a> LineParts<'a> {
@@ -221,7 +234,13 @@ pub(crate) struct OrderParts<'a> {
 
 impl<'a> OrderParts<'a> {
     pub fn read(encoded: &'a [u8]) -> Result<Self, Unread> {
-        let (mut order, mut fields) = (Self { encoded, ..Self::default() }, Fields(encoded));
+        Self::read_with(encoded, Vec::new())
+    }
+
+    /// Reads the lines into an empty buffer.
+    #[inline]
+    fn read_with(encoded: &'a [u8], lines: Vec<LineParts<'a>>) -> Result<Self, Unread> {
+        let (mut order, mut fields) = (Self { encoded, lines, ..Self::default() }, Fields(encoded));
         while let Some((field, value)) = fields.next()? {
             match (field, value) {
                 (1, Value::Bytes(bytes)) => order.order_id = text(bytes)?,
@@ -269,13 +288,19 @@ fn promise(bytes: &[u8]) -> Result<Promise, Unread> {
 }
 
 impl<'a> CommitParts<'a> {
-    /// Anything that is not known here is left to the generated decoder.
-    fn read(bytes: &'a [u8]) -> Result<Self, Unread> {
-        let (mut commit, mut fields) = (Self::default(), Fields(bytes));
-        let mut promises = Vec::new();
+    /// Replaces these parts, and reuses their buffers. Anything that is not known here is left to the generated decoder.
+    fn read_over(&mut self, bytes: &'a [u8]) -> Result<(), Unread> {
+        let mut lines = self.order.as_mut().map(|order| take(&mut order.lines)).unwrap_or_default();
+        let mut promises = take(&mut self.promises).into_owned();
+        lines.clear();
+        promises.clear();
+        *self = Self::default();
+        let (commit, mut fields) = (self, Fields(bytes));
         while let Some((field, value)) = fields.next()? {
             match (field, value) {
-                (1, Value::Bytes(bytes)) if commit.order.is_none() => commit.order = Some(OrderParts::read(bytes)?),
+                (1, Value::Bytes(bytes)) if commit.order.is_none() => {
+                    commit.order = Some(OrderParts::read_with(bytes, take(&mut lines))?);
+                }
                 (2, Value::Bytes(bytes)) => commit.order_hash = bytes,
                 (3, Value::Bytes(bytes)) => promises.push(promise(bytes)?),
                 (4, Value::Bytes(bytes)) if commit.sourcing.is_empty() => commit.sourcing = Cow::Borrowed(bytes),
@@ -285,7 +310,7 @@ impl<'a> CommitParts<'a> {
             }
         }
         commit.promises = Cow::Owned(promises);
-        Ok(commit)
+        Ok(())
     }
 
     /// Parts of the decision that have a ship date. The other parts plan nothing, and are not decoded.
@@ -336,25 +361,37 @@ pub(crate) enum Logged<'a> {
     Owned(Box<Command>),
 }
 
+impl Default for Logged<'_> {
+    fn default() -> Self {
+        Self::Order { principal: None, commit: CommitParts::default() }
+    }
+}
+
 impl<'a> Logged<'a> {
-    fn read(bytes: &'a [u8]) -> Result<Self, prost::DecodeError> {
-        match Self::order(bytes) {
-            Ok(Some(order)) => Ok(order),
-            Ok(None) | Err(Unread) => Command::decode(bytes).map(|command| Self::Owned(Box::new(command))),
+    /// Replaces this command. An order reuses the buffers of an order.
+    fn read_over(&mut self, bytes: &'a [u8]) -> Result<(), prost::DecodeError> {
+        if self.read_order_over(bytes).is_err() {
+            *self = Self::Owned(Box::new(Command::decode(bytes)?));
         }
+        Ok(())
     }
 
-    /// `None`: the command accepts no order, or has other fields too.
-    fn order(bytes: &'a [u8]) -> Result<Option<Self>, Unread> {
-        let (mut principal, mut commit, mut fields) = (None, None, Fields(bytes));
+    /// Fails if the command accepts no order, or has other fields too.
+    fn read_order_over(&mut self, bytes: &'a [u8]) -> Result<(), Unread> {
+        let (mut caller, mut encoded, mut fields) = (None, None, Fields(bytes));
         while let Some((field, value)) = fields.next()? {
             match (field, value) {
-                (1, Value::Bytes(bytes)) if principal.is_none() => principal = Some(bytes),
-                (14, Value::Bytes(bytes)) if commit.is_none() => commit = Some(CommitParts::read(bytes)?),
-                _ => return Ok(None),
+                (1, Value::Bytes(bytes)) if caller.is_none() => caller = Some(bytes),
+                (14, Value::Bytes(bytes)) if encoded.is_none() => encoded = Some(bytes),
+                _ => return Err(Unread),
             }
         }
-        Ok(commit.map(|commit| Self::Order { principal, commit }))
+        if !matches!(self, Self::Order { .. }) {
+            *self = Self::default();
+        }
+        let (Self::Order { principal, commit }, Some(encoded)) = (self, encoded) else { return Err(Unread) };
+        *principal = caller;
+        commit.read_over(encoded)
     }
 }
 
@@ -402,13 +439,25 @@ impl<'a> EntryParts<'a> {
         self.commands.len()
     }
 
-    /// The commands, decoded lazily. An undecodable command is a [`Fault::Undecodable`].
-    pub fn commands(&self, index: u64) -> impl Iterator<Item = Result<Logged<'_>, Fault>> {
-        self.commands.iter().map(move |command| match command {
-            Source::Bytes(bytes) => Logged::read(bytes).map_err(|error| undecodable(index, &error)),
-            Source::Decoded(command) => Ok(Logged::Decoded(command)),
-            Source::Owned(command) => Ok(Logged::Decoded(command)),
-        })
+    /// Replaces `read` by the commands at these positions, and reuses its buffers.
+    ///
+    /// # Errors
+    /// [`Fault::Undecodable`].
+    pub fn read_commands<'b>(
+        &'b self,
+        index: u64,
+        positions: Range<usize>,
+        read: &mut Vec<Logged<'b>>,
+    ) -> Result<(), Fault> {
+        read.resize_with(positions.len(), Logged::default);
+        for (source, command) in self.commands[positions].iter().zip(read) {
+            match source {
+                Source::Bytes(bytes) => command.read_over(bytes).map_err(|error| undecodable(index, &error))?,
+                Source::Decoded(decoded) => *command = Logged::Decoded(decoded),
+                Source::Owned(decoded) => *command = Logged::Decoded(decoded),
+            }
+        }
+        Ok(())
     }
 }
 
@@ -421,129 +470,5 @@ impl<'a> From<&'a LogEntry> for EntryParts<'a> {
         let LogEntry { feature_level, stamp_ms, proposer: _, proposal: _, commands } = entry;
         let commands = commands.iter().map(Source::Decoded).collect();
         Self { feature_level: *feature_level, stamp_ms: *stamp_ms, commands }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-    use stockmesh_proto::coordinator::v1::SourcingSummary;
-    use stockmesh_proto::raft::v1::command::Kind;
-
-    use super::*;
-
-    fn line() -> impl Strategy<Value = wire::OrderLine> {
-        let key = prop::option::of(("[A-Z]{0,70}", 0..3i32, "[a-z]{0,3}", "[a-z]{0,3}"));
-        (0..300u32, key, any::<i64>(), any::<bool>()).prop_map(|(line, key, quantity, allow_substitution)| {
-            let stock_key = key.map(|(item, grade, owner, shelf_life_class)| wire::StockKey {
-                item,
-                grade,
-                owner,
-                shelf_life_class,
-            });
-            let price = Some(wire::LinePrice { sales_minor: quantity, ..wire::LinePrice::default() });
-            wire::OrderLine { line, stock_key, quantity, price, allow_substitution, ship_group: line % 3 }
-        })
-    }
-
-    fn order() -> impl Strategy<Value = wire::Order> {
-        let lines = prop::collection::vec(line(), 0..5);
-        ("[a-z]{0,20}", "[a-z]{0,3}", any::<i64>(), any::<bool>(), lines, 0..4i32).prop_map(
-            |(order_id, channel, placed_time_ms, whole, lines, shortage_policy)| wire::Order {
-                order_id,
-                channel,
-                placed_time_ms,
-                customer: whole.then(|| wire::PartyRef { id: "c".repeat(200) }),
-                ship_to: whole.then(|| wire::Place { latitude_e7: -1, ..wire::Place::default() }),
-                currency_code: "GBP".to_owned(),
-                lines,
-                shortage_policy,
-                payment_terms: 2,
-                delivery: whole.then(|| wire::DeliveryTerms {
-                    service: "fast".to_owned(),
-                    pickup_node: "n".repeat(placed_time_ms.rem_euclid(3) as usize),
-                    ..wire::DeliveryTerms::default()
-                }),
-                charges: if whole {
-                    vec![wire::OrderCharge { charge: 1, ..wire::OrderCharge::default() }]
-                } else {
-                    Vec::new()
-                },
-            },
-        )
-    }
-
-    proptest! {
-        #[test]
-        fn an_order_is_read_as_the_generated_decoder_reads_it(
-            order in order(),
-            principal in prop::option::of("[a-z]{0,5}"),
-            promises in prop::collection::vec((any::<u32>(), any::<u32>(), any::<i64>()), 0..4),
-            incarnation in 0..3u32,
-        ) {
-            let promise = |(line, node_index, quantity)| Promise { line, node_index, quantity };
-            let part = |day: &str| SourcingCost { units: 3, ship_date: day.to_owned(), late_days: 1, ..SourcingCost::default() };
-            let chosen = vec![part(""), part("2026-11-23"), part(""), part("2026-11-24")];
-            let commit = CommitOrder {
-                order: Some(order.clone()),
-                order_hash: vec![7; 32],
-                promises: promises.into_iter().map(promise).collect(),
-                sourcing: Some(SourcingSummary { total_minor: 5, chosen: chosen.clone(), ..SourcingSummary::default() }),
-                incarnation,
-                reservation_id: "r".repeat(incarnation as usize),
-                // One that begins on hold, or with an exception, is left to the generated decoder.
-                holds: Vec::new(),
-                tax_difference: String::new(),
-            };
-            let principal = principal.map(|id| wire::Principal { kind: 1, id });
-            let command = Command { principal: principal.clone(), kind: Some(Kind::CommitOrder(commit.clone())), ..Command::default() };
-            let encoded = order.encode_to_vec();
-            let entry = LogEntry { feature_level: 3, stamp_ms: -5, proposer: 9, proposal: 1 << 40, commands: vec![command] };
-            let bytes = entry.encode_to_vec();
-            let read = EntryParts::read(1, &bytes).unwrap();
-            prop_assert_eq!((read.feature_level, read.stamp_ms, read.len()), (3, -5, 1));
-            let command = read.commands(1).next().unwrap().unwrap();
-            let Logged::Order { principal: caller, commit: parts } = &command else { panic!("an order") };
-            prop_assert_eq!(parts, &CommitParts::of(&commit, &encoded).unwrap());
-            prop_assert_eq!(parts.dated_parts().unwrap(), vec![chosen[1].clone(), chosen[3].clone()]);
-            prop_assert_eq!(caller.map(<[u8]>::to_vec), principal.map(|principal| principal.encode_to_vec()));
-            let parts = parts.order.as_ref().unwrap();
-            prop_assert_eq!(parts.encoded, &encoded);
-            prop_assert_eq!(
-                (parts.order_id, parts.channel, parts.shortage_policy),
-                (order.order_id.as_str(), order.channel.as_str(), order.shortage_policy)
-            );
-            prop_assert_eq!(has_charges(parts.encoded), !order.charges.is_empty());
-            prop_assert_eq!(parts.pickup_node, order.delivery.as_ref().map_or("", |delivery| &delivery.pickup_node));
-            prop_assert_eq!(parts.customer.map(<[u8]>::to_vec), order.customer.map(|of| of.encode_to_vec()));
-            prop_assert_eq!(parts.ship_to.map(<[u8]>::to_vec), order.ship_to.map(|of| of.encode_to_vec()));
-            let lines = order.lines.iter().map(|line| LineParts {
-                line: line.line,
-                stock_key: line.stock_key.as_ref().map(KeyParts::from),
-                quantity: line.quantity,
-                allow_substitution: line.allow_substitution,
-                ship_group: line.ship_group,
-            });
-            prop_assert_eq!(&parts.lines, &lines.collect::<Vec<_>>());
-        }
-
-        #[test]
-        fn what_is_no_entry_is_refused_as_the_generated_decoder_refuses_it(
-            order in order(),
-            at in any::<prop::sample::Index>(),
-            byte in any::<u8>(),
-        ) {
-            let commit = CommitOrder { order: Some(order), ..CommitOrder::default() };
-            let command = Command { kind: Some(Kind::CommitOrder(commit)), ..Command::default() };
-            let mut bytes = LogEntry { commands: vec![command], ..LogEntry::default() }.encode_to_vec();
-            let at = at.index(bytes.len());
-            bytes[at] = byte;
-            // Texts that nobody reads here may be no texts: their message is never made of bytes that a leader did not encode.
-            if let Ok(entry) = LogEntry::decode(bytes.as_slice()) {
-                let read = EntryParts::read(1, &bytes).unwrap();
-                prop_assert_eq!(read.len(), entry.commands.len());
-                prop_assert!(read.commands(1).all(|command| command.is_ok()));
-            }
-        }
     }
 }

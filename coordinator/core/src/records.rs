@@ -4,7 +4,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use smallvec::SmallVec;
+use prost::bytes::Bytes;
 use stockmesh_proto::common::v1::{NodeKind, Place};
 use stockmesh_proto::coordinator::v1::NodeCosts;
 use stockmesh_proto::entry::Head;
@@ -168,7 +168,7 @@ pub(crate) struct OrderRecord {
     pub id: OrderId,
     /// Three parts in one buffer that copies share: the encoded `stockmesh.common.v1.Order` as committed, the encoded
     /// `stockmesh.coordinator.v1.SourcingSummary` of the first decision, and the shipped serial numbers (`apply/returns.rs`).
-    pub body: Arc<[u8]>,
+    pub body: Bytes,
     /// Bytes of the order's part.
     pub order_bytes: u32,
     /// SHA-256 of the order as the client sent it.
@@ -185,12 +185,9 @@ pub(crate) struct OrderRecord {
 
 impl OrderRecord {
     /// Joins both parts for storage; also returns the length of the first.
-    pub fn body_of(order: &[u8], sourcing: &[u8]) -> (Arc<[u8]>, u32) {
-        let mut body: SmallVec<[u8; 512]> = SmallVec::new();
-        body.extend_from_slice(order);
-        body.extend_from_slice(sourcing);
+    pub fn body_of(order: &[u8], sourcing: &[u8]) -> (Bytes, u32) {
         // An order of most lines takes some 400 KB.
-        (Arc::from(&body[..]), u32::try_from(order.len()).unwrap_or(u32::MAX))
+        ([order, sourcing].concat().into(), u32::try_from(order.len()).unwrap_or(u32::MAX))
     }
 
     /// Encoded `stockmesh.common.v1.Order`, as it was committed.

@@ -88,13 +88,24 @@ impl State {
     }
 
     /// Evicts records of orders and refunds that were unchanged for `idle_minutes` of log time. They are reloaded when next needed. In a peak,
-    /// newer records are evicted too once a snapshot has them. Each call examines only some records, so call it after each entry and each tick.
+    /// newer records are evicted too once a snapshot has them. Each call examines only some records, so call it with each tick.
     ///
     /// Only memory use changes: commands, answers, snapshots and digests are unaffected.
     pub fn cool(&mut self, idle_minutes: u32) {
+        self.cool_some(idle_minutes, LOOKS);
+    }
+
+    /// Evicts like [`State::cool`], after a log entry of so many bytes. A small entry adds few records, so few are examined.
+    pub fn cool_after(&mut self, entry_bytes: usize, idle_minutes: u32) {
+        self.cool_some(idle_minutes, LOOKS.min(2 + entry_bytes / BYTES_FOR_A_LOOK));
+    }
+
+    fn cool_some(&mut self, idle_minutes: u32, looks: usize) {
         let before = minute(self.log_time()).saturating_sub(idle_minutes);
-        self.orders.cool(before, LOOKS);
-        self.cool_refunds(before);
+        self.orders.cool(before, looks);
+        if let Some(store) = self.orders.store() {
+            self.supply.refunds.cool(store, before, looks);
+        }
     }
 
     /// Evicts some refunds that were unchanged since the minute `before`.
@@ -248,6 +259,8 @@ impl State {
 
 /// Chunks of each kind of record that [`State::cool`] looks at: more than an entry adds, however full it is.
 const LOOKS: usize = 16;
+/// Bytes of log for each further look. A chunk of usual orders takes ten times as many.
+const BYTES_FOR_A_LOOK: usize = 4 << 10;
 
 /// The minute of a log time, from 1970.
 fn minute(time: LogTime) -> u32 {
@@ -272,13 +285,13 @@ impl State {
     /// Dense index of a stock key whose item is known.
     pub(crate) fn key_of_item(&self, item: u32, key: KeyParts<'_>) -> Option<u32> {
         use stockmesh_proto::common::v1::Grade as WireGrade;
+        if key.is_plain() {
+            return self.items.plain_key(item);
+        }
         let grade = match WireGrade::try_from(key.grade).ok()? {
             WireGrade::Unspecified | WireGrade::New => stockmesh_types::Grade::New,
             WireGrade::Refurbished => stockmesh_types::Grade::Refurbished,
         };
-        if grade == stockmesh_types::Grade::New && key.owner.is_empty() && key.shelf_life_class.is_empty() {
-            return self.items.plain_key(item);
-        }
         self.items.get(item)?.keys.iter().copied().find(|index| {
             self.keys.get(*index).is_some_and(|record| {
                 let StockKey { item: _, grade: other, owner, shelf_life_class } = &record.key;

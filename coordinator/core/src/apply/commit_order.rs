@@ -24,16 +24,15 @@ use crate::validate::{MAX_CELLS, MAX_LINES};
 /// A line as it will be recorded.
 struct Line {
     number: u32,
-    item: u32,
     key: Key,
     ordered: Quantity,
     promised: Quantity,
 }
 
-/// A stock key that exists, or the parts of a new one.
+/// A stock key that exists, or the item and parts of a new one.
 enum Key {
     Known(u32),
-    New(Box<StockKey>),
+    New(u32, Box<StockKey>),
 }
 
 impl Tx<'_> {
@@ -69,7 +68,7 @@ impl Tx<'_> {
         self.effects.until_level_4(&hash);
         self.emit_order_placed(order.encoded);
         let first_line = u32::try_from(self.state.orders.lines().len()).map_err(|_| full("order lines"))?;
-        let (body, order_bytes) = OrderRecord::body_of(order.encoded, sourcing);
+        let (body, order_bytes) = self.state.orders.next_body(order.encoded, sourcing);
         let record = OrderRecord {
             id: id.clone(),
             body,
@@ -92,7 +91,7 @@ impl Tx<'_> {
             };
             self.begin_groups(index, order.lines.iter().map(|line| (line.ship_group, waits(line.line))));
         }
-        let delivery = Delivery::of_logged(order);
+        let delivery = Delivery::of_logged(order, &mut self.scratch);
         for promise in promises.iter() {
             // `check_order` found the line.
             let at = lines.partition_point(|line| line.number < promise.line);
@@ -141,9 +140,9 @@ impl Tx<'_> {
         let mut lines = SmallVec::<[Line; 4]>::with_capacity(order.lines.len());
         for (n, line) in order.lines.iter().enumerate() {
             let at = |reject: Reject| reject.within(&format!("order.lines[{n}]"));
-            let (item, key) = self.line_key(line).map_err(at)?;
+            let key = self.line_key(line).map_err(at)?;
             let ordered = quantity::positive(line.quantity, "quantity").map_err(at)?;
-            lines.push(Line { number: line.line, item, key, ordered, promised: 0 });
+            lines.push(Line { number: line.line, key, ordered, promised: 0 });
         }
         lines.sort_unstable_by_key(|line| line.number);
         if let Some(pair) = lines.windows(2).find(|pair| pair[0].number == pair[1].number) {
@@ -187,22 +186,22 @@ impl Tx<'_> {
         Ok(lines)
     }
 
-    /// The item and stock key of a line. A known key is not built again.
-    fn line_key(&self, line: &LineParts<'_>) -> Result<(u32, Key), Reject> {
-        if let Some(key) = line.stock_key.and_then(|key| self.state.key_of_parts(key)) {
-            return Ok((self.state.keys[key].item, Key::Known(key)));
+    /// The stock key of a line. A known key is not built again.
+    fn line_key(&self, line: &LineParts<'_>) -> Result<Key, Reject> {
+        if let Some(key) = line.found_key.or_else(|| self.state.key_of_parts(line.stock_key?)) {
+            return Ok(Key::Known(key));
         }
         let stock_key = convert::stock_key(&line.stock_key.map(KeyParts::to_wire), "stock_key")?;
         let item = self.state.items.known(stock_key.item.as_str(), "stock_key.item")?;
-        Ok((item, Key::New(Box::new(stock_key))))
+        Ok(Key::New(item, Box::new(stock_key)))
     }
 
     /// Checks that every item has room for the lines' new stock keys.
     fn check_keys(&self, lines: &[Line]) -> Result<(), Reject> {
         let mut new: BTreeMap<u32, BTreeSet<&StockKey>> = BTreeMap::new();
         for line in lines {
-            if let Key::New(stock_key) = &line.key {
-                new.entry(line.item).or_default().insert(stock_key);
+            if let Key::New(item, stock_key) = &line.key {
+                new.entry(*item).or_default().insert(stock_key);
             }
         }
         for (item, keys) in new {
@@ -216,7 +215,7 @@ impl Tx<'_> {
         for line in lines {
             let key = match &line.key {
                 Key::Known(key) => *key,
-                Key::New(stock_key) => self.intern_key(line.item, stock_key)?,
+                Key::New(item, stock_key) => self.intern_key(*item, stock_key)?,
             };
             let record = LineRecord::new(order, line.number, key, line.ordered);
             self.state.orders.add_line(record).ok_or_else(|| full("order lines"))?;

@@ -5,6 +5,7 @@
 
 use prost::Message;
 use prost::encoding::{self, WireType};
+use smallvec::SmallVec;
 use stockmesh_proto::common::v1::{AllocationId, CancelReason, Grade as WireGrade, Order};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
@@ -21,14 +22,14 @@ const ALLOCATION_OPENED: u32 = 101;
 const ORDER_PLACED: u32 = 121;
 
 /// An order's delivery details, encoded once for all of its allocations.
-pub(crate) struct Delivery(Vec<u8>);
+pub(crate) struct Delivery(SmallVec<[u8; 128]>);
 
 impl Delivery {
     /// The delivery of an order that represents a transfer.
     pub fn of_transfer(order: &Order, transfer: &TransferRef) -> Self {
-        let Self(mut bytes) = Self::of(order);
+        let mut bytes = Self::of(order).0.into_vec();
         encoding::message::encode(10, transfer, &mut bytes);
-        Self(bytes)
+        Self(bytes.into())
     }
 
     /// Destination, customer and channel of an order.
@@ -43,22 +44,23 @@ impl Delivery {
         if !order.channel.is_empty() {
             encoding::string::encode(9, &order.channel, &mut bytes);
         }
-        Self(bytes)
+        Self(bytes.into())
     }
 
-    /// The delivery of an order, read from its log bytes.
-    pub fn of_logged(order: &OrderParts<'_>) -> Self {
-        let mut bytes = Vec::with_capacity(64);
+    /// The delivery of an order, read from its log bytes. `scratch` is empty before and after.
+    pub fn of_logged(order: &OrderParts<'_>, scratch: &mut Vec<u8>) -> Self {
         if let Some(ship_to) = order.ship_to {
-            put_message(7, ship_to, &mut bytes);
+            put_message(7, ship_to, scratch);
         }
         if let Some(customer) = order.customer {
-            put_message(8, customer, &mut bytes);
+            put_message(8, customer, scratch);
         }
         if !order.channel.is_empty() {
-            put_message(9, order.channel.as_bytes(), &mut bytes);
+            put_message(9, order.channel.as_bytes(), scratch);
         }
-        Self(bytes)
+        let delivery = Self(SmallVec::from_slice(scratch));
+        scratch.clear();
+        delivery
     }
 }
 
@@ -326,7 +328,7 @@ mod tests {
             let fact = Fact::OrderPlaced(OrderPlaced { order: Some(order.clone()), adds: false });
             let (mut placed, encoded) = (Vec::new(), order.encode_to_vec());
             let (Delivery(logged), Delivery(decoded)) =
-                (Delivery::of_logged(&OrderParts::read(&encoded).unwrap()), Delivery::of(&order));
+                (Delivery::of_logged(&OrderParts::read(&encoded).unwrap(), &mut Vec::new()), Delivery::of(&order));
             assert_eq!(logged, decoded);
             let order = encoded;
             put_message(1, &order, &mut placed);

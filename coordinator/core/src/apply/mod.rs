@@ -191,14 +191,11 @@ impl State {
         hasher.update(tx.state.digest());
         hasher.update(index.to_be_bytes());
         hasher.update(tx.state.log_time().0.to_be_bytes());
-        let (mut commands, mut next) = (entry.commands(index), Vec::with_capacity(entry.len().min(PREFETCHED)));
+        let mut next = Vec::new();
         while tx.position < entry.len() {
-            next.clear();
-            for command in commands.by_ref().take(PREFETCHED) {
-                next.push(command?);
-            }
+            entry.read_commands(index, tx.position..entry.len().min(tx.position + PREFETCHED), &mut next)?;
             if next.len() > 2 {
-                tx.state.prefetch_logged(&next);
+                tx.state.prefetch_logged(&mut next);
             }
             next.iter().try_for_each(|command| tx.apply_next(command, &mut hasher))?;
         }

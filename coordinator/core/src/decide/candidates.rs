@@ -1,5 +1,6 @@
 //! Builds a sourcing problem from the state, and turns its solution into promises.
 
+use smallvec::SmallVec;
 use stockmesh_proto::common::v1::Place;
 use stockmesh_proto::coordinator::v1::{HandlingCosts, NodeCosts, SourcingCost, SourcingSummary};
 use stockmesh_types::Quantity;
@@ -11,6 +12,9 @@ use super::rules::{Route, Rules, whole};
 use super::sourcing::{self, Answer, Cost, MICRO, Need, Problem, Shipper, Take, started_kg};
 use crate::State;
 use crate::records::Cell;
+
+/// About one value for each line of an order. A usual order needs no allocation.
+pub(super) type PerLine<T> = SmallVec<[T; 4]>;
 
 /// Units of one stock key that an order wants.
 #[derive(Clone, Copy, Debug)]
@@ -110,9 +114,9 @@ impl State {
             return self.source_by(offer, rules);
         }
         let wanted = offer.wanted;
-        let takes: Vec<Quantity> = (0..wanted.len()).map(|need| offer.take(self, need)).collect();
+        let takes: PerLine<Quantity> = (0..wanted.len()).map(|need| offer.take(self, need)).collect();
         if takes.iter().all(|take| *take == 0) {
-            let nothing = self.problem(offer, &takes, Vec::new(), 0, Direction::default());
+            let nothing = self.problem(offer, &takes, &[], 0, Direction::default());
             let answer = sourcing::solve(&nothing.problem);
             return (nothing, answer);
         }
@@ -137,7 +141,7 @@ impl State {
         };
         let two_or_more = two_fixed + view.smooth_floor(whole);
         if let Some((node, cost)) = best.filter(|(_, cost)| *cost <= two_or_more) {
-            let alone = self.problem(offer, &takes, vec![node], looked_at, view.to());
+            let alone = self.problem(offer, &takes, &[node], looked_at, view.to());
             let takes = takes.iter().enumerate().filter(|(_, take)| **take > 0);
             let takes = takes.map(|(need, units)| Take { need, node: 0, units: *units }).collect();
             return (alone, Answer { takes, cost, lower_bound: cost });
@@ -157,7 +161,7 @@ impl State {
         few.sort_unstable();
         few.dedup();
         let considered = looked_at.max(few.len());
-        let weighed = self.problem(offer, &takes, few, considered, view.to());
+        let weighed = self.problem(offer, &takes, &few, considered, view.to());
         let covered = |need: usize| {
             let nodes = 0..weighed.nodes.len();
             nodes.map(|node| weighed.problem.available(need, node)).sum::<Quantity>() >= takes[need]
@@ -195,7 +199,7 @@ impl State {
             .map(|need| offer.wanted[need].quantity.min(offer.wanted[need].at_most).min(had(need)).max(0))
             .collect();
         let considered = nodes.len();
-        self.problem(offer, &takes, nodes, considered, to)
+        self.problem(offer, &takes, &nodes, considered, to)
     }
 
     /// The problem with nodes that were chosen already, to tell their costs.
@@ -206,7 +210,7 @@ impl State {
         considered: usize,
     ) -> Candidates {
         let takes: Vec<Quantity> = offer.wanted.iter().map(|of| of.quantity).collect();
-        self.problem(offer, &takes, nodes, considered, self.direction_to(offer.ship_to))
+        self.problem(offer, &takes, &nodes, considered, self.direction_to(offer.ship_to))
     }
 
     /// The problem with these nodes.
@@ -214,7 +218,7 @@ impl State {
         &self,
         offer: &Offer<'_, M, L>,
         takes: &[Quantity],
-        nodes: Vec<u32>,
+        nodes: &[u32],
         considered: usize,
         to: Direction,
     ) -> Candidates {
@@ -223,7 +227,7 @@ impl State {
         let needs_and_nodes = (0..offer.wanted.len()).flat_map(|need| nodes.iter().map(move |node| (need, *node)));
         let available = needs_and_nodes.map(|(need, node)| offer.available(self, need, node)).collect();
         let nodes: Vec<(u32, i64)> =
-            nodes.into_iter().map(|node| (node, kilometres(self.direction_of(node), to))).collect();
+            nodes.iter().map(|node| (*node, kilometres(self.direction_of(*node), to))).collect();
         let shippers = nodes.iter().map(|(node, distance_km)| {
             let mut shipper = shipper(&self.nodes[*node].fixed.costs, *distance_km);
             if offer.ships.contains(node) {
@@ -250,11 +254,11 @@ impl State {
         short: Quantity,
     ) -> SourcingSummary {
         let problem = &candidates.problem;
-        let mut chosen: Vec<SourcingCost> = Vec::new();
         let mut total = 0i64;
-        let mut used: Vec<usize> = takes.iter().map(|take| take.node).collect();
+        let mut used: PerLine<usize> = takes.iter().map(|take| take.node).collect();
         used.sort_unstable();
         used.dedup();
+        let mut chosen: Vec<SourcingCost> = Vec::with_capacity(used.len());
         for local in used {
             let (node, distance_km) = &candidates.nodes[local];
             let (mut units, mut grams) = (0, 0i128);

@@ -8,7 +8,7 @@ use stockmesh_proto::raft::v1::{CommitOrder, Promise};
 use stockmesh_types::{OrderId, Quantity, Reason, Reject};
 
 use super::Overlay;
-use super::candidates::{Candidates, Offer, Wanted};
+use super::candidates::{Candidates, Offer, PerLine, Wanted};
 use super::repeat::is_repeat;
 use super::reservations::plan_reserved;
 use super::rules::Rules;
@@ -232,10 +232,14 @@ pub(super) fn plan(
 }
 
 /// Wanted units by stock key, and each line's entry in that list. Lines of one key share the available units.
-pub(super) fn wanted(state: &State, overlay: &Overlay, order: &Order) -> Result<(Vec<Wanted>, Vec<usize>), Reject> {
-    let mut wanted: Vec<Wanted> = Vec::with_capacity(order.lines.len());
-    let mut need_of_line = Vec::with_capacity(order.lines.len());
-    let mut by_key: Vec<(u32, usize)> = Vec::with_capacity(order.lines.len());
+pub(super) fn wanted(
+    state: &State,
+    overlay: &Overlay,
+    order: &Order,
+) -> Result<(PerLine<Wanted>, PerLine<usize>), Reject> {
+    let mut wanted: PerLine<Wanted> = PerLine::with_capacity(order.lines.len());
+    let mut need_of_line = PerLine::with_capacity(order.lines.len());
+    let mut by_key: PerLine<(u32, usize)> = PerLine::with_capacity(order.lines.len());
     for (n, OrderLine { line: _, stock_key, quantity, price: _, allow_substitution: _, ship_group: _ }) in
         order.lines.iter().enumerate()
     {
@@ -273,7 +277,7 @@ fn left_by_queue(state: &State, overlay: &Overlay, key: u32) -> Quantity {
 
 /// Deals the units of each stock key out to the lines that want it, in the order of the lines.
 pub(super) fn promises(order: &Order, need_of_line: &[usize], candidates: &Candidates, takes: &[Take]) -> Vec<Promise> {
-    let mut left: Vec<Take> = takes.to_vec();
+    let mut left = PerLine::from_slice(takes);
     let mut promises = Vec::with_capacity(takes.len());
     // Takes come by need, so that those of one need stand together.
     for (line, need) in order.lines.iter().zip(need_of_line) {

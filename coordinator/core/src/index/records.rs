@@ -12,7 +12,7 @@ use super::run::Run;
 use super::{EMPTY, SHARDS, hash_of, shard_of};
 use crate::codec::{Reader, Saved, Writer, Wrong};
 use crate::cold::{Cold, ColdVec};
-use crate::cow::{Shared, cache_lines, touch};
+use crate::cow::{Few, Shared, touch};
 use crate::piece::{ColdStore, List, Saver};
 
 /// Least number of ids in a run. The first run is made at some 115,000 orders.
@@ -100,15 +100,16 @@ impl RecordIndex {
         }
     }
 
-    /// Loads two cache lines of slots for each id, and its block of the filter. The search for a new id passes three slots on average.
+    /// Loads the first eight slots of each id, and its block of the filter. The search for a new id passes three slots on average.
     pub fn prefetch<'a>(&self, ids: impl Iterator<Item = &'a str>) {
-        let words = |id| {
-            let hash = hash_of(id);
+        let hashes: Few<u64> = ids.map(hash_of).collect();
+        let slot = |hash: u64, further: usize| {
             let slots = &self.tables.get(shard_of(hash))?.slots;
-            let filter = self.run(shard_of(hash)).map(|run| run.filter_word(hash));
-            Some(cache_lines(&slots[home(hash, slots.len())..]).take(2).chain(filter))
+            slots.get(home(hash, slots.len()) + further)
         };
-        touch(ids.filter_map(words).flatten(), |word| *word);
+        touch(hashes.iter().filter_map(|hash| slot(*hash, 0)), |slot| *slot);
+        touch(hashes.iter().filter_map(|hash| slot(*hash, 7)), |slot| *slot);
+        touch(hashes.iter().filter_map(|hash| Some(self.run(shard_of(*hash))?.filter_word(*hash))), |word| *word);
     }
 
     pub fn at_minute(&mut self, minute: u32) {

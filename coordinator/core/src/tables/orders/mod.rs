@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   mod           orders: found by id, ended once no unit waits or may ship
+//!   bodies        memory for the bodies of new orders
 //!   lines         units ordered, waiting, shipped, cancelled
 //!   allocations   promises to lines: opened, shipped, cancelled, asked back
 //!   links         the list of a cell's open allocations
@@ -13,6 +14,7 @@
 //! Must not know: stock, nodes, why something is shipped or cancelled.
 
 mod allocations;
+mod bodies;
 mod lines;
 mod links;
 mod old_links;
@@ -21,9 +23,11 @@ use std::collections::BTreeSet;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use prost::bytes::Bytes;
 use stockmesh_types::{AllocationId, Quantity, Reason, Reject};
 
 pub(crate) use allocations::Settled;
+use bodies::Bodies;
 pub(crate) use old_links::OldLinks;
 
 use crate::cold::ColdVec;
@@ -35,6 +39,7 @@ use crate::records::{AllocationRecord, LineRecord, OrderRecord};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Orders {
     rows: ColdVec<OrderRecord, 128>,
+    bodies: Bodies,
     by_id: RecordIndex,
     /// Number of open orders.
     open: u64,
@@ -105,6 +110,11 @@ impl Orders {
 
 /// Orders.
 impl Orders {
+    /// The body of the next order, as [`OrderRecord::body_of`] joins it.
+    pub fn next_body(&mut self, order: &[u8], sourcing: &[u8]) -> (Bytes, u32) {
+        self.bodies.add(order, sourcing)
+    }
+
     /// Adds an order; its lines follow. `by_id`: index the order by its id. `None` if the index would overflow.
     pub fn add(&mut self, record: OrderRecord, by_id: bool) -> Option<u32> {
         if by_id {
@@ -203,6 +213,7 @@ impl Orders {
         // Everything else has records of its own in a snapshot, or follows from these rows.
         let Self {
             rows,
+            bodies: _,
             by_id: _,
             open: _,
             lines,
