@@ -64,8 +64,8 @@ pub type Outcomes = mpsc::Sender<Vec<StreamOutcome>>;
 /// Orders of a stream, taken together.
 #[derive(Debug)]
 pub struct Bundle {
-    /// Orders, boxed as the leader queues them.
-    pub orders: Vec<Box<OrderRequest>>,
+    /// Orders, boxed as the leader queues them. Each comes with a copy of its id for its outcome.
+    pub orders: Vec<(String, Box<OrderRequest>)>,
     /// Queue for the orders' outcomes. The stream reserves room for all of them.
     pub outcomes: Outcomes,
 }

@@ -406,9 +406,8 @@ impl<P: Peers> Driver<P> {
 
     fn bundle(&mut self, bundle: Bundle) {
         let Bundle { orders, outcomes } = bundle;
-        for order in orders {
-            let reply = Reply::Stream(outcomes.clone(), order.order.order_id.clone());
-            self.leader.queue(Asked::Order(order), reply);
+        for (order_id, order) in orders {
+            self.leader.queue(Asked::Order(order), Reply::Stream(outcomes.clone(), order_id));
         }
     }
 

@@ -23,9 +23,9 @@ pub(super) fn tell(outcomes: impl Iterator<Item = Told<Reply>>, state: &SharedSt
         let placed = match outcome {
             Ok(Answer::OrderPlaced { already_placed: true, .. }) => Ok(None),
             // Looked up here, where its records have just been written.
-            Ok(Answer::OrderPlaced { .. }) => {
+            Ok(Answer::OrderPlaced { order_id: placed, .. }) => {
                 let applied = applied.get_or_insert_with(|| state.read());
-                Ok(Some(applied.order_totals(&order_id).unwrap_or_default()))
+                Ok(Some(applied.order_totals(placed.as_str()).unwrap_or_default()))
             }
             Ok(other) => {
                 let message = format!("the order was answered with {other:?}: look it up");

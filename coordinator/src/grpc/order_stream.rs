@@ -158,7 +158,7 @@ impl Reader {
             let holds = self.context.holds(&order, &price_signature, holds);
             let principal = self.principal.clone();
             let request = OrderRequest { principal, order, hash, incarnation, reservation_id, holds, tax_difference };
-            bundle.push(Box::new(request));
+            bundle.push((request.order.order_id.clone(), Box::new(request)));
         }
         if !refused.is_empty() {
             // There is room: these orders were given some above.

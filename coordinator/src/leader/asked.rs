@@ -4,12 +4,12 @@
 use prost::Message;
 use stockmesh_coordinator_core::decide::{self, Beside, Overlay};
 use stockmesh_coordinator_core::{Answer, State};
-use stockmesh_proto::common::v1::Order;
+use stockmesh_proto::common::v1::{self as wire, Order};
 use stockmesh_proto::raft::v1::{Command, command};
-use stockmesh_types::{OrderId, Principal, Reject};
+use stockmesh_types::{OrderId, Principal, PrincipalKind, Reject};
 
 /// An order to be decided and placed.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct OrderRequest {
     /// The authorised caller.
     pub principal: Principal,
@@ -37,18 +37,19 @@ pub enum Asked {
 }
 
 /// The key that identifies a retry of a decided request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Hash)]
 pub(super) enum Name<'a> {
     Order(&'a str),
     Request(&'a str),
 }
 
 /// The leader's decision about a request.
+#[expect(clippy::large_enum_variant, reason = "nearly every decision is a promise, and it is encoded at once")]
 pub(super) enum Decision {
     /// Log this command, which promises units.
-    Promise(Box<Command>),
+    Promise(Command, Unlogged),
     /// Log the command unchanged.
-    AsAsked,
+    AsAsked(Box<Command>),
     /// The answer is already in the state, so no leader can undo it.
     Done(Answer),
 }
@@ -72,8 +73,8 @@ impl Asked {
         }
     }
 
-    /// Decides the request; `now_ms` is the leader's clock. An order moves into the command that promises its units, and leaves its id behind.
-    pub(super) fn decide(&mut self, state: &State, overlay: &Overlay, now_ms: i64) -> Result<Decision, Reject> {
+    /// Decides the request; `now_ms` is the leader's clock.
+    pub(super) fn decide(self, state: &State, overlay: &Overlay, now_ms: i64) -> Result<Decision, Reject> {
         let command = match self {
             Self::Order(request) => return request.decide(state, overlay, now_ms),
             Self::Command(command) => command,
@@ -86,24 +87,16 @@ impl Asked {
             Some(command::Kind::AmendOrder(asked)) => {
                 command::Kind::AmendOrder(decide::amendment(state, overlay, id, asked, now_ms)?)
             }
-            _ => return Ok(Decision::AsAsked),
+            _ => return Ok(Decision::AsAsked(command)),
         };
-        Ok(Decision::Promise(Box::new(Command { kind: Some(kind), ..(**command).clone() })))
-    }
-
-    /// Restores a decided request from its encoded command, to be decided again. `None`: the command lacks the order.
-    pub(super) fn take_back(&mut self, logged: &[u8]) -> Option<()> {
-        let Self::Order(request) = self else { return Some(()) };
-        let command::Kind::CommitOrder(commit) = Command::decode(logged).ok()?.kind? else { return None };
-        request.order = Order { placed_time_ms: request.order.placed_time_ms, ..commit.order? };
-        Some(())
+        Ok(Decision::Promise(Command { kind: Some(kind), ..(*command).clone() }, Unlogged::Command(command)))
     }
 }
 
 impl OrderRequest {
-    fn decide(&mut self, state: &State, overlay: &Overlay, now_ms: i64) -> Result<Decision, Reject> {
-        let Self { principal, order, hash, incarnation, reservation_id, holds, tax_difference } = self;
-        let decided = decide::order_beside(state, overlay, order, *hash, *incarnation, reservation_id, now_ms)?;
+    fn decide(self: Box<Self>, state: &State, overlay: &Overlay, now_ms: i64) -> Result<Decision, Reject> {
+        let Self { principal, order, hash, incarnation, reservation_id, holds, tax_difference } = *self;
+        let decided = decide::order_beside(state, overlay, &order, hash, incarnation, &reservation_id, now_ms)?;
         let Some(Beside { placed_time_ms, mut commit }) = decided else {
             // Its form was checked when it was placed.
             let order_id = OrderId::new(&order.order_id)?;
@@ -112,13 +105,45 @@ impl OrderRequest {
         commit.holds.extend(holds.iter());
         commit.holds.sort_unstable();
         commit.holds.dedup();
-        commit.tax_difference.clone_from(tax_difference);
-        // The time that the client said stays here: another decision may set another.
-        let left = Order { order_id: order.order_id.clone(), placed_time_ms: order.placed_time_ms, ..Order::default() };
-        commit.order.insert(std::mem::replace(order, left)).placed_time_ms = placed_time_ms;
+        commit.tax_difference = tax_difference;
+        let Principal { kind: caller, id } = principal;
+        let unlogged = Unlogged::Order { caller, placed_time_ms: order.placed_time_ms, holds };
+        commit.order.insert(order).placed_time_ms = placed_time_ms;
+        let principal = Some(wire::Principal { id, ..(&Principal { kind: caller, id: String::new() }).into() });
         let kind = Some(command::Kind::CommitOrder(commit));
-        let command = Command { principal: Some((&*principal).into()), kind, ..Command::default() };
-        Ok(Decision::Promise(Box::new(command)))
+        Ok(Decision::Promise(Command { principal, kind, ..Command::default() }, unlogged))
+    }
+}
+
+/// The parts of a decided request that its command lacks. An order is freed at once, while it is still in the processor's cache.
+pub(super) enum Unlogged {
+    /// The time and the holds are as they were asked for, because another decision may set others.
+    Order {
+        caller: PrincipalKind,
+        placed_time_ms: i64,
+        holds: Vec<i32>,
+    },
+    Command(Box<Command>),
+}
+
+impl Unlogged {
+    /// Restores the request with its encoded command, to be decided again. `None`: the command is not this request's.
+    pub(super) fn take_back(self, logged: &[u8]) -> Option<Asked> {
+        let (caller, placed_time_ms, holds) = match self {
+            Self::Order { caller, placed_time_ms, holds } => (caller, placed_time_ms, holds),
+            Self::Command(command) => return Some(Asked::Command(command)),
+        };
+        let Command { principal, kind, .. } = Command::decode(logged).ok()?;
+        let command::Kind::CommitOrder(commit) = kind? else { return None };
+        Some(Asked::Order(Box::new(OrderRequest {
+            principal: Principal { kind: caller, id: principal?.id },
+            order: Order { placed_time_ms, ..commit.order? },
+            hash: commit.order_hash.try_into().ok()?,
+            incarnation: commit.incarnation,
+            reservation_id: commit.reservation_id,
+            holds,
+            tax_difference: commit.tax_difference,
+        })))
     }
 }
 

@@ -7,19 +7,17 @@ use std::ops::Range;
 use std::vec::Drain;
 
 use prost::Message;
-use prost::encoding::{self, WireType};
 use stockmesh_coordinator_core::decide::{self, Overlay};
 use stockmesh_coordinator_core::{Answer, State, required_feature_level};
 use stockmesh_proto::FEATURE_LEVEL;
 use stockmesh_proto::raft::v1::{Command, LogEntry};
 use stockmesh_types::{Principal, Reason, Reject};
 
-use super::asked::{Decision, Undecided};
-use super::under_way::UnderWay;
+use super::asked::{Decision, Undecided, Unlogged};
+use super::encoder::Encoder;
+use super::under_way::{NameHash, UnderWay};
 use super::{Told, outcome_unknown};
 
-/// Field number of `LogEntry.commands`, the message's last field.
-const COMMANDS: u32 = 5;
 /// Most commands per log entry. They are applied in one go, and the leader sends no heartbeat meanwhile.
 const MAX_COMMANDS: usize = 256;
 /// Approximate limit on the bytes of commands per log entry. A larger command gets an entry to itself.
@@ -33,12 +31,23 @@ const MAX_DECISIONS: u32 = 3;
 enum Waiter<W> {
     /// The caller of a command that is logged unchanged.
     Call(W),
-    /// The caller of a decided request, and the place of its command in the batch. The request is decided again if rights change after the decision.
-    Decided(Undecided<W>, Range<usize>),
+    /// A decided request. It is decided again if rights change after the decision.
+    Decided(Decided<W>),
     /// The backlog worker.
     Backlog,
     /// The first command of the group.
     Initialize,
+}
+
+/// A decided request in flight.
+struct Decided<W> {
+    waiter: W,
+    name: Option<NameHash>,
+    unlogged: Unlogged,
+    /// The place of its command in the batch.
+    place: Range<usize>,
+    /// How often it was decided.
+    times: u32,
 }
 
 /// A proposed batch.
@@ -62,6 +71,7 @@ pub(super) struct Flight<W> {
     overlay: Overlay,
     /// Gathered commands, each encoded as a field of the next entry. A command is encoded once and then dropped.
     gathered: Vec<u8>,
+    encoder: Encoder,
     /// One waiter per gathered command.
     waiters: Vec<Waiter<W>>,
     /// Number of the batch being gathered. It is separate from the proposal number, which a membership change may take before the batch is proposed.
@@ -90,6 +100,7 @@ impl<W> Default for Flight<W> {
         Self {
             overlay: Overlay::new(),
             gathered: Vec::new(),
+            encoder: Encoder::default(),
             waiters: Vec::new(),
             batch: 0,
             proposed: BTreeMap::new(),
@@ -143,33 +154,31 @@ impl<W> Flight<W> {
     /// Gathers the group's first command.
     pub(super) fn initialize(&mut self, state: &State, command: Command) {
         self.level = state.feature_level();
-        self.gather(&command, Waiter::Initialize);
+        self.gather(command, Waiter::Initialize);
     }
 
     /// Decides a request and gathers its command. `now_ms`: the leader's clock.
-    pub(super) fn decide(&mut self, state: &State, mut undecided: Undecided<W>, now_ms: i64) {
+    pub(super) fn decide(&mut self, state: &State, undecided: Undecided<W>, now_ms: i64) {
         self.level = state.feature_level();
-        if let Some(first) = undecided.asked.name().and_then(|name| self.under_way.batch(name)) {
+        let name = undecided.asked.name().map(|name| self.under_way.hash(name));
+        if let Some(first) = name.and_then(|name| self.under_way.batch(name)) {
             self.repeated.entry(first).or_default().push(undecided);
             return;
         }
-        match undecided.asked.decide(state, &self.overlay, now_ms) {
-            Ok(Decision::Promise(command)) => match self.encode(&command) {
-                Ok(place) => {
-                    command.kind.iter().for_each(|kind| self.overlay.add(self.batch, state, kind));
-                    undecided.asked.name().into_iter().for_each(|name| self.under_way.begin(name, self.batch));
-                    undecided.decided += 1;
-                    self.waiters.push(Waiter::Decided(undecided, place));
+        let Undecided { asked, waiter, decided } = undecided;
+        match asked.decide(state, &self.overlay, now_ms) {
+            Ok(Decision::Promise(command, unlogged)) => {
+                if let Err(reject) = self.check_level(&command) {
+                    return self.tell(waiter, Err(reject));
                 }
-                Err(reject) => self.refuse(undecided, reject),
-            },
-            Ok(Decision::AsAsked) => {
-                if let super::Asked::Command(command) = undecided.asked {
-                    self.gather(&command, Waiter::Call(undecided.waiter));
-                }
+                command.kind.iter().for_each(|kind| self.overlay.add(self.batch, state, kind));
+                name.into_iter().for_each(|name| self.under_way.begin(name, self.batch));
+                let place = self.encoder.put(command, &mut self.gathered);
+                self.waiters.push(Waiter::Decided(Decided { waiter, name, unlogged, place, times: decided + 1 }));
             }
-            Ok(Decision::Done(answer)) => self.tell(undecided.waiter, Ok(answer)),
-            Err(reject) => self.refusals.push((undecided.waiter, reject)),
+            Ok(Decision::AsAsked(command)) => _ = self.gather(*command, Waiter::Call(waiter)),
+            Ok(Decision::Done(answer)) => self.tell(waiter, Ok(answer)),
+            Err(reject) => self.refusals.push((waiter, reject)),
         }
     }
 
@@ -221,23 +230,21 @@ impl<W> Flight<W> {
         }
         self.overlay.add(self.batch, state, &kind);
         let command = Command { principal: Some(principal.into()), kind: Some(kind), ..Command::default() };
-        self.gather(&command, Waiter::Backlog)
+        self.gather(command, Waiter::Backlog)
     }
 
     /// Adds a command to the next entry. Returns false, and answers the caller, if the group's feature level does not support the command yet.
-    fn gather(&mut self, command: &Command, waiter: Waiter<W>) -> bool {
-        match self.encode(command) {
-            Ok(_) => self.waiters.push(waiter),
-            Err(reject) => {
-                self.fail(waiter, &reject);
-                return false;
-            }
+    fn gather(&mut self, command: Command, waiter: Waiter<W>) -> bool {
+        if let Err(reject) = self.check_level(&command) {
+            self.fail(waiter, &reject);
+            return false;
         }
+        self.encoder.put(command, &mut self.gathered);
+        self.waiters.push(waiter);
         true
     }
 
-    /// Encodes a command into the next entry, and returns its place. The caller adds the waiter afterwards.
-    fn encode(&mut self, command: &Command) -> Result<Range<usize>, Reject> {
+    fn check_level(&self, command: &Command) -> Result<(), Reject> {
         let needed = command.kind.as_ref().map_or(0, required_feature_level);
         if self.level > 0 && needed > self.level {
             let message = format!(
@@ -247,11 +254,7 @@ impl<W> Flight<W> {
             );
             return Err(Reject::new(Reason::FeatureLevelTooLow, message));
         }
-        encoding::encode_key(COMMANDS, WireType::LengthDelimited, &mut self.gathered);
-        encoding::encode_varint(command.encoded_len() as u64, &mut self.gathered);
-        let start = self.gathered.len();
-        command.encode_raw(&mut self.gathered);
-        Ok(start..self.gathered.len())
+        Ok(())
     }
 
     /// The gathered entry, encoded. [`Flight::proposed`] or [`Flight::refused`] must follow.
@@ -302,17 +305,15 @@ impl<W> Flight<W> {
 
     fn fail(&mut self, waiter: Waiter<W>, reject: &Reject) {
         match waiter {
-            Waiter::Call(waiter) | Waiter::Decided(Undecided { waiter, .. }, _) => {
-                self.tell(waiter, Err(reject.clone()))
-            }
+            Waiter::Call(waiter) | Waiter::Decided(Decided { waiter, .. }) => self.tell(waiter, Err(reject.clone())),
             Waiter::Backlog | Waiter::Initialize => {}
         }
     }
 
     /// A command is not in flight any more.
     fn arrived(&mut self, waiter: &Waiter<W>) {
-        if let Waiter::Decided(undecided, _) = waiter {
-            undecided.asked.name().into_iter().for_each(|name| self.under_way.end(name));
+        if let Waiter::Decided(Decided { name: Some(name), .. }) = waiter {
+            self.under_way.end(*name);
         }
     }
 
@@ -327,14 +328,14 @@ impl<W> Flight<W> {
             self.arrived(&waiter);
             match waiter {
                 Waiter::Call(waiter) => self.tell(waiter, outcome),
-                Waiter::Decided(mut request, place) => match outcome {
-                    Err(reject) if reject.reason == Reason::RightsChanged && request.decided < MAX_DECISIONS => {
-                        match request.asked.take_back(&commands[place]) {
-                            Some(()) => landed.again.push(request),
-                            None => self.refuse(request, reject),
+                Waiter::Decided(Decided { waiter, name: _, unlogged, place, times }) => match outcome {
+                    Err(reject) if reject.reason == Reason::RightsChanged && times < MAX_DECISIONS => {
+                        match unlogged.take_back(&commands[place]) {
+                            Some(asked) => landed.again.push(Undecided { asked, waiter, decided: times }),
+                            None => self.tell(waiter, Err(reject)),
                         }
                     }
-                    outcome => self.tell(request.waiter, outcome),
+                    outcome => self.tell(waiter, outcome),
                 },
                 Waiter::Backlog => landed.backlog = Some(moved(&outcome)),
                 Waiter::Initialize => match outcome {
@@ -423,18 +424,20 @@ mod tests {
         }
     }
 
-    fn ask(flight: &mut Flight<()>, state: &State, order: Order) {
-        let (reservation_id, holds, tax_difference) = Default::default();
-        let request = OrderRequest {
+    fn request(order: Order) -> OrderRequest {
+        OrderRequest {
             principal: shop(),
             order,
             hash: [7; 32],
-            incarnation: 0,
-            reservation_id,
-            holds,
-            tax_difference,
-        };
-        flight.decide(state, Undecided::new(Asked::Order(Box::new(request)), ()), now_ms());
+            incarnation: 1,
+            reservation_id: String::new(),
+            holds: vec![2, 1, 2],
+            tax_difference: "1 penny".to_owned(),
+        }
+    }
+
+    fn ask(flight: &mut Flight<()>, state: &State, order: Order) {
+        flight.decide(state, Undecided::new(Asked::Order(Box::new(request(order))), ()), now_ms());
     }
 
     #[test]
@@ -446,8 +449,10 @@ mod tests {
         for decided in 1..=MAX_DECISIONS {
             flight.proposed(decided.into());
             let again = flight.landed(decided.into(), vec![changed.clone(); 3]).again;
-            let restored: Vec<Order> = again.iter().filter_map(|request| request.asked.order().cloned()).collect();
-            assert_eq!(restored, if decided < MAX_DECISIONS { &orders[..] } else { &[] });
+            assert_eq!(again.len(), if decided < MAX_DECISIONS { orders.len() } else { 0 });
+            for (Undecided { asked, .. }, order) in again.iter().zip(&orders) {
+                assert!(matches!(asked, Asked::Order(restored) if **restored == request(order.clone())), "{asked:?}");
+            }
             again.into_iter().for_each(|request| flight.decide(&state, request, now_ms()));
         }
         assert_eq!(flight.take_told().collect::<Vec<_>>(), vec![((), changed); 3]);

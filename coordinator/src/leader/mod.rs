@@ -10,6 +10,7 @@
 //! Must not know: waiting callers (`W` stands for them), the transport of entries and messages.
 
 mod asked;
+mod encoder;
 mod flight;
 mod under_way;
 

@@ -1,37 +1,42 @@
 //! Decided requests in flight, indexed by the ids that a retry would carry.
+//!
+//! Only hashes of the ids are kept. A request with another's hash is taken for a retry: it waits for that batch, and is then decided as usual.
 
-use hashbrown::HashMap;
-use smol_str::SmolStr;
+use std::hash::BuildHasher;
+
+use hashbrown::{DefaultHashBuilder, HashTable};
 
 use super::asked::Name;
 
-/// Maps each id to its batch number. Never iterated.
+/// The hash of a [`Name`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct NameHash(u64);
+
+/// Maps each hash to its batch number. Never iterated.
 #[derive(Debug, Default)]
 pub(super) struct UnderWay {
-    orders: HashMap<SmolStr, u64>,
-    requests: HashMap<SmolStr, u64>,
+    hasher: DefaultHashBuilder,
+    batches: HashTable<(NameHash, u64)>,
 }
 
 impl UnderWay {
+    pub(super) fn hash(&self, name: Name<'_>) -> NameHash {
+        NameHash(self.hasher.hash_one(name))
+    }
+
     /// The batch of a request in flight.
-    pub(super) fn batch(&self, name: Name<'_>) -> Option<u64> {
-        match name {
-            Name::Order(id) => self.orders.get(id).copied(),
-            Name::Request(id) => self.requests.get(id).copied(),
+    pub(super) fn batch(&self, name: NameHash) -> Option<u64> {
+        self.batches.find(name.0, |(other, _)| *other == name).map(|(_, batch)| *batch)
+    }
+
+    /// Adds a request that has no batch.
+    pub(super) fn begin(&mut self, name: NameHash, batch: u64) {
+        self.batches.insert_unique(name.0, (name, batch), |(other, _)| other.0);
+    }
+
+    pub(super) fn end(&mut self, name: NameHash) {
+        if let Ok(entry) = self.batches.find_entry(name.0, |(other, _)| *other == name) {
+            entry.remove();
         }
-    }
-
-    pub(super) fn begin(&mut self, name: Name<'_>, batch: u64) {
-        match name {
-            Name::Order(id) => self.orders.insert(id.into(), batch),
-            Name::Request(id) => self.requests.insert(id.into(), batch),
-        };
-    }
-
-    pub(super) fn end(&mut self, name: Name<'_>) {
-        match name {
-            Name::Order(id) => self.orders.remove(id),
-            Name::Request(id) => self.requests.remove(id),
-        };
     }
 }
