@@ -348,7 +348,12 @@ impl Destination {
     }
 
     fn announce(&self) {
-        self.head.send_replace(self.head().seq);
+        // Waking nobody costs as much as waking a reader. A new reader subscribes under the feed's lock, and finds the value.
+        let is_watched = self.head.receiver_count() > 0;
+        self.head.send_if_modified(|seq| {
+            *seq = self.head().seq;
+            is_watched
+        });
     }
 
     fn last(&self) -> &Segment {

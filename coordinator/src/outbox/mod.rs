@@ -33,7 +33,7 @@ use stockmesh_proto::feed::v1::FeedEntry;
 use stockmesh_types::LogTime;
 use tokio::sync::watch;
 
-use crate::storage::{StorageFault, cache, make_folder};
+use crate::storage::{StorageFault, make_folder};
 use destination::{Destination, LARGE_WRITE_BYTES, READ_BYTES, WRITE_BYTES, folder_of, sync_files};
 use kept::Kept;
 pub use kept::{KeptStanding, Missing, Retention};
@@ -284,10 +284,10 @@ impl Outbox {
                 (paths, feed.take_filled())
             };
             sync_files(&paths)?;
-            filled.iter().for_each(|path| cache::release_file(path));
+            filled.into_iter().for_each(|path| self.syncing.release(path));
         }
         let kept: Vec<Arc<Kept>> = lock(&self.kept).values().cloned().collect();
-        kept.iter().flat_map(|kept| kept.take_added()).for_each(|path| cache::release_file(&path));
+        kept.iter().flat_map(|kept| kept.take_added()).for_each(|path| self.syncing.release(path));
         Ok(self.syncing.check()?)
     }
 

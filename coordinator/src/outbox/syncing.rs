@@ -2,8 +2,10 @@
 //!
 //! No answer depends on this sync, because the log can reproduce the entries. Without the sync, the kernel would eventually flush the files of all
 //! feeds at once and delay the log's sync. The file with the most unsynced bytes goes first.
+//!
+//! The thread also releases full files from the page cache, one at a time. Releasing all files of a snapshot at once would delay orders.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
@@ -11,11 +13,11 @@ use std::time::Duration;
 
 use super::destination::sync_files;
 use super::lock;
-use crate::storage::StorageFault;
+use crate::storage::{StorageFault, cache};
 
 /// Most files that wait. Further files are left to the kernel.
 const MOST_FILES: usize = 4_096;
-/// Pause after each sync. It leaves the disk to the log, and lets a busy feed's writes share a sync.
+/// Pause after each file. It leaves the disk to the log, and lets a busy feed's writes share a sync.
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// Unsynced bytes by file.
@@ -39,6 +41,8 @@ impl Unsynced {
 #[derive(Default)]
 struct Shared {
     unsynced: Mutex<Unsynced>,
+    /// Synced files that are to leave the page cache.
+    full: Mutex<VecDeque<PathBuf>>,
     /// Keeps a failed sync. A later sync would not report the failure again, and the data may be lost.
     failed: Mutex<Option<StorageFault>>,
 }
@@ -54,6 +58,20 @@ impl Syncing {
     /// Queues a file for syncing, after this many bytes were written to it.
     pub fn ask(&self, path: PathBuf, bytes: u64) {
         lock(&self.shared.unsynced).add(path, bytes);
+        self.wake();
+    }
+
+    /// Queues a synced file for release from the page cache.
+    pub fn release(&self, path: PathBuf) {
+        let mut full = lock(&self.shared.full);
+        if full.len() < MOST_FILES {
+            full.push_back(path);
+        }
+        drop(full);
+        self.wake();
+    }
+
+    fn wake(&self) {
         let mut wake = lock(&self.wake);
         if wake.is_none() {
             let (sender, woken) = sync_channel(1);
@@ -76,18 +94,26 @@ impl Syncing {
 impl Drop for Syncing {
     fn drop(&mut self) {
         lock(&self.shared.unsynced).0.clear();
+        lock(&self.shared.full).clear();
     }
 }
 
 impl Shared {
     fn run(&self, woken: &Receiver<()>) {
-        let next = || lock(&self.unsynced).take_largest();
         while woken.recv().is_ok() {
-            while let Some(path) = next() {
-                self.sync(path);
+            while self.step() {
                 std::thread::sleep(PAUSE);
             }
         }
+    }
+
+    /// Syncs one file, and releases one. Returns false if no file waits.
+    fn step(&self) -> bool {
+        let unsynced = lock(&self.unsynced).take_largest();
+        let synced = unsynced.map(|path| self.sync(path));
+        let full = lock(&self.full).pop_front();
+        let released = full.map(|path| cache::release_file(&path));
+        synced.or(released).is_some()
     }
 
     fn sync(&self, path: PathBuf) {
@@ -138,6 +164,17 @@ mod tests {
             outbox.take(&[Emitted { destination: destination.into(), entry }]).unwrap();
         }
         assert!(lock(&outbox.syncing.shared.unsynced).0.len() >= 4);
+    }
+
+    #[test]
+    fn each_step_releases_one_file_however_many_wait_for_a_sync() {
+        let shared = Shared::default();
+        for name in ["gone-1", "gone-2"] {
+            lock(&shared.unsynced).add(name.into(), 1);
+        }
+        lock(&shared.full).extend(["gone-3", "gone-4", "gone-5"].map(PathBuf::from));
+        let left = std::iter::from_fn(|| shared.step().then(|| lock(&shared.full).len()));
+        assert_eq!(left.collect::<Vec<_>>(), [2, 1, 0]);
     }
 
     #[test]
