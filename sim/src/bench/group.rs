@@ -267,7 +267,7 @@ fn spawn(program: &Program, dir: &Path, id: usize) -> anyhow::Result<Child> {
         // The log's slow syncs explain refused orders.
         .env("RUST_LOG", "warn,stockmesh_coordinator::storage::log=info")
         // As in deploy/systemd/stockmesh-coordinator.service.
-        .env("MIMALLOC_PURGE_DELAY", "10000")
+        .env("MIMALLOC_PURGE_DELAY", "300000")
         .env("NO_COLOR", "1")
         .stdin(Stdio::null())
         .stdout(Stdio::from(log.try_clone()?))
