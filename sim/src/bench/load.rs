@@ -22,6 +22,9 @@ const REPEATS: Duration = Duration::from_secs(10);
 /// Orders that are placed and shipped together while a group is filled.
 const ROUND: u64 = 25_000;
 
+/// A power of two, so that the bounds of the ranges are exact.
+const RANGES: u32 = 1 << 10;
+
 /// SplitMix64: the same stream in every run.
 pub(super) struct Random(u64);
 
@@ -52,6 +55,8 @@ pub(crate) fn item_name(n: u32) -> String {
 pub(super) struct Orders {
     /// Cumulative weights of items.
     cumulative: Arc<Vec<f64>>,
+    /// The first item of each of [`RANGES`] equal ranges of weight. A search through all items would take a hundredth of the machine's time.
+    firsts: Arc<[u32]>,
     names: Arc<[String]>,
     lines: u32,
 }
@@ -65,14 +70,24 @@ impl Orders {
             sum += 1.0 / f64::from(rank).powf(1.05);
             sum
         });
-        Self { cumulative: Arc::new(weights.collect()), names: (0..items).map(item_name).collect(), lines }
+        let cumulative: Vec<f64> = weights.collect();
+        let first =
+            |range| cumulative.partition_point(|below| *below < f64::from(range) / f64::from(RANGES) * sum) as u32;
+        let firsts = (0..=RANGES).map(first).collect();
+        Self { cumulative: Arc::new(cumulative), firsts, names: (0..items).map(item_name).collect(), lines }
+    }
+
+    /// The item at a share of the total weight, from 0 to 1.
+    fn item(&self, share: f64) -> usize {
+        let at = share * self.cumulative.last().copied().unwrap_or(1.0);
+        let range = ((share * f64::from(RANGES)) as usize).min(RANGES as usize - 1);
+        let (first, last) = (self.firsts[range] as usize, self.firsts[range + 1] as usize);
+        first + self.cumulative[first..last].partition_point(|sum| *sum < at)
     }
 
     fn draw(&self, id: String, random: &mut Random) -> Order {
-        let total = self.cumulative.last().copied().unwrap_or(1.0);
         let line = |line: u32, random: &mut Random| {
-            let at = random.next() as f64 / u64::MAX as f64 * total;
-            let item = self.cumulative.partition_point(|sum| *sum < at).min(self.cumulative.len() - 1);
+            let item = self.item(random.next() as f64 / u64::MAX as f64);
             OrderLine {
                 line,
                 stock_key: Some(stock_key(&self.names[item])),
@@ -285,4 +300,24 @@ pub(super) async fn fill(group: &Group, orders: &Orders, count: u64) -> anyhow::
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_ranges_find_the_item_that_a_search_through_all_finds() {
+        for items in [1, 2, 10_000] {
+            let orders = Orders::new(items, 1, false);
+            let total = orders.cumulative[items as usize - 1];
+            for share in (0..=4 * RANGES).map(|n| f64::from(n) / f64::from(4 * RANGES)) {
+                assert_eq!(
+                    orders.item(share),
+                    orders.cumulative.partition_point(|sum| *sum < share * total),
+                    "{share}"
+                );
+            }
+        }
+    }
 }
