@@ -30,7 +30,7 @@ use crate::actor::NodeHandle;
 use crate::engine::Beginning;
 use crate::reporting;
 use crate::store::Mark;
-use crate::writer::RecoveryStep;
+use crate::writer::{RecoveryStep, View};
 
 /// Entries of a page.
 const PAGE_ENTRIES: i32 = 1_000;
@@ -414,7 +414,13 @@ impl Driver<'_> {
                 return Err(Trouble::Other(format!("a Welcome for recovery {} came", page.recovery_id)));
             }
             page_token.clone_from(&page.next_page_token);
-            collected.take(page)?;
+            let work = collected.take(page)?;
+            let sift = |view: &View<'_>| Ok(work.into_iter().partition(|one| view.state.is_settled(one, view.archive)));
+            let (settled, rest): (Vec<_>, _) = self.node.read(sift).await?;
+            collected.keep(rest);
+            if !settled.is_empty() {
+                self.node.recover(RecoveryStep::Settled(settled)).await?;
+            }
             if page_token.is_empty() {
                 let missing = || Trouble::Other("the Welcome names no feed to go on in".to_owned());
                 return collected.finish(recovery_id).ok_or_else(missing);
@@ -450,11 +456,11 @@ impl Collected {
         }
     }
 
-    /// Takes the next page.
+    /// Takes the next page, and returns its allocations. The caller keeps all that are not settled.
     ///
     /// # Errors
     /// A reject for an unreadable page.
-    pub fn take(&mut self, page: coordinator::GetWelcomeResponse) -> Result<(), Reject> {
+    pub fn take(&mut self, page: coordinator::GetWelcomeResponse) -> Result<Vec<WelcomeWork>, Reject> {
         self.epoch = page.epoch;
         (self.work_feed, self.work_cursor) = (page.work_feed, page.work_cursor);
         let incarnation = self.incarnation;
@@ -470,9 +476,10 @@ impl Collected {
                 shortfall: cell.shortfall_level,
             });
         }
+        let mut allocations = Vec::with_capacity(page.allocations.len());
         for work in page.allocations {
             let opened = work.opened.unwrap_or_default();
-            self.work.push(WelcomeWork {
+            allocations.push(WelcomeWork {
                 id: convert::allocation_id(&opened.allocation, "allocations.opened.allocation")?,
                 opened: fact(Some(&Fact::AllocationOpened(opened)))?,
                 shipped: work.shipped,
@@ -481,7 +488,12 @@ impl Collected {
                 requested: work.requested,
             });
         }
-        Ok(())
+        Ok(allocations)
+    }
+
+    /// Keeps allocations for the beginning of the epoch.
+    pub fn keep(&mut self, work: Vec<WelcomeWork>) {
+        self.work.extend(work);
     }
 
     /// The complete Welcome; `None` if it names no feed to resume. The caller adds the sealed epoch.

@@ -137,10 +137,11 @@ impl Allocation {
         })
     }
 
-    /// Sets the handling, and the destination if it is unknown. Keeps the wave and the pickup, which the node assigns.
+    /// Sets the handling, and the destination if it is unknown. Keeps the wave and the pickup, which the node assigns. Keeps the plan
+    /// if `handling` has none, because the coordinator forgets the plans of closed shipments.
     pub(crate) fn describe(&mut self, ship_to: Option<common::Place>, handling: Handling) {
-        let Handling { wave, pickup_id, .. } = std::mem::take(&mut self.0.handling);
-        self.0.handling = Handling { wave, pickup_id, ..handling };
+        let Handling { wave, pickup_id, plan, .. } = std::mem::take(&mut self.0.handling);
+        self.0.handling = Handling { wave, pickup_id, plan: handling.plan.or(plan), ..handling };
         self.0.ship_to = self.0.ship_to.take().or(ship_to);
     }
 
@@ -388,6 +389,15 @@ mod tests {
             let allocation = Allocation(Record { picked, packed, shipped, cancelled, ..new.0 });
             assert_eq!(allocation.state(), state);
         }
+    }
+
+    #[test]
+    fn a_pickup_stays_a_pickup_when_it_is_described_without_its_plan() {
+        let (order_id, stock_key) = (OrderId::new("o-1").unwrap(), StockKey::of(ItemId::new("A").unwrap()));
+        let mut allocation = Allocation::taken_on(order_id, 1, stock_key, 1, LogTime(0), 1);
+        allocation.describe(None, Handling { plan: Some(ShipmentPlan::default()), ..Handling::default() });
+        allocation.describe(None, Handling::default());
+        assert!(allocation.handling.is_fetched());
     }
 
     #[test]

@@ -49,7 +49,7 @@ pub struct Welcome {
     pub standing: Vec<CoordinatorFact>,
     /// Rights.
     pub cells: Vec<WelcomeCell>,
-    /// Allocations, including closed ones.
+    /// Allocations, including closed ones. Settled ones may be left out: see [`NodeState::is_settled`].
     pub work: Vec<WelcomeWork>,
 }
 
@@ -153,6 +153,35 @@ impl NodeState {
         }
         changes.iter().cloned().for_each(|change| self.absorb(change));
         Ok(Replayed { changes, passed_over })
+    }
+
+    /// Whether an allocation of a Welcome is closed here, and leaves nothing for the new epoch to do. Nearly all of a node's history is settled,
+    /// so only the rest need stay in memory.
+    #[must_use]
+    pub fn is_settled(&self, work: &WelcomeWork, archive: &dyn Archive) -> bool {
+        self.settled(work, archive).is_some()
+    }
+
+    fn settled(&self, work: &WelcomeWork, archive: &dyn Archive) -> Option<Allocation> {
+        let known = archive.allocation(work.id).filter(|known| known.left() == 0)?;
+        let agrees = work.shipped <= known.shipped && work.cancelled == known.cancelled && work.lost <= known.lost;
+        // A replay closes work, and leaves its hold, wave and pickup to the new epoch.
+        let pickup = OrderId::new(&known.handling.pickup_id).ok().map(OutboundKey::Pickup);
+        let keys = [OutboundKey::Hold(known.order_id.clone()), OutboundKey::Wave(known.handling.wave)];
+        let is_tidy = keys.into_iter().chain(pickup).all(|key| self.outbound().get(&key).is_none());
+        (agrees && is_tidy).then_some(known)
+    }
+
+    /// Adds destination and handling to a settled allocation, because replayed facts lack them. `None`: there is nothing to add.
+    #[must_use]
+    pub fn describe_settled(&self, work: WelcomeWork, archive: &dyn Archive) -> Option<Change> {
+        // Only a replay records in the store that a recovery is under way. Any other write would move the marker back to a stale store.
+        self.meta().audit.filter(|audit| !audit.begun)?;
+        let known = self.settled(&work, archive)?;
+        let Work::Open { ship_to, handling, .. } = work.opened.work else { return None };
+        let mut described = known.clone();
+        described.describe(ship_to, handling);
+        (described != known).then_some(Change::Allocation(work.id, described))
     }
 
     /// Begins a new epoch with the coordinator's Welcome. The effects become durable in one batch, as the first entries

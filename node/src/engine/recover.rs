@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use prost::Message;
-use stockmesh_node_core::recovery::Welcome;
+use stockmesh_node_core::recovery::{Welcome, WelcomeWork};
 use stockmesh_node_core::{Archive, Change, Context, Key, Standing};
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
@@ -110,6 +110,25 @@ impl Engine {
         (self.feed, self.head) = (feed, head);
         self.state.set_position(head.seq);
         Ok(head)
+    }
+
+    /// Takes settled allocations of a Welcome into the open group. It changes no counter, so an interrupted recovery may repeat it.
+    ///
+    /// # Errors
+    /// [`Reason::ShuttingDown`] when the store fails.
+    pub fn describe_settled(&mut self, settled: Vec<WelcomeWork>) -> Result<Head, Reject> {
+        let overlay = Overlay::new(&*self.store, &self.batch);
+        let changes = settled.into_iter().filter_map(|work| self.state.describe_settled(work, &overlay));
+        let changes: Vec<Change> = changes.collect();
+        if let Some(fault) = overlay.fault() {
+            self.failed(fault);
+            return Err(Reject::new(Reason::ShuttingDown, "the store failed"));
+        }
+        for change in &changes {
+            let (key, value) = change.encode();
+            self.put(key, value);
+        }
+        Ok(self.head)
     }
 
     /// Begins a new epoch, into the open group: one durable switch.

@@ -6,6 +6,7 @@
 //! Must not know: threads, the store's engine.
 
 use stockmesh_node_core::command::Command;
+use stockmesh_node_core::recovery::WelcomeWork;
 use stockmesh_node_core::{Answer, Archive, Context, NodeState, RequestStamp, Standing};
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedEntry;
@@ -183,11 +184,9 @@ impl Forming {
         let fits = match (&step, reason.as_ref()) {
             (RecoveryStep::Fence { .. }, reason) => reason.is_none(),
             (RecoveryStep::Known { .. }, reason) => reason == Some(&RecoveryReason::Fenced),
-            (
-                RecoveryStep::Replay { .. } | RecoveryStep::Begin(_),
-                None | Some(RecoveryReason::Fenced | RecoveryReason::Auditing { .. }),
-            ) => false,
-            (RecoveryStep::Replay { .. } | RecoveryStep::Begin(_), Some(_)) => true,
+            (RecoveryStep::Replay { .. } | RecoveryStep::Settled(_) | RecoveryStep::Begin(_), reason) => {
+                !matches!(reason, None | Some(RecoveryReason::Fenced | RecoveryReason::Auditing { .. }))
+            }
         };
         if !fits {
             let message = "the node is not recovering, or not at this step of it";
@@ -206,6 +205,7 @@ impl Forming {
                 Ok(engine.head())
             }
             RecoveryStep::Replay { epoch, entries } => engine.replay(epoch, &entries),
+            RecoveryStep::Settled(work) => engine.describe_settled(work),
             RecoveryStep::Begin(beginning) => {
                 let head = engine.begin_epoch(self.now, *beginning)?;
                 *reason = Some(RecoveryReason::Auditing { epoch: engine.feed().epoch });
@@ -314,6 +314,8 @@ pub enum RecoveryStep {
         /// Entries.
         entries: Vec<FeedEntry>,
     },
+    /// The settled allocations of one page of the Welcome.
+    Settled(Vec<WelcomeWork>),
     /// The new epoch begins.
     Begin(Box<Beginning>),
 }

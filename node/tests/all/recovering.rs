@@ -201,6 +201,80 @@ fn work_that_was_held_is_held_after_a_recovery() {
     assert_eq!((holds(1).as_str(), holds(2).as_str()), ("address", ""), "order 2 has nothing left to wait");
 }
 
+/// An allocation of one unit in a Welcome, with a handling that no fact tells.
+fn welcomed((n, shipped, cancelled): (u64, i64, i64)) -> WelcomeWork {
+    let Fact::AllocationOpened(opened) = opening(2, n, "A", 1) else { unreachable!("work") };
+    let opened = Fact::AllocationOpened(AllocationOpened { allow_substitution: true, ..opened });
+    let opened = CoordinatorFact { incarnation: Incarnation(1), work: Work::from_fact(Some(&opened)).unwrap() };
+    WelcomeWork { opened, id: allocation(n), shipped, cancelled, lost: 0, requested: 0 }
+}
+
+/// Each write moves the marker. A stale store whose marker matches would open for business after a restart.
+#[test]
+fn settled_work_is_not_written_to_a_store_that_does_not_know_of_its_recovery() {
+    let (store, mut engine, _) = worked();
+    let (mut coordinator, now) = (Coordinator::default(), LogTime(NOON));
+    coordinator.range("A");
+    coordinator.open(1, "A", 1);
+    engine.follow(now, now.date(), &coordinator.feed, &coordinator.entries).unwrap();
+    engine.handle(&context(Some(stamp(9))), ship("s-1", 1, 1)).unwrap();
+    commit(&mut engine, &store);
+    let work = welcomed((1, 1, 0));
+    assert!(engine.state().is_settled(&work, &engine.archive()));
+    engine.describe_settled(vec![work]).unwrap();
+    assert!(group(&mut engine).is_none());
+}
+
+/// The store after a recovery of six replayed allocations, and the allocations that stayed in memory for it.
+fn recovered(sifts: bool) -> (Vec<[Vec<u8>; 2]>, Vec<u64>) {
+    let mut coordinator = Coordinator::default();
+    coordinator.range("A");
+    (1..=5).for_each(|n| coordinator.open(n, "A", 1));
+    let (mut engine, now) = (ready(&LossyStore::default(), None), LogTime(NOON));
+    engine.follow(now, now.date(), &coordinator.feed, &coordinator.entries[..1]).unwrap();
+    engine.handle(&context(Some(stamp(1))), receipt("r-1", "A", 9)).unwrap();
+    engine.follow(now, now.date(), &coordinator.feed, &coordinator.entries).unwrap();
+    for n in 1..=2 {
+        engine.handle(&context(Some(stamp(10 + n))), ship(&format!("s-{n}"), n, 1)).unwrap();
+    }
+    let hold = HoldFulfillmentOrder { order_id: OrderId::new("o-5").unwrap(), reason: "address".into() };
+    engine.handle(&context(Some(stamp(20))), Command::HoldFulfillmentOrder(hold)).unwrap();
+    for n in 4..=5 {
+        let work = Work::Cancel { id: allocation(n), requested_total: 1 };
+        let cancel = CoordinatorFact { incarnation: Incarnation(1), work };
+        engine.handle(&context(None), Command::FollowCoordinator(cancel)).unwrap();
+    }
+    // The last fact, which ends the hold, is lost.
+    let mut kept = group(&mut engine).unwrap().entries;
+    kept.pop();
+
+    let store = LossyStore::default();
+    let mut reborn = ready(&store, None);
+    reborn.replay(1, &kept).unwrap();
+    // The coordinator did not hear that 2 was shipped and 4 cancelled. 3 is open, and only the coordinator knows of 6.
+    let work = [(1, 1, 0), (2, 0, 0), (3, 0, 0), (4, 0, 0), (5, 0, 1), (6, 1, 0)].map(welcomed);
+    let (settled, rest): (_, Vec<_>) =
+        work.into_iter().partition(|one| sifts && reborn.state().is_settled(one, &reborn.archive()));
+    reborn.describe_settled(settled).unwrap();
+    let in_memory = rest.iter().map(|one| one.id.log_index).collect();
+    begin_with(&mut reborn, rest);
+    commit(&mut reborn, &store);
+    let mut stored = Vec::new();
+    let mut note = |key: &[u8], value: &[u8]| {
+        stored.push([key.to_vec(), value.to_vec()]);
+        true
+    };
+    store.scan(&[], &[u8::MAX], &mut note).unwrap();
+    (stored, in_memory)
+}
+
+#[test]
+fn settled_work_does_not_stay_in_memory_and_gives_the_same_store() {
+    let ((sifted, in_memory), (whole, _)) = (recovered(true), recovered(false));
+    assert_eq!(in_memory, [3, 4, 5, 6]);
+    assert_eq!(sifted, whole);
+}
+
 /// The store knows no receipts for the shipped or the sold units. A manifest and a count are accepted as correct all the same.
 #[test]
 fn what_left_was_there_whatever_the_records_say() {

@@ -327,7 +327,13 @@ fn welcome(
     };
     let now = world.true_ms();
     let site = &mut world.sites[n];
-    collected.take(page).map_err(|reject| site.broken("recovers", format!("the Welcome can't be read: {reject}")))?;
+    let work = collected.take(page);
+    let work = work.map_err(|reject| site.broken("recovers", format!("the Welcome can't be read: {reject}")))?;
+    let Some(engine) = &mut site.engine else { return Ok(Stage::Waiting) };
+    let (settled, rest) = work.into_iter().partition(|one| engine.state().is_settled(one, &engine.archive()));
+    collected.keep(rest);
+    let described = engine.describe_settled(settled);
+    described.map_err(|reject| site.broken("recovers", format!("settled work is refused: {reject}")))?;
     if let Some(after) = next {
         return Ok(Stage::Welcoming { seal, collected, after });
     }
