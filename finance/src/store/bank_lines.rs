@@ -23,10 +23,11 @@ impl Reader {
         let mut select = self.connection().prepare_cached(
             "SELECT kind, coalesce(state ->> 'payment_id', state ->> 'payout_id', state ->> 'voucher_id', state ->> 'exchange_id'), \
              coalesce(state ->> 'provider', state ->> 'supplier', ''), state ->> 'date', \
-             iif(kind = 'payment', -1, 1) * coalesce(state ->> 'total_minor', state ->> 'bank_minor') AS amount FROM office \
+             iif(kind = 'payment', -1, 1) * coalesce(state ->> 'total_minor', state ->> 'bank_minor') FROM office \
              WHERE kind IN ('payment', 'payout', 'voucher', 'exchange') AND state ->> 'entity' = ?1 AND state ->> 'bank' = ?2 \
              AND state ->> 'currency' = ?3 AND coalesce(state ->> 'statement_id', '') = '' \
-             AND coalesce(state ->> 'state', 'posted') = 'posted' AND state ->> 'date' BETWEEN ?4 AND ?5 AND amount <> 0 \
+             AND coalesce(state ->> 'state', 'posted') = 'posted' AND state ->> 'date' BETWEEN ?4 AND ?5 \
+             AND coalesce(state ->> 'total_minor', state ->> 'bank_minor') <> 0 \
              ORDER BY state ->> 'date' DESC, id LIMIT ?6",
         )?;
         let Statement { entity, bank, currency, from_date, to_date, .. } = statement;

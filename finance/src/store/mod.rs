@@ -179,9 +179,16 @@ fn tables(connection: &Connection) -> Result<i64, StoreError> {
 }
 
 /// Indexes for frequent queries, also added to files of earlier builds. Customers who buy on account are looked up before their goods leave. Reports
-/// on a few days must not read all years: their queries put `entry` before a `CROSS JOIN`, which SQLite never reorders.
+/// on a few days must not read all years: their queries put `entry` before a `CROSS JOIN`, which SQLite never reorders. A query uses a partial
+/// index only if it repeats the index's conditions word for word.
 const INDEXES: &str = "CREATE INDEX IF NOT EXISTS sale_on_account ON sale (state ->> 'customer') \
                        WHERE state ->> 'settlement' = 'receivable'; \
+                       CREATE INDEX IF NOT EXISTS sale_line_unshipped ON sale_line (sale) \
+                       WHERE state ->> 'quantity' > (state ->> 'shipped') + (state ->> 'cancelled'); \
+                       CREATE INDEX IF NOT EXISTS office_unbanked ON office (kind, seq) \
+                       WHERE kind IN ('payment', 'payout', 'voucher', 'exchange') \
+                       AND coalesce(state ->> 'statement_id', '') = '' \
+                       AND coalesce(state ->> 'total_minor', state ->> 'bank_minor') <> 0; \
                        CREATE INDEX IF NOT EXISTS entry_by_day ON entry (posting_date); \
                        CREATE INDEX IF NOT EXISTS archive_by_arrival ON archive (arrived_time_ms);";
 

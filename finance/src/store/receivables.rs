@@ -54,8 +54,8 @@ impl Reader {
     pub fn on_order(&self, customer: &str) -> Result<Vec<OnOrder>, StoreError> {
         // `LIKE` and alternatives within one statement would keep the index out. So would an order by id without its `+`.
         const OPEN: &str = "SELECT substr(sale.id, 7), sale.state, sale_line.state FROM sale CROSS JOIN sale_line \
-             ON sale_line.sale = sale.id WHERE sale.state ->> 'settlement' = 'receivable' AND sale_line.state ->> 'quantity' \
-             > (sale_line.state ->> 'shipped') + (sale_line.state ->> 'cancelled')";
+             INDEXED BY sale_line_unshipped ON sale_line.sale = sale.id WHERE sale.state ->> 'settlement' = 'receivable' \
+             AND sale_line.state ->> 'quantity' > (sale_line.state ->> 'shipped') + (sale_line.state ->> 'cancelled')";
         const ORDERED: &str = " ORDER BY +sale.id, sale_line.line";
         let (mut of_all, mut of_one);
         let mut rows = if customer.is_empty() {

@@ -1,4 +1,4 @@
-//! Tests that reports on one month do not read the other years of the books.
+//! Tests that reports on one month, and on open items, do not read the other years of the books.
 
 use std::path::Path;
 
@@ -6,6 +6,8 @@ use rusqlite::Connection;
 use stockmesh_finance::metrics::{DEFINITIONS, Question, figures};
 use stockmesh_finance::store::{Dimension, EntryFilter, FILE_NAME, Reader, Store, open_reader};
 use stockmesh_finance_core::period::Period;
+use stockmesh_finance_core::records::Statement;
+use stockmesh_types::{Currency, LegalEntity};
 
 /// 50,000 orders of 2020. Three entries among them were posted in March 2026, out of the order of their days.
 const HISTORY: &str = r#"
@@ -20,6 +22,16 @@ const HISTORY: &str = r#"
     INSERT INTO archive SELECT n, 1, n, n, zeroblob(32), n, x'' FROM series;
     INSERT INTO sale SELECT 'order:o' || n, '{"settlement": "prepaid"}' FROM series;
     INSERT INTO sale_line SELECT 'order:o' || n, 1, '{}' FROM series;
+"#;
+
+/// 500 shipped orders on account with 100 lines each, and 50,000 payouts that are on statements.
+const SETTLED: &str = r#"
+    CREATE TEMP TABLE series AS WITH RECURSIVE up(n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM up LIMIT 50000) SELECT n FROM up;
+    INSERT INTO sale SELECT 'order:o' || n, '{"settlement": "receivable", "customer": "c-1"}' FROM series WHERE n < 500;
+    INSERT INTO sale_line SELECT 'order:o' || (n / 100), n % 100, '{"quantity": 3, "shipped": 2, "cancelled": 1}' FROM series;
+    INSERT INTO office SELECT 'payout:' || n, 'payout', n, 0, json_object('entity', 'uk', 'bank', 'main', 'currency', 'GBP',
+        'payout_id', 'p' || n, 'date', '2020-01-01', 'bank_minor', 100, 'statement_id', iif(n = 7, '', 's-1')) FROM series;
+    INSERT INTO office VALUES ('bank:uk:GBP:main', 'bank', 1, 0, '{}');
 "#;
 
 /// KiB that a fresh reader reads for a report.
@@ -62,4 +74,41 @@ fn reports_on_a_month_read_little_of_the_other_years() {
     let read = format!("KiB read: metrics {metrics}, margins {margins}, journal {journal}, on order {on_order}");
     println!("{read}");
     assert!([metrics, margins, journal, on_order].iter().all(|kib| *kib < 300), "{read}");
+}
+
+#[test]
+fn open_items_are_found_without_reading_the_settled_ones() {
+    let dir = tempfile::tempdir().unwrap();
+    drop(Store::open(dir.path(), "main").unwrap());
+    Connection::open(dir.path().join(FILE_NAME)).unwrap().execute_batch(SETTLED).unwrap();
+    let january = Period::parse("2020-01").unwrap();
+    let day = january.last_day();
+    let of_one = kib_read(dir.path(), &|reader| assert_eq!(reader.on_order("c-1").unwrap(), []));
+    let of_all = kib_read(dir.path(), &|reader| assert_eq!(reader.on_order("").unwrap(), []));
+    let unbanked = kib_read(dir.path(), &|reader| {
+        let found: Vec<String> = reader.unbanked("uk", day).unwrap().into_iter().map(|item| item.what).collect();
+        assert_eq!(found, ["NOT_ON_STATEMENT: payout p7 of 2020-01-01"]);
+    });
+    let statement = Statement {
+        seq: 1,
+        statement_id: "s-2".into(),
+        bank: "main".into(),
+        entity: LegalEntity::new("uk").unwrap(),
+        currency: Currency::new("GBP").unwrap(),
+        from_date: january.first_day(),
+        to_date: day,
+        opening_minor: 0,
+        closing_minor: 0,
+        lines: Vec::new(),
+        received_by: String::new(),
+        received_time_ms: 0,
+        exceptions: Vec::new(),
+    };
+    let near = kib_read(dir.path(), &|reader| {
+        let found: Vec<String> = reader.unbanked_near(&statement).unwrap().into_iter().map(|one| one.id).collect();
+        assert_eq!(found, ["p7"]);
+    });
+    let read = format!("KiB read: on order {of_one} and {of_all}, unbanked {unbanked} and {near}");
+    println!("{read}");
+    assert!([of_one, of_all, unbanked, near].iter().all(|kib| *kib < 300), "{read}");
 }
