@@ -119,7 +119,9 @@ proptest! {
         if let Ok(entry) = LogEntry::decode(bytes.as_slice()) {
             let read = EntryParts::read(1, &bytes).unwrap();
             prop_assert_eq!(read.len(), entry.commands.len());
-            prop_assert!(read.read_commands(1, 0..read.len(), &mut Vec::new()).is_ok());
+            let mut commands = Vec::new();
+            read.read_commands(1, 0..read.len(), &mut commands).unwrap();
+            prop_assert_eq!(commands.len(), entry.commands.len());
         }
     }
 }
