@@ -103,15 +103,13 @@ impl State {
     fn cool_some(&mut self, idle_minutes: u32, looks: usize) {
         let before = minute(self.log_time()).saturating_sub(idle_minutes);
         self.orders.cool(before, looks);
-        if let Some(store) = self.orders.store() {
-            self.supply.refunds.cool(store, before, looks);
-        }
+        self.cool_refunds(before, looks);
     }
 
     /// Evicts some refunds that were unchanged since the minute `before`.
-    pub(crate) fn cool_refunds(&mut self, before: u32) {
+    pub(crate) fn cool_refunds(&mut self, before: u32, looks: usize) {
         if let Some(store) = self.orders.store() {
-            self.supply.refunds.cool(store, before, LOOKS);
+            self.supply.refunds.cool(store, before, looks);
         }
     }
 
@@ -258,7 +256,7 @@ impl State {
 }
 
 /// Chunks of each kind of record that [`State::cool`] looks at: more than an entry adds, however full it is.
-const LOOKS: usize = 16;
+pub(crate) const LOOKS: usize = 16;
 /// Bytes of log for each further look. A chunk of usual orders takes ten times as many.
 const BYTES_FOR_A_LOOK: usize = 4 << 10;
 

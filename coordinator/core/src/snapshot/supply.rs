@@ -12,6 +12,7 @@ use super::records::message;
 use crate::State;
 use crate::apply::{accounted, line_day};
 use crate::codec::{Reader, Saved, Writer, Wrong};
+use crate::state::LOOKS;
 use crate::supply::{Details, Document, Incident, LineRefunds, Refunds, Subject, day_of};
 
 /// One record, by its tag.
@@ -268,11 +269,11 @@ impl State {
             SupplyRecord::Refunds(line, refunds) => {
                 self.orders.lines().has(line).then_some(())?;
                 supply.refunds.set(line, refunds);
-                self.cool_refunds(u32::MAX);
+                self.cool_refunds(u32::MAX, LOOKS);
             }
             SupplyRecord::OwnRefund { name, line } => {
                 supply.refunds.name(name, line);
-                self.cool_refunds(u32::MAX);
+                self.cool_refunds(u32::MAX, LOOKS);
             }
             SupplyRecord::Capacity { node, day, capacity } => {
                 self.nodes.get(node)?;
