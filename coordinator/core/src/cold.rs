@@ -102,7 +102,7 @@ impl<T: Cold> Group<T> {
 pub(crate) struct ColdVec<T: Cold, const N: usize> {
     /// Every group but the last has [`LIST`] chunks.
     groups: Vec<Shared<Group<T>>>,
-    /// Key of each chunk's first value. Shared, because ten million orders have more than a megabyte of them.
+    /// Key of each chunk's first value. Shared, because ten million orders have a megabyte of them.
     keys: Shared<Vec<T::Key>>,
     len: usize,
     /// The current minute, which changed chunks are stamped with.

@@ -59,6 +59,17 @@ pub trait ColdStore: Debug + Send + Sync {
     /// The location of a stored piece, which is then kept until [`ColdStore::free`].
     fn find(&self, name: &PieceName) -> Option<u64>;
 
+    /// Finds several pieces, all or none.
+    fn find_all(&self, names: &[PieceName]) -> Option<Vec<u64>> {
+        let mut places = Vec::with_capacity(names.len());
+        places.extend(names.iter().map_while(|name| self.find(name)));
+        if places.len() < names.len() {
+            places.iter().for_each(|place| self.free(*place));
+            return None;
+        }
+        Some(places)
+    }
+
     /// The bytes at a location. Ends the process loudly if they can't be read as written, because no answer is possible without them.
     fn get(&self, place: u64) -> Vec<u8>;
 
@@ -128,7 +139,7 @@ fn records<T: Saved>(store: &dyn ColdStore, place: u64, integers: Integers) -> V
 }
 
 /// Pieces in order, and the piece that holds their names, 32 bytes each. The list keeps its members in the store. Only their places are in memory,
-/// because ten million orders have 240,000 pieces.
+/// because ten million orders have 170,000 pieces.
 #[derive(Debug)]
 pub(crate) struct List {
     piece: Arc<Piece>,
@@ -166,11 +177,8 @@ impl List {
     }
 
     fn of(piece: Arc<Piece>, names: &[PieceName]) -> Option<Arc<Self>> {
-        let mut list = Self { piece, places: Vec::with_capacity(names.len()) };
-        for name in names {
-            list.places.push(list.piece.store.find(name)?);
-        }
-        Some(Arc::new(list))
+        let places = piece.store.find_all(names)?;
+        Some(Arc::new(Self { piece, places }))
     }
 
     pub fn name(&self) -> &PieceName {

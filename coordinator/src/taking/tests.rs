@@ -166,7 +166,7 @@ fn a_snapshot_costs_what_changed_and_a_start_leaves_orders_where_they_are() {
     assert_eq!(replica.digest(), digest);
     let state = replica.opened.machine.state();
     let cold = state.read().cold_chunks();
-    assert!(cold >= 3_000 / 128 + 2 * (3_000 / 256), "{cold} chunks are out of memory");
+    assert!(cold >= 3_000 / 128 + 2 * (3_000 / 512), "{cold} chunks are out of memory");
     for n in [0, 1_500, 3_009] {
         let found = state.read().order(&OrderId::new(&format!("O{n}")).unwrap()).unwrap();
         assert_eq!(found.lines.len(), 2);

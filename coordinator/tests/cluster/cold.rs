@@ -38,7 +38,7 @@ async fn orders_leave_memory_and_are_answered_from_disk() {
     }
     processes.agree().await;
     for at in 0..3 {
-        // Four full chunks of 128 orders, and two of 256 lines and allocations each.
+        // Four full chunks of 128 orders, and one of 512 lines and allocations each.
         let bytes: u64 = files(&processes, at).iter().map(|(_, bytes)| bytes).sum();
         assert!(bytes > 512 * 100, "{bytes} bytes of replica {at} are on disk");
     }

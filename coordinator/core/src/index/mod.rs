@@ -3,11 +3,15 @@
 //! ```text
 //!   mod       ids in memory: items, nodes, feeds
 //!   records   ids of orders: recent ids in memory, older ids in runs
-//!   run       one shard's older ids: sorted on disk, behind a filter in memory
+//!   filter    tells most new ids from known ones
+//!   recent    one shard's recent ids
+//!   run       one shard's older ids, sorted on disk
 //! ```
 //!
 //! Never iterated: order comes from the dense records. Must not know: the kinds of records that have ids.
 
+mod filter;
+mod recent;
 mod records;
 mod run;
 

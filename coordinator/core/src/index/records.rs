@@ -1,13 +1,18 @@
 //! The index of order ids, whose memory hardly grows with their number.
 //!
-//! Each shard has a hash table of recent ids, and a [`Run`] of older ids. The table is merged into the run when it has a quarter of the run's ids.
-//! So an id is written five times on average, however many ids there are. Merges depend only on the sequence of ids, so replicas have equal runs.
+//! Each shard has its [`Recent`] ids in memory, and a [`Run`] of older ids on disk. The recent ids are merged into the run when they are a sixth of
+//! its ids. So an id is written seven times on average, however many ids there are. Merges depend only on the sequence of ids, so replicas have equal
+//! runs.
+//!
+//! Most look-ups are for new ids, so one [`Filter`] stands before both. One new id in 500 passes it, and costs the read of a page.
 //!
 //! The index stores no ids: the caller compares the record's id. All hashes are also stored in record order, and evicted like the records. A start
-//! rebuilds the tables from the last fifth of these hashes.
+//! finds the recent ids in the last seventh of these hashes.
 
 use std::sync::Arc;
 
+use super::filter::Filter;
+use super::recent::Recent;
 use super::run::Run;
 use super::{EMPTY, SHARDS, hash_of, shard_of};
 use crate::codec::{Reader, Saved, Writer, Wrong};
@@ -15,8 +20,12 @@ use crate::cold::{Cold, ColdVec};
 use crate::cow::{Few, Shared, touch};
 use crate::piece::{ColdStore, List, Saver};
 
-/// Least number of ids in a run. The first run is made at some 115,000 orders.
+/// Least number of ids in a run. The first run is made at some 110,000 orders.
 const FIRST_RUN: usize = 256;
+/// A run has this many ids for each recent id at a merge. More would save memory, and cost writes.
+const MERGED_AT: usize = 6;
+/// A merge is announced to the store so many ids earlier, so that it does not wait for the disk.
+const ANNOUNCED: usize = 16;
 /// Hashes in a chunk.
 const HASHES: usize = 8_192;
 
@@ -49,12 +58,26 @@ impl Cold for IdHash {
     fn key(&self) {}
 }
 
-/// An open-addressing table of slots: see [`slot_of`].
-#[derive(Clone, Debug, Default)]
+/// The part of a shard that changes with each id.
+#[derive(Clone, Debug)]
 struct Table {
-    /// At most two thirds are used.
-    slots: Vec<u64>,
-    taken: usize,
+    /// Of the run's ids and the recent ids.
+    filter: Filter,
+    recent: Recent,
+    /// Number of ids in the run; 0: there is none. A copy, because reading the run would cost each id a cache miss.
+    in_run: usize,
+}
+
+impl Table {
+    fn after(run: &Run, filter: Filter) -> Self {
+        Self { filter, recent: Recent::default(), in_run: run.len() }
+    }
+}
+
+impl Default for Table {
+    fn default() -> Self {
+        Self { filter: Filter::with_room(FIRST_RUN), recent: Recent::default(), in_run: 0 }
+    }
 }
 
 impl Default for RecordIndex {
@@ -69,10 +92,11 @@ impl RecordIndex {
     pub fn get(&self, id: &str, is: impl Fn(u32) -> bool) -> Option<u32> {
         let hash = hash_of(id);
         debug_assert!(!self.tables.is_empty(), "a copy without tables is asked for an id");
-        let slots = &self.tables.get(shard_of(hash))?.slots;
-        let (before, from) = slots.split_at(home(hash, slots.len()));
-        let probed = from.iter().chain(before).take_while(|slot| **slot != EMPTY);
-        among(probed.copied(), hash, &is).or_else(|| self.run(shard_of(hash))?.get(hash, &is))
+        let Table { filter, recent, in_run: _ } = &**self.tables.get(shard_of(hash))?;
+        if !filter.may_have(hash) {
+            return None;
+        }
+        recent.get(hash, &is).or_else(|| self.run(shard_of(hash))?.get(hash, &is))
     }
 
     fn run(&self, shard: usize) -> Option<&Run> {
@@ -87,29 +111,33 @@ impl RecordIndex {
         while self.hashes.len() < index as usize && self.hashes.push(IdHash(EMPTY)).is_some() {}
         self.hashes.push(IdHash(hash));
         let shard = shard_of(hash);
-        // Shards fill equally fast. Their first runs differ by up to a quarter, so that they never merge all at once.
-        let most = self.run(shard).map_or(FIRST_RUN + FIRST_RUN * shard / (4 * SHARDS), |run| run.len() / 4);
         let table = Shared::make_mut(&mut self.tables[shard]);
-        table.insert(hash, index);
-        if table.taken >= most {
-            let mut recent = std::mem::take(table).slots;
-            recent.retain(|slot| *slot != EMPTY);
+        table.filter.add(hash);
+        table.recent.push(slot_of(hash, index));
+        let most = match table.in_run {
+            // Shards fill equally fast. Their first runs differ by up to a sixth, so that they never merge all at once.
+            0 => FIRST_RUN + FIRST_RUN * shard / (MERGED_AT * SHARDS),
+            ids => ids / MERGED_AT,
+        };
+        let run = || self.runs.get(shard)?.as_ref();
+        if table.recent.len() + ANNOUNCED == most {
+            run().into_iter().for_each(Run::read_ahead);
+        }
+        if table.recent.len() >= most {
+            let (merged, filter) = Run::merged(run(), &table.recent, index + 1);
+            *table = Table::after(&merged, filter);
             let runs = Shared::make_mut(&mut self.runs);
             runs.resize(SHARDS, None);
-            runs[shard] = Some(Run::merged(runs[shard].as_ref(), recent, index + 1));
+            runs[shard] = Some(merged);
         }
     }
 
-    /// Loads the first eight slots of each id, and its block of the filter. The search for a new id passes three slots on average.
+    /// Loads the block of the filter for each id, and the place of its slot.
     pub fn prefetch<'a>(&self, ids: impl Iterator<Item = &'a str>) {
-        let hashes: Few<u64> = ids.map(hash_of).collect();
-        let slot = |hash: u64, further: usize| {
-            let slots = &self.tables.get(shard_of(hash))?.slots;
-            slots.get(home(hash, slots.len()) + further)
-        };
-        touch(hashes.iter().filter_map(|hash| slot(*hash, 0)), |slot| *slot);
-        touch(hashes.iter().filter_map(|hash| slot(*hash, 7)), |slot| *slot);
-        touch(hashes.iter().filter_map(|hash| Some(self.run(shard_of(*hash))?.filter_word(*hash))), |word| *word);
+        let with_table = |hash: u64| Some((hash, &**self.tables.get(shard_of(hash))?));
+        let tables: Few<(u64, &Table)> = ids.map(hash_of).filter_map(with_table).collect();
+        touch(tables.iter().map(|(hash, table)| table.filter.word(*hash)), |word| *word);
+        touch(tables.iter().filter_map(|(_, table)| table.recent.last()), |slot| *slot);
     }
 
     pub fn at_minute(&mut self, minute: u32) {
@@ -152,10 +180,11 @@ impl RecordIndex {
         let hashes: ColdVec<IdHash, HASHES> = ColdVec::saved(saved_hashes, keys, len)?;
         // The head of each run.
         saved_runs.chunks(1).for_each(|run| List::read_ahead(run, 0..1));
-        let mut runs = vec![None; SHARDS];
+        let (mut runs, mut tables) = (vec![None; SHARDS], vec![Table::default(); SHARDS]);
         for list in saved_runs {
-            let (shard, run) = Run::saved(list).filter(|(_, run)| run.end() as usize <= len)?;
-            *runs.get_mut(shard as usize)? = Some(run);
+            let (shard, run, filter) = Run::saved(list).filter(|(_, run, _)| run.end() as usize <= len)?;
+            *tables.get_mut(shard as usize)? = Table::after(&run, filter);
+            runs[shard as usize] = Some(run);
         }
         let ends: Vec<u32> = runs.iter().map(|run| run.as_ref().map_or(0, Run::end)).collect();
         // One table after the other, because a table fits the processor's cache and the whole index does not.
@@ -167,7 +196,10 @@ impl RecordIndex {
                 recent[shard_of(*hash)].push(slot_of(*hash, index));
             }
         });
-        let tables = recent.into_iter().enumerate().map(|(shard, slots)| Shared::new(Table::of(shard, &slots)));
+        let tables = tables.into_iter().zip(recent).map(|(mut table, slots)| {
+            slots.iter().for_each(|slot| table.filter.add(*slot));
+            Shared::new(Table { recent: Recent::of(slots), ..table })
+        });
         Some(Self { tables: tables.collect(), runs: Shared::new(runs), hashes, examined: 0 })
     }
 }
@@ -182,51 +214,9 @@ pub(super) fn among(slots: impl Iterator<Item = u64>, hash: u64, is: &impl Fn(u3
     slots.filter(|slot| slot >> 32 == hash >> 32).map(|slot| slot as u32).find(|index| is(*index))
 }
 
-/// The place of a hash or slot among so many places. It ascends with the hash, so tables and runs are copied front to back.
+/// The place of a hash or slot among so many places. It ascends with the hash, so filters and pages are filled front to back.
 pub(super) fn home(hash: u64, places: usize) -> usize {
     (((hash >> 32) * places as u64) >> 32) as usize
-}
-
-impl Table {
-    /// Size of a table with room for one id more than `ids`. Sizes rise by half. Each shard has sizes of its own, because shards would otherwise all
-    /// grow at once.
-    fn slots_for(shard: usize, ids: usize) -> usize {
-        const FRACTION_BITS: u32 = 7;
-        let mut size = 2 * SHARDS + shard;
-        while Self::is_full(size >> FRACTION_BITS, ids) {
-            size += size / 2;
-        }
-        size >> FRACTION_BITS
-    }
-
-    fn is_full(slots: usize, ids: usize) -> bool {
-        slots * 2 < (ids + 1) * 3
-    }
-
-    fn of(shard: usize, taken: &[u64]) -> Self {
-        let mut slots = vec![EMPTY; Self::slots_for(shard, taken.len())];
-        taken.iter().for_each(|slot| put(&mut slots, *slot));
-        Self { slots, taken: taken.len() }
-    }
-
-    fn insert(&mut self, hash: u64, index: u32) {
-        let Self { slots, taken } = self;
-        if Self::is_full(slots.len(), *taken) {
-            let old = std::mem::replace(slots, vec![EMPTY; Self::slots_for(shard_of(hash), *taken)]);
-            old.into_iter().filter(|slot| *slot != EMPTY).for_each(|slot| put(slots, slot));
-        }
-        *taken += 1;
-        put(slots, slot_of(hash, index));
-    }
-}
-
-/// Inserts into the first free slot from its [`home`] on. Some slots are always free.
-fn put(slots: &mut [u64], slot: u64) {
-    let mut at = home(slot, slots.len());
-    while slots[at] != EMPTY {
-        at = if at + 1 == slots.len() { 0 } else { at + 1 };
-    }
-    slots[at] = slot;
 }
 
 #[cfg(test)]
@@ -237,6 +227,7 @@ mod tests {
 
     use super::*;
     use crate::index::ids_of_one_shard;
+    use crate::index::recent::LATEST;
     use crate::tests::cold::Shelf;
 
     static IDS: LazyLock<Vec<String>> = LazyLock::new(|| ids_of_one_shard().take(3_000).collect());
@@ -291,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_index_takes_under_four_bytes_an_id_and_seldom_reads_the_disk() {
+    fn a_large_index_takes_under_three_bytes_an_id_and_seldom_reads_the_disk() {
         const COUNT: u32 = 600_000;
         let shelf = Arc::new(Shelf::default());
         let store: Arc<dyn ColdStore> = shelf.clone();
@@ -301,9 +292,9 @@ mod tests {
             if count >= 400_000 && count.is_multiple_of(20_000) {
                 save(&index, &store);
                 index.cool(&store, u32::MAX, usize::MAX);
-                let tables = index.tables.iter().map(|table| size_of_val(&table.slots[..]));
+                let tables = index.tables.iter().map(|table| table.filter.memory() + table.recent.memory());
                 let bytes: usize = tables.chain(index.runs.iter().flatten().map(Run::memory)).sum();
-                assert!(bytes < 4 * count as usize, "{bytes} bytes for {count} ids");
+                assert!(bytes < 3 * count as usize + SHARDS * LATEST * 8, "{bytes} bytes for {count} ids");
             }
         }
         let [hashes, runs] = save(&index, &store);
@@ -315,6 +306,6 @@ mod tests {
         shelf.work();
         assert!((0..100_000).all(|n| opened.get(&format!("new-{n}"), |_| false).is_none()));
         let (_, reads) = shelf.work();
-        assert!(reads < 200, "{reads} of 100,000 new ids passed the filter");
+        assert!(reads < 300, "{reads} of 100,000 new ids passed the filter");
     }
 }

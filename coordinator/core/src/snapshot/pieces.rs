@@ -33,7 +33,7 @@ use crate::tables::OldLinks;
 use crate::{FeedStanding, State};
 
 /// Version of the root that this build writes and reads.
-const VERSION: u32 = 5;
+const VERSION: u32 = 6;
 /// Minimum bytes of a piece before a record may end it.
 const SHORT: usize = 4 << 10;
 /// Leading bytes of a record that decide whether it ends a piece: a tag and a number, or two numbers.

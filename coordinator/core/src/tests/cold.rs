@@ -432,15 +432,15 @@ fn orders_leave_memory_and_are_read_repeated_and_changed_as_before() {
     let mut world = World::with(1, 1);
     world.state.keep_in(shelf.clone());
     world.grant("n0", "A", 1_000);
-    let orders: Vec<_> = (0..400).map(|n| order(&format!("o{n}"), ShortagePolicy::Backorder, &[("A", 1)])).collect();
+    let orders: Vec<_> = (0..600).map(|n| order(&format!("o{n}"), ShortagePolicy::Backorder, &[("A", 1)])).collect();
     let placed: Vec<_> = orders.iter().map(|order| world.place(order).unwrap()).collect();
     world.state.cool(60);
     assert_eq!(world.state.cold_chunks(), 0, "the hour is not over");
     for _ in 0..3 {
         world.state.cool(0);
     }
-    // 400 orders in chunks of 128, lines and allocations in chunks of 256; the last chunk of each grows.
-    assert_eq!((world.state.cold_chunks(), shelf.pieces()), (3 + 1 + 1, 5));
+    // 600 orders in chunks of 128, lines and allocations in chunks of 512; the last chunk of each grows.
+    assert_eq!((world.state.cold_chunks(), shelf.pieces()), (4 + 1 + 1, 6));
     let kept = world.state.clone();
     for (order, placed) in orders.iter().zip(&placed).step_by(37) {
         assert_eq!(&world.order(&order.order_id), placed);
@@ -448,17 +448,17 @@ fn orders_leave_memory_and_are_read_repeated_and_changed_as_before() {
     }
     assert_eq!(world.state.cold_chunks(), 0, "what is looked at comes back");
     world.state.cool(0);
-    assert_eq!(shelf.pieces(), 5, "and leaves again without being written anew");
-    assert_eq!(world.state.list_orders(0, 500, None).items, placed);
-    let all = world.state.list_orders(0, 500, Some(stockmesh_proto::coordinator::v1::OrderState::Promised));
-    assert_eq!(all.items.len(), 400);
+    assert_eq!(shelf.pieces(), 6, "and leaves again without being written anew");
+    assert_eq!(world.state.list_orders(0, 700, None).items, placed);
+    let all = world.state.list_orders(0, 700, Some(stockmesh_proto::coordinator::v1::OrderState::Promised));
+    assert_eq!(all.items.len(), 600);
 
     world.write(Kind::CancelOrder(CancelOrder { order_id: "o3".into(), lines: Vec::new() })).unwrap();
     world.state.cool(0);
-    assert_eq!(shelf.pieces(), 5 + 1, "a clone still has the allocation as it was");
+    assert_eq!(shelf.pieces(), 6 + 1, "a clone still has the allocation as it was");
     assert_eq!(kept.order(&OrderId::new("o3").unwrap()).as_ref(), Some(&placed[3]));
     drop(kept);
-    assert_eq!(shelf.pieces(), 5);
+    assert_eq!(shelf.pieces(), 6);
     assert_eq!(world.order("o3").lines[0].allocations[0].cancel_requested, 1);
     drop(world);
     assert_eq!(shelf.pieces(), 0);
@@ -495,7 +495,7 @@ fn an_order_neither_loads_nor_rewrites_the_old_open_allocation_of_its_cell() {
     world.grant("n0", "A", 1_000);
     world.grant("n0", "B", 1_000);
     world.place(&order("old", ShortagePolicy::Backorder, &[("B", 1)])).unwrap();
-    for n in 0..300 {
+    for n in 0..600 {
         world.place(&order(&format!("o{n}"), ShortagePolicy::Backorder, &[("A", 1)])).unwrap();
     }
     let first_chunk = |state: &State| {
@@ -508,12 +508,12 @@ fn an_order_neither_loads_nor_rewrites_the_old_open_allocation_of_its_cell() {
 
     let new = world.place(&order("new", ShortagePolicy::Backorder, &[("B", 1)])).unwrap();
     assert_eq!((new.lines[0].allocations.len(), shelf.work()), (1, (0, 0)));
-    assert_eq!((first_chunk(&world.state), world.state.orders.later_in_cell(0)), (before, 301));
+    assert_eq!((first_chunk(&world.state), world.state.orders.later_in_cell(0)), (before, 601));
 
     let saved = save(&world.state, &store);
     let (opened, _needed) = State::open_saved(&store, &saved.root).unwrap();
     let whole = State::restore_in(None, bytes(&world.state)).unwrap();
-    assert_eq!((opened.orders.later_in_cell(0), whole.orders.allocation(0).later_in_cell), (301, 301));
+    assert_eq!((opened.orders.later_in_cell(0), whole.orders.allocation(0).later_in_cell), (601, 601));
 }
 
 #[test]
@@ -547,7 +547,7 @@ fn a_snapshot_puts_what_changed_and_is_opened_without_reading_orders() {
     }
     let first = save(&world.state, &store);
     let (all, _) = shelf.work();
-    assert!(all > 3_000 / 128 + 2 * (3_000 / 256), "{all}");
+    assert!(all > 3_000 / 128 + 2 * (3_000 / 512), "{all}");
     let again = save(&world.state, &store);
     assert_eq!(again.root, first.root, "the same state has the same root");
     let (unchanged, _) = shelf.work();
@@ -586,5 +586,5 @@ fn a_snapshot_puts_what_changed_and_is_opened_without_reading_orders() {
     assert!(matches!(refused(&root), SnapshotError::Incomplete { .. }), "a piece is missing");
     assert!(matches!(refused(&root[..root.len() - 1]), SnapshotError::Malformed { .. }), "the root is cut");
     let older = refused(&[&[0, 0, 0, 1], &root[4..]].concat());
-    assert_eq!(older.to_string(), "chunk root has version 1, and this build reads 5");
+    assert_eq!(older.to_string(), "chunk root has version 1, and this build reads 6");
 }

@@ -18,21 +18,22 @@
 
 mod cached;
 mod pack;
+mod table;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError, TryLockError};
 
-use hashbrown::HashTable;
 use sha2::{Digest, Sha256};
 use stockmesh_coordinator_core::{ColdStore, PieceName, Reads, Stored};
 
 use super::{StorageFault, cache, make_folder, steps, sync_folder};
 use cached::Cached;
 use pack::{Index, Pack, Span};
+use table::{Kept, Table};
 
 /// Size at which a new pack is started.
 const PACK_BYTES: u64 = 256 << 20;
@@ -65,36 +66,6 @@ struct Writing {
     unsynced: u64,
 }
 
-/// The location and users of each piece.
-#[derive(Debug, Default)]
-struct Table {
-    slots: Vec<Slot>,
-    vacant: Vec<u32>,
-    /// Places of the slots that are in use, by [`hash_of`] their names. A map would hold each name a second time.
-    by_name: HashTable<u32>,
-    packs: BTreeMap<u32, Kept>,
-    /// Packs that nobody needs: removed after the next seal.
-    emptied: Vec<PathBuf>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Slot {
-    name: PieceName,
-    pack: u32,
-    span: Span,
-    users: u32,
-}
-
-#[derive(Debug)]
-struct Kept {
-    pack: Pack,
-    /// The pack is being written, and must not be removed.
-    open: bool,
-    /// Bytes and number of pieces that are needed.
-    live: u64,
-    pieces: usize,
-}
-
 /// Contents of the folder.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PiecesStanding {
@@ -124,16 +95,15 @@ impl Pieces {
 
     fn with_packs_of(folder: &Path, pack_bytes: u64) -> Result<Self, StorageFault> {
         make_folder(folder)?;
-        let (mut table, mut writing) = (Table::default(), Writing::default());
+        let (mut writing, mut packs) = (Writing::default(), Vec::new());
         for number in numbers(folder)? {
             writing.next = writing.next.max(number + 1);
             if let Some((pack, index)) = Pack::open(folder, number)? {
                 writing.open = vec![(number, pack.clone(), Vec::new())];
-                table.packs.insert(number, Kept { pack, open: false, live: 0, pieces: 0 });
-                // One that was moved when the process ended stands in both packs.
-                index.into_iter().for_each(|(name, span)| table.add(name, number, span));
+                packs.push((number, pack, index));
             }
         }
+        let mut table = Table::of(packs);
         // The latest is gone on with.
         writing.open.retain(|(_, pack, _)| pack.end < pack_bytes);
         for (number, ..) in &writing.open {
@@ -156,11 +126,7 @@ impl Pieces {
     /// I/O.
     pub fn sweep(&self) -> Result<(), StorageFault> {
         let mut table = lock(&self.table);
-        for place in 0..table.slots.len() {
-            if table.slots[place].users == 0 {
-                table.forget(place);
-            }
-        }
+        table.forget_unused();
         let Table { packs, emptied, .. } = &mut *table;
         emptied.extend(packs.extract_if(.., |_, kept| !kept.open && kept.pieces == 0).map(|(_, kept)| kept.pack.path));
         // Nothing of these was ever sealed.
@@ -224,11 +190,7 @@ impl Pieces {
     pub fn tidy(&self, pause: &mut dyn FnMut()) -> Result<u64, StorageFault> {
         let (mut moved, wasteful) = (0, lock(&self.table).wasteful());
         for number in wasteful {
-            let places: Vec<usize> = {
-                let table = lock(&self.table);
-                let all = table.slots.iter().enumerate();
-                all.filter(|(_, slot)| slot.pack == number && slot.users > 0).map(|(place, _)| place).collect()
-            };
+            let places = lock(&self.table).used_in(number);
             for place in places {
                 if moved >= MOVED_AT_ONCE {
                     return Ok(moved);
@@ -241,8 +203,7 @@ impl Pieces {
     }
 
     fn move_piece(&self, place: usize, from: u32) -> Result<u64, StorageFault> {
-        let is_there =
-            |table: &Table| table.slots.get(place).filter(|slot| slot.pack == from && slot.users > 0).copied();
+        let is_there = |table: &Table| table.slot(place).filter(|slot| slot.is_used_in(from)).copied();
         let (slot, pack) = {
             let table = lock(&self.table);
             // Freed meanwhile.
@@ -256,10 +217,7 @@ impl Pieces {
         let span = index[0].1;
         let mut table = lock(&self.table);
         if is_there(&table).is_some_and(|now| now.name == slot.name) {
-            table.count(from, slot.span, false);
-            table.count(number, span, true);
-            (table.slots[place].pack, table.slots[place].span) = (number, span);
-            table.drop_emptied(from);
+            table.moved(place, number, span);
         }
         Ok(bytes.len() as u64)
     }
@@ -352,7 +310,7 @@ impl Pieces {
 
     fn locate(&self, place: u64) -> Option<(Pack, Span)> {
         let table = lock(&self.table);
-        let slot = table.slots.get(usize::try_from(place).ok()?)?;
+        let slot = table.slot(usize::try_from(place).ok()?)?;
         Some((table.packs.get(&slot.pack)?.pack.clone(), slot.span))
     }
 
@@ -389,93 +347,6 @@ impl Pieces {
              from the group and add one on an empty folder under a new id: see `cluster member --help`"
         );
         std::process::exit(EXIT_FAULT)
-    }
-}
-
-/// A name is a hash already.
-fn hash_of(name: &PieceName) -> u64 {
-    u64::from_le_bytes(name.as_chunks().0[0])
-}
-
-impl Table {
-    fn place_of(&self, name: &PieceName) -> Option<usize> {
-        let place = self.by_name.find(hash_of(name), |place| self.slots[*place as usize].name == *name)?;
-        Some(*place as usize)
-    }
-
-    /// Adds a piece without users, unless it is known.
-    fn add(&mut self, name: PieceName, pack: u32, span: Span) {
-        if self.place_of(&name).is_some() {
-            return;
-        }
-        let slot = Slot { name, pack, span, users: 0 };
-        let place = match self.vacant.pop() {
-            Some(place) => {
-                self.slots[place as usize] = slot;
-                place
-            }
-            None => {
-                self.slots.push(slot);
-                // 2^32 pieces are more than any disk holds.
-                u32::try_from(self.slots.len() - 1).unwrap_or(u32::MAX)
-            }
-        };
-        self.by_name.insert_unique(hash_of(&name), place, |place| hash_of(&self.slots[*place as usize].name));
-    }
-
-    fn count(&mut self, pack: u32, span: Span, more: bool) {
-        let Some(kept) = self.packs.get_mut(&pack) else { return };
-        let length = u64::from(span.length);
-        (kept.live, kept.pieces) =
-            if more { (kept.live + length, kept.pieces + 1) } else { (kept.live - length, kept.pieces - 1) };
-    }
-
-    /// Begins one use of a piece, and returns its place.
-    fn find(&mut self, name: &PieceName) -> Option<u64> {
-        let place = self.place_of(name)?;
-        let slot = &mut self.slots[place];
-        slot.users += 1;
-        if slot.users == 1 {
-            let (pack, span) = (slot.pack, slot.span);
-            self.count(pack, span, true);
-        }
-        Some(place as u64)
-    }
-
-    /// Removes a piece from the table, and frees its slot.
-    fn forget(&mut self, place: usize) {
-        // A slot that is vacant already has no entry.
-        if let Ok(entry) = self.by_name.find_entry(hash_of(&self.slots[place].name), |at| *at as usize == place) {
-            self.vacant.push(entry.remove().0);
-        }
-    }
-
-    fn free(&mut self, place: usize) {
-        let Some(slot) = self.slots.get_mut(place).filter(|slot| slot.users > 0) else { return };
-        slot.users -= 1;
-        if slot.users == 0 {
-            let (pack, span) = (slot.pack, slot.span);
-            self.count(pack, span, false);
-            self.forget(place);
-            self.drop_emptied(pack);
-        }
-    }
-
-    /// Marks a full pack for removal if it has no live pieces.
-    fn drop_emptied(&mut self, number: u32) {
-        if self.packs.get(&number).is_some_and(|kept| !kept.open && kept.pieces == 0)
-            && let Some(kept) = self.packs.remove(&number)
-        {
-            self.emptied.push(kept.pack.path);
-        }
-    }
-
-    /// Full packs that are mostly garbage, the cheapest to empty first.
-    fn wasteful(&self) -> Vec<u32> {
-        let wasteful = self.packs.iter().filter(|(_, kept)| !kept.open && kept.live * 2 < kept.pack.end);
-        let mut packs: Vec<(u64, u32)> = wasteful.map(|(number, kept)| (kept.live, *number)).collect();
-        packs.sort_unstable();
-        packs.into_iter().map(|(_, number)| number).collect()
     }
 }
 
@@ -523,6 +394,10 @@ impl ColdStore for Pieces {
 
     fn find(&self, name: &PieceName) -> Option<u64> {
         lock(&self.table).find(name)
+    }
+
+    fn find_all(&self, names: &[PieceName]) -> Option<Vec<u64>> {
+        lock(&self.table).find_all(names)
     }
 
     fn get(&self, place: u64) -> Vec<u8> {

@@ -75,6 +75,22 @@ fn pieces_of_one_write_are_stored_once_each_or_not_at_all() {
 }
 
 #[test]
+fn pieces_of_a_list_are_found_all_or_none_and_a_freed_neighbour_is_gone() {
+    let folder = tempfile::tempdir().unwrap();
+    let pieces = Pieces::open(folder.path()).unwrap();
+    let places = put(&pieces, 0..10);
+    pieces.free(places[6]);
+    assert_eq!(pieces.find_all(&[4, 5, 6].map(name)), None);
+    let listed = [2, 3, 4, 5, 9, 0, 0];
+    let found = pieces.find_all(&listed.map(name)).unwrap();
+    assert_eq!(found, listed.map(|n| places[n as usize]));
+    places.iter().for_each(|place| pieces.free(*place));
+    assert_eq!(pieces.standing().pieces, 6, "the list keeps its pieces");
+    found.iter().for_each(|place| pieces.free(*place));
+    assert_eq!(pieces.standing().pieces, 0, "the failed search keeps none");
+}
+
+#[test]
 fn whenever_the_process_ends_sealed_pieces_are_there_and_nothing_else_stays() {
     let folder = tempfile::tempdir().unwrap();
     let pieces = Pieces::with_packs_of(folder.path(), 1_500).unwrap();

@@ -29,7 +29,7 @@ pub(crate) struct Settled {
 
 /// To be read.
 impl Orders {
-    pub fn allocations(&self) -> &ColdVec<AllocationRecord, 256> {
+    pub fn allocations(&self) -> &ColdVec<AllocationRecord, 512> {
         &self.allocations
     }
 

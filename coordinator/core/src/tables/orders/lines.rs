@@ -11,7 +11,7 @@ use crate::records::{LineRecord, OrderRecord};
 
 /// To be read.
 impl Orders {
-    pub fn lines(&self) -> &ColdVec<LineRecord, 256> {
+    pub fn lines(&self) -> &ColdVec<LineRecord, 512> {
         &self.lines
     }
 

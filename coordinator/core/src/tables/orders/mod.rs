@@ -43,12 +43,12 @@ pub(crate) struct Orders {
     by_id: RecordIndex,
     /// Number of open orders.
     open: u64,
-    lines: ColdVec<LineRecord, 256>,
+    lines: ColdVec<LineRecord, 512>,
     /// Lines that were added to orders: by the first line of the order, and number.
     added_lines: CowMap<(u32, u32), u32, 64>,
     /// Live units in excess of the order, by order and line. See `rights/ends.rs`.
     beyond: CowMap<(u32, u32), Quantity, 64>,
-    allocations: ColdVec<AllocationRecord, 256>,
+    allocations: ColdVec<AllocationRecord, 512>,
     /// Links of old open allocations, which replace the `later_in_cell` of their records. See [`links`].
     later: OldLinks,
     /// Open allocations that no node knows of yet, by stock key and node.
@@ -249,8 +249,8 @@ impl Orders {
     pub fn restore_rows(
         &mut self,
         rows: ColdVec<OrderRecord, 128>,
-        lines: ColdVec<LineRecord, 256>,
-        allocations: ColdVec<AllocationRecord, 256>,
+        lines: ColdVec<LineRecord, 512>,
+        allocations: ColdVec<AllocationRecord, 512>,
         by_id: RecordIndex,
         later: OldLinks,
     ) {
