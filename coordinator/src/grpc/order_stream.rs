@@ -11,6 +11,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use bytes::BytesMut;
 use prost::Message;
 use sha2::{Digest, Sha256};
 use stockmesh_coordinator_core::decide::{self, Overlay};
@@ -34,6 +35,8 @@ use crate::leader::OrderRequest;
 
 /// Most orders per message.
 const MAX_ORDERS: usize = 500;
+/// Bytes of a usual order. The encoded orders of a message share their memory.
+const ORDER_BYTES: usize = 256;
 /// Answers that wait for the transport.
 const ANSWERS_WAITING: usize = 4;
 
@@ -137,17 +140,17 @@ impl Reader {
         let stopped = || to_status(&Reject::new(Reason::ShuttingDown, "the stream ends: repeat what was not answered"));
         // Given back as answers are taken.
         self.window.acquire_many(room).await.map_err(|_| stopped())?.forget();
-        let (mut bundle, mut refused) = (Vec::with_capacity(orders.len()), Vec::new());
-        let mut encoded = Vec::new();
+        let (mut bundle, mut refused, mut sent) = (Vec::with_capacity(orders.len()), Vec::new(), Vec::new());
+        let mut block = BytesMut::with_capacity(orders.len() * ORDER_BYTES);
         for request in orders {
             let PlaceOrderRequest { order, incarnation, reservation_id, holds, compute_taxes, price_signature } =
                 request;
             let mut order = order.unwrap_or_default();
             let checked = validate::order(&order).and_then(|()| validate::order_reservation(&reservation_id));
             let checked = checked.and_then(|()| validate::order_holds(&holds));
-            encoded.clear();
-            order.encode_raw(&mut encoded);
-            let hash = Sha256::digest(&encoded).into();
+            sent.clear();
+            order.encode_raw(&mut sent);
+            let hash = Sha256::digest(&sent).into();
             let tax_difference = match checked.and_then(|()| self.context.tax(&mut order, compute_taxes)) {
                 Ok(difference) => difference,
                 Err(reject) => {
@@ -156,8 +159,14 @@ impl Reader {
                 }
             };
             let holds = self.context.holds(&order, &price_signature, holds);
+            // Calculated taxes change the order.
+            let encoded = (!compute_taxes).then(|| {
+                block.extend_from_slice(&sent);
+                block.split().freeze()
+            });
             let principal = self.principal.clone();
-            let request = OrderRequest { principal, order, hash, incarnation, reservation_id, holds, tax_difference };
+            let request =
+                OrderRequest { principal, order, encoded, hash, incarnation, reservation_id, holds, tax_difference };
             bundle.push((request.order.order_id.clone(), Box::new(request)));
         }
         if !refused.is_empty() {

@@ -47,12 +47,23 @@ impl OrderService for Orders {
         }
         let PlaceOrderRequest { order, incarnation, reservation_id, holds, compute_taxes, price_signature } = message;
         let mut order = order.unwrap_or_default();
-        let hash = Sha256::digest(order.encode_to_vec()).into();
+        let sent = order.encode_to_vec();
+        let hash = Sha256::digest(&sent).into();
+        // Calculated taxes change the order.
+        let encoded = (!compute_taxes).then(|| sent.into());
         let tax_difference = self.tax(&mut order, compute_taxes).map_err(|reject| to_status(&reject))?;
         let holds = self.holds(&order, &price_signature, holds);
         let principal = asked.principal;
-        let request =
-            Box::new(OrderRequest { principal, order, hash, incarnation, reservation_id, holds, tax_difference });
+        let request = Box::new(OrderRequest {
+            principal,
+            order,
+            encoded,
+            hash,
+            incarnation,
+            reservation_id,
+            holds,
+            tax_difference,
+        });
         match self.handle.place_order(request).await.map_err(|reject| self.refuse(&reject))? {
             Answer::OrderPlaced { order_id, already_placed } => Ok(Response::new(PlaceOrderResponse {
                 status: Some(self.status_of(&order_id)?),

@@ -1,6 +1,7 @@
 //! Requests to the leader, and the leader's decisions about them. For orders, cart reservations and new order lines, the leader first chooses nodes.
 //! Other commands are logged unchanged.
 
+use bytes::Bytes;
 use prost::Message;
 use stockmesh_coordinator_core::decide::{self, Beside, Overlay};
 use stockmesh_coordinator_core::{Answer, State};
@@ -15,6 +16,8 @@ pub struct OrderRequest {
     pub principal: Principal,
     /// The order, its shape checked.
     pub order: Order,
+    /// The encoding of `order`, if it is at hand. The leader logs these bytes, unless it must add the placed time.
+    pub encoded: Option<Bytes>,
     /// SHA-256 of the order as sent.
     pub hash: [u8; 32],
     /// Incarnation that the client named; 0: none.
@@ -46,8 +49,8 @@ pub(super) enum Name<'a> {
 /// The leader's decision about a request.
 #[expect(clippy::large_enum_variant, reason = "nearly every decision is a promise, and it is encoded at once")]
 pub(super) enum Decision {
-    /// Log this command, which promises units.
-    Promise(Command, Unlogged),
+    /// Log this command, which promises units. It may come with the encoding of its order.
+    Promise(Command, Option<Bytes>, Unlogged),
     /// Log the command unchanged.
     AsAsked(Box<Command>),
     /// The answer is already in the state, so no leader can undo it.
@@ -89,13 +92,13 @@ impl Asked {
             }
             _ => return Ok(Decision::AsAsked(command)),
         };
-        Ok(Decision::Promise(Command { kind: Some(kind), ..(*command).clone() }, Unlogged::Command(command)))
+        Ok(Decision::Promise(Command { kind: Some(kind), ..(*command).clone() }, None, Unlogged::Command(command)))
     }
 }
 
 impl OrderRequest {
     fn decide(self: Box<Self>, state: &State, overlay: &Overlay, now_ms: i64) -> Result<Decision, Reject> {
-        let Self { principal, order, hash, incarnation, reservation_id, holds, tax_difference } = *self;
+        let Self { principal, order, encoded, hash, incarnation, reservation_id, holds, tax_difference } = *self;
         let decided = decide::order_beside(state, overlay, &order, hash, incarnation, &reservation_id, now_ms)?;
         let Some(Beside { placed_time_ms, mut commit }) = decided else {
             // Its form was checked when it was placed.
@@ -108,10 +111,15 @@ impl OrderRequest {
         commit.tax_difference = tax_difference;
         let Principal { kind: caller, id } = principal;
         let unlogged = Unlogged::Order { caller, placed_time_ms: order.placed_time_ms, holds };
+        debug_assert!(
+            encoded.as_ref().is_none_or(|encoded| *encoded == order.encode_to_vec()),
+            "bytes of another order"
+        );
+        let encoded = encoded.filter(|_| order.placed_time_ms == placed_time_ms);
         commit.order.insert(order).placed_time_ms = placed_time_ms;
         let principal = Some(wire::Principal { id, ..(&Principal { kind: caller, id: String::new() }).into() });
         let kind = Some(command::Kind::CommitOrder(commit));
-        Ok(Decision::Promise(Command { principal, kind, ..Command::default() }, unlogged))
+        Ok(Decision::Promise(Command { principal, kind, ..Command::default() }, encoded, unlogged))
     }
 }
 
@@ -138,6 +146,7 @@ impl Unlogged {
         Some(Asked::Order(Box::new(OrderRequest {
             principal: Principal { kind: caller, id: principal?.id },
             order: Order { placed_time_ms, ..commit.order? },
+            encoded: None,
             hash: commit.order_hash.try_into().ok()?,
             incarnation: commit.incarnation,
             reservation_id: commit.reservation_id,

@@ -28,8 +28,8 @@ fn field_len(field: u32, length: usize) -> usize {
 }
 
 impl Encoder {
-    /// Appends a command, and returns the place of its bytes.
-    pub(super) fn put(&mut self, mut command: Command, to: &mut Vec<u8>) -> Range<usize> {
+    /// Appends a command, and returns the place of its bytes. `order`: the encoding of the command's order, if it is at hand.
+    pub(super) fn put(&mut self, mut command: Command, order: Option<&[u8]>, to: &mut Vec<u8>) -> Range<usize> {
         let Some(command::Kind::CommitOrder(commit)) = &mut command.kind else {
             put_head(COMMANDS, command.encoded_len(), to);
             let start = to.len();
@@ -37,7 +37,7 @@ impl Encoder {
             return start..to.len();
         };
         // The generated encoder would measure the order once for each message around it.
-        let order = self.encode_commit(commit);
+        let order = self.encode_commit(commit, order);
         command.kind = None;
         let commit = order.map_or(0, |order| field_len(ORDER, order) - order) + self.commit.len();
         put_head(COMMANDS, command.encoded_len() + field_len(COMMIT_ORDER, commit), to);
@@ -50,9 +50,12 @@ impl Encoder {
     }
 
     /// Encodes the order without its field's head, and then the other fields. Returns the order's length.
-    fn encode_commit(&mut self, commit: &mut CommitOrder) -> Option<usize> {
+    fn encode_commit(&mut self, commit: &mut CommitOrder, encoded: Option<&[u8]>) -> Option<usize> {
         let length = commit.order.as_ref().map(|order| {
-            order.encode_raw(&mut self.commit);
+            match encoded {
+                Some(encoded) => self.commit.extend_from_slice(encoded),
+                None => order.encode_raw(&mut self.commit),
+            }
             self.commit.len()
         });
         commit.order = None;
@@ -79,10 +82,11 @@ mod tests {
                 promises: vec![Promise { line: 1, node_index: 2, quantity: 3 }],
                 ..CommitOrder::default()
             };
+            let order = commit.order.as_ref().map(Message::encode_to_vec).filter(|_| length % 3 == 0);
             for kind in [command::Kind::CommitOrder(commit), command::Kind::CreateItems(CreateItems::default())] {
                 let principal = Some(Principal { kind: 1, id: "shop".into() });
                 let command = Command { principal, request_id: "r".into(), request_hash: vec![1], kind: Some(kind) };
-                let place = encoder.put(command.clone(), &mut bytes);
+                let place = encoder.put(command.clone(), order.as_deref(), &mut bytes);
                 assert_eq!(bytes[place], command.encode_to_vec());
                 commands.push(command);
             }

@@ -167,13 +167,13 @@ impl<W> Flight<W> {
         }
         let Undecided { asked, waiter, decided } = undecided;
         match asked.decide(state, &self.overlay, now_ms) {
-            Ok(Decision::Promise(command, unlogged)) => {
+            Ok(Decision::Promise(command, order, unlogged)) => {
                 if let Err(reject) = self.check_level(&command) {
                     return self.tell(waiter, Err(reject));
                 }
                 command.kind.iter().for_each(|kind| self.overlay.add(self.batch, state, kind));
                 name.into_iter().for_each(|name| self.under_way.begin(name, self.batch));
-                let place = self.encoder.put(command, &mut self.gathered);
+                let place = self.encoder.put(command, order.as_deref(), &mut self.gathered);
                 self.waiters.push(Waiter::Decided(Decided { waiter, name, unlogged, place, times: decided + 1 }));
             }
             Ok(Decision::AsAsked(command)) => _ = self.gather(*command, Waiter::Call(waiter)),
@@ -239,7 +239,7 @@ impl<W> Flight<W> {
             self.fail(waiter, &reject);
             return false;
         }
-        self.encoder.put(command, &mut self.gathered);
+        self.encoder.put(command, None, &mut self.gathered);
         self.waiters.push(waiter);
         true
     }
@@ -428,6 +428,7 @@ mod tests {
         OrderRequest {
             principal: shop(),
             order,
+            encoded: None,
             hash: [7; 32],
             incarnation: 1,
             reservation_id: String::new(),
@@ -437,7 +438,8 @@ mod tests {
     }
 
     fn ask(flight: &mut Flight<()>, state: &State, order: Order) {
-        flight.decide(state, Undecided::new(Asked::Order(Box::new(request(order))), ()), now_ms());
+        let request = OrderRequest { encoded: Some(order.encode_to_vec().into()), ..request(order) };
+        flight.decide(state, Undecided::new(Asked::Order(Box::new(request)), ()), now_ms());
     }
 
     #[test]
@@ -456,6 +458,15 @@ mod tests {
             again.into_iter().for_each(|request| flight.decide(&state, request, now_ms()));
         }
         assert_eq!(flight.take_told().collect::<Vec<_>>(), vec![((), changed); 3]);
+    }
+
+    #[test]
+    fn an_order_without_a_time_is_logged_with_the_time_of_its_decision() {
+        let (state, mut flight, before_ms) = (state_with_tea(), Flight::default(), now_ms());
+        ask(&mut flight, &state, order(1, 0));
+        let commands = LogEntry::decode(&flight.entry(1, 1, now_ms())[..]).unwrap().commands;
+        let [Command { kind: Some(Kind::CommitOrder(commit)), .. }] = &commands[..] else { panic!("{commands:?}") };
+        assert!(commit.order.as_ref().unwrap().placed_time_ms >= before_ms, "{commit:?}");
     }
 
     #[test]

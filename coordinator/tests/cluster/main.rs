@@ -22,6 +22,7 @@ mod retention;
 mod rolling;
 mod sites;
 mod streams;
+mod taxes;
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -67,6 +67,7 @@ async fn what_does_not_fit_is_refused_at_once_and_what_was_taken_is_answered() {
     let request = |n: usize| OrderRequest {
         principal: Principal::insecure(),
         order: order(&format!("O{n}"), "MUG-1", 1),
+        encoded: None,
         hash: [0; 32],
         incarnation: 0,
         reservation_id: String::new(),

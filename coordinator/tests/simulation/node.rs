@@ -221,8 +221,16 @@ impl Node {
                 }
                 let (principal, reservation_id) = (tester(), String::new());
                 let (incarnation, holds, tax_difference) = (0, Vec::new(), String::new());
-                let request =
-                    OrderRequest { principal, order, hash, incarnation, reservation_id, holds, tax_difference };
+                let request = OrderRequest {
+                    principal,
+                    order,
+                    encoded: None,
+                    hash,
+                    incarnation,
+                    reservation_id,
+                    holds,
+                    tax_difference,
+                };
                 Asked::Order(Box::new(request))
             }
             _ => {

@@ -236,6 +236,7 @@ impl ReplicaProcess {
             Ask::Order(order, hash, reservation_id, incarnation) => Asked::Order(Box::new(OrderRequest {
                 principal: coordinator(),
                 order: (**order).clone(),
+                encoded: Some(prost::Message::encode_to_vec(&**order).into()),
                 hash: *hash,
                 incarnation: *incarnation,
                 reservation_id: reservation_id.clone(),
