@@ -165,7 +165,20 @@ impl State {
     /// Units of an order by their state; `None` for an unknown order.
     #[must_use]
     pub fn order_totals(&self, id: &str) -> Option<OrderTotals> {
-        let record = self.orders.get(self.orders.by_id(id)?)?;
+        self.totals_at(self.orders.by_id(id)?)
+    }
+
+    /// As [`State::order_totals`], for orders that were just placed: quicker in the sequence of their placing. `next` begins at 0, and keeps the place.
+    #[must_use]
+    pub fn order_totals_in_turn(&self, id: &str, next: &mut u32) -> Option<OrderTotals> {
+        let is_next = self.orders.in_memory(*next).is_some_and(|next| next.id.as_str() == id && !next.is_transfer());
+        let index = if is_next { *next } else { self.orders.by_id(id)? };
+        *next = index + 1;
+        self.totals_at(index)
+    }
+
+    fn totals_at(&self, index: u32) -> Option<OrderTotals> {
+        let record = self.orders.get(index)?;
         let lines = self.orders.lines_of(record).map(|(_, line)| line);
         let mut totals = OrderTotals { committed_ms: record.committed_ms, ..OrderTotals::default() };
         for line in lines {

@@ -10,7 +10,7 @@ use crate::machine::SharedState;
 
 /// Sends callers the outcomes of their requests. A caller that has gone away gets nothing, but its command stands.
 pub(super) fn tell(outcomes: impl Iterator<Item = Told<Reply>>, state: &SharedState) {
-    let mut applied = None;
+    let (mut applied, mut next) = (None, 0);
     let mut streams: Vec<(Outcomes, Vec<StreamOutcome>)> = Vec::new();
     for (reply, outcome) in outcomes {
         let (stream, order_id) = match reply {
@@ -25,7 +25,7 @@ pub(super) fn tell(outcomes: impl Iterator<Item = Told<Reply>>, state: &SharedSt
             // Looked up here, where its records have just been written.
             Ok(Answer::OrderPlaced { order_id: placed, .. }) => {
                 let applied = applied.get_or_insert_with(|| state.read());
-                Ok(Some(applied.order_totals(placed.as_str()).unwrap_or_default()))
+                Ok(Some(applied.order_totals_in_turn(placed.as_str(), &mut next).unwrap_or_default()))
             }
             Ok(other) => {
                 let message = format!("the order was answered with {other:?}: look it up");

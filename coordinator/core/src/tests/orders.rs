@@ -379,3 +379,15 @@ fn a_node_is_told_that_the_customer_fetches_it_where_nothing_has_a_date() {
         assert!(plans.len() == 2 && plans.iter().all(|plan| *plan == expected), "{level} {pickup_node:?}: {plans:?}");
     }
 }
+
+#[test]
+fn totals_are_of_the_named_order_in_any_sequence() {
+    let mut world = World::with(1, 1);
+    world.grant("n0", "A", 100);
+    for units in 1..=4 {
+        world.place(&order(&format!("o{units}"), Backorder, &[("A", units)])).unwrap();
+    }
+    let mut next = 0;
+    let promised = [2, 3, 4, 5, 1, 3, 3].map(|n| world.state.order_totals_in_turn(&format!("o{n}"), &mut next));
+    assert_eq!(promised.map(|totals| totals.map_or(0, |totals| totals.promised)), [2, 3, 4, 0, 1, 3, 3]);
+}
