@@ -46,8 +46,9 @@ impl State {
         }
         state.restore_network(&mut chunks, &counts)?;
         chunks.records("orders", counts.orders, |record: crate::records::OrderRecord| {
-            let is_transfer = record.is_transfer();
-            let index = state.orders.add(record, !is_transfer)?;
+            // After a restore of the group, a second record may have an order's id. The id names the first.
+            let is_named = !record.is_transfer() && state.orders.by_id(record.id.as_str()).is_none();
+            let index = state.orders.add(record, is_named)?;
             state.put_away(index);
             Some(())
         })?;

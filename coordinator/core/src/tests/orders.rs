@@ -391,3 +391,14 @@ fn totals_are_of_the_named_order_in_any_sequence() {
     let promised = [2, 3, 4, 5, 1, 3, 3].map(|n| world.state.order_totals_in_turn(&format!("o{n}"), &mut next));
     assert_eq!(promised.map(|totals| totals.map_or(0, |totals| totals.promised)), [2, 3, 4, 0, 1, 3, 3]);
 }
+
+/// A node may report work for a known order id and line, but for another item. That work gets a record of its own.
+#[test]
+fn an_id_names_the_first_of_two_records_after_a_whole_snapshot_too() {
+    let mut world = World::with(1, 1);
+    world.place(&order("o1", Backorder, &[("A", 1)])).unwrap();
+    let second = crate::records::OrderRecord { lines: 0, open_units: 0, ..world.state.orders[0].clone() };
+    world.state.orders.add(second, false).unwrap();
+    let restored = crate::State::restore(world.state.snapshot().chunks()).unwrap();
+    assert_eq!((restored.orders.by_id("o1"), restored.orders.ids().len()), (Some(0), 1));
+}
