@@ -22,18 +22,18 @@ built="$out/$host/lto/stockmesh-coordinator"
 counts="$(mktemp -d /tmp/stockmesh-counts.XXXXXX)"
 trap 'rm -rf "$counts"' EXIT
 
-# With --target, the flags don't reach build scripts. Value profiles (vp) are off, because only a clean exit writes them.
+# With --target, the flags don't reach build scripts.
 build() {
-    RUSTFLAGS="${RUSTFLAGS:-} -Cllvm-args=-disable-vp $*" \
+    RUSTFLAGS="${RUSTFLAGS:-} $*" \
         cargo build --locked --profile lto --config profile.lto.debug=false --target "$host" --target-dir "$out" -p stockmesh-coordinator
 }
 
-# `bench` kills its replicas. With %c, their counters are mapped to the files and need no clean exit.
+# A replica writes its counts when `bench` stops it, after the load.
 train() {
-    LLVM_PROFILE_FILE="$counts/%p%c.profraw" "$sim" bench --program "$built" --seconds 5 --steady-seconds 3 "$@" > /dev/null
+    LLVM_PROFILE_FILE="$counts/%p.profraw" "$sim" bench --program "$built" --seconds 5 --steady-seconds 3 --replayed 10000 "$@" > /dev/null
 }
 
-build -Cprofile-generate -Cllvm-args=-runtime-counter-relocation
+build -Cprofile-generate -Cllvm-args=-vp-counters-per-site=4
 train --orders 200000 --in-flight 256 --stream-in-flight 4096
 # Code that never ran is optimised for size, so large orders take part too.
 train --lines 12 --items 1000 --in-flight 16 --stream-in-flight 256

@@ -123,8 +123,7 @@ fn bench_measures_a_coordinator_beside_a_simulator_and_refuses_other_programs() 
     let write = ["-c", r#"printf %s "$0" > coordinator && chmod +x coordinator"#, &script];
     assert!(Command::new("sh").args(write).current_dir(&folder).status().unwrap().success());
     let bench = |program: &str| {
-        let small =
-            "bench --nodes 2 --items 5 --seconds 1 --steady-seconds 1 --in-flight 2 --stream-in-flight 8 --json out";
+        let small = "bench --nodes 2 --items 5 --seconds 1 --steady-seconds 1 --in-flight 2 --stream-in-flight 8 --replayed 50 --json out";
         let programs = ["--program", program, "--beside", sim];
         let output = Command::new(sim).args(small.split(' ')).args(programs).current_dir(&folder).output().unwrap();
         (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
@@ -138,5 +137,6 @@ fn bench_measures_a_coordinator_beside_a_simulator_and_refuses_other_programs() 
     let reports: [Value; 2] = serde_json::from_slice(&std::fs::read(folder.path().join("out")).unwrap()).unwrap();
     for (report, name) in reports.iter().zip(["/coordinator", "/stockmesh-sim"]) {
         assert!(report["setting"]["program"].as_str().unwrap().ends_with(name), "{report:#}");
+        assert_eq!(report["starts_replayed_all"], true, "{report:#}");
     }
 }

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use stockmesh_proto::common::v1::{Grade, NodeKind, Place, StockKey};
 use stockmesh_proto::coordinator::v1::catalog_service_client::CatalogServiceClient;
 use stockmesh_proto::coordinator::v1::cluster_service_client::ClusterServiceClient;
@@ -32,6 +34,8 @@ const PATIENCE: Duration = Duration::from_secs(120);
 const ITEMS_AT_ONCE: usize = 1_000;
 /// Nodes whose rights are sent at once.
 const NODES_AT_ONCE: usize = 4;
+/// Committed entries that a restarted replica may learn of only from the next leader, after it has begun its snapshot.
+const UNWRITTEN_COMMITS: u64 = 32;
 
 /// Three replicas. Dropping it ends them.
 pub(crate) struct Group {
@@ -58,26 +62,8 @@ impl Group {
         };
         std::fs::create_dir_all(&dir).with_context(|| format!("{} can't be made", dir.display()))?;
         let addresses: Vec<String> = ports::free(3)?.iter().map(|port| format!("127.0.0.1:{port}")).collect();
-        let mut replicas = Vec::new();
-        for (id, address) in (1usize..).zip(&addresses) {
-            let mut config = toml::Table::new();
-            config.insert("group".into(), 1.into());
-            config.insert("replica_id".into(), i64::try_from(id)?.into());
-            config.insert("listen".into(), address.as_str().into());
-            config.insert("data_dir".into(), dir.join(format!("replica-{id}")).to_string_lossy().as_ref().into());
-            config.insert("finance".into(), toml::Value::Array(vec!["main".into()]));
-            let members = (1i64..).zip(&addresses).map(|(id, address)| {
-                let mut member = toml::Table::new();
-                member.insert("id".into(), id.into());
-                member.insert("address".into(), address.as_str().into());
-                toml::Value::Table(member)
-            });
-            config.insert("replicas".into(), toml::Value::Array(members.collect()));
-            let file = dir.join(format!("replica-{id}.toml"));
-            std::fs::write(&file, toml::to_string(&config)?)
-                .with_context(|| format!("{} can't be written", file.display()))?;
-            replicas.push(spawn(&program, &dir, id)?);
-        }
+        configure(&dir, &addresses, None)?;
+        let replicas = (1..=addresses.len()).map(|id| spawn(&program, &dir, id)).collect::<anyhow::Result<_>>()?;
         let dialer = Dialer::new(Security::InsecureDev);
         let client = Cluster::new(dialer.clone(), addresses.clone(), PATIENCE);
         let group = Self { program, dir, addresses, dialer, client, replicas, _folder: folder };
@@ -90,6 +76,22 @@ impl Group {
         for replica in &mut self.replicas {
             replica.kill().await.context("a replica can't be ended")?;
         }
+        self.start_again(orders).await
+    }
+
+    /// Stops all replicas as an operator would, and starts them with this setting. Only a replica that stops writes its counts for `deploy/pgo.sh`.
+    async fn reconfigure(&mut self, snapshot_every_entries: Option<i64>, orders: u64) -> anyhow::Result<()> {
+        for process in self.replicas.iter().filter_map(Child::id) {
+            kill(Pid::from_raw(i32::try_from(process)?), Signal::SIGTERM).context("a replica can't be stopped")?;
+        }
+        for replica in &mut self.replicas {
+            tokio::time::timeout(PATIENCE, replica.wait()).await.context("a replica does not stop")??;
+        }
+        configure(&self.dir, &self.addresses, snapshot_every_entries)?;
+        self.start_again(orders).await.map(drop)
+    }
+
+    async fn start_again(&mut self, orders: u64) -> anyhow::Result<Duration> {
         let began = Instant::now();
         self.replicas =
             (1..=self.replicas.len()).map(|id| spawn(&self.program, &self.dir, id)).collect::<anyhow::Result<_>>()?;
@@ -104,6 +106,21 @@ impl Group {
             }
         }
         Ok(began.elapsed())
+    }
+
+    /// Makes each replica take a snapshot, by a start with other settings. Then starts the replicas as usual.
+    pub async fn take_snapshots(&mut self) -> anyhow::Result<()> {
+        let GetClusterStatusResponse { orders, applied_index, .. } = self.leader_status().await?;
+        self.reconfigure(Some(1), orders).await?;
+        let lags = |index: &u64| index + UNWRITTEN_COMMITS < applied_index;
+        let lagging = || async { Ok(self.newest_snapshots().into_iter().filter(lags).count() as u64) };
+        worked_off("replicas took a snapshot", lagging).await?;
+        self.reconfigure(None, orders).await
+    }
+
+    /// The log index of each replica's newest snapshot.
+    pub fn newest_snapshots(&self) -> Vec<u64> {
+        (1..=self.replicas.len()).map(|id| newest_snapshot(&self.dir, id)).collect()
     }
 
     /// Asks again after a missed answer, which must not pass for an empty group.
@@ -255,6 +272,36 @@ async fn worked_off<F: Future<Output = anyhow::Result<u64>>>(goal: &str, count: 
         }
     }
     Ok(())
+}
+
+/// Writes the replicas' configuration files.
+fn configure(dir: &Path, addresses: &[String], snapshot_every_entries: Option<i64>) -> anyhow::Result<()> {
+    for (id, address) in (1i64..).zip(addresses) {
+        let mut config = toml::Table::new();
+        config.insert("group".into(), 1.into());
+        config.insert("replica_id".into(), id.into());
+        config.insert("listen".into(), address.as_str().into());
+        config.insert("data_dir".into(), dir.join(format!("replica-{id}")).to_string_lossy().as_ref().into());
+        config.insert("finance".into(), toml::Value::Array(vec!["main".into()]));
+        config.extend(snapshot_every_entries.map(|entries| ("snapshot_every_entries".into(), entries.into())));
+        let members = (1i64..).zip(addresses).map(|(id, address)| {
+            let mut member = toml::Table::new();
+            member.insert("id".into(), id.into());
+            member.insert("address".into(), address.as_str().into());
+            toml::Value::Table(member)
+        });
+        config.insert("replicas".into(), toml::Value::Array(members.collect()));
+        let file = dir.join(format!("replica-{id}.toml"));
+        std::fs::write(&file, toml::to_string(&config)?)
+            .with_context(|| format!("{} can't be written", file.display()))?;
+    }
+    Ok(())
+}
+
+/// The log index of a replica's newest snapshot; 0: it has none.
+fn newest_snapshot(dir: &Path, id: usize) -> u64 {
+    let folders = std::fs::read_dir(dir.join(format!("replica-{id}/snapshots"))).into_iter().flatten().flatten();
+    folders.filter_map(|folder| folder.file_name().to_str()?.split_once('-')?.0.parse().ok()).max().unwrap_or(0)
 }
 
 /// Starts a replica from its configuration file.

@@ -1,9 +1,12 @@
 //! Generates random orders, and places them as single calls or on a stream.
 
+use std::fmt::Write as _;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use anyhow::Context as _;
 use hdrhistogram::Histogram;
+use prost::Message as _;
 use stockmesh_proto::common::v1::{LinePrice, Order, OrderLine, PartyRef, PaymentTerms, ShortagePolicy};
 use stockmesh_proto::coordinator::v1::PlaceOrderRequest;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
@@ -85,28 +88,33 @@ impl Orders {
         first + self.cumulative[first..last].partition_point(|sum| *sum < at)
     }
 
-    fn draw(&self, id: String, random: &mut Random) -> Order {
-        let line = |line: u32, random: &mut Random| {
-            let item = self.item(random.next() as f64 / u64::MAX as f64);
-            OrderLine {
-                line,
-                stock_key: Some(stock_key(&self.names[item])),
-                quantity: 1 + random.below(3) as i64,
-                price: Some(LinePrice { sales_minor: 1_000, ..LinePrice::default() }),
-                ..OrderLine::default()
-            }
+    /// An order without the fields that [`Orders::draw`] sets.
+    fn blank(&self) -> Order {
+        let line = |line: u32| OrderLine {
+            line,
+            stock_key: Some(stock_key("")),
+            price: Some(LinePrice { sales_minor: 1_000, ..LinePrice::default() }),
+            ..OrderLine::default()
         };
         Order {
-            order_id: id,
             channel: "web".into(),
             placed_time_ms: 1,
             customer: Some(PartyRef { id: "c-1".into() }),
-            ship_to: Some(random.place()),
             currency_code: "GBP".into(),
-            lines: (1..=self.lines).map(|n| line(n, random)).collect(),
+            lines: (1..=self.lines).map(line).collect(),
             shortage_policy: ShortagePolicy::Backorder.into(),
             payment_terms: PaymentTerms::OnShipment.into(),
             ..Default::default()
+        }
+    }
+
+    /// Sets the destination, the items and their quantities.
+    fn draw(&self, order: &mut Order, random: &mut Random) {
+        order.ship_to = Some(random.place());
+        for line in &mut order.lines {
+            let item = self.item(random.next() as f64 / u64::MAX as f64);
+            line.stock_key.get_or_insert_default().item.clone_from(&self.names[item]);
+            line.quantity = 1 + random.below(3) as i64;
         }
     }
 }
@@ -127,12 +135,34 @@ impl Series {
 
     /// The request for the order of a number.
     pub fn request(&self, number: u64) -> PlaceOrderRequest {
-        let order = self.orders.draw(self.id(number), &mut Random::new((self.seed << 32) + number));
-        PlaceOrderRequest { order: Some(order), ..Default::default() }
+        let mut request = PlaceOrderRequest::default();
+        self.draw(number, &mut request);
+        request
+    }
+
+    /// The encoded requests for these numbers. One order is drawn anew for each, which takes less processor time from the replicas.
+    pub fn encoded(&self, numbers: &[u64]) -> Vec<Vec<u8>> {
+        let (mut request, mut bytes) = (PlaceOrderRequest::default(), Vec::new());
+        let encoded = |number: &u64| {
+            self.draw(*number, &mut request);
+            bytes.clear();
+            request.encode_raw(&mut bytes);
+            bytes.clone()
+        };
+        numbers.iter().map(encoded).collect()
+    }
+
+    fn draw(&self, number: u64, request: &mut PlaceOrderRequest) {
+        let order = request.order.get_or_insert_with(|| self.orders.blank());
+        order.order_id = self.id(number);
+        self.orders.draw(order, &mut Random::new((self.seed << 32) + number));
     }
 
     fn id(&self, number: u64) -> String {
-        format!("{}-{number}", self.prefix)
+        let mut id = String::with_capacity(self.prefix.len() + 12);
+        // A string takes every write.
+        let _ = write!(id, "{}-{number}", self.prefix);
+        id
     }
 
     /// The number of an order id; `None`: the id belongs to another series.
@@ -280,17 +310,22 @@ async fn place_one(client: &mut OrderServiceClient<Channel>, series: &Series, nu
     }
 }
 
+/// Places exactly `count` orders of a series on a stream.
+pub(super) async fn place_all(group: &Group, series: &Series, count: u64) -> anyhow::Result<()> {
+    let mut refused = 0;
+    let answered = |_, was_placed: bool| refused += u64::from(!was_placed);
+    stream::place(group, Width { in_flight: 4_096, message: 100 }, series, |number| number <= count, answered).await?;
+    anyhow::ensure!(refused == 0, "{refused} of {count} orders were refused");
+    Ok(())
+}
+
 /// Fills a group with `count` orders. Its sites ship each round before the next begins, because real nodes are not millions of orders behind.
 pub(super) async fn fill(group: &Group, orders: &Orders, count: u64) -> anyhow::Result<()> {
-    let width = Width { in_flight: 4_096, message: 100 };
     let (began, mut told) = (Instant::now(), Instant::now());
     let (mut placed, mut open) = (0, 0);
     for round in 0..count.div_ceil(ROUND) {
         let (series, size) = (Series::new(orders.clone(), format!("Y{round}"), 2 + round), ROUND.min(count - placed));
-        let mut refused = 0;
-        let answered = |_, was_placed: bool| refused += u64::from(!was_placed);
-        stream::place(group, width, &series, |number| number <= size, answered).await?;
-        anyhow::ensure!(refused == 0, "{refused} orders were refused after {placed} orders");
+        place_all(group, &series, size).await.with_context(|| format!("after {placed} orders"))?;
         placed += size;
         open += (1..=size).filter(|number| stays_open(&series.id(*number))).count() as u64;
         group.shipped_down_to(open).await?;

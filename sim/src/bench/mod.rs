@@ -17,6 +17,8 @@
 //! Several sizes, or another build (`--beside`), give several groups. They take turns at each level, `--rounds` times. So a machine whose speed
 //! drifts slows all groups alike.
 //!
+//! A start mostly replays the log since the last snapshot. So each replica takes a snapshot first, and then gets the same orders (`--replayed`).
+//!
 //! The load is a closed loop: each load level keeps a fixed number of orders in flight, and sends the next when one is answered. After the single
 //! calls, orders arrive evenly at half their highest rate, as on a usual day. That phase runs first with orders alone, then while one replica also
 //! serves availability reads. Streams come last, because they add millions of orders to a group. Every answer is durable on a majority. Replicas and
@@ -91,6 +93,9 @@ pub struct BenchArgs {
     /// How often each level and the start are measured; the groups take turns
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     rounds: u32,
+    /// Orders after the last snapshot, which each start replays. By default a snapshot begins after some 230,000 orders of two lines
+    #[arg(long, value_name = "N", default_value_t = 200_000)]
+    replayed: u64,
     /// Connections for unary calls
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=64))]
     connections: u32,
@@ -147,6 +152,9 @@ pub async fn run(args: &BenchArgs) -> anyhow::Result<Vec<Report>> {
     take_turns(&mut subjects, Way::Stream, &args.stream_in_flight, args.rounds).await?;
     for subject in &mut subjects {
         subject.finish().await?;
+    }
+    for subject in &mut subjects {
+        subject.prepare_starts().await?;
     }
     for _ in 0..args.rounds {
         for subject in &mut subjects {

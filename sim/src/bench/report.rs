@@ -90,6 +90,8 @@ pub struct Report {
     pub(super) cost: Option<(Cost, Cost)>,
     /// Times from starting three replicas at once until all had the whole state.
     pub(super) starts: Vec<Duration>,
+    /// No further snapshot shortened a start.
+    pub(super) replayed_all: bool,
 }
 
 impl Report {
@@ -99,7 +101,7 @@ impl Report {
         let setting = json!({
             "replicas": 3, "nodes": nodes, "items": items, "lines": lines, "zipf": 1.05, "hot_item": hot,
             "orders_a_message": message, "seconds_a_level": seconds, "steady_seconds": steady_seconds, "orders_before": orders, "connections": connections, "tls": false,
-            "rounds": rounds, "program": program,
+            "rounds": rounds, "replayed_orders": args.replayed, "program": program,
         });
         Self {
             title: format!("{}, {orders} orders before", program.as_deref().unwrap_or("this build")),
@@ -111,6 +113,7 @@ impl Report {
             open_orders: 0,
             cost: None,
             starts: Vec::new(),
+            replayed_all: false,
         }
     }
 
@@ -185,6 +188,7 @@ impl Report {
             "elections": self.elections(),
             "start_seconds": self.mean_start(),
             "slowest_start_seconds": self.slowest_start(),
+            "starts_replayed_all": self.replayed_all,
             "replicas_agree": self.replicas_agree,
         })
     }
@@ -233,6 +237,9 @@ impl Report {
                 after.peak_memory >> 20
             );
             println!("all three started again in {:.1} s; at most {:.1} s", self.mean_start(), self.slowest_start());
+            if !self.replayed_all {
+                println!("a snapshot shortened some starts: lower --replayed to compare them");
+            }
             println!("elections while it was measured: {}", self.elections().unwrap_or_default());
         }
         let Hardware { processor, processors, memory_gib, kernel, build } = &self.hardware;

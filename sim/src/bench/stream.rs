@@ -8,20 +8,31 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use stockmesh_proto::coordinator::v1::order_outcome::Outcome;
-use stockmesh_proto::coordinator::v1::order_stream_service_client::OrderStreamServiceClient;
-use stockmesh_proto::coordinator::v1::{OrderOutcome, PlaceOrdersRequest};
+use stockmesh_proto::coordinator::v1::{OrderOutcome, PlaceOrdersResponse};
 use stockmesh_service::status::{explain, is_retryable};
 use stockmesh_types::Reason;
 use tokio::sync::mpsc;
 use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::Status;
+use tonic::codegen::http::uri::PathAndQuery;
+use tonic::transport::Channel;
+use tonic::{Request, Status, Streaming};
+use tonic_prost::ProstCodec;
 
 use super::group::Group;
 use super::load::Series;
 
 /// Maximum consecutive stream breaks without an answer.
 const MOST_BREAKS: u32 = 100;
+
+const PLACE_ORDERS: &str = "/stockmesh.coordinator.v1.OrderStreamService/PlaceOrders";
+
+/// A `PlaceOrdersRequest` whose orders are encoded already.
+#[derive(prost::Message)]
+struct EncodedOrders {
+    #[prost(bytes = "vec", repeated, tag = "1")]
+    orders: Vec<Vec<u8>>,
+}
 
 /// Limits of a stream.
 #[derive(Clone, Copy, Debug)]
@@ -109,23 +120,29 @@ pub(super) async fn place(
     }
 }
 
+async fn open(
+    channel: Channel,
+    series: Series,
+    numbers: mpsc::Receiver<Vec<u64>>,
+) -> Result<Streaming<PlaceOrdersResponse>, Status> {
+    let mut client = tonic::client::Grpc::new(channel);
+    client.ready().await.map_err(|error| Status::unavailable(error.to_string()))?;
+    let orders = ReceiverStream::new(numbers).map(move |numbers| EncodedOrders { orders: series.encoded(&numbers) });
+    let opened = client.streaming(Request::new(orders), PathAndQuery::from_static(PLACE_ORDERS), ProstCodec::default());
+    Ok(opened.await?.into_inner())
+}
+
 /// Runs one stream; `None`: every order is answered.
 async fn stream(
-    channel: tonic::transport::Channel,
+    channel: Channel,
     under_way: &mut UnderWay,
     series: &Series,
     more: &mut impl FnMut(u64) -> bool,
     mut answered: impl FnMut(Instant, bool),
 ) -> Option<Status> {
     let (requests, outgoing) = mpsc::channel(4);
-    // Orders are drawn on the thread that encodes and frees them, which takes less processor time from the replicas.
-    let drawn = series.clone();
-    let outgoing = ReceiverStream::new(outgoing).map(move |numbers: Vec<u64>| PlaceOrdersRequest {
-        orders: numbers.into_iter().map(|number| drawn.request(number)).collect(),
-    });
-    let opened = OrderStreamServiceClient::new(channel).place_orders(outgoing).await;
-    let mut answers = match opened {
-        Ok(answers) => answers.into_inner(),
+    let mut answers = match open(channel, series.clone(), outgoing).await {
+        Ok(answers) => answers,
         Err(status) => return Some(status),
     };
     let mut message = None;
@@ -160,13 +177,21 @@ async fn stream(
 
 #[cfg(test)]
 mod tests {
-    use stockmesh_proto::coordinator::v1::{PlacedOrder, RefusedOrder};
+    use prost::Message as _;
+    use stockmesh_proto::coordinator::v1::{PlaceOrdersRequest, PlacedOrder, RefusedOrder};
 
     use super::super::load::Orders;
     use super::*;
 
     fn outcome(id: &str, outcome: Outcome) -> OrderOutcome {
         OrderOutcome { order_id: id.to_owned(), outcome: Some(outcome) }
+    }
+
+    #[test]
+    fn encoded_orders_are_the_request_of_the_contract() {
+        let (series, numbers) = (Series::new(Orders::new(1_000, 3, false), "o", 1), [1_000_000, 7, 8]);
+        let request = PlaceOrdersRequest { orders: numbers.map(|number| series.request(number)).to_vec() };
+        assert_eq!(EncodedOrders { orders: series.encoded(&numbers) }.encode_to_vec(), request.encode_to_vec());
     }
 
     #[test]

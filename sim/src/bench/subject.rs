@@ -8,15 +8,13 @@ use tonic::transport::Channel;
 
 use super::cost::Cost;
 use super::group::Group;
-use super::load::{self, Load, Orders};
+use super::load::{self, Load, Orders, Series};
 use super::program::Program;
 use super::report::{Report, Way};
 use super::{BenchArgs, reads};
 
 /// Maximum orders in flight while they arrive at a steady rate.
 const MOST_STEADY: usize = 10_000;
-/// Orders in flight on the stream before each start, and the stream's length.
-const BEFORE_START: (usize, Duration) = (4_096, Duration::from_secs(1));
 
 pub(super) struct Subject<'a> {
     args: &'a BenchArgs,
@@ -24,6 +22,8 @@ pub(super) struct Subject<'a> {
     orders: Orders,
     report: Report,
     filled: Cost,
+    /// The snapshots that each start should begin with.
+    snapshots: Vec<u64>,
     /// Phases so far. Each gives its orders ids of their own.
     phases: u32,
 }
@@ -51,7 +51,7 @@ impl<'a> Subject<'a> {
             let refunds: u64 = sites.iter().map(|site| site.refunds()).sum();
             eprintln!("{} of them are open; about {refunds} have a refund", report.open_orders);
         }
-        Ok(Self { args, filled: group.cost().await?, group, orders, report, phases: 0 })
+        Ok(Self { args, filled: group.cost().await?, group, orders, report, snapshots: Vec::new(), phases: 0 })
     }
 
     fn next_load(&mut self, in_flight: usize, period: Duration) -> Load {
@@ -99,14 +99,20 @@ impl<'a> Subject<'a> {
         Ok(())
     }
 
-    /// Kills the replicas right after a stream, and measures their start. A start replays the log since the last snapshot, and the stream varies
-    /// that length from round to round.
+    /// Gives every replica the same orders to replay after its snapshot. Their number would otherwise decide the time of a start.
+    pub async fn prepare_starts(&mut self) -> anyhow::Result<()> {
+        self.group.take_snapshots().await.context("the snapshots before the starts")?;
+        self.snapshots = self.group.newest_snapshots();
+        let series = Series::new(self.orders.clone(), "R", 0);
+        load::place_all(&self.group, &series, self.args.replayed).await.context("the orders before the starts")
+    }
+
+    /// Kills the replicas, and measures their start.
     pub async fn measure_start(&mut self) -> anyhow::Result<()> {
-        let load = self.next_load(BEFORE_START.0, BEFORE_START.1);
-        load.stream(&self.group, self.args.message as usize).await.context("the stream before a start")?;
         let before = self.group.cost().await?.orders;
         self.report.starts.push(self.group.restart(before).await?);
         self.report.replicas_agree &= self.group.agree().await?;
+        self.report.replayed_all = self.group.newest_snapshots() == self.snapshots;
         Ok(())
     }
 
