@@ -289,6 +289,7 @@ impl<W> Leader<W> {
         if self.may_propose(view.replica) {
             self.propose_now(view);
         }
+        view.replica.set_entry_follows(!self.flight.is_empty());
     }
 
     fn propose_now<L: Storage>(&mut self, view: &mut View<'_, L>) {

@@ -208,6 +208,8 @@ pub struct Replica<L: Storage> {
     promises: VecDeque<(u64, Vec<Message>)>,
     /// The last commit index that was sent in messages of its own.
     announced: u64,
+    /// The next entry is being gathered.
+    entry_follows: bool,
     /// Starved ticks since the last one that counted.
     starved_ticks: usize,
     election_ticks: usize,
@@ -263,6 +265,7 @@ impl<L: Storage> Replica<L> {
             written_number: 0,
             promises: VecDeque::new(),
             announced: 0,
+            entry_follows: false,
             starved_ticks: 0,
             election_ticks: settings.election_ticks,
             fit: true,
@@ -457,6 +460,11 @@ impl<L: Storage> Replica<L> {
         let index = self.node.raft.raft_log.last_index();
         self.proposals.began(number, index, self.node.raft.term);
         Ok(number)
+    }
+
+    /// Sets whether the next entry is being gathered, and so can carry the commit index. Clear it once that entry is proposed or refused.
+    pub fn set_entry_follows(&mut self, follows: bool) {
+        self.entry_follows = follows;
     }
 
     /// Requests a linearizable read. [`Effect::Readable`] returns the ticket once everything committed before this call has been applied, unless the

@@ -107,10 +107,10 @@ pub struct Turn<'a, L: Storage> {
 
 impl<L: Storage> Replica<L> {
     /// Whether the followers need a message only to learn the commit index. Under load, the next entries carry that index, which halves the
-    /// messages. So the leader sends it alone only when all its entries are committed.
+    /// messages. So the leader sends it alone only when all its entries are committed, and no further entry is being gathered.
     pub(super) fn owes_commit(&self) -> bool {
         let log = &self.node.raft.raft_log;
-        self.leads() && self.announced < log.committed && log.committed == log.last_index()
+        self.leads() && !self.entry_follows && self.announced < log.committed && log.committed == log.last_index()
     }
 }
 

@@ -114,4 +114,9 @@ fn a_leader_sends_its_commit_index_alone_only_when_all_entries_are_committed() {
     assert_eq!(acknowledge(&mut replica, 2), (vec![], 2));
     assert_eq!(acknowledge(&mut replica, 3), (vec![MessageType::MsgAppend; 2], 3));
     assert_eq!(acknowledge(&mut replica, 3), (vec![], 3), "only once");
+    replica.propose(vec![3]).unwrap();
+    replica.set_entry_follows(true);
+    assert_eq!(acknowledge(&mut replica, 4), (vec![], 4), "the next entry carries it");
+    replica.set_entry_follows(false);
+    assert_eq!(work(&mut replica, &log).0, [MessageType::MsgAppend; 2], "that entry was refused");
 }
