@@ -265,6 +265,7 @@ impl<P: Peers> Driver<P> {
             };
             // The wait may have been long: later entries are not stamped with the time before it.
             self.judge_clock();
+            self.log.begin_round();
             let mut ticked = None;
             match woken {
                 Woken::Tick(due) => ticked = Some(due.elapsed()),

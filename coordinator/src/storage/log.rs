@@ -13,6 +13,7 @@
 
 use std::collections::VecDeque;
 use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use raft::eraftpb::{ConfState, Entry, HardState, Snapshot, SnapshotMetadata};
@@ -22,8 +23,10 @@ use tokio::sync::watch;
 
 use super::StorageFault;
 use behind::{Behind, Later};
+use files::Files;
 
 mod behind;
+mod files;
 mod spare;
 #[cfg(test)]
 mod tests;
@@ -37,6 +40,8 @@ const BOUNDS: &[u8] = b"bounds";
 /// Limits, by count and by bytes, on the recent entries cached in memory. Followers and `apply` ask for these entries next.
 const RECENT_ENTRIES: usize = 4_096;
 const RECENT_BYTES: usize = 16 << 20;
+/// Approximate bytes that one round of the driver reads from files for followers. Raft would read 64 MiB at once, while orders and heartbeats wait.
+const READ_IN_A_ROUND: usize = 4 << 20;
 
 #[derive(Clone)]
 struct Entries;
@@ -64,9 +69,11 @@ struct Kept {
 }
 
 struct Inner {
-    engine: Arc<Engine>,
+    engine: Arc<Engine<Files>>,
     kept: Arc<RwLock<Kept>>,
     behind: Behind,
+    /// Bytes read from files since [`DiskLog::begin_round`].
+    read: AtomicUsize,
 }
 
 /// The log of one replica. Clones share it; one thread writes.
@@ -101,7 +108,7 @@ impl DiskLog {
             batch_compression_threshold: ReadableSize::mb(1),
             ..Config::default()
         };
-        let engine = Engine::open(config)?;
+        let engine = Engine::open_with_file_system(config, Arc::new(Files))?;
         let hard_state: Option<HardState> = engine.get_message(STATE_REGION, HARD_STATE)?;
         let members: Option<ConfState> = engine.get_message(STATE_REGION, MEMBERS)?;
         let bounds = engine.get(STATE_REGION, BOUNDS).map(|bytes| decode_bounds(&bytes)).transpose()?;
@@ -111,6 +118,7 @@ impl DiskLog {
         let engine = Arc::new(engine);
         let log = Self(Arc::new(Inner {
             behind: Behind::default(),
+            read: AtomicUsize::new(0),
             engine,
             kept: Arc::new(RwLock::new(Kept {
                 hard_state: hard_state.unwrap_or_default(),
@@ -261,6 +269,11 @@ impl DiskLog {
         let mut state = self.kept().hard_state.clone();
         state.commit = commit;
         self.write(Write { hard_state: Some(state), ..Write::default() }, false)
+    }
+
+    /// Allows further reads from files for followers. Raft asks again at a follower's next answer.
+    pub fn begin_round(&self) {
+        self.0.read.store(0, Ordering::Relaxed);
     }
 
     /// Offers this snapshot to followers that are too far behind.
@@ -430,7 +443,7 @@ impl Storage for DiskLog {
         low: u64,
         high: u64,
         max_size: impl Into<Option<u64>>,
-        _context: GetEntriesContext,
+        context: GetEntriesContext,
     ) -> raft::Result<Vec<Entry>> {
         let max_size = max_size.into();
         let kept = self.kept();
@@ -449,16 +462,20 @@ impl Storage for DiskLog {
                 within
             };
             kept.recent.range(from..=to).take_while(fits).cloned().collect()
+        } else if context.can_async() && self.0.read.load(Ordering::Relaxed) >= READ_IN_A_ROUND {
+            return Err(raft::Error::Store(StorageError::LogTemporarilyUnavailable));
         } else {
             let limit = max_size.and_then(|size| usize::try_from(size).ok());
             let region = FIRST_LOG_REGION + kept.generation;
             // Later ones are in memory only. Fewer than were asked for are as good as a limit that was reached.
             let high = high.min(kept.engine_index + 1);
-            read_again(|| {
+            let entries = read_again(|| {
                 let mut entries = Vec::new();
                 self.0.engine.fetch_entries_to::<Entries>(region, low, high, limit, &mut entries)?;
                 Ok(entries)
-            })?
+            })?;
+            self.0.read.fetch_add(entries.iter().map(|entry| entry.data.len()).sum(), Ordering::Relaxed);
+            entries
         };
         raft::util::limit_size(&mut entries, max_size);
         Ok(entries)

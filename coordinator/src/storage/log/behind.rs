@@ -12,7 +12,7 @@ use raft::eraftpb::{Entry, HardState};
 use raft_engine::{Engine, LogBatch};
 use tokio::sync::watch;
 
-use super::{Entries, HARD_STATE, Kept, STATE_REGION};
+use super::{Entries, Files, HARD_STATE, Kept, STATE_REGION};
 use crate::storage::StorageFault;
 
 /// Most writes combined into one.
@@ -101,7 +101,7 @@ impl Queue {
 
 impl Behind {
     /// Adds a write; first waits for room.
-    pub fn add(&self, engine: &Arc<Engine>, kept: &Arc<RwLock<Kept>>, later: Later) -> Result<(), StorageFault> {
+    pub fn add(&self, engine: &Arc<Engine<Files>>, kept: &Arc<RwLock<Kept>>, later: Later) -> Result<(), StorageFault> {
         let mut thread = lock(&self.thread);
         if thread.is_none() {
             let (shared, engine, kept) = (self.shared.clone(), engine.clone(), kept.clone());
@@ -159,7 +159,7 @@ impl Drop for Behind {
 }
 
 impl Shared {
-    fn run(&self, engine: &Engine, kept: &RwLock<Kept>) {
+    fn run(&self, engine: &Engine<Files>, kept: &RwLock<Kept>) {
         // Raft-engine panics when a sync fails: then nobody waits for ever.
         let _ended = Ended(self);
         // Empty after each write, and keeps its room.

@@ -1,5 +1,7 @@
 //! Tests the log on real files: reopened, cut, compacted, purged, torn.
 
+use raft::eraftpb::{Message, MessageType};
+
 use super::*;
 
 fn entry(index: u64, term: u64) -> Entry {
@@ -80,6 +82,32 @@ fn entries_beyond_the_recent_ones_are_read_from_disk() {
     append(&log, 1..=count, 1, count);
     assert_eq!(read(&log, 1, count + 1).len() as u64, count);
     assert_eq!(log.entries(1, count + 1, Some(0), GetEntriesContext::empty(false)).unwrap().len(), 1);
+}
+
+#[test]
+fn a_follower_far_behind_gets_a_few_megabytes_in_each_round_and_catches_up() {
+    const LAST: u64 = 80;
+    let folder = tempfile::tempdir().unwrap();
+    let log = DiskLog::open(folder.path(), &[1, 2]).unwrap();
+    for index in 1..=LAST {
+        let entries = vec![Entry { data: vec![7; 512 << 10].into(), ..entry(index, 1) }];
+        log.write(Write { entries, hard_state: Some(hard_state(1, 0)), ..Write::default() }, false).unwrap();
+    }
+    let config = raft::Config { id: 1, max_size_per_msg: 1 << 20, ..raft::Config::default() };
+    let mut leader = raft::Raft::new(&config, log.clone(), &slog::Logger::root(slog::Discard, slog::o!())).unwrap();
+    leader.become_candidate();
+    leader.become_leader();
+    leader.mut_prs().get_mut(2).unwrap().next_idx = 2;
+    let mut received = vec![1];
+    while let Some(&index) = received.last().filter(|index| **index <= LAST) {
+        log.begin_round();
+        let mut answer = Message { from: 2, to: 1, term: leader.term, index, ..Message::default() };
+        answer.set_msg_type(MessageType::MsgAppendResponse);
+        leader.step(answer).unwrap();
+        received.push(leader.msgs.drain(..).flat_map(|message| message.entries).last().unwrap().index);
+    }
+    assert_eq!(received, [1, 9, 17, 25, 33, 41, LAST + 1], "the last 16 MiB are in memory");
+    assert_eq!(read(&log, 1, 20).len(), 19, "entries to apply never wait");
 }
 
 #[test]
