@@ -19,6 +19,7 @@ use crate::storage::cache;
 
 /// A multiple of the usual file systems' blocks.
 const PAGE: u64 = 4 << 10;
+static ZEROS: [u8; PAGE as usize] = [0; PAGE as usize];
 /// New blocks are filled up to a multiple of this.
 const FILLED_AT_ONCE: u64 = 128 << 10;
 /// Larger writes fill no blocks ahead: the zeros would cost more than the block map.
@@ -129,7 +130,12 @@ impl Write for Appender {
         let start = self.writer.stream_position()?;
         let (end, padded_end) = (start + bytes.len() as u64, self.padded_end(start, bytes.len()));
         if padded_end > end {
-            self.writer.write_all(&[bytes, &vec![0; (padded_end - end) as usize]].concat())?;
+            let page_end = end.next_multiple_of(PAGE).min(padded_end);
+            self.writer.write_all(&[bytes, &ZEROS[..(page_end - end) as usize]].concat())?;
+            // Page by page: the kernel caches a larger write as one unit, and handles that whole unit at each later sync.
+            for page in (page_end..padded_end).step_by(ZEROS.len()) {
+                self.writer.write_all(&ZEROS[..PAGE.min(padded_end - page) as usize])?;
+            }
             self.writer.seek(SeekFrom::Start(end))?;
         } else {
             self.writer.write_all(bytes)?;
