@@ -17,7 +17,8 @@ const LONGEST: Duration = Duration::from_secs(8);
 /// Bytes a second that orders hardly notice. No snapshot is slowed below this rate.
 const SLOWEST: u64 = 8 << 20;
 
-/// The least time for a snapshot's expected bytes. Further bytes are not slowed. The default slows nothing.
+/// The least time for a snapshot's expected bytes. Half as many again keep that pace, because a snapshot often outgrows the last. Further bytes are
+/// not slowed. The default slows nothing.
 #[derive(Clone, Debug, Default)]
 pub struct Spread {
     bytes: u64,
@@ -31,7 +32,7 @@ impl Spread {
     #[must_use]
     pub fn new(bytes: u64, interval: Duration) -> Self {
         let slowest = Duration::from_secs_f64(bytes as f64 / SLOWEST as f64);
-        Self { bytes, period: (interval / 4).min(slowest).min(LONGEST), is_hurried: Arc::default() }
+        Self { bytes, period: (interval / 4).min(slowest).min(LONGEST * 2 / 3), is_hurried: Arc::default() }
     }
 
     /// Ends the spread, because somebody waits for the snapshot.
@@ -44,7 +45,7 @@ impl Spread {
         if self.is_hurried.load(Ordering::Relaxed) {
             return Duration::ZERO;
         }
-        self.period.mul_f64(written.min(self.bytes) as f64 / self.bytes.max(1) as f64)
+        self.period.mul_f64(written.min(self.bytes + self.bytes / 2) as f64 / self.bytes.max(1) as f64)
     }
 }
 
@@ -109,9 +110,9 @@ mod tests {
             Spread::new(expected_mib << 20, Duration::from_secs(interval_s)).time_for(written_mib << 20).as_millis()
         };
         assert_eq!([0, 20, 80].map(|written| ms(80, 20, written)), [0, 1_250, 5_000]);
-        assert_eq!(ms(80, 20, 5_000), 5_000, "unexpected bytes are not slowed");
+        assert_eq!([100, 120, 5_000].map(|written| ms(80, 20, written)), [6_250, 7_500, 7_500], "unexpected bytes");
         assert_eq!(ms(1, 86_400, 1), 125, "a small snapshot after a quiet day");
-        assert_eq!(ms(5_000, 86_400, 5_000), 8_000, "a large one");
+        assert_eq!([5_000, 9_000].map(|written| ms(5_000, 86_400, written)), [5_333, 7_999], "a large one");
         assert_eq!(ms(0, 20, 80), 0);
         assert_eq!(Spread::default().time_for(u64::MAX), Duration::ZERO);
     }
