@@ -30,6 +30,9 @@ const FIRST_INCARNATION: u32 = 1;
 /// retransmission.
 const PEER_KEEPALIVE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(2));
 
+/// Most calls in flight on one connection. A follower forwards all its calls on one, and they add up while a disk stalls.
+const CALLS_PER_CONNECTION: u16 = 2_048;
+
 /// How a replica is asked to stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stop {
@@ -129,6 +132,9 @@ pub async fn run(
         let _ = down.send(true);
     };
     server_options.limits.shutdown_limit = Duration::from_secs(2);
+    server_options.limits.concurrency_per_connection = CALLS_PER_CONNECTION.into();
+    // Further calls must arrive, or they would wait in their client instead of being refused.
+    server_options.limits.max_concurrent_streams = 2 * u32::from(CALLS_PER_CONNECTION);
     server::serve(server_options, listener, routes, &names, until_stopped).await?;
     match fault {
         None => Ok(()),

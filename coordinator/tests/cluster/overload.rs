@@ -1,4 +1,4 @@
-//! Tests a load of ten times a replica's queue capacity: excess requests are refused at once with a retry delay, and accepted ones are answered.
+//! Tests a replica's limits on waiting requests: excess requests are refused at once with a retry delay, and accepted ones are answered.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,11 +11,13 @@ use stockmesh_coordinator::driver::{
 use stockmesh_coordinator::leader::OrderRequest;
 use stockmesh_coordinator::replica::members::Members;
 use stockmesh_coordinator::storage::identity::{FORMAT, Identity};
+use stockmesh_proto::coordinator::v1::PlaceOrderRequest;
+use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_service::status::to_status;
 use stockmesh_types::{Principal, Reason};
 use tonic_types::StatusExt;
 
-use super::group::order;
+use super::group::{Group, order, stock};
 
 /// Requests that may wait, as `driver::handle` states it.
 const QUEUE: usize = 4_096;
@@ -111,4 +113,21 @@ async fn what_does_not_fit_is_refused_at_once_and_what_was_taken_is_answered() {
     assert_ne!(next.reason, Reason::ShuttingDown);
     handle.tell(Control::Stop).await;
     thread.join().unwrap().unwrap();
+}
+
+/// A slow machine may refuse some of these orders for their wait, which is another limit.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_connection_takes_two_thousand_orders_at_once() {
+    let group = Group::start(1_000).await;
+    stock(&group, &[("MUG-1", 2_000)]).await;
+    let client = OrderServiceClient::new(group.channel(group.leader().await));
+    let place = |n: usize| {
+        let request = PlaceOrderRequest { order: Some(order(&format!("O{n}"), "MUG-1", 1)), ..Default::default() };
+        let mut client = client.clone();
+        async move { client.place_order(request).await.err() }
+    };
+    let refusals = futures::future::join_all((0..2_000).map(place)).await;
+    let at_limit = refusals.iter().flatten().filter(|status| status.message().contains("calls of this connection"));
+    assert_eq!(at_limit.count(), 0);
+    group.end().await;
 }
