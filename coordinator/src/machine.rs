@@ -29,6 +29,13 @@ impl SharedState {
         // Only a panic of the applying thread poisons it, and that ends the process.
         self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
+
+    /// A copy for a longer read. It can't find orders by id: see [`State::without_order_ids`]. Drop it before any wait, because it keeps every part
+    /// that changes meanwhile, in memory and on disk.
+    #[must_use]
+    pub fn copy(&self) -> State {
+        self.read().without_order_ids()
+    }
 }
 
 /// Outcome of one of our own entries.

@@ -134,7 +134,7 @@ pub fn back_up(
     let (beside, feeds) = (snapshots.beside()?, needed.feeds(&root)?);
     match kind {
         BackupKind::Whole => {
-            let snapshot = load(snapshots, place, &manifest)?.snapshot();
+            let snapshot = load(snapshots, place, &manifest)?.snapshot().to_be_written();
             SnapshotJob { snapshot, outbox: outbox.clone(), _pin: None, manifest, spread: None }
                 .write_whole(beside.snapshots())?;
         }

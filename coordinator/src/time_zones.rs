@@ -48,9 +48,11 @@ pub fn changed(data: &NetworkData, now_ms: i64) -> Option<NetworkData> {
 /// While this replica leads, updates offsets that differ from its time zone database. Runs until the process goes down.
 pub async fn follow(handle: Handle, mut stopping: watch::Receiver<bool>) {
     loop {
-        let (leads, state) = (handle.status().leads, handle.state().read().clone());
-        let (data, version) = state.network_data();
-        if let Some(again) = changed(&data, state.log_time().0).filter(|_| leads) {
+        let ((data, version), now) = {
+            let state = handle.state().read();
+            (state.network_data(), state.log_time())
+        };
+        if let Some(again) = changed(&data, now.0).filter(|_| handle.status().leads) {
             let principal = Principal { kind: PrincipalKind::Coordinator, id: handle.identity().group.to_string() };
             let command = Command {
                 principal: Some((&principal).into()),
@@ -76,9 +78,34 @@ pub async fn follow(handle: Handle, mut stopping: watch::Receiver<bool>) {
 
 #[cfg(test)]
 mod tests {
-    use stockmesh_proto::coordinator::v1::Calendar;
+    use std::sync::Arc;
+
+    use futures::FutureExt;
 
     use super::*;
+    use crate::driver::{self, Beginning, Driver, DriverOptions, SnapshotPolicy};
+    use crate::storage::identity::{FORMAT, Identity};
+    use crate::transport::GrpcPeers;
+
+    #[tokio::test]
+    async fn no_copy_of_the_state_is_kept_between_two_checks() {
+        let folder = tempfile::tempdir().unwrap();
+        let identity = Identity { format: FORMAT, group: 1, incarnation: 1, replica_id: 1 };
+        let beginning = Beginning { voters: vec![1], ..Beginning::default() };
+        let opened = driver::open(folder.path(), identity, &beginning, 1).unwrap();
+        let snapshots = SnapshotPolicy { every_entries: 1, every_bytes: 1, keep_entries: 1 };
+        let options = DriverOptions { tick: PERIOD, snapshots, finance: Vec::new(), desks: Vec::new(), clock: || 0 };
+        let (_driver, _inbox, handle) = Driver::new(opened, GrpcPeers::new(1).0, options).unwrap();
+        let (_down, stopping) = watch::channel(false);
+        let mut following = Box::pin(follow(handle.clone(), stopping));
+        // Every copy of the state holds the store of pieces.
+        let holders = || Arc::strong_count(handle.snapshots().pieces());
+        let before = holders();
+        assert!(following.as_mut().now_or_never().is_none());
+        assert_eq!(holders(), before);
+        let _copy = handle.state().copy();
+        assert!(holders() > before);
+    }
 
     #[test]
     fn offsets_come_from_the_database_within_the_program() {

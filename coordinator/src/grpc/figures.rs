@@ -41,8 +41,8 @@ impl Observed for Context {
             figures.extend(feeds.iter().flat_map(|reader| kept(&outbox, reader, now)));
             if status.leads {
                 // Cells and exceptions are counted apart from the state that goes on, and from the threads that answer others.
-                let snapshot = self.handle.state().read().snapshot();
-                let counted = tokio::task::spawn_blocking(move || of_group(snapshot.state())).await;
+                let state = self.handle.state().copy();
+                let counted = tokio::task::spawn_blocking(move || of_group(&state)).await;
                 // A panic in there is in the log.
                 figures.extend(counted.unwrap_or_default());
             }

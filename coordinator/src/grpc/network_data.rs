@@ -48,7 +48,7 @@ impl NetworkDataService for NetworkDataHandlers {
         if message.validate_only {
             self.linearize().await?;
             self.resolve(&mut data);
-            let state = self.handle.state().read().clone();
+            let state = self.handle.state().copy();
             let problems = state.network_data_problems(&data).into_iter().map(problem).collect();
             return Ok(Response::new(SetNetworkDataResponse { version: state.network_data_version(), problems }));
         }
@@ -107,7 +107,7 @@ impl NetworkDataService for NetworkDataHandlers {
         if request.get_ref().validate_only {
             self.asked(&request, MASTER_DATA)?;
             self.linearize().await?;
-            let state = self.handle.state().read().clone();
+            let state = self.handle.state().copy();
             let problems = state.bid_price_problems(&request.get_ref().prices).into_iter().map(problem).collect();
             return Ok(Response::new(SetBidPricesResponse { prices: state.bid_prices(), problems }));
         }

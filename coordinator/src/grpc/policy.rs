@@ -97,8 +97,8 @@ impl GrantPolicyService for GrantPolicies {
         let after = decode_token(METRICS, &page_token).map_err(|reject| to_status(&reject))?.unwrap_or(0);
         self.linearize().await?;
         // Every cell is looked at: apart from the state that goes on, and from the threads that answer others.
-        let snapshot = self.handle.state().read().snapshot();
-        let page = tokio::task::spawn_blocking(move || snapshot.state().rights_metrics(silent_ms, after, limit)).await;
+        let state = self.handle.state().copy();
+        let page = tokio::task::spawn_blocking(move || state.rights_metrics(silent_ms, after, limit)).await;
         let page = page.map_err(|error| Status::internal(error.to_string()))?;
         Ok(Response::new(GetRightsMetricsResponse {
             nodes: page.items,

@@ -167,11 +167,11 @@ impl Retirements {
         }
     }
 
-    /// The progress of a node's retirement, computed on a snapshot of the state.
+    /// The progress of a node's retirement, computed on a copy of the state.
     async fn status_of(&self, node: &str) -> Result<Retirement, Status> {
         let node = check_node(node)?;
-        let snapshot = self.handle.state().read().snapshot();
-        let retirement = tokio::task::spawn_blocking(move || snapshot.state().retirement(&node)).await;
+        let state = self.handle.state().copy();
+        let retirement = tokio::task::spawn_blocking(move || state.retirement(&node)).await;
         retirement.map_err(|error| Status::internal(error.to_string()))?.map_err(|reject| to_status(&reject))
     }
 }

@@ -94,7 +94,7 @@ fn recent(state: &SharedState, shared: &Arc<Mutex<Option<Arc<State>>>>, shared_f
     if let Some(copy) = &*kept {
         return copy.clone();
     }
-    let copy = Arc::new(state.read().without_order_ids());
+    let copy = Arc::new(state.copy());
     *kept = Some(copy.clone());
     let shared = shared.clone();
     tokio::spawn(async move {

@@ -60,7 +60,7 @@ pub async fn watch_nodes(context: Arc<Context>) {
 fn news(context: &Context, seen: &mut Seen) -> Option<command::Kind> {
     let patience = Duration::from_millis(SILENT_MS.unsigned_abs());
     // Every cell is looked at: apart from the state that goes on.
-    let state = context.handle.state().read().clone();
+    let state = context.handle.state().copy();
     if state.feature_level() < 4 {
         return None;
     }

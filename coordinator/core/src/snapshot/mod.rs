@@ -142,7 +142,7 @@ impl State {
         Snapshot(self.clone())
     }
 
-    /// A copy that can't find orders by id, for quotes. While a full copy lives, each new order copies a part of the id index, and these parts grow
+    /// A copy that can't find orders by id. While a full copy lives, each new order copies a part of the id index, and these parts grow
     /// with the number of orders.
     #[must_use]
     pub fn without_order_ids(&self) -> Self {
