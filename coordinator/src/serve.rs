@@ -13,7 +13,7 @@ use tokio::net::TcpListener;
 use tokio::sync::{oneshot, watch};
 
 use crate::config::{Config, ConfigProblem};
-use crate::driver::{self, Beginning, Control, Driver, DriverOptions, SnapshotPolicy};
+use crate::driver::{self, Beginning, Control, Driver, DriverOptions, Handle, SnapshotPolicy};
 use crate::exchange;
 use crate::fault::Fault;
 use crate::grpc;
@@ -65,34 +65,8 @@ pub async fn run(
     let taxes = Taxes::read(&config.taxes)?;
     let prices = crate::prices::Prices::new(&config.prices).map_err(ConfigProblem::Prices)?;
     let beginning = Beginning { voters, addresses: config.addresses() };
-    let data_dir = config.data_dir.clone();
-    let mut opened =
-        tokio::task::spawn_blocking(move || driver::open(&data_dir, identity, &beginning, life())).await??;
-    opened.settings.election_ticks = config.election_ticks;
-    opened.machine.set_order_memory(config.order_memory_minutes);
-    opened.machine.outbox().retain(config.feed_retention());
-
     let (peers, queues) = GrpcPeers::new(config.replica_id);
-    let options = DriverOptions {
-        tick: Duration::from_millis(config.tick_ms),
-        snapshots: SnapshotPolicy {
-            every_entries: config.snapshot_every_entries,
-            every_bytes: config.snapshot_every_mib << 20,
-            keep_entries: config.log_keep_entries,
-        },
-        finance: config.finance.clone(),
-        desks: config.desk.clone(),
-        clock: now_ms,
-    };
-    let (driver, inbox, handle) = Driver::new(opened, peers, options)?;
-    let (ended, mut driver_ended) = oneshot::channel();
-    std::thread::Builder::new()
-        .name("driver".to_owned())
-        .spawn(move || {
-            // The receiver is gone only when the process ends anyway.
-            let _ = ended.send(driver.run(inbox));
-        })
-        .map_err(Fault::Thread)?;
+    let (handle, mut driver_ended) = start_driver(config.clone(), identity, beginning, peers).await?;
 
     let dialer = Dialer::new(security.clone()).with_keepalive(PEER_KEEPALIVE.0, PEER_KEEPALIVE.1);
     let heartbeats = HeartbeatThread::begin().map_err(Fault::Thread)?;
@@ -142,6 +116,57 @@ pub async fn run(
     }
 }
 
+/// Starts the driver's thread, and waits until it has opened the folder. Returns its handle, and the receiver of its end.
+///
+/// The allocator gives freed memory back to the thread that took it. So the thread that replays the log also opens the folder, and reuses the
+/// temporary memory of that work.
+async fn start_driver(
+    config: Config,
+    identity: Identity,
+    beginning: Beginning,
+    peers: GrpcPeers,
+) -> anyhow::Result<(Handle, oneshot::Receiver<Result<(), Fault>>)> {
+    let runtime = tokio::runtime::Handle::current();
+    let open = move || {
+        let mut opened = driver::open(&config.data_dir, identity, &beginning, life())?;
+        opened.settings.election_ticks = config.election_ticks;
+        opened.machine.set_order_memory(config.order_memory_minutes);
+        opened.machine.outbox().retain(config.feed_retention());
+        let _in_runtime = runtime.enter();
+        Driver::new(opened, peers, driver_options(config))
+    };
+    let ((opened, driver_opened), (ended, driver_ended)) = (oneshot::channel(), oneshot::channel());
+    // The receivers are gone only when the process ends anyway.
+    let drive = move || match open() {
+        Ok((driver, inbox, handle)) => {
+            if opened.send(Ok(handle)).is_ok() {
+                let _ = ended.send(driver.run(inbox));
+            }
+        }
+        Err(fault) => drop(opened.send(Err(fault))),
+    };
+    std::thread::Builder::new().name("driver".to_owned()).spawn(drive).map_err(Fault::Thread)?;
+    Ok((driver_opened.await.map_err(|_| driver_panicked())??, driver_ended))
+}
+
+fn driver_options(config: Config) -> DriverOptions {
+    DriverOptions {
+        tick: Duration::from_millis(config.tick_ms),
+        snapshots: SnapshotPolicy {
+            every_entries: config.snapshot_every_entries,
+            every_bytes: config.snapshot_every_mib << 20,
+            keep_entries: config.log_keep_entries,
+        },
+        finance: config.finance,
+        desks: config.desk,
+        clock: now_ms,
+    }
+}
+
+fn driver_panicked() -> anyhow::Error {
+    anyhow::anyhow!("the driver's thread panicked: see the message above")
+}
+
 fn outcome(ended: Result<Result<(), Fault>, oneshot::error::RecvError>) -> Option<anyhow::Error> {
     match ended {
         Ok(Ok(())) => None,
@@ -149,7 +174,7 @@ fn outcome(ended: Result<Result<(), Fault>, oneshot::error::RecvError>) -> Optio
             tracing::error!(%fault, "the replica stops: it can't go on after a fault");
             Some(fault.into())
         }
-        Err(_) => Some(anyhow::anyhow!("the driver's thread panicked: see the message above")),
+        Err(_) => Some(driver_panicked()),
     }
 }
 
