@@ -3,6 +3,7 @@
 //! Evicted records and snapshots share their pieces. A chunk unchanged since the last snapshot is neither encoded nor written again.
 //! Must not know: the meaning of the bytes, their location.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
@@ -153,11 +154,17 @@ impl Drop for List {
 }
 
 impl List {
-    /// The lists of these names with all their pieces; `None` if a piece is missing.
-    pub fn find_all(store: &Arc<dyn ColdStore>, names: &[PieceName]) -> Option<Vec<Arc<Self>>> {
+    /// The lists of these names with all their pieces; `None` if a piece is missing. Lists among `known` are shared, and not read.
+    pub fn find_all(store: &Arc<dyn ColdStore>, names: &[PieceName], known: &[Arc<Self>]) -> Option<Vec<Arc<Self>>> {
+        let here = known.iter().filter(|list| list.piece.is_in(store));
+        let known: BTreeMap<&PieceName, &Arc<Self>> = here.map(|list| (list.name(), list)).collect();
         let pieces: Vec<_> = names.iter().map(|name| Piece::find(store, name)).collect::<Option<_>>()?;
-        pieces.iter().for_each(|piece| store.read_ahead(piece.stored.place));
+        let unknown = pieces.iter().filter(|piece| !known.contains_key(piece.name()));
+        unknown.for_each(|piece| store.read_ahead(piece.stored.place));
         let list = |piece: Arc<Piece>| {
+            if let Some(list) = known.get(piece.name()) {
+                return Some(Arc::clone(list));
+            }
             let members = piece.bytes();
             Self::of(piece, members.as_chunks().0)
         };

@@ -197,8 +197,10 @@ impl RecordIndex {
             }
         });
         let tables = tables.into_iter().zip(recent).map(|(mut table, slots)| {
-            slots.iter().for_each(|slot| table.filter.add(*slot));
-            Shared::new(Table { recent: Recent::of(slots), ..table })
+            table.recent = Recent::of(slots);
+            // Sorted slots fill the filter front to back.
+            table.recent.slots().for_each(|slot| table.filter.add(slot));
+            Shared::new(table)
         });
         Some(Self { tables: tables.collect(), runs: Shared::new(runs), hashes, examined: 0 })
     }

@@ -574,14 +574,19 @@ fn a_snapshot_puts_what_changed_and_is_opened_without_reading_orders() {
     audit(&opened);
     assert_eq!(bytes(&opened), bytes(&world.state));
 
+    // Beside a known snapshot, only the changed lists are read.
+    shelf.work();
+    let older = Needed::find(&store, &first.root, &needed).unwrap().unwrap();
+    assert!((1..=4).contains(&shelf.work().1) && older.names().eq(first.needed.names()));
+
     // Kept by its snapshot alone, and gone with it.
     let expected = bytes(&world.state);
-    drop((world, opened, first, again, needed));
+    drop((world, opened, first, again, needed, older));
     assert_eq!(bytes(&State::open_saved(&store, &changed.root).unwrap().0), expected);
     let root = changed.root.clone();
     drop(changed);
     assert_eq!(shelf.pieces(), 0);
-    assert!(Needed::find(&store, &root).unwrap().is_none());
+    assert!(Needed::find(&store, &root, &Needed::default()).unwrap().is_none());
     let refused = |root: &[u8]| State::open_saved(&store, root).unwrap_err();
     assert!(matches!(refused(&root), SnapshotError::Incomplete { .. }), "a piece is missing");
     assert!(matches!(refused(&root[..root.len() - 1]), SnapshotError::Malformed { .. }), "the root is cut");

@@ -95,19 +95,15 @@ impl Pieces {
 
     fn with_packs_of(folder: &Path, pack_bytes: u64) -> Result<Self, StorageFault> {
         make_folder(folder)?;
-        let (mut writing, mut packs) = (Writing::default(), Vec::new());
-        for number in numbers(folder)? {
-            writing.next = writing.next.max(number + 1);
-            if let Some((pack, index)) = Pack::open(folder, number)? {
-                writing.open = vec![(number, pack.clone(), Vec::new())];
-                packs.push((number, pack, index));
-            }
-        }
-        let mut table = Table::of(packs);
-        // The latest is gone on with.
-        writing.open.retain(|(_, pack, _)| pack.end < pack_bytes);
-        for (number, ..) in &writing.open {
-            table.packs.get_mut(number).into_iter().for_each(|kept| kept.open = true);
+        let numbers = numbers(folder)?;
+        let mut writing = Writing { next: numbers.last().map_or(0, |last| last + 1), ..Writing::default() };
+        let open = |number| Ok(Pack::open(folder, number)?.map(|(pack, index)| (number, pack, index)));
+        let mut table = Table::of(numbers.into_iter().map(open).filter_map(Result::transpose))?;
+        // Writes go on in the latest pack.
+        if let Some((number, kept)) = table.packs.iter_mut().next_back().filter(|(_, kept)| kept.pack.end < pack_bytes)
+        {
+            kept.open = true;
+            writing.open.push((*number, kept.pack.clone(), Vec::new()));
         }
         Ok(Self {
             folder: folder.to_owned(),

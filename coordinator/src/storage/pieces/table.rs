@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use hashbrown::HashTable;
+use hashbrown::hash_table::Entry;
 use stockmesh_coordinator_core::PieceName;
 
 use super::pack::{Index, Pack, Span};
+use crate::storage::StorageFault;
 
 /// Slots that are allocated together. One vector of all slots would be copied as it grows, and leave its old memory behind.
 const SLOTS: usize = if cfg!(test) { 4 } else { 1_024 };
@@ -57,6 +59,10 @@ impl Slots {
         self.0.last().map_or(0, |last| (self.0.len() - 1) * SLOTS + last.len())
     }
 
+    fn iter(&self) -> impl Iterator<Item = &Slot> {
+        self.0.iter().flatten()
+    }
+
     fn push(&mut self, slot: Slot) -> usize {
         let place = self.len();
         if place.is_multiple_of(SLOTS) {
@@ -87,16 +93,32 @@ fn hash_of(name: &PieceName) -> u64 {
 }
 
 impl Table {
-    /// The pieces of these numbered packs, without users.
-    pub fn of(packs: Vec<(u32, Pack, Index)>) -> Self {
-        let pieces = packs.iter().map(|(_, _, index)| index.len()).sum();
-        let mut table = Self { by_name: HashTable::with_capacity(pieces), ..Self::default() };
-        for (number, pack, index) in packs {
+    /// The pieces of these numbered packs, without users. Only one index is in memory at a time.
+    pub fn of(packs: impl Iterator<Item = Result<(u32, Pack, Index), StorageFault>>) -> Result<Self, StorageFault> {
+        let mut table = Self::default();
+        for opened in packs {
+            let (number, pack, index) = opened?;
             table.packs.insert(number, Kept { pack, open: false, live: 0, pieces: 0 });
-            // One that was moved when the process ended stands in both packs.
-            index.into_iter().for_each(|(name, span)| table.add(name, number, span));
+            for (name, span) in index {
+                table.slots.push(Slot { name, pack: number, span, users: 0 });
+            }
         }
-        table
+        table.index_names();
+        Ok(table)
+    }
+
+    /// Indexes all slots. A piece that was moved can stand in two packs: its second slot is vacated.
+    fn index_names(&mut self) {
+        let Self { slots, vacant, by_name, .. } = self;
+        *by_name = HashTable::with_capacity(slots.len());
+        for (place, slot) in (0..).zip(slots.iter()) {
+            let name_at = |place: &u32| &slots[*place as usize].name;
+            match by_name.entry(hash_of(&slot.name), |at| *name_at(at) == slot.name, |at| hash_of(name_at(at))) {
+                Entry::Vacant(entry) => _ = entry.insert(place),
+                Entry::Occupied(_) => vacant.push(place),
+            }
+        }
+        vacant.iter().for_each(|place| slots[*place as usize].pack = VACANT);
     }
 
     /// The piece at a place; `None`: the place is vacant.
@@ -111,8 +133,7 @@ impl Table {
 
     /// Places of the needed pieces of a pack.
     pub fn used_in(&self, pack: u32) -> Vec<usize> {
-        let all = self.slots.0.iter().flatten().enumerate();
-        all.filter(|(_, slot)| slot.is_used_in(pack)).map(|(place, _)| place).collect()
+        self.slots.iter().enumerate().filter(|(_, slot)| slot.is_used_in(pack)).map(|(place, _)| place).collect()
     }
 
     /// Adds a piece without users, unless it is known.
@@ -177,13 +198,17 @@ impl Table {
         }
     }
 
-    /// Removes the pieces without users.
+    /// Removes the pieces without users. They can be half of all, so it walks slots and names once, and searches for none.
     pub fn forget_unused(&mut self) {
-        for place in 0..self.slots.len() {
-            if self.slot(place).is_some_and(|slot| slot.users == 0) {
-                self.forget(place);
+        let mut is_used = Vec::with_capacity(self.slots.len());
+        for (place, slot) in (0..).zip(self.slots.0.iter_mut().flatten()) {
+            is_used.push(slot.users > 0);
+            if slot.users == 0 && slot.pack != VACANT {
+                slot.pack = VACANT;
+                self.vacant.push(place);
             }
         }
+        self.by_name.retain(|place| is_used[*place as usize]);
     }
 
     /// Removes a piece, and vacates its slot.

@@ -150,6 +150,25 @@ fn whenever_the_process_ends_sealed_pieces_are_there_and_nothing_else_stays() {
 }
 
 #[test]
+fn a_start_keeps_one_copy_of_a_piece_and_gives_each_unused_place_to_one_new_piece() {
+    let folder = tempfile::tempdir().unwrap();
+    let pieces = Pieces::with_packs_of(folder.path(), 1_000).unwrap();
+    put(&pieces, 0..10);
+    pieces.seal().unwrap();
+    // As after a crash that follows the move of a whole pack.
+    std::fs::copy(folder.path().join(pack::file_name(0)), folder.path().join(pack::file_name(1))).unwrap();
+    let again = Pieces::with_packs_of(folder.path(), 1_000).unwrap();
+    let mut places = again.find_all(&[0, 1, 2, 9, 0].map(name)).unwrap();
+    assert_eq!(places.pop(), Some(places[0]));
+    again.sweep().unwrap();
+    assert_eq!((again.standing().pieces, names(folder.path()).len()), (4, 1));
+    assert!((0..10).filter(|n| again.has(&name(*n))).eq([0, 1, 2, 9]));
+    places.extend(put(&again, 20..40));
+    assert!(places.iter().map(|place| again.get(*place)).eq([0, 1, 2, 9].into_iter().chain(20..40).map(piece)));
+    assert_eq!(places.iter().max(), Some(&23));
+}
+
+#[test]
 fn snapshots_share_packs_until_they_are_full_over_restarts_too() {
     let folder = tempfile::tempdir().unwrap();
     let mut held = Vec::new();
