@@ -2,6 +2,8 @@
 //!
 //! Must not know: how a store is kept.
 
+use std::time::Duration;
+
 use prost::Message;
 use stockmesh_node_core::command::{AuditShipment, AuditStock, Command, EndRecovery, ShipItems, ShipLine};
 use stockmesh_node_core::{Answer, BodyHash, Identity, RequestStamp};
@@ -12,6 +14,7 @@ use stockmesh_proto::node::v1::*;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{internal, to_status};
 use stockmesh_types::{OrderId, Reason, Reject, RequestId, quantity};
+use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
@@ -24,8 +27,15 @@ use crate::backup::take::take;
 const PIECE_BYTES: usize = 1024 * 1024;
 /// Backup messages buffered for the receiver.
 const PIECES: usize = 4;
+/// Timeout for the receiver to take one message. A receiver that hangs would otherwise block every later backup.
+const PIECE_LIMIT: Duration = Duration::from_secs(600);
 /// Lines of an audited shipment.
 const MAX_LINES: usize = 200;
+
+/// Sends from a blocking thread. False: the receiver is gone, or took no message within `limit`.
+fn send_within<T>(limit: Duration, sender: &mpsc::Sender<T>, message: T) -> bool {
+    tokio::runtime::Handle::current().block_on(sender.send_timeout(message, limit)).is_ok()
+}
 
 fn request_id(text: &str) -> Result<RequestId, Reject> {
     RequestId::new(text).map_err(|reject| reject.field("request_id"))
@@ -234,11 +244,11 @@ impl NodeStoreService for NodeApi {
         });
         let (head, store) = begun.await.map_err(|reject| to_status(&reject))?;
         let tail = hosted.node.tail().clone();
-        let (pieces, stream) = tokio::sync::mpsc::channel(PIECES);
+        let (pieces, stream) = mpsc::channel(PIECES);
         // It ends with the stream: nobody takes pieces any more then.
         tokio::task::spawn_blocking(move || {
             let send = |data: Vec<u8>| {
-                let sent = |data: &[u8]| pieces.blocking_send(Ok(piece(data.to_vec()))).is_ok();
+                let sent = |data: &[u8]| send_within(PIECE_LIMIT, &pieces, Ok(piece(data.to_vec())));
                 data.chunks(PIECE_BYTES).all(sent)
             };
             let last = match take(&*store, &writer, &tail, &tapping, &head, send) {
@@ -253,8 +263,8 @@ impl NodeStoreService for NodeApi {
                     Err(refusal(&error))
                 }
             };
-            // An error means that the receiver is gone.
-            let _ = pieces.blocking_send(last);
+            drop((tapping, store));
+            send_within(PIECE_LIMIT, &pieces, last);
         });
         Ok(Response::new(ReceiverStream::new(stream)))
     }
@@ -296,5 +306,18 @@ impl NodeStoreService for NodeApi {
         }
         let retired = hosted.node.retire_consumer(body.peer.clone()).await;
         retired.map(|()| Response::new(RetireConsumerResponse {})).map_err(|reject| to_status(&reject))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_receiver_that_stops_reading_is_given_up() {
+        let (sender, mut receiver) = mpsc::channel(1);
+        let send = move || [1, 2].map(|message| send_within(Duration::from_millis(10), &sender, message));
+        assert_eq!(tokio::task::spawn_blocking(send).await.unwrap(), [true, false]);
+        assert_eq!((receiver.recv().await, receiver.recv().await), (Some(1), None));
     }
 }
