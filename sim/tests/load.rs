@@ -124,8 +124,8 @@ fn bench_measures_a_coordinator_beside_a_simulator_and_refuses_other_programs() 
     assert!(Command::new("sh").args(write).current_dir(&folder).status().unwrap().success());
     let bench = |program: &str| {
         let small = "bench --nodes 2 --items 5 --seconds 1 --steady-seconds 1 --in-flight 2 --stream-in-flight 8 --replayed 50 --json out";
-        let programs = ["--program", program, "--beside", sim];
-        let output = Command::new(sim).args(small.split(' ')).args(programs).current_dir(&folder).output().unwrap();
+        let turns = ["--program", program, "--beside", sim, "--steady-rounds", "2", "--starts", "2"];
+        let output = Command::new(sim).args(small.split(' ')).args(turns).current_dir(&folder).output().unwrap();
         (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
     };
     for (program, reason) in [("/bin/true", "neither stockmesh-coordinator"), (".", "can't be run")] {
@@ -138,5 +138,8 @@ fn bench_measures_a_coordinator_beside_a_simulator_and_refuses_other_programs() 
     for (report, name) in reports.iter().zip(["/coordinator", "/stockmesh-sim"]) {
         assert!(report["setting"]["program"].as_str().unwrap().ends_with(name), "{report:#}");
         assert_eq!(report["starts_replayed_all"], true, "{report:#}");
+        assert_eq!(report["each_start_seconds"].as_array().unwrap().len(), 2, "{report:#}");
+        let half = report["levels"].as_array().unwrap().iter().find(|level| level["way"] == "half the rate").unwrap();
+        assert_eq!(half["seconds"], 2.0, "{report:#}");
     }
 }

@@ -90,9 +90,15 @@ pub struct BenchArgs {
     /// Also measure groups whose replicas run this other build; may be repeated
     #[arg(long, value_name = "PROGRAM", value_parser = Program::named)]
     beside: Vec<Program>,
-    /// How often each level and the start are measured; the groups take turns
+    /// How often each level is measured; the groups take turns
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     rounds: u32,
+    /// How often orders alone arrive at half the highest rate, each time for --steady-seconds; the groups take turns
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    steady_rounds: u32,
+    /// How often the start is measured; the groups take turns [default: as --rounds]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    starts: Option<u32>,
     /// Orders after the last snapshot, which each start replays. By default a snapshot begins after some 230,000 orders of two lines
     #[arg(long, value_name = "N", default_value_t = 200_000)]
     replayed: u64,
@@ -144,7 +150,8 @@ pub async fn run(args: &BenchArgs) -> anyhow::Result<Vec<Report>> {
         }
     }
     take_turns(&mut subjects, Way::Unary, &args.in_flight, args.rounds).await?;
-    for way in [Way::Half, Way::HalfAndReads].into_iter().chain(args.steady_rate.iter().copied().map(Way::Fixed)) {
+    let half = (0..args.steady_rounds).map(|_| Way::Half);
+    for way in half.chain([Way::HalfAndReads]).chain(args.steady_rate.iter().copied().map(Way::Fixed)) {
         for subject in &mut subjects {
             subject.measure_steady(way).await?;
         }
@@ -156,7 +163,7 @@ pub async fn run(args: &BenchArgs) -> anyhow::Result<Vec<Report>> {
     for subject in &mut subjects {
         subject.prepare_starts().await?;
     }
-    for _ in 0..args.rounds {
+    for _ in 0..args.starts.unwrap_or(args.rounds) {
         for subject in &mut subjects {
             subject.measure_start().await?;
         }

@@ -30,6 +30,10 @@ impl Figures {
     pub fn rate(&self) -> f64 {
         self.placed as f64 / self.seconds
     }
+
+    fn latency_ms(&self, quantile: f64) -> f64 {
+        self.latency_us.value_at_quantile(quantile) as f64 / 1e3
+    }
 }
 
 /// How orders are placed.
@@ -101,7 +105,7 @@ impl Report {
         let setting = json!({
             "replicas": 3, "nodes": nodes, "items": items, "lines": lines, "zipf": 1.05, "hot_item": hot,
             "orders_a_message": message, "seconds_a_level": seconds, "steady_seconds": steady_seconds, "orders_before": orders, "connections": connections, "tls": false,
-            "rounds": rounds, "replayed_orders": args.replayed, "program": program,
+            "rounds": rounds, "steady_rounds": args.steady_rounds, "replayed_orders": args.replayed, "program": program,
         });
         Self {
             title: format!("{}, {orders} orders before", program.as_deref().unwrap_or("this build")),
@@ -119,7 +123,11 @@ impl Report {
 
     /// Adds one turn to its level.
     pub(super) fn add(&mut self, way: Way, in_flight: usize, figures: Figures, busy: Busy) -> anyhow::Result<()> {
-        eprintln!("{}: {}, {in_flight} in flight: {:.0} orders/s", self.title, way.name(), figures.rate());
+        let (title, rate, p50, p99) = (&self.title, figures.rate(), figures.latency_ms(0.5), figures.latency_ms(0.99));
+        eprintln!(
+            "{title}: {}, {in_flight} in flight: {rate:.0} orders/s, p50 {p50:.2} ms, p99 {p99:.2} ms",
+            way.name()
+        );
         let Some(level) = self.levels.iter_mut().find(|level| (level.way, level.in_flight) == (way, in_flight)) else {
             self.levels.push(Level { way, in_flight, figures, busy });
             return Ok(());
@@ -187,6 +195,7 @@ impl Report {
             "orders_after": self.cost.map(|(_, after)| after.orders),
             "elections": self.elections(),
             "start_seconds": self.mean_start(),
+            "each_start_seconds": self.starts.iter().map(Duration::as_secs_f64).collect::<Vec<_>>(),
             "slowest_start_seconds": self.slowest_start(),
             "starts_replayed_all": self.replayed_all,
             "replicas_agree": self.replicas_agree,
@@ -208,7 +217,7 @@ impl Report {
             "stolen %",
         ]);
         for level @ Level { way, in_flight, figures, .. } in &self.levels {
-            let at = |quantile: f64| format!("{:.2}", figures.latency_us.value_at_quantile(quantile) as f64 / 1e3);
+            let at = |quantile: f64| format!("{:.2}", figures.latency_ms(quantile));
             table.push(vec![
                 way.name(),
                 in_flight.to_string(),
@@ -223,10 +232,9 @@ impl Report {
         }
         print(OutputFormat::Table, &table, &Value::Null);
         if let Some(reads) = &self.reads {
-            let at = |quantile: f64| reads.latency_us.value_at_quantile(quantile) as f64 / 1e3;
             let rate = reads.rate() * f64::from(KEYS);
             println!("\navailability of {KEYS} stock keys a call, from one replica meanwhile: {rate:.0} a second");
-            println!("a call took {:.2} ms at p50, {:.2} ms at p99", at(0.5), at(0.99));
+            println!("a call took {:.2} ms at p50, {:.2} ms at p99", reads.latency_ms(0.5), reads.latency_ms(0.99));
         }
         if let Some((_, after)) = &self.cost {
             let written = self.written_an_order().unwrap_or_default();
