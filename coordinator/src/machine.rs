@@ -30,8 +30,8 @@ impl SharedState {
         self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A copy for a longer read. It can't find orders by id: see [`State::without_order_ids`]. Drop it before any wait, because it keeps every part
-    /// that changes meanwhile, in memory and on disk.
+    /// A copy for a longer read. It can't find orders by id: see [`State::without_order_ids`]. Drop it right after the read, because it keeps every
+    /// part that changes meanwhile, in memory and on disk.
     #[must_use]
     pub fn copy(&self) -> State {
         self.read().without_order_ids()

@@ -142,8 +142,8 @@ impl State {
         Snapshot(self.clone())
     }
 
-    /// A copy that can't find orders by id. While a full copy lives, each new order copies a part of the id index, and these parts grow
-    /// with the number of orders.
+    /// A copy that can't find orders by id. While a full copy lives, each new order copies a part of the id index, and these parts grow with the
+    /// number of orders.
     #[must_use]
     pub fn without_order_ids(&self) -> Self {
         self.snapshot().to_be_written().0

@@ -198,7 +198,7 @@ impl Table {
         }
     }
 
-    /// Removes the pieces without users. They can be half of all, so it walks slots and names once, and searches for none.
+    /// Removes the pieces without users. After a start, half of all pieces can be unused, so one walk replaces a search for each.
     pub fn forget_unused(&mut self) {
         let mut is_used = Vec::with_capacity(self.slots.len());
         for (place, slot) in (0..).zip(self.slots.0.iter_mut().flatten()) {
