@@ -251,6 +251,9 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
 
     /// Visits the values from `index` on, each with its index. Evicted chunks stay evicted.
     pub fn for_each_from(&self, index: usize, mut visit: impl FnMut(u32, &T)) {
+        let evicted =
+            (index / N..self.keys.len()).map(|at| self.chunk(at)).filter(|chunk| chunk.values.get().is_none());
+        evicted.filter_map(|chunk| chunk.piece.get()).for_each(|piece| piece.read_ahead());
         for at in index / N..self.keys.len() {
             let chunk = self.chunk(at);
             let values = chunk.values.get().map_or_else(|| Cow::Owned(chunk.read()), Cow::Borrowed);

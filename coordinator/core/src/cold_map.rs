@@ -121,7 +121,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::tests::cold::Shelf;
+    use crate::tests::shelf::Shelf;
 
     type Map = ColdMap<u32, u32, 4>;
 

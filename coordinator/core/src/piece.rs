@@ -3,9 +3,7 @@
 //! Evicted records and snapshots share their pieces. A chunk unchanged since the last snapshot is neither encoded nor written again.
 //! Must not know: the meaning of the bytes, their location.
 
-use std::collections::BTreeMap;
 use std::fmt::Debug;
-use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use crate::codec::{Integers, Reader, Saved, Writer};
@@ -60,21 +58,24 @@ pub trait ColdStore: Debug + Send + Sync {
     /// The location of a stored piece, which is then kept until [`ColdStore::free`].
     fn find(&self, name: &PieceName) -> Option<u64>;
 
-    /// Finds several pieces, all or none.
-    fn find_all(&self, names: &[PieceName]) -> Option<Vec<u64>> {
-        let mut places = Vec::with_capacity(names.len());
-        places.extend(names.iter().map_while(|name| self.find(name)));
-        if places.len() < names.len() {
-            places.iter().for_each(|place| self.free(*place));
-            return None;
-        }
-        Some(places)
+    /// Keeps the pieces that a list names for as long as the list is kept, and returns their number. `None`: one is missing.
+    /// The default suits a store that frees nothing.
+    fn keep_members(&self, list: u64) -> Option<usize> {
+        let bytes = self.get(list);
+        let names = bytes.as_chunks().0;
+        names.iter().all(|name| self.find(name).is_some()).then_some(names.len())
+    }
+
+    /// Finds the members of a list, after [`ColdStore::keep_members`].
+    fn members(&self, list: u64) -> Vec<Stored> {
+        let place = |name| self.find(name).unwrap_or_else(|| self.unreadable(list, "a member is gone"));
+        self.get(list).as_chunks().0.iter().map(|name| Stored { place: place(name), name: *name }).collect()
     }
 
     /// The bytes at a location. Ends the process loudly if they can't be read as written, because no answer is possible without them.
     fn get(&self, place: u64) -> Vec<u8>;
 
-    /// Announces a [`ColdStore::get`]. A disk answers many announced reads sooner than one read after the other.
+    /// Announces a [`ColdStore::get`] or [`ColdStore::members`]. A disk answers many announced reads sooner than one read after the other.
     fn read_ahead(&self, _place: u64) {}
 
     /// Ends one use of a piece, which a put or a find began.
@@ -117,9 +118,22 @@ impl Piece {
         self.store.get(self.stored.place)
     }
 
+    /// Announces a read.
+    pub fn read_ahead(&self) {
+        self.store.read_ahead(self.stored.place);
+    }
+
     /// Decodes the piece's records.
     pub fn records<T: Saved>(&self, integers: Integers) -> Vec<T> {
-        records(&*self.store, self.stored.place, integers)
+        let bytes = self.bytes();
+        let (mut reader, mut values) = (Reader::of(integers, &bytes), Vec::new());
+        while !reader.is_empty() {
+            match T::read(&mut reader) {
+                Ok(value) => values.push(value),
+                Err(why) => self.store.unreadable(self.stored.place, &why),
+            }
+        }
+        values
     }
 
     fn is_in(&self, store: &Arc<dyn ColdStore>) -> bool {
@@ -127,65 +141,36 @@ impl Piece {
     }
 }
 
-fn records<T: Saved>(store: &dyn ColdStore, place: u64, integers: Integers) -> Vec<T> {
-    let bytes = store.get(place);
-    let (mut reader, mut values) = (Reader::of(integers, &bytes), Vec::new());
-    while !reader.is_empty() {
-        match T::read(&mut reader) {
-            Ok(value) => values.push(value),
-            Err(why) => store.unreadable(place, &why),
-        }
-    }
-    values
-}
-
-/// Pieces in order, and the piece that holds their names, 32 bytes each. The list keeps its members in the store. Only their places are in memory,
-/// because ten million orders have 170,000 pieces.
+/// A piece that holds the names of other pieces, 32 bytes each. The store keeps these members with the list, and need not know them in memory:
+/// ten million orders have 170,000 pieces.
 #[derive(Debug)]
 pub(crate) struct List {
     piece: Arc<Piece>,
-    places: Vec<u64>,
-}
-
-impl Drop for List {
-    fn drop(&mut self) {
-        self.places.iter().for_each(|place| self.piece.store.free(*place));
-    }
+    len: usize,
 }
 
 impl List {
-    /// The lists of these names with all their pieces; `None` if a piece is missing. Lists among `known` are shared, and not read.
-    pub fn find_all(store: &Arc<dyn ColdStore>, names: &[PieceName], known: &[Arc<Self>]) -> Option<Vec<Arc<Self>>> {
-        let here = known.iter().filter(|list| list.piece.is_in(store));
-        let known: BTreeMap<&PieceName, &Arc<Self>> = here.map(|list| (list.name(), list)).collect();
-        let pieces: Vec<_> = names.iter().map(|name| Piece::find(store, name)).collect::<Option<_>>()?;
-        let unknown = pieces.iter().filter(|piece| !known.contains_key(piece.name()));
-        unknown.for_each(|piece| store.read_ahead(piece.stored.place));
-        let list = |piece: Arc<Piece>| {
-            if let Some(list) = known.get(piece.name()) {
-                return Some(Arc::clone(list));
-            }
-            let members = piece.bytes();
-            Self::of(piece, members.as_chunks().0)
-        };
-        pieces.into_iter().map(list).collect()
+    /// The list of this name; `None` if the list or a member is missing.
+    pub fn find(store: &Arc<dyn ColdStore>, name: &PieceName) -> Option<Arc<Self>> {
+        Self::of(Piece::find(store, name)?)
+    }
+
+    fn of(piece: Arc<Piece>) -> Option<Arc<Self>> {
+        let len = piece.store.keep_members(piece.stored.place)?;
+        Some(Arc::new(Self { piece, len }))
+    }
+
+    /// The members of each list.
+    pub fn members_of(lists: &[Arc<Self>]) -> Vec<Vec<Arc<Piece>>> {
+        lists.iter().for_each(|list| list.piece.read_ahead());
+        lists.iter().map(|list| list.members()).collect()
     }
 
     /// The members of all lists, for a caller that reads each.
     pub fn read_all(lists: &[Arc<Self>]) -> impl Iterator<Item = Arc<Piece>> {
-        Self::read_ahead(lists, 0..usize::MAX);
-        lists.iter().flat_map(|list| list.members())
-    }
-
-    /// Announces reads of these members, counted through all lists.
-    pub fn read_ahead(lists: &[Arc<Self>], members: Range<usize>) {
-        let places = lists.iter().flat_map(|list| list.places.iter().map(|place| (&list.piece.store, *place)));
-        places.take(members.end).skip(members.start).for_each(|(store, place)| store.read_ahead(place));
-    }
-
-    fn of(piece: Arc<Piece>, names: &[PieceName]) -> Option<Arc<Self>> {
-        let places = piece.store.find_all(names)?;
-        Some(Arc::new(Self { piece, places }))
+        let members = Self::members_of(lists);
+        members.iter().flatten().for_each(|piece| piece.read_ahead());
+        members.into_iter().flatten()
     }
 
     pub fn name(&self) -> &PieceName {
@@ -194,7 +179,7 @@ impl List {
 
     /// Number of members.
     pub fn len(&self) -> usize {
-        self.places.len()
+        self.len
     }
 
     /// Reads the names of the members.
@@ -205,19 +190,7 @@ impl List {
     /// The members, as pieces that outlive the list.
     pub fn members(&self) -> Vec<Arc<Piece>> {
         let Piece { store, stored } = &*self.piece;
-        let find =
-            |name| Piece::find(store, name).unwrap_or_else(|| store.unreadable(stored.place, "a member is gone"));
-        self.names().iter().map(find).collect()
-    }
-
-    /// Reads a member.
-    pub fn bytes(&self, member: usize) -> Vec<u8> {
-        self.piece.store.get(self.places[member])
-    }
-
-    /// Decodes a member's records.
-    pub fn records<T: Saved>(&self, member: usize, integers: Integers) -> Vec<T> {
-        records(&*self.piece.store, self.places[member], integers)
+        store.members(stored.place).into_iter().map(|stored| Arc::new(Piece { store: store.clone(), stored })).collect()
     }
 }
 
@@ -286,7 +259,7 @@ impl Saver<'_> {
 
     fn list(&mut self, members: &[Arc<Piece>]) -> Option<Arc<List>> {
         let names: Vec<PieceName> = members.iter().map(|piece| *piece.name()).collect();
-        List::of(self.put([names.concat()])?.pop()?, &names)
+        List::of(self.put([names.concat()])?.pop()?)
     }
 
     /// Pieces in as many lists as they need.

@@ -68,11 +68,12 @@ impl ReplicaService for Replicas {
             request.into_inner();
         check_group(&self.handle, group, incarnation)?;
         let snapshots = self.handle.snapshots().clone();
-        let names = (0..).zip(pieces.as_chunks().0);
-        let lacking_pieces =
-            names.filter(|(_, name)| !snapshots.pieces().has(name)).map(|(number, _)| number).collect();
-        let progress = tokio::task::spawn_blocking(move || snapshots.progress(Place { index, term })).await;
-        let progress = progress.map_err(|error| Status::internal(error.to_string()))?;
+        let looked = tokio::task::spawn_blocking(move || {
+            let names = (0..).zip(pieces.as_chunks().0);
+            let lacking = names.filter(|(_, name)| !snapshots.pieces().has(name)).map(|(number, _)| number).collect();
+            (lacking, snapshots.progress(Place { index, term }))
+        });
+        let (lacking_pieces, progress) = looked.await.map_err(|error| Status::internal(error.to_string()))?;
         let progress = progress.map_err(|fault| to_status(&Reject::new(Reason::InvalidValue, fault.to_string())))?;
         Ok(Response::new(GetSnapshotProgressResponse {
             complete: progress.complete,

@@ -204,9 +204,7 @@ impl Snapshots {
     }
 
     pub(super) fn find(&self, root: &[u8]) -> Result<Needed, StorageFault> {
-        let newest = lock(&self.needed).values().next_back().cloned().unwrap_or_default();
-        let found = Needed::find(&self.store(), root, &newest);
-        let found = found.map_err(|error| StorageFault::Corrupt(error.to_string()))?;
+        let found = Needed::find(&self.store(), root).map_err(|error| StorageFault::Corrupt(error.to_string()))?;
         found.ok_or_else(|| StorageFault::Corrupt("pieces that the snapshot consists of are missing".to_owned()))
     }
 

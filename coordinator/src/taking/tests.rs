@@ -225,6 +225,24 @@ fn a_crash_at_any_step_of_writing_or_removing_loses_nothing_and_leaves_nothing_b
     assert!(written >= 4 * 8 && removed >= 4, "{written} and {removed} steps");
 }
 
+#[test]
+fn the_older_snapshot_serves_when_the_newest_lacks_pieces() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut replica = Replica::begin(folder.path(), PIECES_LEVEL);
+    replica.place(0..200);
+    let older = replica.job().write(&replica.opened.snapshots).unwrap().place();
+    let pack =
+        std::fs::File::options().write(true).open(folder.path().join("snapshots/pieces/0000000000.pack")).unwrap();
+    let length = pack.metadata().unwrap().len();
+    replica.place(200..400);
+    replica.job().write(&replica.opened.snapshots).unwrap();
+    let digest = replica.digest();
+    drop(replica);
+    pack.set_len(length).unwrap();
+    let again = Replica::open(folder.path(), PIECES_LEVEL);
+    assert_eq!((again.opened.snapshot, again.digest()), (older, digest));
+}
+
 /// Sends a snapshot as `transport` does. Gives the bytes of pieces that were sent.
 fn send(
     from: &Snapshots,

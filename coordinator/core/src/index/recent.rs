@@ -14,14 +14,14 @@ pub(super) struct Recent {
     latest: Vec<u64>,
     /// Each is longer than the next.
     sorted: Vec<Vec<u64>>,
+    /// Slots from before the start, oldest first. Sorting them would slow the start, and searching them all costs less than the read of a page.
+    opened: Vec<u64>,
     len: usize,
 }
 
 impl Recent {
-    pub fn of(mut slots: Vec<u64>) -> Self {
-        slots.sort_unstable();
-        // A clone has no spare room.
-        Self { latest: Vec::new(), len: slots.len(), sorted: vec![slots.clone()] }
+    pub fn of(opened: Vec<u64>) -> Self {
+        Self { len: opened.len(), opened, ..Self::default() }
     }
 
     pub fn len(&self) -> usize {
@@ -54,7 +54,10 @@ impl Recent {
             let from = &list[list.partition_point(|slot| slot >> 32 < hash >> 32)..];
             among(from.iter().copied().take_while(|slot| slot >> 32 == hash >> 32), hash, is)
         };
-        among(self.latest.iter().rev().copied(), hash, is).or_else(|| self.sorted.iter().rev().find_map(in_list))
+        let in_unsorted = |list: &[u64]| among(list.iter().rev().copied(), hash, is);
+        in_unsorted(&self.latest)
+            .or_else(|| self.sorted.iter().rev().find_map(in_list))
+            .or_else(|| in_unsorted(&self.opened))
     }
 
     /// The slot beside the place of the next one.
@@ -64,13 +67,13 @@ impl Recent {
 
     /// All slots, mostly in ascending parts.
     pub fn slots(&self) -> impl Iterator<Item = u64> {
-        self.sorted.iter().flatten().chain(&self.latest).copied()
+        self.sorted.iter().flatten().chain(&self.latest).chain(&self.opened).copied()
     }
 
     /// Bytes of the lists.
     #[cfg(test)]
     pub fn memory(&self) -> usize {
-        self.sorted.iter().chain([&self.latest]).map(|list| list.capacity() * size_of::<u64>()).sum()
+        self.sorted.iter().chain([&self.latest, &self.opened]).map(|list| list.capacity() * size_of::<u64>()).sum()
     }
 }
 

@@ -178,28 +178,26 @@ impl RecordIndex {
     pub fn saved(saved_hashes: &[Arc<List>], len: usize, saved_runs: &[Arc<List>]) -> Option<Self> {
         let keys = vec![(); saved_hashes.iter().map(|list| list.len()).sum()];
         let hashes: ColdVec<IdHash, HASHES> = ColdVec::saved(saved_hashes, keys, len)?;
-        // The head of each run.
-        saved_runs.chunks(1).for_each(|run| List::read_ahead(run, 0..1));
         let (mut runs, mut tables) = (vec![None; SHARDS], vec![Table::default(); SHARDS]);
-        for list in saved_runs {
-            let (shard, run, filter) = Run::saved(list).filter(|(_, run, _)| run.end() as usize <= len)?;
+        for saved in Run::all_saved(saved_runs) {
+            let (shard, run, filter) = saved.filter(|(_, run, _)| run.end() as usize <= len)?;
             *tables.get_mut(shard as usize)? = Table::after(&run, filter);
             runs[shard as usize] = Some(run);
         }
         let ends: Vec<u32> = runs.iter().map(|run| run.as_ref().map_or(0, Run::end)).collect();
-        // One table after the other, because a table fits the processor's cache and the whole index does not.
-        let mut recent = vec![Vec::new(); SHARDS];
+        // A shard has its share of the ids after its run, give or take four standard deviations.
+        let shares = ends.iter().map(|end| (len - *end as usize) / SHARDS);
+        let mut recent: Vec<Vec<u64>> = shares.map(|share| Vec::with_capacity(share + 4 * share.isqrt())).collect();
         let first = *ends.iter().min()? as usize;
-        List::read_ahead(saved_hashes, first / HASHES..usize::MAX);
         hashes.for_each_from(first, |index, IdHash(hash)| {
             if *hash != EMPTY && index >= ends[shard_of(*hash)] {
                 recent[shard_of(*hash)].push(slot_of(*hash, index));
             }
         });
+        // One table after the other, because a table fits the processor's cache and the whole index does not.
         let tables = tables.into_iter().zip(recent).map(|(mut table, slots)| {
+            slots.iter().for_each(|slot| table.filter.add(*slot));
             table.recent = Recent::of(slots);
-            // Sorted slots fill the filter front to back.
-            table.recent.slots().for_each(|slot| table.filter.add(slot));
             Shared::new(table)
         });
         Some(Self { tables: tables.collect(), runs: Shared::new(runs), hashes, examined: 0 })
@@ -230,7 +228,7 @@ mod tests {
     use super::*;
     use crate::index::ids_of_one_shard;
     use crate::index::recent::LATEST;
-    use crate::tests::cold::Shelf;
+    use crate::tests::shelf::Shelf;
 
     static IDS: LazyLock<Vec<String>> = LazyLock::new(|| ids_of_one_shard().take(3_000).collect());
 
@@ -303,7 +301,10 @@ mod tests {
         shelf.work();
         let opened = RecordIndex::saved(&hashes, index.len(), &runs).unwrap();
         let (_, reads) = shelf.work();
-        assert!(reads <= SHARDS + hashes[0].len() / 3, "{reads} pieces are read at a start");
+        assert!(
+            reads <= 2 * SHARDS + hashes[0].len() / 3,
+            "{reads} pieces: a list and a head for each run, and some hashes"
+        );
         assert!((1..=COUNT).step_by(13).all(|n| opened.get(&format!("order-{n}"), |at| at == n - 1).is_some()));
         shelf.work();
         assert!((0..100_000).all(|n| opened.get(&format!("new-{n}"), |_| false).is_none()));

@@ -14,7 +14,7 @@ use super::filter::Filter;
 use super::recent::Recent;
 use super::records::{among, home};
 use crate::codec::{Integers, Reader, Saved, Writer, Wrong};
-use crate::piece::{List, Saver};
+use crate::piece::{List, Piece, Saver};
 
 /// Most slots in an average page.
 const PAGE: usize = 1_024;
@@ -24,10 +24,16 @@ pub(super) struct Run {
     len: usize,
     /// The shard's records below this index are in the run.
     end: u32,
-    /// `None`: evicted.
-    slots: Option<Arc<Vec<u64>>>,
+    slots: Slots,
     /// Set by the first snapshot of any clone.
     list: Arc<OnceLock<Arc<List>>>,
+}
+
+#[derive(Clone, Debug)]
+enum Slots {
+    InMemory(Arc<Vec<u64>>),
+    /// The members of the run's list. They are held, so that a look-up reads only its page.
+    Evicted(Arc<[Arc<Piece>]>),
 }
 
 /// The slots of a range of hashes.
@@ -55,13 +61,13 @@ impl Run {
         // This sort finds the ascending parts, and merges them.
         slots.sort();
         let filter = Filter::of(&slots);
-        (Self { len: slots.len(), end, slots: Some(Arc::new(slots)), list: Arc::default() }, filter)
+        (Self { len: slots.len(), end, slots: Slots::InMemory(Arc::new(slots)), list: Arc::default() }, filter)
     }
 
     /// Announces a merge, which reads every page.
     pub fn read_ahead(&self) {
-        if let Some(list) = self.list.get().filter(|_| self.slots.is_none()) {
-            List::read_ahead(std::slice::from_ref(list), 1..usize::MAX);
+        if let Slots::Evicted(pieces) = &self.slots {
+            pieces[1..].iter().for_each(|page| page.read_ahead());
         }
     }
 
@@ -84,10 +90,12 @@ impl Run {
     }
 
     fn page(&self, page: usize) -> Page {
-        let Some(slots) = &self.slots else {
-            // Only a saved run is evicted.
-            let saved = self.list.get().and_then(|list| list.records(1 + page, Integers::Fixed).pop());
-            return saved.unwrap_or_else(|| unreachable!("page {page} of an evicted run is not saved"));
+        let slots = match &self.slots {
+            Slots::InMemory(slots) => slots,
+            Slots::Evicted(pieces) => {
+                let saved = pieces[1 + page].records(Integers::Fixed).pop();
+                return saved.unwrap_or_else(|| unreachable!("page {page} of a run has no bytes"));
+            }
         };
         let begin = |page| slots.partition_point(|slot| home(*slot, self.pages()) < page);
         Page(slots[begin(page)..begin(page + 1)].to_vec())
@@ -95,7 +103,8 @@ impl Run {
 
     /// The run without its slots; `None` if they are evicted already, or not saved yet.
     pub fn evicted(&self) -> Option<Self> {
-        (self.slots.is_some() && self.list.get().is_some()).then(|| Self { slots: None, ..self.clone() })
+        let list = self.list.get().filter(|_| matches!(self.slots, Slots::InMemory(_)))?;
+        Some(Self { slots: Slots::Evicted(list.members().into()), ..self.clone() })
     }
 
     /// Writes the run, unless the store has it.
@@ -106,35 +115,48 @@ impl Run {
                 self.page(page).write(&mut to);
                 to.bytes
             };
-            saver.put([self.head(shard)?].into_iter().chain((0..self.pages()).map(page)))
+            saver.put([self.head(shard)].into_iter().chain((0..self.pages()).map(page)))
         })
     }
 
     /// The bytes of the head. The shard's own filter won't do, because it has the recent ids too.
-    fn head(&self, shard: u32) -> Option<Vec<u8>> {
-        let Self { len, end, slots, list } = self;
-        let Some(slots) = slots else { return list.get().map(|list| list.bytes(0)) };
+    fn head(&self, shard: u32) -> Vec<u8> {
+        let Self { len, end, slots, list: _ } = self;
+        let slots = match slots {
+            Slots::InMemory(slots) => slots,
+            Slots::Evicted(pieces) => return pieces[0].bytes(),
+        };
         let mut to = Writer::default();
         to.u32(shard);
         to.u32(*end);
         to.len(*len);
         Filter::of(slots).write(&mut to);
-        Some(to.bytes)
+        to.bytes
     }
 
-    /// Opens a saved run, and returns it with its shard and its filter. `None`: the list is no run.
-    pub fn saved(list: &Arc<List>) -> Option<(u32, Self, Filter)> {
-        let head = (list.len() > 1).then(|| list.bytes(0))?;
+    /// Opens saved runs, and returns each with its shard and its filter. `None`: the list is no run.
+    pub fn all_saved(lists: &[Arc<List>]) -> impl Iterator<Item = Option<(u32, Self, Filter)>> {
+        let members = List::members_of(lists);
+        members.iter().filter_map(|pieces| pieces.first()).for_each(|head| head.read_ahead());
+        lists.iter().zip(members).map(|(list, pieces)| Self::saved(list, pieces))
+    }
+
+    fn saved(list: &Arc<List>, pieces: Vec<Arc<Piece>>) -> Option<(u32, Self, Filter)> {
+        let head = (pieces.len() > 1).then(|| pieces[0].bytes())?;
         let mut from = Reader::new(&head);
         let (shard, end, len) = (from.u32().ok()?, from.u32().ok()?, usize::try_from(from.u64().ok()?).ok()?);
         (list.len() - 1 == len.div_ceil(PAGE)).then_some(())?;
         let filter = Filter::read(&mut from, len)?;
-        from.is_empty().then(|| (shard, Self { len, end, slots: None, list: Arc::new(list.clone().into()) }, filter))
+        let run = Self { len, end, slots: Slots::Evicted(pieces.into()), list: Arc::new(list.clone().into()) };
+        from.is_empty().then_some((shard, run, filter))
     }
 
     /// Bytes of the slots.
     #[cfg(test)]
     pub fn memory(&self) -> usize {
-        self.slots.as_ref().map_or(0, |slots| size_of_val(&slots[..]))
+        match &self.slots {
+            Slots::InMemory(slots) => size_of_val(&slots[..]),
+            Slots::Evicted(_) => 0,
+        }
     }
 }

@@ -57,15 +57,14 @@ pub struct SavedSnapshot {
 }
 
 impl Needed {
-    /// Finds the pieces that a root names; `None` if a piece is missing. Lists that it shares with `known`, another snapshot in this store, are not
-    /// read again.
+    /// Finds the pieces that a root names; `None` if a piece is missing.
     ///
     /// # Errors
     /// A root that can't be read.
-    pub fn find(store: &Arc<dyn ColdStore>, root: &[u8], known: &Self) -> Result<Option<Self>, SnapshotError> {
+    pub fn find(store: &Arc<dyn ColdStore>, root: &[u8]) -> Result<Option<Self>, SnapshotError> {
         let (_, kinds) = read_root(root)?;
         let find = |(kind, names): (String, Vec<PieceName>)| {
-            let lists = List::find_all(store, &names, known.lists(&kind))?;
+            let lists = names.iter().map(|name| List::find(store, name)).collect::<Option<_>>()?;
             Some((kind, lists))
         };
         Ok(kinds.into_iter().map(find).collect::<Option<_>>().map(Self))
@@ -211,7 +210,7 @@ impl State {
     /// See [`SnapshotError`]; also a missing piece.
     pub fn open_saved(store: &Arc<dyn ColdStore>, root: &[u8]) -> Result<(Self, Needed), SnapshotError> {
         let incomplete = || SnapshotError::Incomplete { expected: "a piece".to_owned(), got: "none".to_owned() };
-        let needed = Needed::find(store, root, &Needed::default())?.ok_or_else(incomplete)?;
+        let needed = Needed::find(store, root)?.ok_or_else(incomplete)?;
         let (head, _) = read_root(root)?;
         let (mut state, counts) = Self::begin(head);
         state.orders.keep_in(store.clone());

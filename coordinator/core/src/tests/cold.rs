@@ -1,10 +1,9 @@
 //! Tests records evicted to disk: answers stay the same, and the store keeps no piece that nothing needs.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use proptest::prelude::*;
-use sha2::{Digest, Sha256};
 use stockmesh_proto::common::v1::ShortagePolicy;
 use stockmesh_proto::raft::v1::command::Kind;
 use stockmesh_proto::raft::v1::{CancelOrder, RequestRefund};
@@ -13,6 +12,7 @@ use stockmesh_types::{AllocationId, Incarnation, OrderId, Reason};
 use super::audit::audit;
 use super::network::{Network, step};
 use super::refunds::{authorise, ship, sold};
+use super::shelf::Shelf;
 use super::transfers::opened;
 use super::world::{World, order};
 use crate::codec::{Reader, Saved, Writer};
@@ -20,70 +20,7 @@ use crate::cold::{Cold, ColdVec, MOST_WARM};
 use crate::index::ids_of_one_shard;
 use crate::piece::{LIST, Saver};
 use crate::snapshot::Needed;
-use crate::{ColdStore, PieceName, SavedSnapshot, SnapshotChunk, SnapshotError, State, Stored};
-
-/// Keeps bytes in memory, and counts calls.
-#[derive(Debug, Default)]
-pub struct Shelf {
-    kept: Mutex<BTreeMap<u64, Vec<u8>>>,
-    /// Every place that a name ever had. Places are not reused.
-    named: Mutex<BTreeMap<PieceName, Vec<u64>>>,
-    places: Mutex<u64>,
-    reads: Mutex<usize>,
-    puts: Mutex<usize>,
-    full: Mutex<bool>,
-}
-
-impl Shelf {
-    pub fn pieces(&self) -> usize {
-        self.kept.lock().unwrap().len()
-    }
-
-    /// Puts and reads since the last call.
-    pub fn work(&self) -> (usize, usize) {
-        (std::mem::take(&mut *self.puts.lock().unwrap()), std::mem::take(&mut *self.reads.lock().unwrap()))
-    }
-
-    /// Each use of a piece has a place of its own, so that a second free is noticed.
-    fn keep(&self, name: PieceName, bytes: Vec<u8>) -> u64 {
-        let mut next = self.places.lock().unwrap();
-        let place = *next;
-        *next += 1;
-        self.kept.lock().unwrap().insert(place, bytes);
-        self.named.lock().unwrap().entry(name).or_default().push(place);
-        place
-    }
-}
-
-impl ColdStore for Shelf {
-    fn put(&self, bytes: &[u8]) -> Option<Stored> {
-        if *self.full.lock().unwrap() {
-            return None;
-        }
-        *self.puts.lock().unwrap() += 1;
-        let name = Sha256::digest(bytes).into();
-        Some(Stored { place: self.keep(name, bytes.to_vec()), name })
-    }
-
-    fn find(&self, name: &PieceName) -> Option<u64> {
-        let places = self.named.lock().unwrap().get(name)?.clone();
-        let found = places.iter().find_map(|place| self.kept.lock().unwrap().get(place).cloned())?;
-        Some(self.keep(*name, found))
-    }
-
-    fn get(&self, place: u64) -> Vec<u8> {
-        *self.reads.lock().unwrap() += 1;
-        self.kept.lock().unwrap().get(&place).expect("nobody asks for what was freed").clone()
-    }
-
-    fn free(&self, place: u64) {
-        self.kept.lock().unwrap().remove(&place).expect("a piece is freed once");
-    }
-
-    fn unreadable(&self, place: u64, why: &str) -> ! {
-        panic!("piece {place}: {why}")
-    }
-}
+use crate::{ColdStore, SavedSnapshot, SnapshotChunk, SnapshotError, State};
 
 #[derive(Clone, Debug, PartialEq)]
 struct Value {
@@ -574,19 +511,14 @@ fn a_snapshot_puts_what_changed_and_is_opened_without_reading_orders() {
     audit(&opened);
     assert_eq!(bytes(&opened), bytes(&world.state));
 
-    // Beside a known snapshot, only the changed lists are read.
-    shelf.work();
-    let older = Needed::find(&store, &first.root, &needed).unwrap().unwrap();
-    assert!((1..=4).contains(&shelf.work().1) && older.names().eq(first.needed.names()));
-
     // Kept by its snapshot alone, and gone with it.
     let expected = bytes(&world.state);
-    drop((world, opened, first, again, needed, older));
+    drop((world, opened, first, again, needed));
     assert_eq!(bytes(&State::open_saved(&store, &changed.root).unwrap().0), expected);
     let root = changed.root.clone();
     drop(changed);
     assert_eq!(shelf.pieces(), 0);
-    assert!(Needed::find(&store, &root, &Needed::default()).unwrap().is_none());
+    assert!(Needed::find(&store, &root).unwrap().is_none());
     let refused = |root: &[u8]| State::open_saved(&store, root).unwrap_err();
     assert!(matches!(refused(&root), SnapshotError::Incomplete { .. }), "a piece is missing");
     assert!(matches!(refused(&root[..root.len() - 1]), SnapshotError::Malformed { .. }), "the root is cut");

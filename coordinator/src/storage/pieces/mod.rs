@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   <data_dir>/snapshots/pieces/<number>.pack             [`pack`]
+//!   <data_dir>/snapshots/pieces/summary                   [`summary`]
 //!
 //!   put ──> the open pack, sealed with each snapshot ──> full ──no piece is needed──> removed, after the next seal
 //!                                                         └──most are not needed──> the rest is put into the open pack
@@ -11,13 +12,19 @@
 //! startup, the folders' pieces are looked up and the rest is swept away ([`Pieces::sweep`]). A crash leaves at worst unneeded packs, which that
 //! sweep removes.
 //!
+//! Most pieces are members of lists that nobody reads. Memory and a start must not grow with them, so such lists are folded: see [`folding`].
+//!
 //! Reading a damaged piece ends the process, because no correct answer is possible without it. If no snapshot refers to the piece, a restart discards
 //! it and rebuilds its records from the log. Snapshots share their pieces, so an older snapshot may have the same damage. If a restart does not help,
 //! the replica must be replaced.
 //! Must not know: the meaning of the bytes.
 
 mod cached;
+mod folding;
+mod lists;
 mod pack;
+mod slots;
+mod summary;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -25,14 +32,15 @@ mod tests;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError, TryLockError};
+use std::sync::{Mutex, MutexGuard, PoisonError, RwLock, TryLockError};
 
 use sha2::{Digest, Sha256};
 use stockmesh_coordinator_core::{ColdStore, PieceName, Reads, Stored};
 
 use super::{StorageFault, cache, make_folder, steps, sync_folder};
 use cached::Cached;
-use pack::{Index, Pack, Span};
+use pack::{Index, Pack};
+use summary::Summary;
 use table::{Kept, Table};
 
 /// Size at which a new pack is started.
@@ -49,7 +57,11 @@ pub struct Pieces {
     pack_bytes: u64,
     /// The writer's side. Locked before the table.
     writing: Mutex<Writing>,
+    /// Held for reading while unfolded lists must stay so. Locked before the table.
+    unfolding: RwLock<()>,
     table: Mutex<Table>,
+    /// Packs whose indexes the start has not read. Locked before the table.
+    unread: Mutex<Vec<u32>>,
     cached: Mutex<Cached>,
     /// The last write failed. The failure is reported only once until a write succeeds.
     failing: AtomicBool,
@@ -67,13 +79,14 @@ struct Writing {
 }
 
 /// Contents of the folder.
+#[cfg(test)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PiecesStanding {
     /// Files.
     pub packs: usize,
-    /// Pieces that are needed.
+    /// Pieces that are needed, without the locators of lists.
     pub pieces: usize,
-    /// Bytes of these.
+    /// Bytes that are needed.
     pub live_bytes: u64,
     /// Bytes of all files, about.
     pub bytes: u64,
@@ -95,12 +108,29 @@ impl Pieces {
 
     fn with_packs_of(folder: &Path, pack_bytes: u64) -> Result<Self, StorageFault> {
         make_folder(folder)?;
-        let numbers = numbers(folder)?;
-        let mut writing = Writing { next: numbers.last().map_or(0, |last| last + 1), ..Writing::default() };
-        let open = |number| Ok(Pack::open(folder, number)?.map(|(pack, index)| (number, pack, index)));
-        let mut table = Table::of(numbers.into_iter().map(open).filter_map(Result::transpose))?;
-        // Writes go on in the latest pack.
-        if let Some((number, kept)) = table.packs.iter_mut().next_back().filter(|(_, kept)| kept.pack.end < pack_bytes)
+        let (numbers, summary) = (numbers(folder)?, Summary::read(folder));
+        // The summary may name a removed pack, whose number must not return.
+        let last = numbers.iter().chain(summary.ends.keys()).max();
+        let mut writing = Writing { next: last.map_or(0, |last| last + 1), ..Writing::default() };
+        let (mut table, mut unread) = (Table::default(), Vec::new());
+        table.is_opening = !numbers.is_empty();
+        for number in numbers {
+            let pack = Pack::unchecked(folder, number)?;
+            if pack.end >= pack_bytes && summary.ends.get(&number) == Some(&pack.end) {
+                table.packs.insert(number, Kept::new(pack, false));
+                unread.push(number);
+            } else if let Some((pack, index)) = Pack::open(folder, number)? {
+                // A killed process may have left its last seal unsynced. Older copies of these pieces may be removed now.
+                pack.file.sync_data().map_err(StorageFault::io("could not sync", &pack.path))?;
+                table.packs.insert(number, Kept::new(pack, false));
+                table.add_all(number, &index);
+            }
+        }
+        sync_folder(folder)?;
+        table.add_folded(&summary);
+        // Writes go on in the latest pack. A pack that lost bytes must not grow back to the length in the summary.
+        if let Some((number, kept)) = table.packs.iter_mut().next_back()
+            && (summary.ends.get(number).copied().unwrap_or(0)..pack_bytes).contains(&kept.pack.end)
         {
             kept.open = true;
             writing.open.push((*number, kept.pack.clone(), Vec::new()));
@@ -109,7 +139,9 @@ impl Pieces {
             folder: folder.to_owned(),
             pack_bytes,
             writing: Mutex::new(writing),
+            unfolding: RwLock::default(),
             table: Mutex::new(table),
+            unread: Mutex::new(unread),
             cached: Mutex::default(),
             failing: AtomicBool::new(false),
             written: AtomicU64::new(0),
@@ -121,6 +153,8 @@ impl Pieces {
     /// # Errors
     /// I/O.
     pub fn sweep(&self) -> Result<(), StorageFault> {
+        Summary::remove_unfinished(&self.folder)?;
+        lock(&self.unread).clear();
         let mut table = lock(&self.table);
         table.forget_unused();
         let Table { packs, emptied, .. } = &mut *table;
@@ -133,13 +167,14 @@ impl Pieces {
         remove_all(std::mem::take(emptied))
     }
 
-    /// Makes all stored pieces durable, then removes packs that were already unneeded.
+    /// Makes all stored pieces durable, folds idle lists, and removes packs that were already unneeded.
     ///
     /// # Errors
     /// I/O.
     pub fn seal(&self) -> Result<(), StorageFault> {
         let emptied = std::mem::take(&mut lock(&self.table).emptied);
         let mut writing = lock(&self.writing);
+        self.write_locators(&mut writing)?;
         for (_, pack, pieces) in writing.open.iter_mut().filter(|(_, _, pieces)| !pieces.is_empty()) {
             pack.seal(pieces)?;
             pieces.clear();
@@ -155,7 +190,13 @@ impl Pieces {
             }
             table.drop_emptied(*number);
         }
-        drop((table, writing));
+        let summary = table.summary();
+        drop(table);
+        if let Err(fault) = summary.write(&self.folder) {
+            tracing::warn!(%fault, "the summary of the pieces is not written: the next start takes longer");
+        }
+        self.fold_idle();
+        drop(writing);
         remove_all(emptied)
     }
 
@@ -186,6 +227,10 @@ impl Pieces {
     pub fn tidy(&self, pause: &mut dyn FnMut()) -> Result<u64, StorageFault> {
         let (mut moved, wasteful) = (0, lock(&self.table).wasteful());
         for number in wasteful {
+            if moved >= MOVED_AT_ONCE {
+                break;
+            }
+            self.unfold_users_of(number)?;
             let places = lock(&self.table).used_in(number);
             for place in places {
                 if moved >= MOVED_AT_ONCE {
@@ -207,7 +252,8 @@ impl Pieces {
             let Some(kept) = table.packs.get(&from) else { return Ok(0) };
             (slot, kept.pack.clone())
         };
-        let bytes = pack.read(slot.span)?;
+        // The piece may be a locator.
+        let bytes = pack.read(slot.span).inspect_err(|_| Summary::remove(&self.folder))?;
         let mut writing = lock(&self.writing);
         let (number, index) = self.append(&mut writing, &[(slot.name, &bytes)])?;
         let span = index[0].1;
@@ -224,7 +270,7 @@ impl Pieces {
             let number = writing.next;
             let pack = Pack::create(&self.folder, number)?;
             writing.next += 1;
-            lock(&self.table).packs.insert(number, Kept { pack: pack.clone(), open: true, live: 0, pieces: 0 });
+            lock(&self.table).packs.insert(number, Kept::new(pack.clone(), true));
             writing.open.push((number, pack, Vec::new()));
         }
         let Some((number, pack, pieces)) = writing.open.last_mut() else {
@@ -241,32 +287,45 @@ impl Pieces {
         Ok((*number, index))
     }
 
-    /// Writes the pieces that are not here, and begins one use of each piece.
+    /// As [`Pieces::store`]. Releases the lock before it advises the page cache.
     fn write(
         &self,
         mut writing: MutexGuard<'_, Writing>,
         pieces: &[(PieceName, &[u8])],
         reads: Reads,
     ) -> Result<Vec<Stored>, StorageFault> {
+        let (stored, (number, index)) = self.store(&mut writing, pieces)?;
+        drop(writing);
+        // A snapshot that stores a folded list again has just written its members again. The next snapshot must find them.
+        self.unfold_intact(stored.iter().map(|stored| stored.place as usize));
+        if reads == Reads::Seldom {
+            self.release_older(number, &index);
+        }
+        Ok(stored)
+    }
+
+    /// Writes the pieces that are not in the table, and begins one use of each piece. A member of a folded list is written again, because a search
+    /// would cost more. Also returns the pack and the index of the written pieces.
+    fn store(
+        &self,
+        writing: &mut Writing,
+        pieces: &[(PieceName, &[u8])],
+    ) -> Result<(Vec<Stored>, (u32, Index)), StorageFault> {
         // Known pieces are used from here on, so that none is freed during the write.
-        let known: Vec<Option<u64>> = pieces.iter().map(|(name, _)| self.find(name)).collect();
+        let known: Vec<Option<u64>> = pieces.iter().map(|(name, _)| lock(&self.table).find(name)).collect();
         let mut names = BTreeSet::new();
         let new = pieces.iter().zip(&known).filter(|((name, _), known)| known.is_none() && names.insert(name));
         let new: Vec<_> = new.map(|(piece, _)| *piece).collect();
-        let appended = if new.is_empty() { Ok((0, Index::new())) } else { self.append(&mut writing, &new) };
+        let appended = if new.is_empty() { Ok((0, Index::new())) } else { self.append(writing, &new) };
         let (number, index) = appended.inspect_err(|_| known.iter().flatten().for_each(|place| self.free(*place)))?;
         let mut table = lock(&self.table);
-        index.iter().for_each(|(name, span)| table.add(*name, number, *span));
+        table.add_all(number, &index);
         let stored = pieces
             .iter()
             .zip(known)
             .map(|((name, _), known)| known.or_else(|| table.find(name)).map(|place| Stored { place, name: *name }));
         let stored: Option<Vec<Stored>> = stored.collect();
-        drop((table, writing));
-        if reads == Reads::Seldom {
-            self.release_older(number, &index);
-        }
-        stored.ok_or_else(|| StorageFault::Corrupt("a written piece is gone".to_owned()))
+        Ok((stored.ok_or_else(|| StorageFault::Corrupt("a written piece is gone".to_owned()))?, (number, index)))
     }
 
     /// Releases as many old pieces from the page cache as were just written.
@@ -300,20 +359,15 @@ impl Pieces {
     /// # Errors
     /// I/O and damage.
     pub fn read(&self, place: u64) -> Result<Vec<u8>, StorageFault> {
-        let (pack, span) = self.locate(place).ok_or_else(|| StorageFault::Corrupt(format!("piece {place} is gone")))?;
+        let located = lock(&self.table).locate(place as usize);
+        let (pack, span) = located.ok_or_else(|| StorageFault::Corrupt(format!("piece {place} is gone")))?;
         pack.read(span)
     }
 
-    fn locate(&self, place: u64) -> Option<(Pack, Span)> {
-        let table = lock(&self.table);
-        let slot = table.slot(usize::try_from(place).ok()?)?;
-        Some((table.packs.get(&slot.pack)?.pack.clone(), slot.span))
-    }
-
-    /// Whether a piece is here.
+    /// Whether a piece is here. May read every list.
     #[must_use]
     pub fn has(&self, name: &PieceName) -> bool {
-        lock(&self.table).place_of(name).is_some()
+        self.search(|table| table.place_of(name)).unwrap_or_else(|fault| self.end(&fault)).is_some()
     }
 
     /// Bytes of pieces that were written since the start.
@@ -322,17 +376,20 @@ impl Pieces {
         self.written.load(Ordering::Relaxed)
     }
 
-    /// Contents of the folder.
+    /// Contents of the folder. Unfolds all lists, which would otherwise count shared members twice.
+    #[cfg(test)]
     #[must_use]
     pub fn standing(&self) -> PiecesStanding {
+        self.search(|_| None::<()>).unwrap();
         let table = lock(&self.table);
         let packs = table.packs.values();
-        packs.fold(PiecesStanding::default(), |sum, kept| PiecesStanding {
+        let all = packs.fold(PiecesStanding::default(), |sum, kept| PiecesStanding {
             packs: sum.packs + 1,
             pieces: sum.pieces + kept.pieces,
             live_bytes: sum.live_bytes + kept.live,
             bytes: sum.bytes + kept.pack.end,
-        })
+        });
+        PiecesStanding { pieces: all.pieces - table.summary().lists.len(), ..all }
     }
 
     fn end(&self, fault: &StorageFault) -> ! {
@@ -389,11 +446,15 @@ impl ColdStore for Pieces {
     }
 
     fn find(&self, name: &PieceName) -> Option<u64> {
-        lock(&self.table).find(name)
+        self.search(|table| table.find(name)).unwrap_or_else(|fault| self.end(&fault))
     }
 
-    fn find_all(&self, names: &[PieceName]) -> Option<Vec<u64>> {
-        lock(&self.table).find_all(names)
+    fn keep_members(&self, list: u64) -> Option<usize> {
+        self.keep_list(list as usize).unwrap_or_else(|fault| self.end(&fault))
+    }
+
+    fn members(&self, list: u64) -> Vec<Stored> {
+        self.members_of(list as usize).unwrap_or_else(|fault| self.end(&fault))
     }
 
     fn get(&self, place: u64) -> Vec<u8> {
@@ -401,15 +462,17 @@ impl ColdStore for Pieces {
     }
 
     fn read_ahead(&self, place: u64) {
-        if let Some((pack, span)) = self.locate(place) {
+        let table = lock(&self.table);
+        let place = place as usize;
+        let located = [Some(place), table.lists.folded_locator(place)].map(|place| table.locate(place?));
+        drop(table);
+        for (pack, span) in located.into_iter().flatten() {
             cache::read_ahead(&pack.file, span.offset..span.end());
         }
     }
 
     fn free(&self, place: u64) {
-        if let Ok(place) = usize::try_from(place) {
-            lock(&self.table).free(place);
-        }
+        lock(&self.table).free(place as usize);
     }
 
     fn unreadable(&self, place: u64, why: &str) -> ! {

@@ -74,24 +74,43 @@ impl Pack {
         Ok(Self { file: Arc::new(file), path, end: MAGIC.len() as u64, sealed: 0 })
     }
 
-    /// Opens a pack, truncates its unsealed tail, and reads its index. `None`: the pack has no seal.
+    /// Opens a pack, truncates its unsealed tail, and reads its index. `None`: the pack has no seal, or a damaged one.
     pub fn open(folder: &Path, number: u32) -> Result<Option<(Self, Index)>, StorageFault> {
+        let whole = Self::unchecked(folder, number)?;
+        let (path, length) = (&whole.path, whole.end);
+        let last = last_seal(&whole.file, length).map_err(StorageFault::io("could not read", path))?;
+        let Some(end) = last else { return Ok(None) };
+        let pack = Self { end, sealed: end, ..whole.clone() };
+        let Some(index) = pack.index()? else { return Ok(None) };
+        if end < length {
+            tracing::info!(file = %path.display(), cut_bytes = length - end, "cut pieces that no snapshot names");
+            pack.file
+                .set_len(end)
+                .and_then(|()| pack.file.sync_all())
+                .map_err(StorageFault::io("could not cut", path))?;
+        }
+        Ok(Some((pack, index)))
+    }
+
+    /// Opens a pack without a read, as if it ended with a seal.
+    pub fn unchecked(folder: &Path, number: u32) -> Result<Self, StorageFault> {
         let path = folder.join(file_name(number));
         let io = || StorageFault::io("could not read", &path);
         let file = File::options().read(true).write(true).open(&path).map_err(io())?;
-        let length = file.metadata().map_err(io())?.len();
-        let Some((end, (mut index, mut at))) = last_seal(&file, length).map_err(io())? else { return Ok(None) };
+        let end = file.metadata().map_err(io())?.len();
+        Ok(Self { file: Arc::new(file), path, end, sealed: end })
+    }
+
+    /// Reads the indexes of all seals. `None`: one is damaged, and takes all with it, because nobody knows its pieces.
+    pub fn index(&self) -> Result<Option<Index>, StorageFault> {
+        let (mut index, mut at) = (Index::new(), self.sealed);
         while at > 0 {
-            // An earlier one that is damaged takes all with it: nobody knows what it named.
-            let Some((pieces, before)) = seal_at(&file, at).map_err(io())? else { return Ok(None) };
+            let seal = seal_at(&self.file, at).map_err(StorageFault::io("could not read", &self.path))?;
+            let Some((pieces, before)) = seal else { return Ok(None) };
             index.extend(pieces);
             at = before;
         }
-        if end < length {
-            tracing::info!(file = %path.display(), cut_bytes = length - end, "cut pieces that no snapshot names");
-            file.set_len(end).and_then(|()| file.sync_all()).map_err(StorageFault::io("could not cut", &path))?;
-        }
-        Ok(Some((Self { file: Arc::new(file), path, end, sealed: end }, index)))
+        Ok(Some(index))
     }
 
     pub fn read(&self, span: Span) -> Result<Vec<u8>, StorageFault> {
@@ -173,10 +192,10 @@ fn seal_at(file: &File, end: u64) -> std::io::Result<Option<Seal>> {
     Ok(Some((index.as_chunks::<INDEXED>().0.iter().take(number(8) as usize).map(indexed).collect(), before)))
 }
 
-/// The last seal, and its end. This is the end of the file, unless a write was interrupted.
-fn last_seal(file: &File, length: u64) -> std::io::Result<Option<(u64, Seal)>> {
-    if let Some(seal) = seal_at(file, length)? {
-        return Ok(Some((length, seal)));
+/// The end of the last seal. This is the end of the file, unless a write was interrupted.
+fn last_seal(file: &File, length: u64) -> std::io::Result<Option<u64>> {
+    if seal_at(file, length)?.is_some() {
+        return Ok(Some(length));
     }
     let mut end = length;
     while end >= (MAGIC.len() + SEAL) as u64 {
@@ -187,8 +206,8 @@ fn last_seal(file: &File, length: u64) -> std::io::Result<Option<(u64, Seal)>> {
         let ends = bytes.windows(SEALED.len()).enumerate().rev().filter(|(_, bytes)| *bytes == SEALED);
         for (at, _) in ends {
             let end = from + (at + SEALED.len()) as u64;
-            if let Some(seal) = seal_at(file, end)? {
-                return Ok(Some((end, seal)));
+            if seal_at(file, end)?.is_some() {
+                return Ok(Some(end));
             }
         }
         if from == 0 {

@@ -1,5 +1,7 @@
 //! Tests pieces on real files: kept once, found again, moved, removed, torn.
 
+mod lists;
+
 use std::collections::BTreeSet;
 
 use super::*;
@@ -75,22 +77,6 @@ fn pieces_of_one_write_are_stored_once_each_or_not_at_all() {
 }
 
 #[test]
-fn pieces_of_a_list_are_found_all_or_none_and_a_freed_neighbour_is_gone() {
-    let folder = tempfile::tempdir().unwrap();
-    let pieces = Pieces::open(folder.path()).unwrap();
-    let places = put(&pieces, 0..10);
-    pieces.free(places[6]);
-    assert_eq!(pieces.find_all(&[4, 5, 6].map(name)), None);
-    let listed = [2, 3, 4, 5, 9, 0, 0];
-    let found = pieces.find_all(&listed.map(name)).unwrap();
-    assert_eq!(found, listed.map(|n| places[n as usize]));
-    places.iter().for_each(|place| pieces.free(*place));
-    assert_eq!(pieces.standing().pieces, 6, "the list keeps its pieces");
-    found.iter().for_each(|place| pieces.free(*place));
-    assert_eq!(pieces.standing().pieces, 0, "the failed search keeps none");
-}
-
-#[test]
 fn whenever_the_process_ends_sealed_pieces_are_there_and_nothing_else_stays() {
     let folder = tempfile::tempdir().unwrap();
     let pieces = Pieces::with_packs_of(folder.path(), 1_500).unwrap();
@@ -158,7 +144,7 @@ fn a_start_keeps_one_copy_of_a_piece_and_gives_each_unused_place_to_one_new_piec
     // As after a crash that follows the move of a whole pack.
     std::fs::copy(folder.path().join(pack::file_name(0)), folder.path().join(pack::file_name(1))).unwrap();
     let again = Pieces::with_packs_of(folder.path(), 1_000).unwrap();
-    let mut places = again.find_all(&[0, 1, 2, 9, 0].map(name)).unwrap();
+    let mut places = Vec::from([0, 1, 2, 9, 0].map(|n| again.find(&name(n)).unwrap()));
     assert_eq!(places.pop(), Some(places[0]));
     again.sweep().unwrap();
     assert_eq!((again.standing().pieces, names(folder.path()).len()), (4, 1));
@@ -166,6 +152,20 @@ fn a_start_keeps_one_copy_of_a_piece_and_gives_each_unused_place_to_one_new_piec
     places.extend(put(&again, 20..40));
     assert!(places.iter().map(|place| again.get(*place)).eq([0, 1, 2, 9].into_iter().chain(20..40).map(piece)));
     assert_eq!(places.iter().max(), Some(&23));
+}
+
+/// The newest snapshot may turn out to be damaged after some of its pieces were found.
+#[test]
+fn a_piece_that_is_freed_during_a_start_stays_for_an_older_snapshot() {
+    let folder = tempfile::tempdir().unwrap();
+    let pieces = Pieces::with_packs_of(folder.path(), 100).unwrap();
+    put(&pieces, 0..2);
+    pieces.seal().unwrap();
+    let again = Pieces::with_packs_of(folder.path(), 100).unwrap();
+    again.free(again.find(&name(0)).unwrap());
+    let places = [0, 1].map(|n| again.find(&name(n)).unwrap());
+    again.sweep().unwrap();
+    assert_eq!(places.map(|place| again.get(place)), [0, 1].map(piece));
 }
 
 #[test]

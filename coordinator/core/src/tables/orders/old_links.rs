@@ -137,7 +137,7 @@ mod tests {
 
     use super::*;
     use crate::ColdStore;
-    use crate::tests::cold::Shelf;
+    use crate::tests::shelf::Shelf;
 
     fn save(links: &OldLinks, store: &Arc<dyn ColdStore>) -> Vec<Arc<List>> {
         links.save(&mut Saver { store, pause: &mut || () }).unwrap()
