@@ -21,10 +21,13 @@ impl ExplanationService for Explanations {
         let missing = || Reject::new(Reason::MissingField, "name an order, or give one").field("order_id");
         let subject = request.into_inner().subject.ok_or_else(|| to_status(&missing()))?;
         self.linearize().await?;
+        let live = self.handle.state().clone();
         let explain = move |state: &State| match &subject {
-            Subject::OrderId(id) => OrderId::new(id)
-                .map_err(|reject| reject.field("order_id"))
-                .and_then(|id| decide::explain_placed(state, &id)),
+            Subject::OrderId(id) => {
+                let id = OrderId::new(id).map_err(|reject| reject.field("order_id"))?;
+                let index = decide::find_placed(&live.read(), &id)?;
+                decide::explain_placed(state, &id, index)
+            }
             Subject::Order(order) => validate::order(order).and_then(|()| decide::explain(state, order)),
         };
         self.studies.run(explain).await

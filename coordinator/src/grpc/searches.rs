@@ -1,6 +1,6 @@
 //! Long-running searches of the state: quotes, explanations, and trials of other sourcing rules.
 //!
-//! Searches use a copy-on-write copy of the state. Only a few run at a time, off the request threads, so they delay neither the log nor a leader's
+//! Searches use a copy of the state, without order ids. Only a few run at a time, off the request threads, so they delay neither the log nor a leader's
 //! heartbeats. Excess searches are refused with a retry delay.
 //! Must not know: the aim of a search.
 
@@ -33,7 +33,7 @@ pub(super) struct Searches {
     places: Arc<Semaphore>,
     turns: Arc<Semaphore>,
     patience: Duration,
-    /// Zero: each search gets its own fresh copy. Only such a copy finds orders by id.
+    /// Zero: each search gets its own fresh copy.
     shared_for: Duration,
     shared: Arc<Mutex<Option<Arc<State>>>>,
 }
@@ -78,8 +78,7 @@ impl Searches {
         let searched = tokio::task::spawn_blocking(move || {
             let _until_it_ends = (place, turn);
             if shared_for.is_zero() {
-                let copy = state.read().clone();
-                return search(&copy);
+                return search(&state.copy());
             }
             search(&recent(&state, &shared, shared_for))
         });

@@ -65,14 +65,25 @@ fn explain_without(state: &State, order: &Order, declined: &[u32]) -> Result<Exp
     })
 }
 
-/// Explains a placed order: its first decision, and the decision if the whole order came now with its unshipped units freed.
+/// The index of a placed order, for [`explain_placed`].
 ///
 /// # Errors
 /// [`Reason::UnknownOrder`].
-pub fn explain_placed(state: &State, id: &OrderId) -> Result<ExplainOrderResponse, Reject> {
-    let unknown = || Reject::new(Reason::UnknownOrder, format!("there is no order {id}")).field("order_id");
-    let index = state.orders.by_id(id.as_str()).ok_or_else(unknown)?;
-    let placed = state.order(id).ok_or_else(unknown)?;
+pub fn find_placed(state: &State, id: &OrderId) -> Result<u32, Reject> {
+    state.orders.by_id(id.as_str()).ok_or_else(|| unknown(id))
+}
+
+fn unknown(id: &OrderId) -> Reject {
+    Reject::new(Reason::UnknownOrder, format!("there is no order {id}")).field("order_id")
+}
+
+/// Explains a placed order: its first decision, and the decision if the whole order came now with its unshipped units freed. `state` may be a copy
+/// without order ids.
+///
+/// # Errors
+/// [`Reason::UnknownOrder`]: the order is newer than the copy.
+pub fn explain_placed(state: &State, id: &OrderId, index: u32) -> Result<ExplainOrderResponse, Reject> {
+    let placed = state.order_at(index).ok_or_else(|| unknown(id))?;
     // Shares everything with the state but the changes made here.
     let mut before = state.clone();
     before.take_back(index);

@@ -30,7 +30,7 @@ pub(crate) mod whereabouts;
 pub use amendment::amendment;
 pub use backorders::backorders;
 pub use distance::distance_km;
-pub use explain::{explain, explain_placed};
+pub use explain::{explain, explain_placed, find_placed};
 pub use order::{Beside, OrderDecision, order, order_beside, order_of, quote, quote_at};
 pub use overlay::Overlay;
 pub use reservations::reservation;

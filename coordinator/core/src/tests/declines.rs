@@ -8,7 +8,6 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{AllocationDeclined, DeclineReason};
 use stockmesh_proto::raft::v1::command::Kind;
 use stockmesh_proto::raft::v1::{CancelOrder, RaiseFeatureLevel};
-use stockmesh_types::OrderId;
 
 use super::audit::audit;
 use super::world::{World, key, order};
@@ -49,7 +48,7 @@ fn a_node_without_capacity_keeps_the_units_and_is_asked_again_the_next_day() {
         let mut world = declined(reason);
         assert_eq!(waiting(&world), [3, 2], "the second has what the first leaves");
         assert_eq!(open_exceptions(&world), [""; 0]);
-        let explained = decide::explain_placed(&world.state, &OrderId::new("first").unwrap()).unwrap();
+        let explained = world.explain_placed("first").unwrap();
         assert_eq!(explained.finalists[0].sourcing.as_ref().unwrap().short_units, 3, "nobody would ship it now");
         assert_eq!(explained.excluded[0].fence(), Fence::Declined);
         // A snapshot knows of it.

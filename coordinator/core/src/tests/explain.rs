@@ -3,15 +3,11 @@
 
 use stockmesh_proto::common::v1::ShortagePolicy;
 use stockmesh_proto::coordinator::v1::{ExplainOrderResponse, Fence};
-use stockmesh_types::{OrderId, Reason};
+use stockmesh_types::Reason;
 
 use super::audit::audit;
 use super::world::{World, order};
 use crate::decide;
-
-fn id(text: &str) -> OrderId {
-    OrderId::new(text).unwrap()
-}
 
 fn totals(of: &ExplainOrderResponse) -> Vec<(String, i64, i64)> {
     let told = |of: &stockmesh_proto::coordinator::v1::Finalist| {
@@ -42,7 +38,7 @@ fn an_order_is_explained_by_what_was_decided_and_what_came_close() {
     world.place(&order("takes", ShortagePolicy::AllOrNothing, &[("A", 4)])).unwrap();
     let before = decide::explain(&world.state, &asked).unwrap();
     let placed = world.place(&asked).unwrap();
-    let explained = decide::explain_placed(&world.state, &id("o")).unwrap();
+    let explained = world.explain_placed("o").unwrap();
     assert_eq!(explained.decided, placed.sourcing);
     assert_eq!(explained.decided_time_ms, placed.committed_time_ms);
     // Its units count as free again: the answer is the first decision.
@@ -76,8 +72,8 @@ fn what_waits_and_what_is_not_there_is_explained_too() {
     world.place(&asked).unwrap();
     // Its own waiting units are no competitors of its own.
     world.grant("n1", "A", 5);
-    let explained = decide::explain_placed(&world.state, &id("o")).unwrap();
+    let explained = world.explain_placed("o").unwrap();
     let ways = totals(&explained);
     assert_eq!((ways[0].1, explained.decided.unwrap().short_units), (0, 2), "now it could be shipped whole");
-    assert_eq!(decide::explain_placed(&world.state, &id("none")).unwrap_err().reason, Reason::UnknownOrder);
+    assert_eq!(world.explain_placed("none").unwrap_err().reason, Reason::UnknownOrder);
 }

@@ -138,6 +138,12 @@ impl World {
         Ok(self.order(&order.order_id))
     }
 
+    /// As a replica does it: in a copy without order ids.
+    pub fn explain_placed(&self, id: &str) -> Result<api::ExplainOrderResponse, Reject> {
+        let id = OrderId::new(id).unwrap();
+        decide::explain_placed(&self.state.without_order_ids(), &id, decide::find_placed(&self.state, &id)?)
+    }
+
     pub fn order(&self, id: &str) -> api::OrderStatus {
         self.state.order(&OrderId::new(id).unwrap()).unwrap()
     }

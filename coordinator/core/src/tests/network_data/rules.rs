@@ -265,7 +265,7 @@ fn a_profile_is_tried_on_past_orders_beside_todays() {
             profile.excluded_nodes = vec!["n3".into()];
         }),
     ];
-    let tried = decide::try_sourcing(&world.state, Some(&other), "complete", 100, "web").unwrap();
+    let tried = decide::try_sourcing(&world.state.without_order_ids(), Some(&other), "complete", 100, "web").unwrap();
     let (today, then) = (tried.today.unwrap(), tried.tried.unwrap());
     assert_eq!((today.orders, today.refused), (6, 0));
     assert_eq!(then.orders + then.refused, 6);
