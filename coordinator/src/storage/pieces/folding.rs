@@ -152,5 +152,7 @@ impl Pieces {
                 lock(&self.table).fold_if_idle(list);
             }
         }
+        let slots = lock(&self.table).len();
+        tracing::debug!(slots, "folded idle lists");
     }
 }

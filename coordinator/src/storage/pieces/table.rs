@@ -88,7 +88,6 @@ impl Table {
     }
 
     /// Number of pieces with a slot.
-    #[cfg(test)]
     pub fn len(&self) -> usize {
         self.by_name.len()
     }
