@@ -91,6 +91,13 @@ impl<T: Cold> Group<T> {
         self.chunks.get_mut().unwrap_or_else(|| unreachable!("the chunks were set above"))
     }
 
+    fn save(&self, saver: &mut Saver<'_>) -> Option<Arc<List>> {
+        saver.keep_list(&self.list, |saver| {
+            let chunks = self.chunks().iter();
+            saver.keep(T::READS, chunks.map(|chunk| (&chunk.piece, chunk.values.get().map_or(&[][..], Vec::as_slice))))
+        })
+    }
+
     /// Number of chunks whose values are in memory.
     fn warm(&self) -> usize {
         self.chunks.get().into_iter().flatten().filter(|chunk| chunk.values.get().is_some()).count()
@@ -337,16 +344,12 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
 
     /// A piece for each chunk, in lists; chunks without a change since the last save are neither encoded nor written.
     pub fn save(&self, saver: &mut Saver<'_>) -> Option<Vec<Arc<List>>> {
-        let save = |group: &Shared<Group<T>>| {
-            saver.keep_list(&group.list, |saver| {
-                let chunks = group.chunks().iter();
-                saver.keep(
-                    T::READS,
-                    chunks.map(|chunk| (&chunk.piece, chunk.values.get().map_or(&[][..], Vec::as_slice))),
-                )
-            })
-        };
-        self.groups.iter().map(save).collect()
+        self.groups.iter().map(|group| group.save(saver)).collect()
+    }
+
+    /// As [`ColdVec::save`]. Lets go of each group once it is saved, so that its eviction from another clone frees its memory.
+    pub fn into_saved(self, saver: &mut Saver<'_>) -> Option<Vec<Arc<List>>> {
+        self.groups.into_iter().map(|group| group.save(saver)).collect()
     }
 
     /// Opens saved lists with `len` values and these keys, all evicted. `None`: the counts are inconsistent.

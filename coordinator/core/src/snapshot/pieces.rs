@@ -164,35 +164,41 @@ fn ends(bytes: &[u8], record: &[u8]) -> bool {
     bytes.len() >= CHUNK_BYTES || (bytes.len() >= SHORT && mixed >> 60 == 0)
 }
 
+/// Saves the kinds that are encoded in full.
+fn save_small(state: &State, saver: &mut Saver<'_>) -> Option<Vec<(String, Vec<Arc<List>>)>> {
+    let derived = cut_owned::<_, Derived>("derived", derived::records(state), ends);
+    let (mut parts, mut kinds) = (derived.chain(others(state, None, ends)).peekable(), Vec::new());
+    while let Some(kind) = parts.peek().map(|part| part.kind) {
+        let of_kind = std::iter::from_fn(|| parts.next_if(|part| part.kind == kind));
+        let pieces = saver.put(of_kind.map(|part| part.bytes))?;
+        kinds.push((kind.to_owned(), saver.lists(&pieces)?));
+    }
+    Some(kinds)
+}
+
 impl Snapshot {
     /// Writes the pieces that a store lacks, and returns the root. Calls `pause` after each write. `None`: the store can't take the snapshot now.
-    pub fn save(&self, store: &Arc<dyn ColdStore>, pause: &mut dyn FnMut()) -> Option<SavedSnapshot> {
-        let (state, mut saver) = (&self.0, Saver { store, pause });
-        let mut kinds: Vec<(String, Vec<Arc<List>>)> = Vec::new();
-        for (kind, pieces) in [
-            ("feeds", state.feeds.save(&mut saver)?),
-            ("items", state.items.save(&mut saver)?),
-            ("nodes", state.nodes.save(&mut saver)?),
-            ("keys", state.keys.save(&mut saver)?),
-        ] {
-            kinds.push((kind.to_owned(), saver.lists(&pieces)?));
-        }
-        kinds.push(("orders".to_owned(), state.orders.save(&mut saver)?));
-        kinds.push(("ids".to_owned(), state.orders.ids().save_hashes(&mut saver)?));
-        kinds.push(("runs".to_owned(), state.orders.ids().save_runs(&mut saver)?));
-        kinds.push(("lines".to_owned(), state.orders.lines().save(&mut saver)?));
-        kinds.push(("allocations".to_owned(), state.orders.allocations().save(&mut saver)?));
-        kinds.push(("links".to_owned(), state.orders.links_beside().save(&mut saver)?));
-        kinds.extend(Refunds::KINDS.map(str::to_owned).into_iter().zip(state.supply.refunds.save(&mut saver)?));
-        let derived = cut_owned::<_, Derived>("derived", derived::records(state), ends);
-        let mut parts = derived.chain(others(state, None, ends)).peekable();
-        while let Some(kind) = parts.peek().map(|part| part.kind) {
-            let of_kind = std::iter::from_fn(|| parts.next_if(|part| part.kind == kind));
-            let pieces = saver.put(of_kind.map(|part| part.bytes))?;
-            kinds.push((kind.to_owned(), saver.lists(&pieces)?));
-        }
+    ///
+    /// New orders arrive meanwhile. So the large tables are let go of one after the other, and the new orders take their memory.
+    pub fn save(self, store: &Arc<dyn ColdStore>, pause: &mut dyn FnMut()) -> Option<SavedSnapshot> {
+        let (state, mut saver) = (self.0, Saver { store, pause });
         let (mut root, mut head) = (Writer::default(), Writer::default());
-        Head::of(state).write(&mut head);
+        Head::of(&state).write(&mut head);
+        let small = save_small(&state, &mut saver)?;
+        let mut kinds: Vec<(String, Vec<Arc<List>>)> = Vec::new();
+        let network = [
+            state.feeds.save(&mut saver)?,
+            state.items.save(&mut saver)?,
+            state.nodes.save(&mut saver)?,
+            state.keys.save(&mut saver)?,
+        ];
+        drop(state.keys);
+        for (kind, pieces) in NETWORK.into_iter().zip(network) {
+            kinds.push((kind.to_owned(), saver.lists(&pieces)?));
+        }
+        kinds.extend(ORDERS.map(str::to_owned).into_iter().zip(state.orders.into_saved(&mut saver)?));
+        kinds.extend(Refunds::KINDS.map(str::to_owned).into_iter().zip(state.supply.refunds.save(&mut saver)?));
+        kinds.extend(small);
         root.u32(VERSION);
         root.slice(&head.bytes);
         for (kind, lists) in &kinds {

@@ -213,6 +213,36 @@ fn a_saved_group_of_evicted_chunks_keeps_only_its_list_and_is_read_and_changed_a
 }
 
 #[test]
+fn a_snapshot_lets_go_of_each_group_before_it_saves_the_next() {
+    let store: Arc<dyn ColdStore> = Arc::new(Shelf::default());
+    let mut vector = ColdVec::<Counted, 1>::default();
+    let copies = Arc::new(());
+    (0..3 * LIST).for_each(|_| _ = vector.push(Counted(copies.clone())));
+    let mut held = Vec::new();
+    vector.into_saved(&mut Saver { store: &store, pause: &mut || held.push(Arc::strong_count(&copies) - 1) }).unwrap();
+    held.dedup();
+    assert_eq!(held, [3 * LIST, 2 * LIST, LIST]);
+}
+
+/// A record that counts the records in memory.
+#[derive(Clone)]
+struct Counted(#[expect(dead_code, reason = "only its count is read")] Arc<()>);
+
+impl Saved for Counted {
+    fn write(&self, to: &mut Writer) {
+        to.u8(0);
+    }
+    fn read(from: &mut Reader<'_>) -> Result<Self, String> {
+        from.u8().map(|_| Self(Arc::default()))
+    }
+}
+
+impl Cold for Counted {
+    type Key = ();
+    fn key(&self) {}
+}
+
+#[test]
 fn a_repeat_is_recognised_when_its_id_has_left_memory() {
     let shelf = Arc::new(Shelf::default());
     let store: Arc<dyn ColdStore> = shelf.clone();

@@ -4,7 +4,7 @@
 //! disk. An old predecessor's link is therefore changed in a map beside the records, so that a new order neither loads nor rewrites old records. The
 //! map has at most one entry per open allocation.
 
-use super::{OldLinks, Orders};
+use super::Orders;
 use crate::cow::touch;
 use crate::records::{AllocationRecord, NONE};
 
@@ -65,7 +65,8 @@ impl Orders {
     }
 
     /// Links that replace the `later_in_cell` of a record.
-    pub fn links_beside(&self) -> &OldLinks {
+    #[cfg(test)]
+    pub fn links_beside(&self) -> &super::OldLinks {
         &self.later
     }
 }

@@ -33,7 +33,7 @@ pub(crate) use old_links::OldLinks;
 use crate::cold::ColdVec;
 use crate::cow::CowMap;
 use crate::index::RecordIndex;
-use crate::piece::ColdStore;
+use crate::piece::{ColdStore, List, Saver};
 use crate::records::{AllocationRecord, LineRecord, OrderRecord};
 
 #[derive(Clone, Debug, Default)]
@@ -229,6 +229,14 @@ impl Orders {
             cold: _,
         } = self;
         (rows.len(), lines.len(), allocations.len())
+    }
+
+    /// The lists of orders, ids, runs, lines, allocations and links.
+    pub fn into_saved(self, saver: &mut Saver<'_>) -> Option<[Vec<Arc<List>>; 6]> {
+        let Self { rows, by_id, lines, allocations, later, .. } = self;
+        let rows = rows.into_saved(saver)?;
+        let (lines, allocations) = (lines.into_saved(saver)?, allocations.into_saved(saver)?);
+        Some([rows, by_id.save_hashes(saver)?, by_id.save_runs(saver)?, lines, allocations, later.save(saver)?])
     }
 
     pub fn ids(&self) -> &RecordIndex {
