@@ -14,7 +14,7 @@ pub(super) struct Recent {
     latest: Vec<u64>,
     /// Each is longer than the next.
     sorted: Vec<Vec<u64>>,
-    /// Slots from before the start, oldest first. Sorting them would slow the start, and searching them all costs less than the read of a page.
+    /// Slots from before the start, oldest first. Sorting them would slow the start, so a look-up searches them all until the next merge.
     opened: Vec<u64>,
     len: usize,
 }
