@@ -48,6 +48,18 @@ fn slots(pieces: &Pieces) -> usize {
     lock(&pieces.table).len()
 }
 
+/// All files but the summary.
+fn files(pieces: &Pieces) -> Vec<String> {
+    names(&pieces.folder).into_iter().filter(|name| name != summary::FILE).collect()
+}
+
+/// Packs that are written to, or have a needed piece.
+fn needed(pieces: &Pieces) -> Vec<String> {
+    let table = lock(&pieces.table);
+    let needed = table.packs.iter().filter(|(_, kept)| kept.open || kept.pieces > 0);
+    needed.map(|(number, _)| pack::file_name(*number)).collect()
+}
+
 /// Ten folded lists of 30 pieces.
 fn folded(folder: &Path) -> (Pieces, Vec<List>) {
     let pieces = Pieces::with_packs_of(folder, PACK).unwrap();
@@ -148,6 +160,30 @@ fn the_members_of_a_folded_list_are_written_again_only_once() {
 }
 
 #[test]
+fn a_pack_of_second_copies_stays_until_a_seal_has_replaced_the_locators_that_name_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let (pieces, mut lists) = folded(folder.path());
+    // Members of the first list, written again. They fill a pack of their own.
+    let filler = pieces.put(&[0; PACK as usize]).unwrap().place;
+    let copies = put(&pieces, 0..20);
+    let of_copies = pack::file_name(lock(&pieces.table)[copies[19] as usize].pack);
+    lists.push(list(&pieces, 0..20));
+    copies.into_iter().chain([filler]).for_each(|place| pieces.free(place));
+    (0..2).for_each(|_| pieces.seal().unwrap());
+
+    // The first list is read first, so its copies count.
+    lists.iter().for_each(|list| check(&pieces, list));
+    assert!(files(&pieces).contains(&of_copies) && !needed(&pieces).contains(&of_copies));
+    let (done, crashes) = steps::crashes(folder.path(), || pieces.seal());
+    done.unwrap();
+    assert!(!files(&pieces).contains(&of_copies));
+    for crash in crashes {
+        let (again, lists) = start(crash.folder.path(), &lists);
+        lists.iter().rev().for_each(|list| check(&again, list));
+    }
+}
+
+#[test]
 fn a_seal_does_without_its_summary() {
     let folder = tempfile::tempdir().unwrap();
     let (pieces, mut lists) = folded(folder.path());
@@ -235,9 +271,13 @@ proptest! {
                     done.unwrap();
                     for crash in crashes.iter().skip(len as usize % 3).step_by(3) {
                         let (again, lists) = start(crash.folder.path(), &lists[..sealed]);
+                        prop_assert_eq!(files(&again), needed(&again), "after the start: {}", crash.step);
                         lists.iter().for_each(|list| check(&again, list));
-                        let others = names(crash.folder.path()).into_iter().filter(|name| name != summary::FILE);
-                        prop_assert_eq!(others.count(), again.standing().packs, "{}", crash.step);
+                        // Unfolding can empty a pack of second copies. Seals remove it.
+                        while !lock(&again.table).emptied.is_empty() {
+                            again.seal().unwrap();
+                        }
+                        prop_assert_eq!(files(&again), needed(&again), "after the reads: {}", crash.step);
                     }
                     sealed = lists.len();
                     summaries.extend(std::fs::read(&summary));
