@@ -79,6 +79,7 @@ pub async fn run(
     let reasons = stockmesh_service::reasons::ReturnReasons::with(&config.return_reasons);
     let reasons = reasons.map_err(ConfigProblem::ReturnReasons)?;
     let context = grpc::Context::new(handle.clone(), security.clone(), shutdown, limits, reasons, (taxes, prices));
+    let context = context.map_err(Fault::Thread)?;
     tokio::spawn(grpc::report_acknowledgements(context.clone()));
     tokio::spawn(grpc::watch_nodes(context.clone()));
     let (routes, names) = grpc::routes(&context);

@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
+use super::feed_reads::FeedReads;
 use super::service;
 use super::sessions::Session;
 use crate::driver::Handle;
@@ -81,13 +82,13 @@ impl FeedService for Feeds {
 
     async fn pull(&self, request: Request<Streaming<PullRequest>>) -> Result<Response<Self::PullStream>, Status> {
         let caller = Caller::of(&request, &self.security).map_err(|reject| to_status(&reject))?;
-        let (handle, sessions) = (self.handle.clone(), self.sessions.clone());
+        let (handle, sessions, reads) = (self.handle.clone(), self.sessions.clone(), self.feed_reads.clone());
         let open = move |feed: &FeedId| {
             if !may(&caller, &feed.destination) {
                 return Err(not_allowed(&caller, feed));
             }
             let session = sessions.open(&format!("pull {}", feed.destination))?;
-            OurFeed::open(handle, feed, session).map(Arc::new)
+            OurFeed::open(handle, reads, feed, session).map(Arc::new)
         };
         let stream = serve_pull(open, request.into_inner(), self.hello(), self.shutdown.clone());
         Ok(Response::new(stream))
@@ -174,6 +175,7 @@ impl FeedSink for NodeFacts {
 /// The coordinator's feed to one destination.
 struct OurFeed {
     handle: Handle,
+    reads: Arc<FeedReads>,
     feed: FeedId,
     heads: watch::Receiver<u64>,
     /// Counts this stream towards the participant's limit.
@@ -181,7 +183,7 @@ struct OurFeed {
 }
 
 impl OurFeed {
-    fn open(handle: Handle, feed: &FeedId, session: Session) -> Result<Self, Reject> {
+    fn open(handle: Handle, reads: Arc<FeedReads>, feed: &FeedId, session: Session) -> Result<Self, Reject> {
         let standing = handle.state().read().feed_head(&feed.destination);
         // Not known here: not registered, or this replica has not applied that yet.
         let standing = standing.ok_or_else(|| unknown_feed(feed, "there is no such destination, or not yet here"))?;
@@ -203,7 +205,7 @@ impl OurFeed {
             return Err(Reject::new(Reason::IncarnationOver, message).field("hello.feed"));
         }
         let heads = handle.outbox().watch(&feed.destination).map_err(|fault| rejected(&fault))?;
-        Ok(Self { handle, feed: standing.feed, heads, _session: session })
+        Ok(Self { handle, reads, feed: standing.feed, heads, _session: session })
     }
 }
 
@@ -229,8 +231,7 @@ impl FeedSource for OurFeed {
 
     async fn read(&self, after: u64, max_bytes: usize) -> Result<Vec<FeedEntry>, LinkError> {
         let (outbox, destination) = (self.handle.outbox().clone(), self.feed.destination.clone());
-        let read = tokio::task::spawn_blocking(move || outbox.read(&destination, after, max_bytes)).await;
-        match read.map_err(|error| LinkError::Fault(error.to_string()))? {
+        match self.reads.run(move || outbox.read(&destination, after, max_bytes)).await? {
             Ok(entries) => Ok(entries),
             Err(fault @ OutboxFault::Gone { .. }) => {
                 let message = format!(
@@ -248,8 +249,7 @@ impl FeedSource for OurFeed {
             return Ok(());
         }
         let (outbox, destination) = (self.handle.outbox().clone(), self.feed.destination.clone());
-        let position = tokio::task::spawn_blocking(move || outbox.position(&destination, cursor.seq)).await;
-        let position = position.map_err(|error| LinkError::Fault(error.to_string()))?;
+        let position = self.reads.run(move || outbox.position(&destination, cursor.seq)).await?;
         match position.map_err(|fault| LinkError::Fault(fault.to_string()))? {
             Some(ours) if ours != cursor => Err(Reject::new(
                 Reason::FeedForked,

@@ -14,6 +14,7 @@ mod catalog;
 mod cluster;
 mod exceptions;
 mod explanations;
+mod feed_reads;
 mod feeds;
 mod figures;
 mod holds;
@@ -122,6 +123,7 @@ pub struct Context {
     security: Security,
     channels: Channels,
     sessions: sessions::Sessions,
+    feed_reads: Arc<feed_reads::FeedReads>,
     /// Searches for quotes, and for explanations and trials.
     quotes: searches::Searches,
     studies: searches::Searches,
@@ -148,7 +150,9 @@ struct Asked {
 
 impl Context {
     /// For the replica behind `handle`.
-    #[must_use]
+    ///
+    /// # Errors
+    /// The operating system refuses a runtime.
     pub fn new(
         handle: Handle,
         security: Security,
@@ -156,10 +160,11 @@ impl Context {
         refund_limits: RefundLimits,
         return_reasons: stockmesh_service::reasons::ReturnReasons,
         (taxes, prices): (Taxes, crate::prices::Prices),
-    ) -> Arc<Self> {
+    ) -> std::io::Result<Arc<Self>> {
         let channels = Channels::new(Dialer::new(security.clone()));
         let state = handle.state();
-        Arc::new(Self {
+        Ok(Arc::new(Self {
+            feed_reads: Arc::new(feed_reads::FeedReads::new()?),
             quotes: searches::Searches::quotes(state.clone()),
             studies: searches::Searches::studies(state.clone()),
             handle,
@@ -173,7 +178,7 @@ impl Context {
             taxes,
             prices,
             refunds: tokio::sync::Mutex::default(),
-        })
+        }))
     }
 
     /// Taxes an order according to the request and the settings. Returns the tax difference to record with the order; empty: none.
