@@ -3,7 +3,7 @@
 //! A new id is appended, so it costs no search and no cache miss. Full lists are sorted, and merged like the digits of a binary counter. A look-up
 //! therefore searches a few lists, however many ids there are.
 
-use super::records::among;
+use super::records::{among, among_sorted};
 
 /// Most unsorted slots.
 pub(super) const LATEST: usize = 64;
@@ -50,13 +50,9 @@ impl Recent {
 
     /// As [`super::RecordIndex::get`]. The newest ids are found first.
     pub fn get(&self, hash: u64, is: &impl Fn(u32) -> bool) -> Option<u32> {
-        let in_list = |list: &Vec<u64>| {
-            let from = &list[list.partition_point(|slot| slot >> 32 < hash >> 32)..];
-            among(from.iter().copied().take_while(|slot| slot >> 32 == hash >> 32), hash, is)
-        };
         let in_unsorted = |list: &[u64]| among(list.iter().rev().copied(), hash, is);
         in_unsorted(&self.latest)
-            .or_else(|| self.sorted.iter().rev().find_map(in_list))
+            .or_else(|| self.sorted.iter().rev().find_map(|list| among_sorted(list, hash, is)))
             .or_else(|| in_unsorted(&self.opened))
     }
 

@@ -214,6 +214,12 @@ pub(super) fn among(slots: impl Iterator<Item = u64>, hash: u64, is: &impl Fn(u3
     slots.filter(|slot| slot >> 32 == hash >> 32).map(|slot| slot as u32).find(|index| is(*index))
 }
 
+/// As [`among`], for ascending slots.
+pub(super) fn among_sorted(slots: &[u64], hash: u64, is: &impl Fn(u32) -> bool) -> Option<u32> {
+    let from = &slots[slots.partition_point(|slot| slot >> 32 < hash >> 32)..];
+    among(from.iter().copied().take_while(|slot| slot >> 32 == hash >> 32), hash, is)
+}
+
 /// The place of a hash or slot among so many places. It ascends with the hash, so filters and pages are filled front to back.
 pub(super) fn home(hash: u64, places: usize) -> usize {
     (((hash >> 32) * places as u64) >> 32) as usize
@@ -290,6 +296,8 @@ mod tests {
         for count in 1..=COUNT {
             index.insert(&format!("order-{count}"), count - 1);
             if count >= 400_000 && count.is_multiple_of(20_000) {
+                let merged: usize = index.runs.iter().flatten().map(Run::memory).sum();
+                assert!(count == 400_000 || merged < 2 * 20_000 * 8, "{merged} bytes of merges for 20,000 new ids");
                 save(&index, &store);
                 index.cool(&store, u32::MAX, usize::MAX);
                 let tables = index.tables.iter().map(|table| table.filter.memory() + table.recent.memory());

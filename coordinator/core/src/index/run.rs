@@ -6,34 +6,31 @@
 //!   page    slots (u64), then the slots (u64 each) whose hashes fall into the page's range          all big-endian
 //! ```
 //!
-//! The slots leave memory once a snapshot has them. The filter is saved with them, so that a start reads no page.
+//! A merge keeps the older run's pages on disk, and holds only the added slots. The next snapshot writes new pages of both, and the added slots then
+//! leave memory. The filter is saved with the pages, so that a start reads no page.
 
 use std::sync::{Arc, OnceLock};
 
 use super::filter::Filter;
 use super::recent::Recent;
-use super::records::{among, home};
+use super::records::{among, among_sorted, home};
 use crate::codec::{Integers, Reader, Saved, Writer, Wrong};
 use crate::piece::{List, Piece, Saver};
 
 /// Most slots in an average page.
 const PAGE: usize = 1_024;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Run {
     len: usize,
     /// The shard's records below this index are in the run.
     end: u32,
-    slots: Slots,
+    /// The members of this run's list, or of an older run's. They are held, so that a look-up reads only its page.
+    pieces: Arc<[Arc<Piece>]>,
+    /// The slots that those pieces lack, sorted.
+    added: Arc<[u64]>,
     /// Set by the first snapshot of any clone.
     list: Arc<OnceLock<Arc<List>>>,
-}
-
-#[derive(Clone, Debug)]
-enum Slots {
-    InMemory(Arc<Vec<u64>>),
-    /// The members of the run's list. They are held, so that a look-up reads only its page.
-    Evicted(Arc<[Arc<Piece>]>),
 }
 
 /// The slots of a range of hashes.
@@ -50,25 +47,28 @@ impl Saved for Page {
     }
 }
 
+impl Page {
+    fn of(piece: &Piece) -> Self {
+        piece.records(Integers::Fixed).pop().unwrap_or_else(|| unreachable!("a page of a run has no bytes"))
+    }
+}
+
 impl Run {
     /// A run with the slots of `older` and `recent`, for the records below `end`; and its filter.
     pub fn merged(older: Option<&Self>, recent: &Recent, end: u32) -> (Self, Filter) {
-        let mut slots = Vec::with_capacity(older.map_or(0, Self::len) + recent.len());
-        if let Some(older) = older {
-            (0..older.pages()).for_each(|page| slots.extend(older.page(page).0));
-        }
-        slots.extend(recent.slots());
+        let Self { len, pieces, added, .. } = older.cloned().unwrap_or_default();
+        let mut added: Vec<u64> = added.iter().copied().chain(recent.slots()).collect();
         // This sort finds the ascending parts, and merges them.
-        slots.sort();
-        let filter = Filter::of(&slots);
-        (Self { len: slots.len(), end, slots: Slots::InMemory(Arc::new(slots)), list: Arc::default() }, filter)
+        added.sort();
+        let run = Self { len: len + recent.len(), end, pieces, added: added.into(), list: Arc::default() };
+        let mut filter = Filter::with_room(run.len);
+        run.slots().for_each(|slot| filter.add(slot));
+        (run, filter)
     }
 
     /// Announces a merge, which reads every page.
     pub fn read_ahead(&self) {
-        if let Slots::Evicted(pieces) = &self.slots {
-            pieces[1..].iter().for_each(|page| page.read_ahead());
-        }
+        self.pages().iter().for_each(|page| page.read_ahead());
     }
 
     /// Number of ids.
@@ -80,56 +80,53 @@ impl Run {
         self.end
     }
 
-    /// As [`super::RecordIndex::get`]. Reads a page.
+    /// As [`super::RecordIndex::get`]. May read a page.
     pub fn get(&self, hash: u64, is: &impl Fn(u32) -> bool) -> Option<u32> {
-        among(self.page(home(hash, self.pages())).0.into_iter(), hash, is)
+        among_sorted(&self.added, hash, is).or_else(|| {
+            let page = self.pages().get(home(hash, self.pages().len()))?;
+            among(Page::of(page).0.into_iter(), hash, is)
+        })
     }
 
-    fn pages(&self) -> usize {
-        self.len.div_ceil(PAGE)
+    fn pages(&self) -> &[Arc<Piece>] {
+        self.pieces.get(1..).unwrap_or_default()
     }
 
-    fn page(&self, page: usize) -> Page {
-        let slots = match &self.slots {
-            Slots::InMemory(slots) => slots,
-            Slots::Evicted(pieces) => {
-                let saved = pieces[1 + page].records(Integers::Fixed).pop();
-                return saved.unwrap_or_else(|| unreachable!("page {page} of a run has no bytes"));
-            }
-        };
-        let begin = |page| slots.partition_point(|slot| home(*slot, self.pages()) < page);
-        Page(slots[begin(page)..begin(page + 1)].to_vec())
+    /// All slots, in two ascending parts. Reads every page.
+    fn slots(&self) -> impl Iterator<Item = u64> {
+        self.pages().iter().flat_map(|page| Page::of(page).0).chain(self.added.iter().copied())
     }
 
-    /// The run without its slots; `None` if they are evicted already, or not saved yet.
+    /// The run with all slots in its own pages; `None` if it is so already, or not saved yet.
     pub fn evicted(&self) -> Option<Self> {
-        let list = self.list.get().filter(|_| matches!(self.slots, Slots::InMemory(_)))?;
-        Some(Self { slots: Slots::Evicted(list.members().into()), ..self.clone() })
+        let list = self.list.get().filter(|_| !self.added.is_empty())?;
+        Some(Self { pieces: list.members().into(), added: Arc::default(), ..self.clone() })
     }
 
     /// Writes the run, unless the store has it.
     pub fn save(&self, shard: u32, saver: &mut Saver<'_>) -> Option<Arc<List>> {
         saver.keep_list(&self.list, |saver| {
+            self.read_ahead();
+            let mut slots = Vec::with_capacity(self.len);
+            self.slots().for_each(|slot| slots.push(slot));
+            slots.sort();
+            let pages = self.len.div_ceil(PAGE);
+            let begin = |page| slots.partition_point(|slot| home(*slot, pages) < page);
             let page = |page| {
                 let mut to = Writer::default();
-                self.page(page).write(&mut to);
+                Page(slots[begin(page)..begin(page + 1)].to_vec()).write(&mut to);
                 to.bytes
             };
-            saver.put([self.head(shard)].into_iter().chain((0..self.pages()).map(page)))
+            saver.put([self.head(shard, &slots)].into_iter().chain((0..pages).map(page)))
         })
     }
 
     /// The bytes of the head. The shard's own filter won't do, because it has the recent ids too.
-    fn head(&self, shard: u32) -> Vec<u8> {
-        let Self { len, end, slots, list: _ } = self;
-        let slots = match slots {
-            Slots::InMemory(slots) => slots,
-            Slots::Evicted(pieces) => return pieces[0].bytes(),
-        };
+    fn head(&self, shard: u32, slots: &[u64]) -> Vec<u8> {
         let mut to = Writer::default();
         to.u32(shard);
-        to.u32(*end);
-        to.len(*len);
+        to.u32(self.end);
+        to.len(self.len);
         Filter::of(slots).write(&mut to);
         to.bytes
     }
@@ -147,16 +144,13 @@ impl Run {
         let (shard, end, len) = (from.u32().ok()?, from.u32().ok()?, usize::try_from(from.u64().ok()?).ok()?);
         (list.len() - 1 == len.div_ceil(PAGE)).then_some(())?;
         let filter = Filter::read(&mut from, len)?;
-        let run = Self { len, end, slots: Slots::Evicted(pieces.into()), list: Arc::new(list.clone().into()) };
+        let run = Self { len, end, pieces: pieces.into(), added: Arc::default(), list: Arc::new(list.clone().into()) };
         from.is_empty().then_some((shard, run, filter))
     }
 
     /// Bytes of the slots.
     #[cfg(test)]
     pub fn memory(&self) -> usize {
-        match &self.slots {
-            Slots::InMemory(slots) => size_of_val(&slots[..]),
-            Slots::Evicted(_) => 0,
-        }
+        size_of_val(&*self.added)
     }
 }
