@@ -1,34 +1,52 @@
 //! Reads the coordinator's own feeds for their consumers, on a few threads.
 //!
 //! One log entry can wake every consumer. The shared pool would start a thread for each, and each thread keeps some 6 MiB of memory. Reads wait in
-//! order of arrival. A stream has at most two of them, and streams are limited: see [`super::sessions`].
+//! order of arrival. A stream has one read at a time, and streams are limited: see [`super::sessions`].
 
 use stockmesh_service::link::LinkError;
 use tokio::runtime::{Builder, Runtime};
 
-/// Most reads at once. More than finance and a desk take, which may read old entries from a slow disk.
-const THREADS: usize = 4;
+use crate::outbox::reads_again;
 
-/// The threads. They end when this is dropped.
-pub(super) struct FeedReads(Option<Runtime>);
+/// Most reads at once for nodes.
+const FOR_NODES: usize = 4;
+/// Most reads at once for finance and desks. They may search old entries on a slow disk, and the work of nodes must not wait for that.
+const FOR_OTHERS: usize = 2;
+
+pub(super) struct FeedReads {
+    nodes: Threads,
+    others: Threads,
+}
 
 impl FeedReads {
     /// Starts no thread before the first read.
     pub(super) fn new() -> std::io::Result<Self> {
-        let runtime = Builder::new_current_thread().max_blocking_threads(THREADS).thread_name("feed-reads").build()?;
-        Ok(Self(Some(runtime)))
+        Ok(Self { nodes: Threads::at_most(FOR_NODES)?, others: Threads::at_most(FOR_OTHERS)? })
     }
 
+    /// Runs a read of the feed to a destination, and passes it that destination.
     pub(super) async fn run<T: Send + 'static>(
         &self,
-        read: impl FnOnce() -> T + Send + 'static,
+        destination: String,
+        read: impl FnOnce(&str) -> T + Send + 'static,
     ) -> Result<T, LinkError> {
-        let runtime = self.0.as_ref().unwrap_or_else(|| unreachable!("only the drop takes the runtime"));
-        runtime.spawn_blocking(read).await.map_err(|error| LinkError::Fault(error.to_string()))
+        let Threads(runtime) = if reads_again(&destination) { &self.others } else { &self.nodes };
+        let runtime = runtime.as_ref().unwrap_or_else(|| unreachable!("only the drop takes the runtime"));
+        runtime.spawn_blocking(move || read(&destination)).await.map_err(|error| LinkError::Fault(error.to_string()))
     }
 }
 
-impl Drop for FeedReads {
+/// The threads end when this is dropped.
+struct Threads(Option<Runtime>);
+
+impl Threads {
+    fn at_most(count: usize) -> std::io::Result<Self> {
+        let runtime = Builder::new_current_thread().max_blocking_threads(count).thread_name("feed-reads").build()?;
+        Ok(Self(Some(runtime)))
+    }
+}
+
+impl Drop for Threads {
     fn drop(&mut self) {
         // Without waiting: this is a task of another runtime.
         self.0.take().into_iter().for_each(Runtime::shutdown_background);
@@ -38,32 +56,36 @@ impl Drop for FeedReads {
 #[cfg(test)]
 mod tests {
     use std::collections::HashSet;
-    use std::sync::{Arc, RwLock};
+    use std::sync::Arc;
 
-    use tokio::sync::mpsc;
+    use tokio::sync::{RwLock, mpsc};
     use tokio::task::JoinSet;
 
     use super::*;
 
     #[tokio::test]
-    #[allow(clippy::await_holding_lock, reason = "only other threads wait for the lock")]
-    async fn many_consumers_share_few_threads_and_slow_reads_run_side_by_side() {
-        let (reads, disk) = (Arc::new(FeedReads::new().unwrap()), Arc::new(RwLock::new(())));
-        let (stall, (begun, mut begins), mut consumers) = (disk.write().unwrap(), mpsc::channel(50), JoinSet::new());
-        for _ in 0..50 {
-            let (reads, disk, begun) = (reads.clone(), disk.clone(), begun.clone());
-            let read = move || {
-                begun.try_send(()).unwrap();
-                drop(disk.read());
-                std::thread::current().id()
-            };
-            consumers.spawn(async move { reads.run(read).await.unwrap() });
+    async fn many_consumers_share_few_threads_and_slow_reads_hold_up_only_their_own_kind() {
+        for (slow, most, other) in
+            [("node", FOR_NODES, "desk/main"), ("finance", FOR_OTHERS, "node/dc"), ("desk", FOR_OTHERS, "node/dc")]
+        {
+            let (reads, disk) = (Arc::new(FeedReads::new().unwrap()), Arc::new(RwLock::new(())));
+            let (stall, (begun, mut begins), mut consumers) = (disk.write().await, mpsc::channel(50), JoinSet::new());
+            for n in 0..50 {
+                let (reads, disk, begun) = (reads.clone(), disk.clone(), begun.clone());
+                let read = move |_: &str| {
+                    begun.try_send(()).unwrap();
+                    drop(disk.blocking_read());
+                    std::thread::current().id()
+                };
+                consumers.spawn(async move { reads.run(format!("{slow}/{n}"), read).await.unwrap() });
+            }
+            for _ in 0..most {
+                begins.recv().await.unwrap();
+            }
+            assert_eq!(reads.run(other.to_owned(), str::to_owned).await.unwrap(), other);
+            drop(stall);
+            let threads = consumers.join_all().await;
+            assert_eq!((threads.len(), threads.iter().collect::<HashSet<_>>().len()), (50, most));
         }
-        for _ in 0..THREADS {
-            begins.recv().await.unwrap();
-        }
-        drop(stall);
-        let threads = consumers.join_all().await;
-        assert_eq!((threads.len(), threads.iter().collect::<HashSet<_>>().len()), (50, THREADS));
     }
 }

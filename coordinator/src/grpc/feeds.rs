@@ -231,7 +231,7 @@ impl FeedSource for OurFeed {
 
     async fn read(&self, after: u64, max_bytes: usize) -> Result<Vec<FeedEntry>, LinkError> {
         let (outbox, destination) = (self.handle.outbox().clone(), self.feed.destination.clone());
-        match self.reads.run(move || outbox.read(&destination, after, max_bytes)).await? {
+        match self.reads.run(destination, move |to| outbox.read(to, after, max_bytes)).await? {
             Ok(entries) => Ok(entries),
             Err(fault @ OutboxFault::Gone { .. }) => {
                 let message = format!(
@@ -249,7 +249,7 @@ impl FeedSource for OurFeed {
             return Ok(());
         }
         let (outbox, destination) = (self.handle.outbox().clone(), self.feed.destination.clone());
-        let position = self.reads.run(move || outbox.position(&destination, cursor.seq)).await?;
+        let position = self.reads.run(destination, move |to| outbox.position(to, cursor.seq)).await?;
         match position.map_err(|fault| LinkError::Fault(fault.to_string()))? {
             Some(ours) if ours != cursor => Err(Reject::new(
                 Reason::FeedForked,

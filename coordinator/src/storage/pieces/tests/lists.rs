@@ -177,6 +177,8 @@ fn a_pack_of_second_copies_stays_until_a_seal_has_replaced_the_locators_that_nam
     let (done, crashes) = steps::crashes(folder.path(), || pieces.seal());
     done.unwrap();
     assert!(!files(&pieces).contains(&of_copies));
+    let named = crashes.iter().position(|crash| crash.step == "the summary has its name").unwrap();
+    assert!(crashes[..=named].iter().all(|crash| names(crash.folder.path()).contains(&of_copies)));
     for crash in crashes {
         let (again, lists) = start(crash.folder.path(), &lists);
         lists.iter().rev().for_each(|list| check(&again, list));
@@ -231,6 +233,13 @@ fn readers_see_every_member_while_lists_are_folded_and_moved() {
     assert_eq!((slots(&pieces), pieces.standing().live_bytes), (0, 0));
 }
 
+/// The highest pack that the bytes of a summary name.
+fn highest_pack(bytes: &[u8]) -> Option<u32> {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join(summary::FILE), bytes).unwrap();
+    Summary::read(folder.path()).ends.into_keys().max()
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 60, ..ProptestConfig::default() })]
 
@@ -264,6 +273,8 @@ proptest! {
                     }
                     held.clear();
                     (pieces, lists) = start(folder.path(), &lists[..sealed]);
+                    // Only the summary on disk reserves the numbers of removed packs. No crash brings back another that names a reused number.
+                    summaries.retain(|bytes| highest_pack(bytes) < Some(lock(&pieces.writing).next));
                 }
                 _ => {
                     pieces.tidy(&mut || ()).unwrap();
