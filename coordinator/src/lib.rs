@@ -30,5 +30,6 @@ pub mod serve;
 pub mod storage;
 pub mod taking;
 pub mod taxes;
+mod threads;
 mod time_zones;
 pub mod transport;

@@ -16,7 +16,7 @@ use stockmesh_proto::raft::v1::raft_service_client::RaftServiceClient;
 use stockmesh_service::Dialer;
 use stockmesh_service::status::known_reason;
 use stockmesh_types::Reason;
-use tokio::runtime::Runtime;
+use tokio::runtime::Builder;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_stream::wrappers::ReceiverStream;
@@ -24,6 +24,7 @@ use tonic::transport::Channel;
 
 use crate::driver::{Control, Handle, Peers};
 use crate::replica::members::{MAX_MEMBERS, Members};
+use crate::threads::Threads;
 
 /// Capacity of one peer's queue. Further messages are dropped.
 const PEER_QUEUE: usize = 1_024;
@@ -78,7 +79,7 @@ impl GrpcPeers {
 }
 
 /// The thread that sends heartbeats. It ends when this is dropped.
-pub struct HeartbeatThread(Option<Runtime>);
+pub struct HeartbeatThread(Threads);
 
 impl HeartbeatThread {
     /// Begins it.
@@ -86,22 +87,11 @@ impl HeartbeatThread {
     /// # Errors
     /// The operating system can't start a thread.
     pub fn begin() -> std::io::Result<Self> {
-        let mut runtime = tokio::runtime::Builder::new_multi_thread();
-        runtime.worker_threads(1).thread_name("heartbeats").enable_all().build().map(|runtime| Self(Some(runtime)))
+        Threads::of(Builder::new_multi_thread().worker_threads(1).thread_name("heartbeats").enable_all()).map(Self)
     }
 
     fn spawn(&self, sending: impl Future<Output = ()> + Send + 'static) {
-        // It is there until this is dropped.
-        if let Some(runtime) = &self.0 {
-            runtime.spawn(sending);
-        }
-    }
-}
-
-impl Drop for HeartbeatThread {
-    fn drop(&mut self) {
-        // Without waiting: this is a task of another runtime.
-        self.0.take().into_iter().for_each(Runtime::shutdown_background);
+        self.0.handle().spawn(sending);
     }
 }
 

@@ -4,9 +4,10 @@
 //! order of arrival. A stream has one read at a time, and streams are limited: see [`super::sessions`].
 
 use stockmesh_service::link::LinkError;
-use tokio::runtime::{Builder, Runtime};
+use tokio::runtime::Builder;
 
 use crate::outbox::reads_again;
+use crate::threads::Threads;
 
 /// Most reads at once for nodes.
 const FOR_NODES: usize = 4;
@@ -21,7 +22,9 @@ pub(super) struct FeedReads {
 impl FeedReads {
     /// Starts no thread before the first read.
     pub(super) fn new() -> std::io::Result<Self> {
-        Ok(Self { nodes: Threads::at_most(FOR_NODES)?, others: Threads::at_most(FOR_OTHERS)? })
+        let at_most =
+            |count| Threads::of(Builder::new_current_thread().max_blocking_threads(count).thread_name("feed-reads"));
+        Ok(Self { nodes: at_most(FOR_NODES)?, others: at_most(FOR_OTHERS)? })
     }
 
     /// Runs a read of the feed to a destination, and passes it that destination.
@@ -30,26 +33,9 @@ impl FeedReads {
         destination: String,
         read: impl FnOnce(&str) -> T + Send + 'static,
     ) -> Result<T, LinkError> {
-        let Threads(runtime) = if reads_again(&destination) { &self.others } else { &self.nodes };
-        let runtime = runtime.as_ref().unwrap_or_else(|| unreachable!("only the drop takes the runtime"));
-        runtime.spawn_blocking(move || read(&destination)).await.map_err(|error| LinkError::Fault(error.to_string()))
-    }
-}
-
-/// The threads end when this is dropped.
-struct Threads(Option<Runtime>);
-
-impl Threads {
-    fn at_most(count: usize) -> std::io::Result<Self> {
-        let runtime = Builder::new_current_thread().max_blocking_threads(count).thread_name("feed-reads").build()?;
-        Ok(Self(Some(runtime)))
-    }
-}
-
-impl Drop for Threads {
-    fn drop(&mut self) {
-        // Without waiting: this is a task of another runtime.
-        self.0.take().into_iter().for_each(Runtime::shutdown_background);
+        let threads = if reads_again(&destination) { &self.others } else { &self.nodes };
+        let read = threads.handle().spawn_blocking(move || read(&destination));
+        read.await.map_err(|error| LinkError::Fault(error.to_string()))
     }
 }
 
