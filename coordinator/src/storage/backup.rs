@@ -86,14 +86,22 @@ pub fn read(
     }
     let mut text = vec![0; length as usize];
     all.read_exact(&mut text).map_err(unreadable)?;
-    let manifest = Manifest::decode(&text)?;
+    let manifest =
+        Manifest::decode(&text).map_err(|_| corrupt("the backup is damaged: its manifest can't be read".to_owned()))?;
     for file in &manifest.files {
-        let mut content = Hashing { from: &mut (&mut all).take(file.bytes), sum: Sha256::new() };
-        each(file, &mut content)?;
+        let mut part = (&mut all).take(file.bytes);
+        let mut content = Hashing { from: &mut part, sum: Sha256::new() };
+        // Damage can make `each` fail in any way, so the sum is checked first.
+        let taken = each(file, &mut content);
         std::io::copy(&mut content, &mut std::io::sink()).map_err(unreadable)?;
-        if hex(&content.sum.finalize()) != file.sha256 {
+        let sum = hex(&content.sum.finalize());
+        if part.limit() > 0 {
+            return Err(unreadable(std::io::ErrorKind::UnexpectedEof.into()).into());
+        }
+        if sum != file.sha256 {
             return Err(corrupt(format!("the backup is damaged: {} does not have its sum", file.name)));
         }
+        taken?;
     }
     let sum: [u8; 32] = all.sum.clone().finalize().into();
     let mut written = [0; 32];
@@ -199,6 +207,24 @@ mod tests {
         let mut later = bytes.clone();
         later[MAGIC.len() + 3] = 9;
         assert!(files(&later).unwrap_err().contains("version 9"), "a later version says so");
+    }
+
+    #[test]
+    fn damage_is_named_even_if_it_confuses_the_reader_of_a_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let (snapshots, place) = snapshot(folder.path());
+        let mut bytes = Vec::new();
+        write(&snapshots, place, &mut bytes).unwrap();
+        let refusal =
+            |mut bytes: &[u8]| read(&mut bytes, |_, _| Err(corrupt("confused".to_owned()))).unwrap_err().to_string();
+        assert!(refusal(&bytes).contains("confused"), "an intact file keeps its reader's reason");
+        // In the manifest, and in the first file.
+        for at in [MAGIC.len() + 20, 50_000] {
+            let mut damaged = bytes.clone();
+            damaged[at] ^= 1;
+            assert!(refusal(&damaged).contains("the backup is damaged"), "{}", refusal(&damaged));
+            assert!(refusal(&bytes[..at]).contains("is cut short"), "{}", refusal(&bytes[..at]));
+        }
     }
 
     #[test]
