@@ -12,7 +12,7 @@ pub struct Page<T> {
 }
 
 /// Maximum records that one filtered page examines, so that a filter with few matches can't stall a replica. The page may then be short.
-const LOOKED_AT: usize = 20_000;
+pub(crate) const LOOKED_AT: usize = 20_000;
 
 /// Collects a page. For each record, `all` yields the position to continue from, and the record's message if it matches.
 pub(crate) fn page<T>(limit: usize, all: impl Iterator<Item = (u64, Option<T>)>) -> Page<T> {

@@ -47,13 +47,15 @@ pub struct TransferFilter {
     pub destination: String,
 }
 
+/// A page of the documents in a state; 0: any. An index finds them, so old documents never crowd the few open ones out of the first page.
 fn documents<T: Document>(
     all: &Documents<T>,
-    after: u64,
-    limit: usize,
+    (after, limit): (u64, usize),
+    state: i32,
     message: impl Fn(u64, &T) -> Option<T>,
 ) -> Page<T> {
-    page(limit, all.iter_from(after.saturating_add(1)).map(|(number, document)| (number, message(number, document))))
+    let found = all.in_state(after.saturating_add(1), state);
+    page(limit, found.map(|(number, document)| (number, message(number, document))))
 }
 
 fn known<T: Document>(all: &Documents<T>, number: u64) -> Result<&T, Reject> {
@@ -135,9 +137,8 @@ impl State {
         limit: usize,
         filter: &PurchaseOrderFilter,
     ) -> Page<api::PurchaseOrder> {
-        documents(&self.supply.purchase_orders, after, limit, |number, order| {
-            let wanted = (filter.state == 0 || order.state == filter.state)
-                && (filter.node.is_empty() || order.node == filter.node)
+        documents(&self.supply.purchase_orders, (after, limit), filter.state, |number, order| {
+            let wanted = (filter.node.is_empty() || order.node == filter.node)
                 && (!filter.late || (order.late && order.closed_time_ms == 0));
             wanted.then(|| self.purchase_order_message(number, order))
         })
@@ -179,9 +180,8 @@ impl State {
     /// Transfers in the order of their creation, after number `after`.
     #[must_use]
     pub fn list_transfers(&self, after: u64, limit: usize, filter: &TransferFilter) -> Page<api::Transfer> {
-        documents(&self.supply.transfers, after, limit, |number, transfer| {
-            let wanted = (filter.state == 0 || transfer.state == filter.state)
-                && (filter.source.is_empty() || transfer.source_node == filter.source)
+        documents(&self.supply.transfers, (after, limit), filter.state, |number, transfer| {
+            let wanted = (filter.source.is_empty() || transfer.source_node == filter.source)
                 && (filter.destination.is_empty() || transfer.destination_node == filter.destination);
             wanted.then(|| self.transfer_message(number, transfer))
         })
@@ -217,8 +217,7 @@ impl State {
     /// `state` 0: any.
     #[must_use]
     pub fn list_pending_refunds(&self, after: u64, limit: usize, state: i32) -> Page<api::PendingRefund> {
-        let wanted = |refund: &api::PendingRefund| state == 0 || refund.state == state;
-        documents(&self.supply.pending_refunds, after, limit, |_, refund| wanted(refund).then(|| refund.clone()))
+        documents(&self.supply.pending_refunds, (after, limit), state, |_, refund| Some(refund.clone()))
     }
 
     pub(crate) fn authorisation_numbered(&self, number: u64) -> Result<api::ReturnAuthorisation, Reject> {
@@ -242,11 +241,12 @@ impl State {
         state: i32,
         order_id: &str,
     ) -> Page<api::ReturnAuthorisation> {
-        documents(&self.supply.authorisations, after, limit, |_, authorisation| {
-            let wanted = (state == 0 || authorisation.state == state)
-                && (order_id.is_empty() || authorisation.order_id == order_id);
-            wanted.then(|| authorisation.clone())
-        })
+        let all = &self.supply.authorisations;
+        if order_id.is_empty() {
+            return documents(all, (after, limit), state, |_, authorisation| Some(authorisation.clone()));
+        }
+        let of_order = all.of_order(after.saturating_add(1), order_id);
+        page(limit, of_order.map(|(number, one)| (number, (state == 0 || one.state == state).then(|| one.clone()))))
     }
 
     /// Labour that nodes reported, by node, then day, from position `after` on; an empty node: all.
@@ -336,5 +336,64 @@ fn exception_message(number: u64, incident: &Incident) -> api::NetworkException 
         raised_time_ms: incident.raised_ms,
         resolved_time_ms: incident.resolved_ms,
         resolution: incident.resolution.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::page::LOOKED_AT;
+
+    const OLD: u64 = LOOKED_AT as u64 + 10;
+
+    #[test]
+    fn the_first_page_has_the_open_documents_however_many_ended_before() {
+        let (mut state, name) = (State::new(), |n: u64| format!("d-{n}"));
+        let (draft, waiting) = (api::TransferState::Draft.into(), api::PendingRefundState::Waiting.into());
+        for n in 1..=OLD + 2 {
+            let transfer = api::Transfer { transfer_id: name(n), state: draft, ..Default::default() };
+            let refund = api::PendingRefund { refund_id: name(n), state: waiting, ..Default::default() };
+            state.supply.transfers.put(n, transfer.clone());
+            state.supply.pending_refunds.put(n, refund.clone());
+            if n <= OLD {
+                let (received, approved) = (api::TransferState::Received, api::PendingRefundState::Approved);
+                state.supply.transfers.put(n, api::Transfer { state: received.into(), closed_time_ms: 1, ..transfer });
+                let refund = api::PendingRefund { state: approved.into(), closed_time_ms: 1, ..refund };
+                state.supply.pending_refunds.put(n, refund);
+            }
+        }
+        let drafts = |after, limit| {
+            let page = state.list_transfers(after, limit, &TransferFilter { state: draft, ..Default::default() });
+            (page.items.into_iter().map(|transfer| transfer.transfer_id).collect::<Vec<_>>(), page.next)
+        };
+        assert_eq!(drafts(0, 9), (vec![name(OLD + 1), name(OLD + 2)], None));
+        assert_eq!(drafts(0, 1), (vec![name(OLD + 1)], Some(OLD + 1)));
+        assert_eq!(drafts(OLD + 1, 1), (vec![name(OLD + 2)], None));
+        let refunds = state.list_pending_refunds(0, 9, waiting);
+        assert_eq!((refunds.items.len(), refunds.next), (2, None));
+        assert_eq!(state.list_pending_refunds(0, 9, 0).items[0].refund_id, name(1));
+    }
+
+    #[test]
+    fn the_first_page_has_the_returns_of_an_order() {
+        let mut state = State::new();
+        let (open, received) = (api::ReturnAuthorisationState::Open, api::ReturnAuthorisationState::Received);
+        for n in 1..=OLD {
+            let authorisation = api::ReturnAuthorisation {
+                authorisation_id: format!("ra-{n}"),
+                order_id: if n == 3 || n == OLD { "o-1".to_owned() } else { format!("o-1{n}") },
+                state: if n == OLD { open } else { received }.into(),
+                ..Default::default()
+            };
+            state.supply.authorisations.put(n, authorisation);
+        }
+        let found = |after, wanted: i32| {
+            let page = state.list_authorisations(after, 9, wanted, "o-1");
+            assert_eq!(page.next, None);
+            page.items.into_iter().map(|one| one.authorisation_id).collect::<Vec<_>>()
+        };
+        let last = format!("ra-{OLD}");
+        assert_eq!(found(0, 0), ["ra-3", &last]);
+        assert_eq!([found(3, 0), found(0, open.into())], [[last.as_str()], [last.as_str()]]);
     }
 }

@@ -68,12 +68,11 @@ impl State {
     /// Reservations in the order of their creation, after number `after`; `state` 0 and an empty channel match any.
     #[must_use]
     pub fn list_reservations(&self, after: u64, limit: usize, state: i32, channel: &str) -> Page<Reservation> {
-        let all = self.reservations.documents().iter_from(after.saturating_add(1));
+        let all = self.reservations.documents().in_state(after.saturating_add(1), state);
         page(
             limit,
             all.map(|(number, reservation)| {
-                let wanted = (state == 0 || reservation.state == state)
-                    && (channel.is_empty() || reservation.channel == channel);
+                let wanted = channel.is_empty() || reservation.channel == channel;
                 (number, wanted.then(|| reservation.clone()))
             }),
         )

@@ -27,6 +27,9 @@ impl Document for Reservation {
     fn lines(&self) -> usize {
         self.lines.len()
     }
+    fn state_number(&self) -> i32 {
+        self.state
+    }
     fn ended_ms(&self) -> i64 {
         self.ended_time_ms
     }

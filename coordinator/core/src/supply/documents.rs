@@ -29,10 +29,16 @@ pub(crate) trait Document: Message + Clone + Default {
     const FIELD: &'static str;
     fn name(&self) -> &str;
     fn lines(&self) -> usize;
+    /// Its state, as the API numbers it.
+    fn state_number(&self) -> i32;
     /// Log time of its end, milliseconds since 1970; 0: it is open.
     fn ended_ms(&self) -> i64;
     /// The last day on which it is valid; `None`: it has no such limit.
     fn last_day(&self) -> Option<i64> {
+        None
+    }
+    /// The order that lists find it by; `None`: its kind is not listed by order.
+    fn order(&self) -> Option<&str> {
         None
     }
 }
@@ -46,6 +52,9 @@ impl Document for PurchaseOrder {
     }
     fn lines(&self) -> usize {
         self.lines.len()
+    }
+    fn state_number(&self) -> i32 {
+        self.state
     }
     fn ended_ms(&self) -> i64 {
         self.closed_time_ms
@@ -62,6 +71,9 @@ impl Document for Transfer {
     fn lines(&self) -> usize {
         self.lines.len()
     }
+    fn state_number(&self) -> i32 {
+        self.state
+    }
     fn ended_ms(&self) -> i64 {
         self.closed_time_ms
     }
@@ -77,8 +89,14 @@ impl Document for ReturnAuthorisation {
     fn last_day(&self) -> Option<i64> {
         BusinessDate::parse(&self.valid_until).ok().map(BusinessDate::days)
     }
+    fn order(&self) -> Option<&str> {
+        Some(&self.order_id)
+    }
     fn lines(&self) -> usize {
         self.lines.len()
+    }
+    fn state_number(&self) -> i32 {
+        self.state
     }
     fn ended_ms(&self) -> i64 {
         self.closed_time_ms
@@ -95,6 +113,9 @@ impl Document for PendingRefund {
     fn lines(&self) -> usize {
         1
     }
+    fn state_number(&self) -> i32 {
+        self.state
+    }
     fn ended_ms(&self) -> i64 {
         self.closed_time_ms
     }
@@ -106,6 +127,8 @@ pub(crate) struct Documents<T> {
     /// By number: the order of their creation.
     all: CowMap<u64, Arc<T>, 32>,
     by_name: CowMap<Arc<str>, u64, 64>,
+    by_state: CowMap<(i32, u64), (), 128>,
+    by_order: CowMap<(Arc<str>, u64), (), 64>,
     /// Ended documents, by end time.
     ended: CowMap<(i64, u64), (), 64>,
     ended_lines: usize,
@@ -118,6 +141,8 @@ impl<T> Default for Documents<T> {
         Self {
             all: CowMap::default(),
             by_name: CowMap::default(),
+            by_state: CowMap::default(),
+            by_order: CowMap::default(),
             ended: CowMap::default(),
             ended_lines: 0,
             limited: CowMap::default(),
@@ -179,7 +204,9 @@ impl<T: Document> Documents<T> {
     pub fn put(&mut self, number: u64, document: T) {
         let (lines, ended_ms, last_day) = (document.lines(), document.ended_ms(), document.last_day());
         let name: Arc<str> = Arc::from(document.name());
+        let (state, order) = (document.state_number(), document.order().map(Arc::from));
         if let Some(before) = self.all.insert(number, Arc::new(document)) {
+            self.unlist(number, &before);
             if before.ended_ms() != 0 && self.ended.remove(&(before.ended_ms(), number)).is_some() {
                 self.ended_lines -= before.lines();
             }
@@ -188,6 +215,10 @@ impl<T: Document> Documents<T> {
             }
         } else {
             self.by_name.insert(name, number);
+        }
+        self.by_state.insert((state, number), ());
+        if let Some(order) = order {
+            self.by_order.insert((order, number), ());
         }
         if ended_ms == 0 {
             if let Some(day) = last_day {
@@ -203,8 +234,39 @@ impl<T: Document> Documents<T> {
             if let Some(gone) = self.all.remove(&number) {
                 self.ended_lines -= gone.lines();
                 self.by_name.remove(&Arc::from(gone.name()));
+                self.unlist(number, &gone);
             }
         }
+    }
+
+    fn unlist(&mut self, number: u64, document: &T) {
+        self.by_state.remove(&(document.state_number(), number));
+        if let Some(order) = document.order() {
+            self.by_order.remove(&(Arc::from(order), number));
+        }
+    }
+
+    /// As [`Documents::iter_from`], for one state; 0: any.
+    pub fn in_state(&self, number: u64, state: i32) -> Box<dyn Iterator<Item = (u64, &T)> + '_> {
+        if state == 0 {
+            return Box::new(self.iter_from(number));
+        }
+        Box::new(self.listed(&self.by_state, state, number))
+    }
+
+    /// As [`Documents::iter_from`], for one order.
+    pub fn of_order(&self, number: u64, order: &str) -> impl Iterator<Item = (u64, &T)> {
+        self.listed(&self.by_order, Arc::from(order), number)
+    }
+
+    fn listed<'a, K: Ord + Clone, const N: usize>(
+        &'a self,
+        index: &'a CowMap<(K, u64), (), N>,
+        key: K,
+        number: u64,
+    ) -> impl Iterator<Item = (u64, &'a T)> {
+        let of_key = index.iter_from(&(key.clone(), number)).take_while(move |((of, _), ())| *of == key);
+        of_key.filter_map(|((_, number), ())| Some((*number, self.get(*number)?)))
     }
 
     /// Documents from a number on, in the order of their creation.
@@ -231,7 +293,7 @@ mod tests {
             documents.put(10 + n, transfer(&format!("t{n}"), 200, 0));
             documents.put(10 + n, transfer(&format!("t{n}"), 200, 1_000 + n as i64));
         }
-        assert_eq!(documents.all.len(), many + 1);
+        assert_eq!((documents.all.len(), documents.by_state.len()), (many + 1, many + 1));
         assert_eq!(documents.number("open"), Some(1), "what is open stays, however old");
         let gone = documents.known("t2").unwrap_err();
         assert_eq!((gone.reason, gone.field.as_str()), (Transfer::UNKNOWN, Transfer::FIELD));
