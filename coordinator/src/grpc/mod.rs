@@ -124,9 +124,10 @@ pub struct Context {
     channels: Channels,
     sessions: sessions::Sessions,
     feed_reads: Arc<feed_reads::FeedReads>,
-    /// Searches for quotes, and for explanations and trials.
+    /// Searches for quotes, for explanations and trials, and for orders in a state.
     quotes: searches::Searches,
     studies: searches::Searches,
+    lists: searches::Searches,
     /// Held while a step is taken that may need a second person.
     signing: tokio::sync::Mutex<()>,
     /// Turns true when the process goes down: streams end.
@@ -167,6 +168,7 @@ impl Context {
             feed_reads: Arc::new(feed_reads::FeedReads::new()?),
             quotes: searches::Searches::quotes(state.clone()),
             studies: searches::Searches::studies(state.clone()),
+            lists: searches::Searches::lists(state.clone()),
             handle,
             security,
             channels,

@@ -92,7 +92,11 @@ impl OrderService for Orders {
         })?;
         let filter = (state != OrderState::Unspecified).then_some(state);
         self.linearize().await?;
-        let page = self.handle.state().read().list_orders(after, limit, filter);
+        let page = match filter {
+            // A filter may skip thousands of evicted orders. New orders must not wait for these reads.
+            Some(_) => self.lists.run(move |state| Ok(state.list_orders(after, limit, filter))).await?.into_inner(),
+            None => self.handle.state().read().list_orders(after, limit, None),
+        };
         let next_page_token = page.next.map_or_else(String::new, |next| encode_token(LIST, next));
         Ok(Response::new(ListOrdersResponse { orders: page.items, next_page_token }))
     }

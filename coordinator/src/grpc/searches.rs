@@ -1,4 +1,4 @@
-//! Long-running searches of the state: quotes, explanations, and trials of other sourcing rules.
+//! Long-running searches of the state: quotes, explanations, trials of other sourcing rules, and lists of the orders in a state.
 //!
 //! Searches use a copy of the state, without order ids. Only a few run at a time, off the request threads, so they delay neither the log nor a leader's
 //! heartbeats. Excess searches are refused with a retry delay.
@@ -44,6 +44,11 @@ impl Searches {
     pub(super) fn quotes(state: SharedState) -> Self {
         let processors = available_parallelism().map_or(1, std::num::NonZero::get);
         Self::new(state, (processors / 2).clamp(1, MAX_QUOTES), PATIENCE, SHARED_FOR)
+    }
+
+    /// For lists: one at a time, each on a fresh copy. Scripts page through them, so they rather wait than fail.
+    pub(super) fn lists(state: SharedState) -> Self {
+        Self::new(state, 1, 10 * PATIENCE, Duration::ZERO)
     }
 
     /// For explanations and trials: one at a time, and quotes don't wait for it.

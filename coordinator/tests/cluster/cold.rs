@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
-use stockmesh_proto::coordinator::v1::{GetOrderRequest, ListOrdersRequest};
+use stockmesh_proto::coordinator::v1::{GetOrderRequest, ListOrdersRequest, OrderState};
 
 use super::group::*;
 use super::processes::{Processes, place_by};
@@ -46,9 +46,13 @@ async fn orders_leave_memory_and_are_answered_from_disk() {
     assert_eq!(expected.lines[0].allocations.len(), 1);
     for at in 0..3 {
         assert_eq!(get(&processes.group, at, &id(3)).await, expected);
-        let request = ListOrdersRequest { page_size: 1_000, ..ListOrdersRequest::default() };
-        let listed = OrderServiceClient::new(processes.group.channel(at)).list_orders(request).await.unwrap();
-        assert_eq!(listed.into_inner().orders.len(), ORDERS);
+        for (state, count) in
+            [(OrderState::Unspecified, ORDERS), (OrderState::Promised, ORDERS), (OrderState::Shipped, 0)]
+        {
+            let request = ListOrdersRequest { page_size: 1_000, page_token: String::new(), state: state.into() };
+            let listed = OrderServiceClient::new(processes.group.channel(at)).list_orders(request).await.unwrap();
+            assert_eq!(listed.into_inner().orders.len(), count);
+        }
     }
     let again = place(&processes.group, order(&id(3), "MUG-1", 1)).await;
     assert_eq!((again.already_placed, again.status), (true, Some(expected)));
