@@ -35,8 +35,8 @@ use stockmesh_types::LogTime;
 #[derive(Clone, Debug, Default)]
 struct Job {
     stock_key: Option<common::StockKey>,
-    picked: i64,
-    packed: i64,
+    picked: Option<i64>,
+    packed: Option<i64>,
 }
 
 /// A document being built.
@@ -60,28 +60,42 @@ impl Document {
         Self { node: node.to_owned(), jobs: BTreeMap::new(), created_ms: 0, events: Vec::new() }
     }
 
-    /// Whether the entry is about an allocation that was accepted before the export's first entry.
+    /// Whether the entry is about an allocation whose goods are not known yet.
     pub(super) fn lacks(&self, body: &EntryBody) -> bool {
+        let allocation = match &body.fact {
+            Some(Fact::ItemPicked(fact)) => &fact.allocation,
+            Some(Fact::ItemPacked(fact)) => &fact.allocation,
+            _ => return false,
+        };
+        self.jobs.get(&name_of(allocation)).is_none_or(|job| job.stock_key.is_none())
+    }
+
+    /// Notes an entry from before the export, without an event. The latest entries must come first.
+    pub(super) fn recall(&mut self, body: &EntryBody) {
         match &body.fact {
-            Some(Fact::ItemPicked(fact)) => !self.jobs.contains_key(&name_of(&fact.allocation)),
-            Some(Fact::ItemPacked(fact)) => !self.jobs.contains_key(&name_of(&fact.allocation)),
-            _ => false,
+            Some(Fact::AllocationAccepted(f)) => self.learn(&f.allocation, &f.stock_key),
+            Some(Fact::ItemPicked(f)) => _ = self.job(&f.allocation).picked.get_or_insert(f.picked_total),
+            Some(Fact::ItemPacked(f)) => _ = self.job(&f.allocation).packed.get_or_insert(f.packed_total),
+            _ => {}
         }
+    }
+
+    fn job(&mut self, allocation: &Option<common::AllocationId>) -> &mut Job {
+        self.jobs.entry(name_of(allocation)).or_default()
     }
 
     /// Records the goods of an allocation.
     pub(super) fn learn(&mut self, allocation: &Option<common::AllocationId>, stock_key: &Option<common::StockKey>) {
-        self.jobs.entry(name_of(allocation)).or_default().stock_key.clone_from(stock_key);
+        self.job(allocation).stock_key.clone_from(stock_key);
     }
 
     /// Converts a fact's cumulative total into the units newly picked or packed.
     fn progress(&mut self, allocation: &Option<common::AllocationId>, total: i64, picks: bool) -> Goods {
-        let id = name_of(allocation);
-        let job = self.jobs.entry(id.clone()).or_default();
+        let job = self.job(allocation);
         let (so_far, step) = if picks { (&mut job.picked, "picking") } else { (&mut job.packed, "packing") };
-        let quantity = total - std::mem::replace(so_far, total);
+        let quantity = total - so_far.replace(total).unwrap_or(0);
         let step = Step { action: "OBSERVE", step, disposition: "in_progress" };
-        (quantities(&job.stock_key, quantity, &[]), step, vec![transaction("allocation", &id)])
+        (quantities(&job.stock_key, quantity, &[]), step, vec![transaction("allocation", &name_of(allocation))])
     }
 
     /// Adds the events of an entry; facts without visible goods have none.

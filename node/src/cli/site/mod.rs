@@ -5,23 +5,21 @@
 pub(crate) mod args;
 mod counts;
 mod epcis;
+mod export;
 mod import;
 mod reverse;
 mod show;
 
-use args::{BinStep, ExceptionStep, FeedFormat, FeedStep, InboundStep, SiteVerb};
-use prost::Message;
+use args::{BinStep, ExceptionStep, InboundStep, SiteVerb};
 use serde_json::{Value, json};
-use stockmesh_node_core::movements;
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1 as feed;
-use stockmesh_proto::feed::v1::EntryBody;
 use stockmesh_proto::node::v1::exception_service_client::ExceptionServiceClient;
 use stockmesh_proto::node::v1::inbound_service_client::InboundServiceClient;
 use stockmesh_proto::node::v1::node_service_client::NodeServiceClient;
 use stockmesh_proto::node::v1::stock_service_client::StockServiceClient;
 use stockmesh_proto::node::v1::*;
-use stockmesh_service::output::{print, print_json};
+use stockmesh_service::output::print;
 use stockmesh_service::program::{CallFlags, wait};
 use stockmesh_service::{ask, hint};
 
@@ -321,45 +319,6 @@ impl ExceptionStep {
                     &json!({ "exception_id": done.exception_id }),
                 );
             }
-        }
-        Ok(())
-    }
-}
-
-impl FeedStep {
-    async fn execute(self, call: &CallFlags) -> Result<(), Failure> {
-        let Self::Export { target, mut after, upto, format } = self;
-        let client = Client::new(target, call)?;
-        let node = client.node().await?;
-        let mut document = epcis::Document::new(&node);
-        let mut asked = false;
-        loop {
-            let request = ReadFeedRequest { node: node.clone(), after_seq: after, upto_seq: upto };
-            let page = ask!(client.cluster, StockServiceClient, read_feed, request)?;
-            let Some(last) = page.entries.last().map(|entry| entry.seq) else { break };
-            for entry in &page.entries {
-                let body = EntryBody::decode(entry.body.clone());
-                let body = body.map_err(|error| Failure::Other(anyhow::anyhow!("entry {}: {error}", entry.seq)))?;
-                match format {
-                    FeedFormat::Epcis => {
-                        if document.lacks(&body) && !std::mem::replace(&mut asked, true) {
-                            for task in client.all_tasks(false, String::new(), false, usize::MAX).await? {
-                                document.learn(&task.allocation, &task.stock_key);
-                            }
-                        }
-                        document.add(page.epoch, entry, &body);
-                    }
-                    FeedFormat::Movements => {
-                        for movement in movements::of_entry(entry.seq, &body) {
-                            print_json(&show::movement_json(&movement).to_string());
-                        }
-                    }
-                }
-            }
-            after = last;
-        }
-        if format == FeedFormat::Epcis {
-            print_json(&format!("{:#}", document.finish()));
         }
         Ok(())
     }
