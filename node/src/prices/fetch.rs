@@ -12,7 +12,7 @@ use stockmesh_types::NodeId;
 use tokio::sync::watch;
 
 use super::file::{Fetched, File};
-use super::{Kept, PricesError, SitePrices};
+use super::{Listed, PricesError, SitePrices};
 use crate::polling::poll;
 
 /// Overrides in one report.
@@ -51,15 +51,25 @@ impl SitePrices {
 
     /// Stores the desk's answers, and reloads the list if they change it.
     pub(super) async fn take(&self, fetched: Fetched) -> Result<(), PricesError> {
+        let Some(kept) = &self.0 else { return Ok(()) };
+        let is_changed = fetched.changes(&kept.listed());
         let listed = self.with(move |file| {
             file.take(&fetched)?;
-            file.load()
+            is_changed.then(|| file.load()).transpose()
         });
-        if let (Some(listed), Some(kept)) = (listed.await?, &self.0) {
-            let Kept { listed: known, .. } = &**kept;
-            *known.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(listed);
+        if let Some(listed) = listed.await?.flatten() {
+            *kept.listed.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(listed);
         }
         Ok(())
+    }
+}
+
+impl Fetched {
+    fn changes(&self, known: &Listed) -> bool {
+        // A desk without prices for this channel has every question start over.
+        (self.start_over && !known.list.is_empty())
+            || !(self.prices.is_empty() && self.withdrawn.is_empty())
+            || self.needs_reason != known.needs_reason
     }
 }
 
@@ -98,12 +108,7 @@ impl Fetching {
                 break;
             }
         }
-        // A desk without prices for this channel has every question start over.
-        let starts_over = fetched.start_over && !(fetched.prices.is_empty() && kept.listed().list.is_empty());
-        let is_news = starts_over
-            || !(fetched.prices.is_empty() && fetched.withdrawn.is_empty() && fetched.confirmed.is_empty())
-            || fetched.needs_reason != kept.listed().needs_reason;
-        if is_news {
+        if fetched.changes(&kept.listed()) || !fetched.confirmed.is_empty() {
             self.prices.take(fetched).await?;
         }
         Ok(Ok(()))

@@ -395,8 +395,12 @@ mod tests {
         prices.report(told).await;
         let waiting = prices.waiting().await.unwrap();
         assert_eq!((waiting.len(), waiting[0].sale_id.as_str(), waiting[0].reason.as_str()), (1, "t-1", "scratched"));
-        let confirmed = Fetched { position: "1 a".into(), confirmed: vec!["t-1/0".into()], ..Fetched::default() };
-        prices.take(confirmed).await.unwrap();
+        let (confirmed, before) = (vec!["t-1/0".into()], prices.of_day(day));
+        prices
+            .take(Fetched { position: "1 a".into(), confirmed, needs_reason: true, ..Fetched::default() })
+            .await
+            .unwrap();
+        assert!(Arc::ptr_eq(&before, &prices.of_day(day)), "a confirmed override reloads no price");
         assert!(prices.waiting().await.unwrap().is_empty() && !prices.of_day(day).is_empty());
 
         // Another rate is no guess of ours.
