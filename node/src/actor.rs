@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use actix::{Actor, Addr, Context as ActorContext, Handler, Message};
 use stockmesh_node_core::command::{Command, EndBusinessDay, ExpireLots, ExpirePickups, ReviewGrants};
+use stockmesh_node_core::views::{TaskFilter, TaskPage};
 use stockmesh_node_core::{Answer, RequestStamp};
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedEntry;
@@ -132,6 +133,23 @@ impl NodeHandle {
             Question::Read(Box::new(move |view| crate::writer::release(reply, view.and_then(look))))
         })
         .await
+    }
+
+    /// A whole page of tasks. A filter may skip years of tasks, so they are read in steps, and commands run between the steps.
+    ///
+    /// # Errors
+    /// As [`Self::command`].
+    pub async fn tasks(&self, mut after: u64, limit: usize, filter: TaskFilter) -> Result<TaskPage, Reject> {
+        let mut tasks = Vec::new();
+        loop {
+            let (room, filter) = (limit - tasks.len(), filter.clone());
+            let mut step = self.read(move |view| Ok(view.state.tasks(after, room, &filter, view.archive))).await?;
+            tasks.append(&mut step.tasks);
+            match step.next_after {
+                Some(next) if step.is_cut => after = next,
+                _ => return Ok(TaskPage { tasks, ..step }),
+            }
+        }
     }
 
     /// The durable end of the node's feed.

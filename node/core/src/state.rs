@@ -5,7 +5,7 @@
 //!
 //! Must not know: sled, gRPC, actors.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use stockmesh_types::{
@@ -23,7 +23,7 @@ use crate::outbound::{Outbound, Rules};
 use crate::policy::{GrantPolicy, Policies};
 use crate::requests::{CAPACITY, RequestMemory};
 use crate::site::scan::lookup_code;
-use crate::site::{Condition, Site, SitePolicy};
+use crate::site::{Condition, Site, SiteChange, SitePolicy};
 
 /// Identity of a node and its store.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,6 +46,8 @@ pub struct NodeState {
     /// Items and their packs by scan code, GTINs with 14 digits.
     codes: BTreeMap<String, (ItemId, String)>,
     cells: BTreeMap<StockKey, Cell>,
+    /// Stock keys with sellable units in no bin.
+    loose: BTreeSet<StockKey>,
     /// Allocations with units left to ship.
     allocations: BTreeMap<AllocationId, Allocation>,
     /// The same allocations, by number.
@@ -89,6 +91,7 @@ impl NodeState {
             items: BTreeMap::new(),
             codes: BTreeMap::new(),
             cells: BTreeMap::new(),
+            loose: BTreeSet::new(),
             allocations: BTreeMap::new(),
             open: BTreeMap::new(),
             outbound: Outbound::new(),
@@ -115,6 +118,7 @@ impl NodeState {
                 self.items.insert(id, item);
             }
             Change::Cell(key, cell) => {
+                self.note_loose(&key, cell.on_hand);
                 self.cells.insert(key, cell);
             }
             Change::Allocation(id, allocation) => {
@@ -143,7 +147,20 @@ impl NodeState {
             Change::Policy(scope, policy) => {
                 self.policies.set.insert(scope, policy);
             }
+            Change::Site(SiteChange::Holding(holding, units)) => {
+                let key = holding.stock_key.clone();
+                self.site.absorb(SiteChange::Holding(holding, units));
+                self.note_loose(&key, self.cell(&key).map_or(0, |cell| cell.on_hand));
+            }
             Change::Site(change) => self.site.absorb(change),
+        }
+    }
+
+    fn note_loose(&mut self, key: &StockKey, on_hand: i64) {
+        if on_hand <= self.site.sellable_in_bins(key) {
+            self.loose.remove(key);
+        } else if !self.loose.contains(key) {
+            self.loose.insert(key.clone());
         }
     }
 
@@ -358,6 +375,10 @@ impl NodeState {
             changes.push(Change::OpenTask(number, is_open.then_some(id)));
         }
         changes
+    }
+
+    pub(crate) fn loose_cells(&self) -> impl Iterator<Item = (&StockKey, &Cell)> {
+        self.loose.iter().filter_map(|key| self.cells.get_key_value(key))
     }
 
     pub(crate) fn cells_from(&self, start: Bound<StockKey>) -> impl Iterator<Item = (&StockKey, &Cell)> {

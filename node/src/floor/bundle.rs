@@ -112,7 +112,9 @@ async fn made(floor: &Floor, person: &Person, headers: &HeaderMap) -> Result<Bun
         let ids = counts.iter().take(20).filter_map(|count| count.count_id.parse().ok());
         jobs.extend(ids.filter_map(|id| goods::count(view, t, id).ok()));
         let mut codes = BTreeMap::new();
-        for (key, _) in view.state.cells().take(ITEMS) {
+        // Sold-out goods add up over the years, and must not take the place of goods on the shelves.
+        let cells = |in_stock| view.state.cells().filter(move |(_, cell)| (cell.on_hand > 0) == in_stock);
+        for (key, _) in cells(true).chain(cells(false)).take(ITEMS) {
             let known = known(view, key, &prices);
             for code in known.codes.keys() {
                 codes.entry(code.clone()).or_insert_with(|| known.clone());

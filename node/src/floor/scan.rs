@@ -9,22 +9,20 @@ use axum::extract::State;
 use axum::http::Uri;
 use axum::response::Response;
 use stockmesh_node_core::outbound::{OutboundKey, OutboundValue};
-use stockmesh_node_core::site::{Label, scan as codes};
+use stockmesh_node_core::site::{Inbound, InboundLine, Label, scan as codes};
 use stockmesh_node_core::{Document, DocumentKind};
-use stockmesh_proto::convert;
-use stockmesh_proto::node::v1::Inbound;
 use stockmesh_service::web::forms::encoded;
-use stockmesh_types::{ItemId, OrderId, Reason, Reject, StockKey};
+use stockmesh_types::{ItemId, OrderId, Reason, Reject};
 
 use super::lists::next_of;
 use super::page::{redirect, refused};
 use super::people::Person;
-use super::waiting::{OpenOrder, Stage, deliveries, orders};
+use super::waiting::{OpenOrder, Stage, orders};
 use super::{Floor, query};
 use crate::writer::View;
 
 /// Most pickups whose codes are compared with a scanned code. Each comparison takes thousands of hashes.
-const MOST_CODES: usize = 100;
+const MOST_CODES: usize = 1_000;
 
 /// The page of an order that is open here.
 fn of_order(code: &str, open: &[OpenOrder]) -> Option<String> {
@@ -32,9 +30,9 @@ fn of_order(code: &str, open: &[OpenOrder]) -> Option<String> {
 }
 
 /// Whether a code identifies a delivery: by its number, its reference, its ship notice, or the tracking number on its boxes.
-fn is_of(delivery: &Inbound, code: &str) -> bool {
-    let names = [&delivery.inbound_id, &delivery.reference].into_iter();
-    let noticed = delivery.notices.iter().flat_map(|notice| [&notice.notice_id, &notice.tracking]);
+fn is_of(id: &OrderId, delivery: &Inbound, code: &str) -> bool {
+    let names = [id.as_str(), &delivery.reference].into_iter();
+    let noticed = delivery.notices.iter().flat_map(|notice| [notice.notice_id.as_str(), &notice.tracking]);
     names.chain(noticed).any(|name| name.eq_ignore_ascii_case(code))
 }
 
@@ -50,13 +48,16 @@ fn of_item(view: &View<'_>, item: &ItemId, open: &[OpenOrder]) -> Option<String>
     at(Stage::Pack).or_else(|| at(Stage::Pick)).map(next_of)
 }
 
+/// The page of the next delivery that is `wanted`.
+fn of_delivery(view: &View<'_>, wanted: impl Fn(&OrderId, &Inbound) -> bool) -> Option<String> {
+    let found = view.state.site().awaited(1, view.state.date_of(view.now), wanted).pop()?;
+    Some(format!("/receive?delivery={}", encoded(&found.inbound_id)))
+}
+
 /// The delivery that an item is expected with.
-fn expected_with(item: &ItemId, deliveries: &[Inbound]) -> Option<String> {
-    let of = |key: &Option<_>| convert::stock_key(key, "stock_key").is_ok_and(|key: StockKey| key.item == *item);
-    let found = deliveries
-        .iter()
-        .find(|delivery| delivery.lines.iter().any(|line| line.received < line.expected && of(&line.stock_key)));
-    found.map(|found| format!("/receive?delivery={}", encoded(&found.inbound_id)))
+fn expected_with(view: &View<'_>, item: &ItemId) -> Option<String> {
+    let is_it = |line: &InboundLine| line.stock_key.as_ref().is_some_and(|key| key.item == item.as_str());
+    of_delivery(view, |_, delivery| delivery.lines.iter().any(|line| line.received < line.expected && is_it(line)))
 }
 
 /// Whether a code looks like the number of an announced return.
@@ -70,13 +71,12 @@ fn is_return(code: &str) -> bool {
 /// # Errors
 /// [`Reason::UnknownScan`].
 pub fn page_of(view: &View<'_>, code: &str) -> Result<String, Reject> {
-    let (open, deliveries) = (orders(view), deliveries(view));
+    let open = orders(view);
     let direct = || {
         let order = of_order(code, &open);
-        let delivery = || deliveries.iter().find(|delivery| is_of(delivery, code));
         let bin = || Label::new(code, "bin").ok().filter(|bin| !bin.is_none() && view.state.site().bin(bin).is_some());
         order
-            .or_else(|| delivery().map(|found| format!("/receive?delivery={}", encoded(&found.inbound_id))))
+            .or_else(|| of_delivery(view, |id, delivery| is_of(id, delivery, code)))
             .or_else(|| bin().map(|bin| format!("/bin?bin={}", encoded(bin.as_str()))))
     };
     if let Some(found) = direct() {
@@ -103,7 +103,7 @@ pub fn page_of(view: &View<'_>, code: &str) -> Result<String, Reject> {
         }
     };
     let scanned = |page: String| format!("{page}&scanned={}", encoded(code));
-    let page = of_item(view, &item, &open).or_else(|| expected_with(&item, &deliveries)).map(scanned);
+    let page = of_item(view, &item, &open).or_else(|| expected_with(view, &item)).map(scanned);
     Ok(page.unwrap_or_else(|| format!("/item?item={}", encoded(item.as_str()))))
 }
 
@@ -150,16 +150,11 @@ mod tests {
     #[test]
     fn a_delivery_is_found_by_what_stands_on_its_boxes() {
         let notice = ShipNotice { notice_id: "ASN-7".into(), tracking: "1Z999".into(), ..ShipNotice::default() };
-        let delivery = Inbound {
-            inbound_id: "po/PO-2217".into(),
-            reference: "PO-2217".into(),
-            notices: vec![notice],
-            ..Inbound::default()
-        };
+        let delivery = Inbound { reference: "PO-2217".into(), notices: vec![notice], ..Inbound::default() };
         for (code, found) in
             [("po-2217", true), ("po/PO-2217", true), ("1z999", true), ("asn-7", true), ("PO-2218", false)]
         {
-            assert_eq!(is_of(&delivery, code), found, "{code}");
+            assert_eq!(is_of(&OrderId::new("po/PO-2217").unwrap(), &delivery, code), found, "{code}");
         }
     }
 }

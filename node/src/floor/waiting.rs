@@ -8,8 +8,6 @@ use std::collections::BTreeMap;
 
 use stockmesh_node_core::Allocation;
 use stockmesh_node_core::outbound::{OutboundKey, OutboundValue};
-use stockmesh_node_core::site::Condition;
-use stockmesh_node_core::site::views::HoldingFilter;
 use stockmesh_proto::feed::v1::CountState;
 use stockmesh_proto::node::v1::{Count, Holding, Inbound, Pickup};
 use stockmesh_types::{OrderId, Quantity};
@@ -138,27 +136,13 @@ pub fn orders(view: &View<'_>) -> Vec<OpenOrder> {
     orders
 }
 
-/// Deliveries with outstanding goods.
-#[must_use]
-pub fn deliveries(view: &View<'_>) -> Vec<Inbound> {
-    let today = view.state.date_of(view.now);
-    let mut found = view.state.site().list_inbounds(None, MOST, None, today).entries;
-    found.retain(|inbound| inbound.lines.iter().any(|line| line.received < line.expected));
-    found.sort_by(|a, b| a.expected_date.cmp(&b.expected_date));
-    found
-}
-
 /// Sellable goods that are in no bin, if the site has bins.
 #[must_use]
 pub fn loose(view: &View<'_>) -> Vec<Holding> {
     if view.state.site().list_bins(None, 1, None).entries.is_empty() {
         return Vec::new();
     }
-    let sellable = i32::from(Condition::Sellable.wire());
-    let mut found = view.state.holdings(None, 10 * MOST, &HoldingFilter::default()).entries;
-    found.retain(|holding| holding.bin.is_empty() && holding.condition == sellable);
-    found.truncate(MOST);
-    found
+    view.state.loose(MOST)
 }
 
 /// Reads all waiting work.
@@ -173,7 +157,7 @@ pub fn look(view: &View<'_>, handheld: &str) -> Waiting {
     Waiting {
         now_ms: view.now.0,
         orders: orders(view),
-        deliveries: deliveries(view),
+        deliveries: view.state.site().awaited(MOST, view.state.date_of(view.now), |_, _| true),
         pickups: view.state.pickups(None, MOST, None).found,
         counts,
         loose: loose(view),

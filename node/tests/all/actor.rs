@@ -15,7 +15,10 @@ use stockmesh_node::links::NodeFeed;
 use stockmesh_node::store::{Batch, MarkerFile, SledStore, Store, StoreError};
 use stockmesh_node::writer::{self, Parts, WriterHandle};
 use stockmesh_node_core::Answer;
+use stockmesh_node_core::views::{TASKS_AT_ONCE, TaskFilter};
 use stockmesh_proto::entry::Head;
+use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_proto::feed::v1::{AllocationOpened, ShipmentPlan};
 use stockmesh_service::link::{FeedSource, LinkError};
 use stockmesh_types::{ChainHash, LogTime, Principal, Reason};
 
@@ -367,6 +370,42 @@ fn megabytes() -> [u64; 2] {
         let line = status.lines().find_map(|line| line.strip_prefix(name)).unwrap_or_default();
         line.split_whitespace().next().and_then(|kib| kib.parse::<u64>().ok()).unwrap_or(0) / 1_024
     })
+}
+
+#[test]
+fn rare_pickups_are_found_in_steps_and_fill_whole_pages() {
+    const STEP: u64 = TASKS_AT_ONCE as u64;
+    const PICKUPS: [u64; 3] = [STEP, STEP + 1, 2 * STEP + 9];
+    run(async {
+        let TestNode { node, .. } = &node_on(&LossyStore::default(), false);
+        let mut coordinator = Coordinator::default();
+        coordinator.range("A");
+        node.follow(coordinator.feed.clone(), std::mem::take(&mut coordinator.entries)).await.unwrap();
+        node.command(Principal::insecure(), Some(stamp(1)), receipt("r", "A", 10_000)).await.unwrap();
+        for n in 1..=3 * STEP + 20 {
+            let Fact::AllocationOpened(work) = opening(1, n, "A", 1) else { unreachable!("an opening opens") };
+            let plan = PICKUPS.contains(&n).then(ShipmentPlan::default);
+            coordinator.say(Fact::AllocationOpened(AllocationOpened { plan, ..work }));
+        }
+        for entries in coordinator.entries.chunks(500) {
+            node.follow(coordinator.feed.clone(), entries.to_vec()).await.unwrap();
+        }
+        let filter = |open_only| TaskFilter { open_only, order_id: None, pickup_only: true };
+        for open_only in [false, true] {
+            let step = node.read(move |view| Ok(view.state.tasks(0, 9, &filter(open_only), view.archive)));
+            let step = step.await.unwrap();
+            assert_eq!((step.tasks.len(), step.is_cut), (1, true));
+            for limit in 1..=4 {
+                let (mut after, mut pages) = (Some(0), Vec::new());
+                while let Some(from) = after {
+                    let page = node.tasks(from, limit, filter(open_only)).await.unwrap();
+                    pages.push(page.tasks.iter().map(|task| task.allocation.unwrap().log_index).collect::<Vec<_>>());
+                    after = page.next_after;
+                }
+                assert_eq!(pages, PICKUPS.chunks(limit).collect::<Vec<_>>());
+            }
+        }
+    });
 }
 
 /// `cargo test -p stockmesh-node --test all memory -- --ignored --nocapture`.

@@ -12,7 +12,7 @@ use stockmesh_types::{AllocationId, ExceptionCode, OrderId, Quantity, Reason, Re
 use crate::allocation::Allocation;
 use crate::documents::OrderLine;
 use crate::draft::Draft;
-use crate::site::{Exception, UnitGroup};
+use crate::site::{Exception, Topic, UnitGroup};
 
 /// Document kind in the exceptions about mismatched units.
 const ABOUT: &str = "return";
@@ -73,12 +73,10 @@ pub(super) fn may_be_sold_again(
     let suspects = |open: &Exception| {
         let raised = open.raised.as_ref();
         raised.is_some_and(|raised| {
-            raised.code() == common::ExceptionCode::ReturnFraudSuspected
-                && raised.document_kind == ABOUT
-                && raised.document_id == return_id.as_str()
+            raised.code() == common::ExceptionCode::ReturnFraudSuspected && raised.document_kind == ABOUT
         })
     };
-    if let Some(id) = draft.site.exceptions.matching(suspects).keys().next() {
+    if let Some(id) = draft.site.exceptions_about(&[Topic::Document(return_id.to_string())], suspects).keys().next() {
         let message = format!(
             "other units came back by return {return_id} than had left: look at them, and close exception {id} first, or write them off"
         );

@@ -21,7 +21,7 @@ use crate::draft::Draft;
 use crate::effects::{Answer, Context};
 use crate::site::raise::Raise;
 use crate::site::{
-    Condition, Exception, ExceptionId, HeldUnits, Inbound, InboundLine, Label, TakeRule, UnitGroup, key_of,
+    Condition, Exception, ExceptionId, HeldUnits, Inbound, InboundLine, Label, TakeRule, Topic, UnitGroup, key_of,
     split_units, views,
 };
 
@@ -335,9 +335,8 @@ pub(crate) fn fit_held(draft: &mut Draft<'_>) {
 
 /// Accepts held transfer goods that an announcement now covers. They had arrived before the announcement, or in excess of it.
 fn take_in_announced(draft: &mut Draft<'_>, transfer_id: &OrderId) -> Result<(), Reject> {
-    let announced = id_of_transfer(transfer_id);
-    let waits = |open: &Exception| open.held.as_ref().is_some_and(|held| held.inbound_id == announced && !held.damaged);
-    for (id, exception) in draft.site.exceptions.matching(waits) {
+    let waits = |open: &Exception| open.held.as_ref().is_some_and(|held| !held.damaged);
+    for (id, exception) in draft.site.exceptions_about(&[Topic::Held(id_of_transfer(transfer_id))], waits) {
         let (Some(held), Some(raised)) = (exception.held, exception.raised) else { continue };
         let key = convert::stock_key(&raised.stock_key, "stock_key")?;
         let Some(Document::Transfer(progress)) = draft.document(DocumentKind::Transfer, transfer_id) else { continue };

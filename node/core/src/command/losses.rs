@@ -17,7 +17,7 @@ use super::moved::Moved;
 use crate::draft::Draft;
 use crate::site::raise::Raise;
 use crate::site::records::ReportedLoss;
-use crate::site::{Condition, ExceptionId, TakeRule, UnitGroup, key_of, split_units};
+use crate::site::{Condition, ExceptionId, TakeRule, Topic, UnitGroup, key_of, split_units};
 
 /// Units that leave sellable stock until a manager decides.
 pub(crate) struct SetAside<'a> {
@@ -201,11 +201,9 @@ fn book(
 /// # Errors
 /// [`Reason::ExceptionHolds`].
 pub(crate) fn free_of_reports(draft: &Draft<'_>, stock_key: &StockKey, asked: Quantity) -> Result<(), Reject> {
-    let waiting = draft.site.exceptions.matching(|open| open.loss.is_some()).into_iter().filter_map(|(id, open)| {
-        let of_key = open.raised.as_ref().and_then(|raised| key_of(&raised.stock_key)).as_ref() == Some(stock_key);
-        open.loss.filter(|_| of_key).map(|loss| (id, loss.quantity))
-    });
-    let waiting: Vec<(ExceptionId, Quantity)> = waiting.collect();
+    let reports = draft.site.exceptions_about(&[Topic::Units(stock_key.clone())], |open| open.loss.is_some());
+    let waiting: Vec<(ExceptionId, Quantity)> =
+        reports.into_iter().filter_map(|(id, open)| Some((id, open.loss?.quantity))).collect();
     let held: Quantity = waiting.iter().map(|(_, quantity)| quantity).sum();
     let there = draft.state().cell(stock_key).map_or(0, |cell| cell.quarantined);
     match waiting.first() {

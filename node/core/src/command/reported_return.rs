@@ -24,7 +24,7 @@ use crate::draft::Draft;
 use crate::effects::{Answer, Context};
 use crate::outbound::OutboundKey;
 use crate::outbound::views::refund_view;
-use crate::site::ExceptionId;
+use crate::site::{ExceptionId, Topic};
 
 /// Kind of a return in its exceptions.
 const RETURN: &str = "return";
@@ -232,10 +232,9 @@ fn tell(draft: &mut Draft<'_>, (sale_id, node): (&OrderId, &NodeId), fit: &Fit) 
 
 /// Raises an exception for different content under a used number. One unreviewed exception is enough.
 fn conflict(draft: &mut Draft<'_>, return_id: &OrderId) -> String {
-    let known = draft.site.exceptions.matching(|open| {
+    let known = draft.site.exceptions_about(&[Topic::Document(return_id.to_string())], |open| {
         let is_it = |raised: &ExceptionRaised| {
-            raised.code() == common::ExceptionCode::DocumentConflict
-                && (raised.document_kind.as_str(), raised.document_id.as_str()) == (RETURN, return_id.as_str())
+            raised.code() == common::ExceptionCode::DocumentConflict && raised.document_kind == RETURN
         };
         open.raised.as_ref().is_some_and(is_it)
     });

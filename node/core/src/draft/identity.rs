@@ -11,7 +11,7 @@ use stockmesh_types::{ExceptionCode, Quantity, Reason, Reject, StockKey};
 use super::Draft;
 use super::units::{Source, too_few};
 use crate::site::raise::Raise;
-use crate::site::{Condition, Label, Serial, UnitGroup};
+use crate::site::{Condition, Label, Serial, Topic, UnitGroup};
 
 impl Draft<'_> {
     /// Takes units that have already left or are in somebody's hand, and refuses no name. Known serial numbers are struck off the record. If a lot or
@@ -172,7 +172,7 @@ impl Draft<'_> {
     }
 
     fn close_unidentified(&mut self, key: &StockKey) {
-        let settled = self.site.exceptions.matching(|open| open.unidentified().is_some_and(|(of, _)| of == *key));
+        let settled = self.site.exceptions_about(&[Topic::Units(key.clone())], |open| open.unidentified().is_some());
         for id in settled.into_keys() {
             self.close_exception(id, "the serial numbers on record are those of the units again", Vec::new());
         }

@@ -23,6 +23,7 @@ pub(crate) mod raise;
 pub mod records;
 pub mod scan;
 mod take_rule;
+mod topics;
 pub mod units;
 pub mod views;
 
@@ -38,6 +39,8 @@ pub use packs::{Asked, Converted};
 pub(crate) use records::key_of;
 pub use records::{Count, CountLine, Exception, HeldUnits, Inbound, InboundLine};
 pub use take_rule::TakeRule;
+pub(crate) use topics::Topic;
+use topics::Topics;
 pub(crate) use units::split_units;
 pub use units::{Bin, HoldingKey, Label, Lot, Serial, UnitGroup};
 
@@ -85,6 +88,8 @@ pub struct Site {
     exceptions: BTreeMap<ExceptionId, Exception>,
     // Derived.
     by_bin: BTreeMap<Label, BTreeSet<HoldingKey>>,
+    /// Sellable units in bins, by stock key.
+    in_bins: BTreeMap<StockKey, Quantity>,
     expiring: BTreeSet<(BusinessDate, StockKey, Label)>,
     /// Closed expected receipts, by closing time.
     closed_inbounds: BTreeSet<(i64, OrderId)>,
@@ -92,6 +97,7 @@ pub struct Site {
     counting: BTreeMap<StockKey, BTreeSet<(CountId, u32)>>,
     /// Serial numbers on record, by stock key and condition.
     numbered: BTreeMap<(StockKey, Condition), Quantity>,
+    topics: Topics,
 }
 
 impl Site {
@@ -109,6 +115,10 @@ impl Site {
                     };
                     if here.is_empty() {
                         self.by_bin.remove(&key.bin);
+                    }
+                    if key.condition == Condition::Sellable {
+                        let units = self.sellable_in_bins(&key.stock_key) + quantity.unwrap_or(0) - self.units_of(&key);
+                        put(&mut self.in_bins, key.stock_key.clone(), Some(units).filter(|units| *units != 0));
                     }
                 }
                 put(&mut self.holdings, key, quantity);
@@ -150,7 +160,10 @@ impl Site {
                 put(&mut self.count_lines, (id, line), value);
             }
             SiteChange::ClosedCount(..) => {}
-            SiteChange::Exception(id, value) => put(&mut self.exceptions, id, value),
+            SiteChange::Exception(id, value) => {
+                self.topics.note(id, self.exceptions.get(&id), value.as_ref());
+                put(&mut self.exceptions, id, value);
+            }
         }
     }
 
@@ -220,6 +233,10 @@ impl Site {
         self.exceptions.get(&id)
     }
 
+    fn exceptions_about(&self, topic: Topic) -> impl Iterator<Item = &Exception> {
+        self.topics.about(topic).filter_map(|id| self.exception(id))
+    }
+
     /// An expected receipt.
     #[must_use]
     pub fn inbound(&self, id: &OrderId) -> Option<&Inbound> {
@@ -259,7 +276,7 @@ impl Site {
     /// Whether an open exception asks for serial numbers of this stock key.
     #[must_use]
     pub fn asks_for_serials(&self, key: &StockKey) -> bool {
-        self.exceptions.values().any(|open| open.unidentified().is_some_and(|(of, _)| of == *key))
+        self.exceptions_about(Topic::Units(key.clone())).any(|open| open.unidentified().is_some())
     }
 
     /// Expected receipts that were closed before a time, the earliest first, at most `limit`.
@@ -280,14 +297,18 @@ impl Site {
     pub(crate) fn forget_units(&self, key: &StockKey) -> Vec<SiteChange> {
         let held = Condition::ALL.iter().flat_map(|condition| self.held_in(key, *condition));
         let holdings = held.map(|(holding, _)| SiteChange::Holding(holding, None));
-        let lots = self.lots.keys().filter(|(of, _)| of == key);
-        let lots = lots.map(|(of, lot)| SiteChange::Lot(of.clone(), lot.clone(), None));
+        let lots = self.lots.range((key.clone(), Label::none())..).take_while(|((of, _), _)| of == key);
+        let lots = lots.map(|((of, lot), _)| SiteChange::Lot(of.clone(), lot.clone(), None));
         holdings.chain(lots).collect()
     }
 
     /// Units of a holding.
     pub(crate) fn units_of(&self, key: &HoldingKey) -> Quantity {
         self.holdings.get(key).copied().unwrap_or(0)
+    }
+
+    pub(crate) fn sellable_in_bins(&self, key: &StockKey) -> Quantity {
+        self.in_bins.get(key).copied().unwrap_or(0)
     }
 
     /// Bins.
@@ -371,6 +392,19 @@ impl<'a> SiteDraft<'a> {
         };
         let moved: Quantity = self.serials.changes().map(|(_, before, now)| here(now) - here(before)).sum();
         self.site.numbered(key, condition) + moved
+    }
+
+    /// Open exceptions that have one of these topics and are `wanted`, oldest first.
+    pub(crate) fn exceptions_about(
+        &self,
+        topics: &[Topic],
+        wanted: impl Fn(&Exception) -> bool,
+    ) -> BTreeMap<ExceptionId, Exception> {
+        let before = topics.iter().flat_map(|topic| self.site.topics.about(topic.clone()));
+        let ids: BTreeSet<ExceptionId> = before.chain(self.exceptions.touched().copied()).collect();
+        let topics: BTreeSet<&Topic> = topics.iter().collect();
+        let is_found = |open: &&Exception| Topic::of(open).any(|topic| topics.contains(&topic)) && wanted(open);
+        ids.into_iter().filter_map(|id| Some((id, self.exceptions.get(&id).filter(is_found)?.clone()))).collect()
     }
 
     /// Units in holdings of a stock key in a condition.

@@ -8,10 +8,10 @@ use stockmesh_proto::feed::v1 as feed;
 use stockmesh_proto::node::v1 as api;
 use stockmesh_types::{BusinessDate, ExceptionCode, ItemId, OrderId, Quantity};
 
-use super::Site;
 use super::change::ExceptionId;
 use super::records::{Exception, Inbound, InboundLine};
 use super::units::{Bin, Label, Serial};
+use super::{Site, Topic};
 
 /// A page of a list: its entries, and the last key if more follow.
 #[derive(Clone, Debug, PartialEq)]
@@ -158,9 +158,24 @@ impl Site {
         page(found.map(|(id, record)| (id.clone(), inbound(id, record, &self.held_of(id), today))), limit)
     }
 
+    /// Up to `limit` receipts that still await goods and are `wanted`, the earliest expected first.
+    #[must_use]
+    pub fn awaited(
+        &self,
+        limit: usize,
+        today: BusinessDate,
+        wanted: impl Fn(&OrderId, &Inbound) -> bool,
+    ) -> Vec<api::Inbound> {
+        let awaits = |record: &Inbound| !record.closed && record.lines.iter().any(|line| line.received < line.expected);
+        let mut found: Vec<_> =
+            self.inbounds.iter().filter(|(id, record)| awaits(record) && wanted(id, record)).collect();
+        found.sort_by_key(|(_, record)| &record.expected_date);
+        found.into_iter().take(limit).map(|(id, record)| inbound(id, record, &self.held_of(id), today)).collect()
+    }
+
     fn held_of(&self, id: &OrderId) -> Vec<(u32, Quantity)> {
-        let held = self.exceptions.values().filter_map(|exception| exception.held.as_ref());
-        held.filter(|held| held.inbound_id == id.as_str()).map(|held| (held.inbound_line, held.quantity)).collect()
+        let held = self.exceptions_about(Topic::Held(id.to_string())).filter_map(|exception| exception.held.as_ref());
+        held.map(|held| (held.inbound_line, held.quantity)).collect()
     }
 }
 
@@ -171,4 +186,30 @@ pub struct HoldingFilter {
     pub item: Option<ItemId>,
     /// Only units in this bin.
     pub bin: Option<Label>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::SiteChange;
+    use super::*;
+
+    #[test]
+    fn the_next_deliveries_are_chosen_among_all_that_are_awaited() {
+        let mut site = Site::default();
+        for (id, expected_date, received, closed) in [
+            ("po/1", "2027-03-01", 0, false),
+            ("po/2", "2026-12-01", 5, false),
+            ("po/3", "2026-12-01", 0, true),
+            ("po/4", "2027-02-01", 0, false),
+            ("po/5", "2026-12-24", 4, false),
+        ] {
+            let lines = vec![InboundLine { line: 1, expected: 5, received, ..InboundLine::default() }];
+            let record = Inbound { expected_date: expected_date.into(), lines, closed, ..Inbound::default() };
+            site.absorb(SiteChange::Inbound(OrderId::new(id).unwrap(), Some(record)));
+        }
+        let today = BusinessDate::parse("2026-12-24").unwrap();
+        let ids = |found: Vec<api::Inbound>| found.into_iter().map(|one| one.inbound_id).collect::<Vec<_>>();
+        assert_eq!(ids(site.awaited(2, today, |_, _| true)), ["po/5", "po/4"]);
+        assert_eq!(ids(site.awaited(1, today, |id, _| id.as_str() == "po/1")), ["po/1"]);
+    }
 }

@@ -17,6 +17,9 @@ use crate::archive::Archive;
 use crate::outbound::{OutboundKey, OutboundValue};
 use crate::state::NodeState;
 
+/// Most tasks that one call of [`NodeState::tasks`] examines, because commands wait meanwhile.
+pub const TASKS_AT_ONCE: usize = 1_024;
+
 /// Filter of tasks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TaskFilter {
@@ -33,8 +36,10 @@ pub struct TaskFilter {
 pub struct TaskPage {
     /// Tasks, in acceptance order.
     pub tasks: Vec<Task>,
-    /// Number of the last task, if more follow.
+    /// Number of the task after which the next page begins; `None`: no task follows.
     pub next_after: Option<u64>,
+    /// The search stopped at [`TASKS_AT_ONCE`]. The page may have room, and the next page may be empty.
+    pub is_cut: bool,
 }
 
 /// A page of stock levels.
@@ -50,22 +55,23 @@ impl NodeState {
     /// Up to `limit` tasks accepted after number `after`. Closed tasks are read from the archive.
     #[must_use]
     pub fn tasks(&self, after: u64, limit: usize, filter: &TaskFilter, archive: &dyn Archive) -> TaskPage {
-        let mut page = TaskPage { tasks: Vec::new(), next_after: None };
-        let mut last = after;
+        let mut page = TaskPage { tasks: Vec::new(), next_after: None, is_cut: false };
+        let (mut last, mut examined) = (after, 0);
         let mut take = |number: u64, id: AllocationId, allocation: &Allocation| {
-            if filter.pickup_only && !allocation.handling.is_fetched() {
-                return true;
-            }
-            if page.tasks.len() == limit {
+            let is_wanted = !filter.pickup_only || allocation.handling.is_fetched();
+            page.is_cut = examined == TASKS_AT_ONCE;
+            if page.is_cut || (is_wanted && page.tasks.len() == limit) {
                 page.next_after = Some(last);
                 return false;
             }
-            let hold_reason = match self.outbound().get(&OutboundKey::Hold(allocation.order_id.clone())) {
-                Some(OutboundValue::Hold(hold)) => hold.reason.clone(),
-                _ => String::new(),
-            };
-            page.tasks.push(Task { hold_reason, ..allocation.task(id) });
-            last = number;
+            (last, examined) = (number, examined + 1);
+            if is_wanted {
+                let hold_reason = match self.outbound().get(&OutboundKey::Hold(allocation.order_id.clone())) {
+                    Some(OutboundValue::Hold(hold)) => hold.reason.clone(),
+                    _ => String::new(),
+                };
+                page.tasks.push(Task { hold_reason, ..allocation.task(id) });
+            }
             true
         };
         match &filter.order_id {

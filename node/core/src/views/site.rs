@@ -9,6 +9,7 @@ use stockmesh_proto::node::v1 as api;
 use stockmesh_types::{BusinessDate, LogTime, Quantity, StockKey};
 
 use crate::archive::Archive;
+use crate::cell::Cell;
 use crate::draft::Draft;
 use crate::site::views::{HoldingFilter, Page, page};
 use crate::site::{Condition, HoldingKey, Label, UnitGroup};
@@ -39,16 +40,32 @@ impl NodeState {
             .take_while(|(key, _)| filter.item.as_ref().is_none_or(|item| key.item <= *item))
             .filter(|(key, _)| filter.item.as_ref().is_none_or(|item| key.item == *item));
         let rows = cells.flat_map(|(key, cell)| {
-            Condition::ALL.into_iter().flat_map(move |condition| {
-                let held: Vec<(HoldingKey, Quantity)> = self.site().held_in(key, condition);
-                let loose = cell.units(condition) - held.iter().map(|(_, units)| units).sum::<Quantity>();
-                let (stock_key, lot, bin) = (key.clone(), Label::none(), Label::none());
-                let rest = (loose > 0).then_some((HoldingKey { stock_key, condition, lot, bin }, loose));
-                rest.into_iter().chain(held)
-            })
+            Condition::ALL.into_iter().flat_map(move |condition| self.places_of(key, cell, condition))
         });
         let rows = rows.filter(|(key, _)| after.is_none_or(|after| key > after));
         page(rows.map(|(key, units)| (key.clone(), api::Holding { quantity: units, ..self.holding(&key) })), limit)
+    }
+
+    /// Up to `limit` holdings of sellable units that are in no bin, by stock key and lot.
+    #[must_use]
+    pub fn loose(&self, limit: usize) -> Vec<api::Holding> {
+        let rows = self.loose_cells().flat_map(|(key, cell)| self.places_of(key, cell, Condition::Sellable));
+        let loose = rows.filter(|(key, _)| key.bin.is_none()).take(limit);
+        loose.map(|(key, units)| api::Holding { quantity: units, ..self.holding(&key) }).collect()
+    }
+
+    /// A cell's units in a condition: first the rest without lot and bin, then the holdings.
+    fn places_of(
+        &self,
+        key: &StockKey,
+        cell: &Cell,
+        condition: Condition,
+    ) -> impl Iterator<Item = (HoldingKey, Quantity)> {
+        let held: Vec<(HoldingKey, Quantity)> = self.site().held_in(key, condition);
+        let loose = cell.units(condition) - held.iter().map(|(_, units)| units).sum::<Quantity>();
+        let (stock_key, lot, bin) = (key.clone(), Label::none(), Label::none());
+        let rest = (loose > 0).then_some((HoldingKey { stock_key, condition, lot, bin }, loose));
+        rest.into_iter().chain(held)
     }
 
     fn holding(&self, key: &HoldingKey) -> api::Holding {

@@ -37,6 +37,10 @@ pub fn same(state: &NodeState, book: &Notebook) {
         held.insert((key, condition, holding.lot.clone(), holding.bin.clone()), holding.quantity);
     }
     assert_eq!(held, book.piles, "lots and bins");
+    let sellable = page.entries.iter().filter(|holding| holding.condition() == Condition::Sellable.wire());
+    let loose: Vec<_> = sellable.filter(|holding| holding.bin.is_empty()).cloned().collect();
+    assert_eq!(state.loose(usize::MAX), loose, "goods to put away");
+    assert_eq!(state.loose(1), loose[..loose.len().min(1)], "goods in bins don't fill the list");
     let serials = state.site().list_serials(&ItemId::new("S").unwrap(), None, usize::MAX, None).entries;
     let serials: BTreeMap<_, _> = serials
         .into_iter()

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_proto::feed::v1::{AdjustReason, ExceptionRaised, StockAdjusted};
+use stockmesh_proto::feed::v1::{AdjustReason, StockAdjusted};
 use stockmesh_types::{Quantity, Reject, StockKey};
 
 use super::open::{lines_of, variance};
 use crate::draft::Draft;
-use crate::site::{Condition, CountId, CountLine, CountedLine, Exception, Label, Serial, TakeRule, UnitGroup, key_of};
+use crate::site::{Condition, CountId, CountLine, CountedLine, Exception, Label, Serial, TakeRule, Topic, UnitGroup};
 
 /// Books the differences of all lines.
 ///
@@ -52,12 +52,11 @@ pub(super) fn differences(draft: &mut Draft<'_>, id: CountId) -> Result<(), Reje
 /// Closes short-pick exceptions for stock keys that were counted in full. Losses that wait for a manager stay open.
 fn close_short_picks(draft: &mut Draft<'_>, counted: &BTreeSet<StockKey>) {
     let is_answered = |open: &Exception| {
-        let about = open.raised.as_ref().filter(|raised| raised.code() == common::ExceptionCode::ShortPick);
-        let was_counted =
-            |raised: &ExceptionRaised| key_of(&raised.stock_key).is_some_and(|key| counted.contains(&key));
-        open.loss.is_none() && about.is_some_and(was_counted)
+        open.loss.is_none()
+            && open.raised.as_ref().is_some_and(|raised| raised.code() == common::ExceptionCode::ShortPick)
     };
-    for id in draft.site.exceptions.matching(is_answered).into_keys() {
+    let topics: Vec<Topic> = counted.iter().cloned().map(Topic::Units).collect();
+    for id in draft.site.exceptions_about(&topics, is_answered).into_keys() {
         draft.close_exception(id, "the stock key was counted", Vec::new());
     }
 }
