@@ -26,14 +26,17 @@ pub fn own_books(
 ) -> Result<Result<BTreeMap<BooksOf, Vec<Moved>>, Reject>, StoreError> {
     let mut books = reader.moved(wanted, from, to)?;
     let settings = reader.posting_settings()?.into_iter().last().map(|(_, settings)| settings).unwrap_or_default();
+    let mut of_all = None;
     for (entity, own) in &settings.functional_currencies {
         let name = entity.to_string();
         let codes: Vec<BooksOf> = books.keys().filter(|(of, _)| *of == name).cloned().collect();
         if codes.iter().all(|(_, code)| code == own.code()) {
             continue;
         }
-        let mut moves = reader.dated_moves(to)?;
-        moves.retain(|one| one.entity == *entity);
+        if of_all.is_none() {
+            of_all = Some(reader.dated_moves(to)?);
+        }
+        let moves: Vec<_> = of_all.iter().flatten().filter(|one| one.entity == *entity).cloned().collect();
         let currencies: BTreeSet<Currency> = moves.iter().map(|one| one.currency).chain([*own]).collect();
         let rates = reader.rates(&currencies)?;
         let of = Presentation { currency: *own, functional: &settings.functional_currencies, rates: &rates, today };

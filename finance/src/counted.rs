@@ -14,7 +14,7 @@ use stockmesh_types::Reason;
 use tokio::sync::watch;
 
 use crate::config::Config;
-use crate::store::{StoreError, open_reader};
+use crate::store::{Among, StoreError, open_reader};
 
 /// Polling interval.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -66,7 +66,7 @@ pub(crate) async fn tell_vouchers(config: Config, security: Security, mut stoppi
 /// Reports a page of refunds after the list position `after`. Returns the next position.
 async fn look(coordinator: &Cluster, data_dir: PathBuf, after: (u64, String)) -> Result<(u64, String), String> {
     let read = tokio::task::spawn_blocking(move || {
-        Ok::<_, StoreError>(open_reader(&data_dir)?.office_list("voucher-refund", &after, MOST, true)?.rows)
+        Ok::<_, StoreError>(open_reader(&data_dir)?.office_list("voucher-refund", &after, MOST, &Among::Open)?.rows)
     });
     let rows = read.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
     let is_last = rows.len() < MOST;

@@ -18,7 +18,7 @@ use stockmesh_proto::feed::v1::{EntryBody, OfficeFact};
 use stockmesh_proto::finance::v1::{Override, OverrideKind};
 
 use crate::office::office_feed;
-use crate::store::{OfficeRow, Reader, StoreError};
+use crate::store::{Among, OfficeRow, Reader, StoreError};
 
 /// Entries that are read at a time.
 const CHUNK: usize = 500;
@@ -124,7 +124,7 @@ fn judged(reader: &Reader, wanted: &Wanted, kind: &str, after: &(u64, String)) -
     let (mut found, mut after) = (Judged::new(), after.clone());
     after.0 = after.0.max(u64::try_from(wanted.from_ms.saturating_sub(1)).unwrap_or(0));
     loop {
-        let page = reader.office_list(kind, &after, CHUNK, false)?;
+        let page = reader.office_list(kind, &after, CHUNK, &Among::All)?;
         for OfficeRow { seq, id, record } in page.rows {
             after = (seq, id);
             let said = match record {

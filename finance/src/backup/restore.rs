@@ -24,6 +24,7 @@ use super::file::{self, BackupFileError};
 use super::{Mark, Marks};
 use crate::arrivals::{ArrivalsError, Replayed, catch_up};
 use crate::office::{Handed, OfficeFeed};
+use crate::store::Among;
 use crate::store::{
     Batch, FILE_NAME, FileState, Finding, PLACE_NAME, Reader, Store, StoreError, lock, open_reader, verify,
 };
@@ -228,7 +229,7 @@ fn copy(backup: &Path, to: &Path) -> Result<(), RestoreError> {
 fn invoices(reader: &Reader) -> Result<BTreeMap<String, u64>, StoreError> {
     let (mut found, mut after) = (BTreeMap::new(), (0, String::new()));
     loop {
-        let page = reader.office_list("series", &after, PAGE, false)?;
+        let page = reader.office_list("series", &after, PAGE, &Among::All)?;
         for row in &page.rows {
             if let (Some(entity), OfficeRecord::Series(series)) = (row.id.strip_prefix("series:bill:"), &row.record) {
                 found.insert(entity.to_owned(), series.last);

@@ -21,6 +21,7 @@ use tonic::{Request, Response, Status};
 use super::desk::Desk;
 use super::readers::{day, refused};
 use crate::einvoice::cross_industry_invoice;
+use crate::store::Among;
 
 /// The service of documents to customers.
 #[derive(Clone)]
@@ -128,6 +129,12 @@ impl BillingService for Billing {
         let from = if from_date.is_empty() { None } else { Some(day(&from_date, "from_date")?) };
         let size = page_size(size).map_err(refused)?;
         let order = order_id.clone();
+        let among = match from {
+            _ if !order_id.is_empty() => Among::BillsOfOrder(order_id.clone()),
+            Some(from) => Among::BillsSince(from),
+            None if !customer.is_empty() => Among::BillsOfCustomer(customer.clone()),
+            None => Among::All,
+        };
         let of = move |record| match record {
             OfficeRecord::Bill(bill) => {
                 let wanted = (entity.is_empty() || bill.entity.as_str() == entity)
@@ -138,7 +145,7 @@ impl BillingService for Billing {
             }
             _ => None,
         };
-        let (mut bills, next_page_token) = self.desk.list("bill", &page_token, size, false, of).await?;
+        let (mut bills, next_page_token) = self.desk.list("bill", &page_token, size, among, of).await?;
         if bills.is_empty() {
             self.desk.readers.check_order(&order).await?;
         }

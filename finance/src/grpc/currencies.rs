@@ -17,7 +17,7 @@ use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
 use super::readers::refused;
-use crate::store::{Reader, StoreError};
+use crate::store::{Among, Reader, StoreError};
 
 /// Most positions per answer; more than there are currencies.
 const MAX_POSITIONS: usize = 1_000;
@@ -69,7 +69,7 @@ fn positions(reader: &Reader, entity: &str) -> Result<Vec<CurrencyPosition>, Sto
     let settings = reader.posting_settings()?.into_iter().last().map(|(_, settings)| settings).unwrap_or_default();
     let own = settings.functional_currencies.iter().find(|(known, _)| known.as_str() == entity);
     let own = own.map(|(_, currency)| currency.to_string()).unwrap_or_default();
-    let rows = reader.office_list("position", &(0, String::new()), MAX_POSITIONS, false)?.rows;
+    let rows = reader.office_list("position", &(0, String::new()), MAX_POSITIONS, &Among::All)?.rows;
     let of = |record| match record {
         OfficeRecord::Position(position) if position.entity.as_str() == entity => Some(wire_position(position, &own)),
         _ => None,
@@ -137,7 +137,7 @@ impl CurrencyService for Currencies {
             }
             _ => None,
         };
-        let (rates, next_page_token) = self.desk.list("exchange-rate", &page_token, size, false, of).await?;
+        let (rates, next_page_token) = self.desk.list("exchange-rate", &page_token, size, Among::All, of).await?;
         Ok(Response::new(ListExchangeRatesResponse { rates, next_page_token }))
     }
 }

@@ -9,7 +9,7 @@ use stockmesh_types::{LegalEntity, OrderId, Principal, PrincipalKind, Reason, Re
 use tonic::{Request, Status};
 
 use super::readers::{Readers, refused};
-use crate::store::{OfficeRow, Reader, StoreError};
+use crate::store::{Among, OfficeRow, Reader, StoreError};
 use crate::writer::{Handed, WriterHandle};
 
 /// Callers that may submit documents.
@@ -79,7 +79,7 @@ impl Desk {
         kind: &'static str,
         page_token: &str,
         size: usize,
-        only_open: bool,
+        among: Among,
         of: F,
     ) -> Result<(Vec<T>, String), Status>
     where
@@ -87,7 +87,7 @@ impl Desk {
         F: Fn(OfficeRecord) -> Option<T> + Send + 'static,
     {
         let after = after(kind, page_token).map_err(refused)?;
-        let read = move |reader: &Reader| collect(reader, kind, after, size, only_open, of);
+        let read = move |reader: &Reader| collect(reader, kind, after, size, &among, of);
         let (rows, next) = self.readers.read(read).await?;
         Ok((rows, next.map_or_else(String::new, |(seq, id)| encode_token(kind, format!("{seq}\t{id}")))))
     }
@@ -107,18 +107,18 @@ fn collect<T>(
     kind: &str,
     mut after: Place,
     size: usize,
-    only_open: bool,
+    among: &Among,
     of: impl Fn(OfficeRecord) -> Option<T>,
 ) -> Result<(Vec<T>, Option<Place>), StoreError> {
     const PASSES: usize = 10;
     let mut found = Vec::new();
     for _ in 0..PASSES {
-        let page = reader.office_list(kind, &after, size, only_open)?;
+        let page = reader.office_list(kind, &after, size, among)?;
         for OfficeRow { seq, id, record } in page.rows {
             after = (seq, id);
             found.extend(of(record));
             if found.len() == size {
-                let more = !reader.office_list(kind, &after, 1, only_open)?.rows.is_empty();
+                let more = !reader.office_list(kind, &after, 1, among)?.rows.is_empty();
                 return Ok((found, more.then_some(after)));
             }
         }

@@ -17,6 +17,7 @@ use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
 use super::readers::refused;
+use crate::store::Among;
 
 /// The service of manual journals.
 #[derive(Clone)]
@@ -171,7 +172,8 @@ impl JournalService for Journals {
             _ => None,
         };
         let only_open = wanted == JournalState::Pending;
-        let (journals, next_page_token) = self.desk.list("journal", &page_token, size, only_open, of).await?;
+        let (journals, next_page_token) =
+            self.desk.list("journal", &page_token, size, Among::open_if(only_open), of).await?;
         // The first journal of an entity may wait for its second person before anything of it is in the books.
         if journals.is_empty() {
             self.desk.readers.check_entity(&named).await?;

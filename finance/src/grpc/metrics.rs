@@ -122,7 +122,7 @@ impl MetricService for Metrics {
         } else {
             ids.iter().map(|id| definition(id)).collect::<Result<_, _>>().map_err(refused)?
         };
-        let found = self.readers.read(move |reader| figures(reader, &wanted, &question)).await?;
+        let found = self.readers.read_long(move |reader| figures(reader, &wanted, &question)).await?;
         let definitions = found.iter().map(|(definition, _)| wire_definition(definition)).collect();
         let steps = (step_days > 0).then_some(&steps);
         let values = found.into_iter().flat_map(|(definition, figures)| {

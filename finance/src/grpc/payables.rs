@@ -27,6 +27,7 @@ use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
 use super::readers::refused;
+use crate::store::Among;
 
 /// The service of payables.
 #[derive(Clone)]
@@ -305,8 +306,12 @@ impl PayableService for Payables {
             }
             _ => None,
         };
-        let only_open = matches!(wanted, InvoiceState::Blocked | InvoiceState::Payable);
-        let (invoices, next_page_token) = self.desk.list("invoice", &page_token, size, only_open, of).await?;
+        let among = if wanted == InvoiceState::Blocked {
+            Among::Blocked
+        } else {
+            Among::open_if(wanted == InvoiceState::Payable)
+        };
+        let (invoices, next_page_token) = self.desk.list("invoice", &page_token, size, among, of).await?;
         if invoices.is_empty() {
             self.desk.readers.check_entity(&named).await?;
         }
@@ -326,7 +331,7 @@ impl PayableService for Payables {
             }),
             _ => None,
         };
-        let (items, next_page_token) = self.desk.list("slice", &page_token, size, true, of).await?;
+        let (items, next_page_token) = self.desk.list("slice", &page_token, size, Among::Open, of).await?;
         Ok(Response::new(ListGrniResponse { items, next_page_token }))
     }
 
@@ -381,7 +386,8 @@ impl PayableService for Payables {
             _ => None,
         };
         let only_open = wanted == PaymentState::Pending;
-        let (payments, next_page_token) = self.desk.list("payment", &page_token, size, only_open, of).await?;
+        let (payments, next_page_token) =
+            self.desk.list("payment", &page_token, size, Among::open_if(only_open), of).await?;
         Ok(Response::new(ListPaymentsResponse { payments, next_page_token }))
     }
 }

@@ -17,6 +17,8 @@ use crate::store::{Reader, StoreError, open_reader};
 
 /// Most concurrent reads; further reads wait. Each has a connection with about 2 MiB of cache.
 const READERS: usize = 4;
+/// Most concurrent long reads. Metrics may read for minutes, even after a page has given up, and other calls must still find a reader.
+const LONG_READS: usize = 2;
 /// Callers that may read the books.
 pub(super) const MAY_READ: [PrincipalKind; 3] = [PrincipalKind::User, PrincipalKind::System, PrincipalKind::Finance];
 
@@ -36,14 +38,15 @@ struct Inner {
     security: Security,
     idle: Mutex<Vec<Reader>>,
     reads: Arc<Semaphore>,
+    long_reads: Arc<Semaphore>,
 }
 
 impl Readers {
     /// Readers of a file of books, with access to the coordinator link's status.
     #[must_use]
     pub fn new(path: PathBuf, security: Security, coordinator: Option<Arc<LinkState>>) -> Self {
-        let reads = Arc::new(Semaphore::new(READERS));
-        Self { inner: Arc::new(Inner { path, coordinator, security, idle: Mutex::default(), reads }) }
+        let (reads, long_reads) = (Arc::new(Semaphore::new(READERS)), Arc::new(Semaphore::new(LONG_READS)));
+        Self { inner: Arc::new(Inner { path, coordinator, security, idle: Mutex::default(), reads, long_reads }) }
     }
 
     /// Status of the link to the coordinator, if one is configured.
@@ -128,6 +131,20 @@ impl Readers {
         found.downcast().map(|found| *found).map_err(|_| internal(&"a read found something of another type"))
     }
 
+    /// As [`Readers::read`], for a long read that pages ask for.
+    pub(super) async fn read_long<T, F>(&self, read: F) -> Result<T, Status>
+    where
+        T: Send + 'static,
+        F: FnOnce(&Reader) -> Result<T, StoreError> + Send + 'static,
+    {
+        let permit = self.inner.long_reads.clone().acquire_owned().await.map_err(|error| internal(&error))?;
+        self.read(move |reader| {
+            let _until_it_ends = permit;
+            read(reader)
+        })
+        .await
+    }
+
     async fn run(&self, read: Read) -> Result<Found, Status> {
         let permit = self.inner.reads.clone().acquire_owned().await.map_err(|error| internal(&error))?;
         let inner = self.inner.clone();
@@ -153,4 +170,39 @@ pub(super) fn month(text: &str, field: &str) -> Result<Period, Status> {
 
 pub(super) fn day(text: &str, field: &str) -> Result<BusinessDate, Status> {
     BusinessDate::parse(text).map_err(|reject| refused(reject.field(field)))
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::mpsc;
+
+    use super::*;
+    use crate::store::Store;
+
+    #[tokio::test]
+    async fn abandoned_long_reads_leave_readers_for_other_calls() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path(), "main").unwrap();
+        let readers = Readers::new(store.path(), Security::InsecureDev, None);
+        let (begun, mut running) = mpsc::channel(READERS);
+        let (mut ends, mut callers) = (Vec::new(), Vec::new());
+        for _ in 0..READERS {
+            let ((end, ended), readers, begun) = (std::sync::mpsc::channel::<()>(), readers.clone(), begun.clone());
+            ends.push(end);
+            let read = move |_: &Reader| Ok((begun.try_send(()).is_ok(), ended.recv().is_ok()));
+            callers.push(tokio::spawn(async move { readers.read_long(read).await }));
+        }
+        for _ in 0..LONG_READS {
+            running.recv().await.unwrap();
+        }
+        for caller in callers {
+            caller.abort();
+            assert!(caller.await.unwrap_err().is_cancelled());
+        }
+        let free = (readers.inner.reads.available_permits(), readers.inner.long_reads.available_permits());
+        assert_eq!(free, (READERS - LONG_READS, 0));
+        assert_eq!(readers.read(|reader| reader.finance_id()).await.unwrap(), "main");
+        drop(ends);
+        assert_eq!(readers.read_long(|reader| reader.finance_id()).await.unwrap(), "main");
+    }
 }

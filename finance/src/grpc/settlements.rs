@@ -26,7 +26,7 @@ use tonic::{Request, Response, Status};
 use super::bank_lines::Wanted;
 use super::desk::Desk;
 use super::readers::refused;
-use crate::store::{Reader, StoreError};
+use crate::store::{Among, Reader, StoreError};
 
 /// The service of settlements.
 #[derive(Clone)]
@@ -262,7 +262,8 @@ impl SettlementService for Settlements {
             OfficeRecord::Payout(payout) => Some(wire_payout(payout)),
             _ => None,
         };
-        let (payouts, next_page_token) = self.desk.list("payout", &page_token, size, only_open, of).await?;
+        let (payouts, next_page_token) =
+            self.desk.list("payout", &page_token, size, Among::open_if(only_open), of).await?;
         Ok(Response::new(ListPayoutsResponse { payouts, next_page_token }))
     }
 
@@ -285,7 +286,8 @@ impl SettlementService for Settlements {
             OfficeRecord::OrderPayments(of) => Some(wire_payments(of)),
             _ => None,
         };
-        let (orders, next_page_token) = self.desk.list("order-payments", &page_token, size, only_open, of).await?;
+        let (orders, next_page_token) =
+            self.desk.list("order-payments", &page_token, size, Among::open_if(only_open), of).await?;
         Ok(Response::new(ListOrderPaymentsResponse { orders, next_page_token }))
     }
 
@@ -334,7 +336,8 @@ impl SettlementService for Settlements {
             OfficeRecord::Statement(statement) => Some(wire_statement(statement)),
             _ => None,
         };
-        let (statements, next_page_token) = self.desk.list("statement", &page_token, size, only_open, of).await?;
+        let (statements, next_page_token) =
+            self.desk.list("statement", &page_token, size, Among::open_if(only_open), of).await?;
         Ok(Response::new(ListBankStatementsResponse { statements, next_page_token }))
     }
 

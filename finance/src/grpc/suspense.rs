@@ -17,6 +17,7 @@ use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
 use super::readers::refused;
+use crate::store::Among;
 
 /// The service of suspense.
 #[derive(Clone)]
@@ -137,7 +138,7 @@ impl SuspenseService for Suspense {
         let ListSuspenseResolutionsRequest { page_size: size, page_token, only_pending } = request.into_inner();
         let size = page_size(size).map_err(refused)?;
         let (resolutions, next_page_token) =
-            self.desk.list("suspense-case", &page_token, size, only_pending, wire).await?;
+            self.desk.list("suspense-case", &page_token, size, Among::open_if(only_pending), wire).await?;
         Ok(Response::new(ListSuspenseResolutionsResponse { resolutions, next_page_token }))
     }
 }

@@ -18,6 +18,7 @@ use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
 use super::readers::refused;
+use crate::store::Among;
 
 /// The service of vouchers.
 #[derive(Clone)]
@@ -189,7 +190,8 @@ impl VoucherService for Vouchers {
             OfficeRecord::Voucher(voucher) => Some(wire(voucher)),
             _ => None,
         };
-        let (vouchers, next_page_token) = self.desk.list("voucher", &page_token, size, only_open, of).await?;
+        let (vouchers, next_page_token) =
+            self.desk.list("voucher", &page_token, size, Among::open_if(only_open), of).await?;
         Ok(Response::new(ListVouchersResponse { vouchers, next_page_token }))
     }
 }

@@ -9,7 +9,7 @@ use stockmesh_finance_core::sections::{Section, Total};
 use stockmesh_finance_core::statements::{amount_of, income_statement};
 
 use super::{Figure, Question, by_month_only, months};
-use crate::store::{Reader, StoreError};
+use crate::store::{Among, Reader, StoreError};
 
 /// Milliseconds of a day.
 const DAY_MS: i64 = 86_400_000;
@@ -127,7 +127,7 @@ fn each_record(reader: &Reader, kind: &str, mut take: impl FnMut(OfficeRecord)) 
     const PAGE: usize = 1_000;
     let mut after = (0, String::new());
     loop {
-        let page = reader.office_list(kind, &after, PAGE, false)?;
+        let page = reader.office_list(kind, &after, PAGE, &Among::All)?;
         for row in page.rows {
             after = (row.seq, row.id);
             take(row.record);

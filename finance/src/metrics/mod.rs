@@ -223,7 +223,7 @@ pub fn figures(
     question: &Question,
 ) -> Result<Vec<(&'static Definition, Vec<Figure>)>, StoreError> {
     let operations = if wanted.iter().any(|definition| operations::IDS.contains(&definition.id.as_str())) {
-        Some(operations::read(reader, question)?)
+        Some(operations::read(reader, wanted, question)?)
     } else {
         None
     };

@@ -10,12 +10,14 @@ use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{DeclineReason, Disposition, EntryBody};
 
-use super::{Figure, Question};
+use super::{Definition, Figure, Question};
 use crate::store::{Reader, Steps, StoreError};
 
 /// Metrics computed here.
 pub(super) const IDS: [&str; 5] =
     ["fill-rate", "order-cycle-time", "return-processing-time", "return-dispositions", "items-not-found"];
+/// Metrics that need the orders. The others don't read the coordinator's feeds.
+const OF_ORDERS: [&str; 2] = ["fill-rate", "order-cycle-time"];
 /// Milliseconds of a day.
 const DAY_MS: i64 = 86_400_000;
 /// Most orders and returns kept in memory: about 300 MB.
@@ -69,8 +71,8 @@ fn disposition(disposition: Disposition) -> &'static str {
     }
 }
 
-/// Reads the facts needed for the figures of a date range.
-pub(super) fn read(reader: &Reader, question: &Question) -> Result<Operations, StoreError> {
+/// Reads the facts needed for the `wanted` figures of a date range.
+pub(super) fn read(reader: &Reader, wanted: &[&Definition], question: &Question) -> Result<Operations, StoreError> {
     let mut operations = Operations {
         steps: question.steps(),
         orders: BTreeMap::new(),
@@ -84,7 +86,8 @@ pub(super) fn read(reader: &Reader, question: &Question) -> Result<Operations, S
     let nodes = if question.entity.is_empty() { Vec::new() } else { reader.nodes_of(&question.entity)? };
     // Nothing arrives before it happened, clocks aside.
     let since_ms = from_ms - DAY_MS;
-    for writers in ["coordinator/", "node/"] {
+    let needs_orders = question.entity.is_empty() && wanted.iter().any(|one| OF_ORDERS.contains(&one.id.as_str()));
+    for writers in needs_orders.then_some("coordinator/").into_iter().chain(["node/"]) {
         reader.archived_since(writers, since_ms, |participant, body| {
             let body = EntryBody::decode(body)
                 .map_err(|error| StoreError::Damaged(format!("an archived fact of {participant}: {error}")))?;
@@ -166,10 +169,10 @@ impl Operations {
 
     /// Figures of a metric of [`IDS`], by step.
     pub(super) fn figures(&self, id: &str, question: &Question) -> Vec<Figure> {
-        if self.too_many {
+        let of_orders = OF_ORDERS.contains(&id);
+        if self.too_many && (of_orders || id == "return-processing-time") {
             return vec![Figure::missing(format!("more than {MOST} orders and returns: ask for a shorter time"))];
         }
-        let of_orders = matches!(id, "fill-rate" | "order-cycle-time");
         if of_orders && !question.entity.is_empty() {
             return vec![Figure::missing("orders belong to no entity before they ship: ask for all entities")];
         }

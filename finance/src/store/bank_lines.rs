@@ -5,8 +5,8 @@ use stockmesh_finance_core::records::{OfficeRecord, Statement};
 use stockmesh_finance_core::unbanked::{MOST_DAYS, Unbanked};
 use stockmesh_types::BusinessDate;
 
-use super::Reader;
 use super::values::StoreError;
+use super::{Among, Reader};
 
 /// Most documents of one account that are compared with its lines, latest first.
 const COMPARED: i64 = 20_000;
@@ -54,7 +54,7 @@ impl Reader {
     /// # Errors
     /// See [`StoreError`].
     pub fn open_statement(&self, after: &Place) -> Result<Option<(Place, Statement)>, StoreError> {
-        let page = self.office_list("statement", after, 1, true)?;
+        let page = self.office_list("statement", after, 1, &Among::Open)?;
         let next = page.rows.into_iter().next();
         Ok(next.and_then(|row| match row.record {
             OfficeRecord::Statement(statement) => Some(((row.seq, row.id), statement)),

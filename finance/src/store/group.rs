@@ -36,10 +36,11 @@ impl Reader {
              FROM account_period AS moved JOIN account ON account.id = moved.account \
              WHERE period <= ?1 AND account.id NOT IN (SELECT value FROM json_each(?2)) GROUP BY account.id, period \
              ORDER BY entity, currency, name, period",
-            "SELECT account.entity, account.currency, name, posting_date, sum(amount_minor) FROM entry \
+            "SELECT account.entity, account.currency, name, posting_date, sum(amount_minor) \
+             FROM (SELECT DISTINCT period FROM account_period WHERE period <= ?1 AND account IN (SELECT value FROM json_each(?2))) \
+             CROSS JOIN entry ON posting_date BETWEEN period || '-01' AND period || '-31' \
              CROSS JOIN posting ON posting.entry = entry.number JOIN account ON account.id = posting.account \
-             WHERE substr(posting_date, 1, 7) IN (SELECT period FROM account_period WHERE period <= ?1 \
-             AND account IN (SELECT value FROM json_each(?2))) AND posting.account IN (SELECT value FROM json_each(?2)) \
+             WHERE posting.account IN (SELECT value FROM json_each(?2)) \
              GROUP BY account.id, posting_date ORDER BY account.entity, account.currency, name, posting_date",
         ] {
             let mut statement = self.connection().prepare_cached(sql)?;

@@ -48,7 +48,7 @@ use file::{APPLICATION_ID, format_of, prepared};
 pub use file::{FILE_NAME, Store, open_reader};
 pub use heads::SignedHead;
 pub use metrics::{Contribution, Steps};
-pub use office::OfficeRow;
+pub use office::{Among, OfficeRow};
 pub use read::{Account, EntryFilter, Page, Place, Reader, StockRow, SuspenseRow};
 pub use receivables::{OnOrder, OpenOrder};
 pub use reports::{AGES_DAYS, Ages, Books as BooksOf, Dimension, Margin, ValuedUnits};
@@ -189,6 +189,9 @@ const INDEXES: &str = "CREATE INDEX IF NOT EXISTS sale_on_account ON sale (state
                        WHERE kind IN ('payment', 'payout', 'voucher', 'exchange') \
                        AND coalesce(state ->> 'statement_id', '') = '' \
                        AND coalesce(state ->> 'total_minor', state ->> 'bank_minor') <> 0; \
+                       CREATE INDEX IF NOT EXISTS bill_of_order ON office (state ->> 'order_id', seq) WHERE kind = 'bill'; \
+                       CREATE INDEX IF NOT EXISTS bill_of_customer ON office (state ->> 'customer', seq) WHERE kind = 'bill'; \
+                       CREATE INDEX IF NOT EXISTS bill_by_day ON office (state ->> 'date', seq) WHERE kind = 'bill'; \
                        CREATE INDEX IF NOT EXISTS entry_by_day ON entry (posting_date); \
                        CREATE INDEX IF NOT EXISTS archive_by_arrival ON archive (arrived_time_ms);";
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use rusqlite::{Row, params};
 use stockmesh_finance_core::records::OfficeRecord;
-use stockmesh_types::FeedId;
+use stockmesh_types::{BusinessDate, FeedId};
 
 use super::file::{FILE_NAME, Store, open_reader};
 use super::read::{Page, Reader, limit};
@@ -20,6 +20,46 @@ pub struct OfficeRow {
     pub id: String,
     /// Record.
     pub record: OfficeRecord,
+}
+
+/// The records of a kind that a list examines.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Among {
+    /// Every record.
+    All,
+    /// Open records.
+    Open,
+    /// Blocked invoices. Unpaid invoices are open too, and far more.
+    Blocked,
+    /// Bills of an order.
+    BillsOfOrder(String),
+    /// Bills of a customer.
+    BillsOfCustomer(String),
+    /// Bills from the first one that is dated this day or later. Bills of earlier days may be among them.
+    BillsSince(BusinessDate),
+}
+
+impl Among {
+    /// Open records, or all.
+    #[must_use]
+    pub fn open_if(only_open: bool) -> Self {
+        if only_open { Self::Open } else { Self::All }
+    }
+
+    /// The part of a query between its table and its next condition, and the value of `?5`.
+    fn sql(&self) -> (&'static str, &str) {
+        match self {
+            Self::All | Self::BillsSince(_) => ("WHERE", ""),
+            Self::Open => ("WHERE open = 1 AND", ""),
+            Self::Blocked => ("WHERE open = 1 AND state ->> 'state' = 'blocked' AND", ""),
+            Self::BillsOfOrder(order) => {
+                ("INDEXED BY bill_of_order WHERE kind = 'bill' AND state ->> 'order_id' = ?5 AND", order)
+            }
+            Self::BillsOfCustomer(customer) => {
+                ("INDEXED BY bill_of_customer WHERE kind = 'bill' AND state ->> 'customer' = ?5 AND", customer)
+            }
+        }
+    }
 }
 
 impl Store {
@@ -68,7 +108,7 @@ impl Reader {
         Ok(state.map(|state| serde_json::from_str(&state)).transpose()?)
     }
 
-    /// Records of a kind after a position (seq and id), in list order; all, or only the open records.
+    /// Records of a kind after a position (seq and id), in list order.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -77,18 +117,32 @@ impl Reader {
         kind: &str,
         after: &(u64, String),
         size: usize,
-        only_open: bool,
+        among: &Among,
     ) -> Result<Page<OfficeRow>, StoreError> {
-        let open = if only_open { "AND open = 1" } else { "" };
+        let first = match among {
+            // A later page begins behind that bill anyway.
+            Among::BillsSince(day) if after.0 == 0 => self.first_bill_since(*day)?,
+            _ => signed(after.0),
+        };
+        let (narrowed, value) = among.sql();
         let mut statement = self.connection().prepare_cached(&format!(
-            "SELECT seq, id, state FROM office WHERE kind = ?1 AND (seq, id) > (?2, ?3) {open} ORDER BY seq, id LIMIT ?4"
+            "SELECT seq, id, state FROM office {narrowed} kind = ?1 AND (seq, id) > (?2, ?3) AND ?5 = ?5 \
+             ORDER BY seq, id LIMIT ?4"
         ))?;
-        let mut rows = statement.query(params![kind, signed(after.0), after.1, limit(size)])?;
+        let mut rows = statement.query(params![kind, first, after.1, limit(size), value])?;
         let mut found = Vec::new();
         while let Some(row) = rows.next()? {
             found.push(office_row(row)?);
         }
         Ok(Page::of(found, size))
+    }
+
+    /// The least list position of the bills of this day and later; beyond all bills if there is none.
+    fn first_bill_since(&self, day: BusinessDate) -> Result<i64, StoreError> {
+        let sql = "SELECT min(seq) FROM office INDEXED BY bill_by_day WHERE kind = 'bill' AND state ->> 'date' >= ?1";
+        let first: Option<i64> =
+            self.connection().prepare_cached(sql)?.query_row([day.to_string()], |row| row.get(0))?;
+        Ok(first.unwrap_or(i64::MAX))
     }
 
     /// Every record after `after`, by id; for comparing books.

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use rusqlite::Connection;
 use stockmesh_finance::metrics::{DEFINITIONS, Question, figures};
-use stockmesh_finance::store::{Dimension, EntryFilter, FILE_NAME, Reader, Store, open_reader};
+use stockmesh_finance::store::{Among, Dimension, EntryFilter, FILE_NAME, Reader, Store, open_reader};
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::Statement;
-use stockmesh_types::{Currency, LegalEntity};
+use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 
 /// 50,000 orders of 2020. Three entries among them were posted in March 2026, out of the order of their days.
 const HISTORY: &str = r#"
@@ -74,6 +74,66 @@ fn reports_on_a_month_read_little_of_the_other_years() {
     let read = format!("KiB read: metrics {metrics}, margins {margins}, journal {journal}, on order {on_order}");
     println!("{read}");
     assert!([metrics, margins, journal, on_order].iter().all(|kib| *kib < 300), "{read}");
+}
+
+#[test]
+fn a_translation_reads_only_the_months_in_which_equity_moved() {
+    let dir = tempfile::tempdir().unwrap();
+    drop(Store::open(dir.path(), "main").unwrap());
+    let equity = "INSERT INTO account VALUES (2, 'uk', 'Equity:OpeningBalances', 'GBP', 0, 0), (3, 'uk', 'Equity:OpeningBalances', 'EUR', 0, 0);
+        INSERT INTO account_period VALUES (2, '2026-03', 0, 7), (3, '2026-03', 0, 0);
+        INSERT INTO posting VALUES (25000, 1, 2, -5, '', '', '', '', '', 0), (25004, 1, 2, -2, '', '', '', '', '', 0);";
+    Connection::open(dir.path().join(FILE_NAME)).unwrap().execute_batch(&format!("{HISTORY} {equity}")).unwrap();
+    let read = kib_read(dir.path(), &|reader| {
+        let moves = reader.dated_moves(Period::parse("2026-03").unwrap()).unwrap();
+        let moves: Vec<_> = moves.iter().map(|one| format!("{} {}", one.date, one.amount_minor)).collect();
+        assert_eq!(moves, ["2026-03-01 -2", "2026-03-31 -5"]);
+    });
+    assert!(read < 300, "{read} KiB read");
+}
+
+/// Lists decode a record only if it is among those asked for. So the others need no more fields than SQL reads.
+#[test]
+fn lists_reach_their_records_past_thousands_of_others() {
+    const OTHERS: &str = r#"
+        CREATE TEMP TABLE series AS WITH RECURSIVE up(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM up LIMIT 50000) SELECT n FROM up;
+        INSERT INTO office SELECT 'bill:' || n, 'bill', n, 0, json_object('order_id', 'o' || n, 'customer', 'c-1', 'date', '2020-01-01') FROM series;
+        INSERT INTO office SELECT 'invoice:' || n, 'invoice', n, 1, '{"state": "payable"}' FROM series;
+        INSERT INTO office SELECT kind || ':new', kind, 50001, 1,
+            '{"kind": "series", "entity": "uk", "last": 1, "state": "blocked", "order_id": "new", "customer": "c-2", "date": "2026-03-01"}'
+            FROM (SELECT 'bill' AS kind UNION SELECT 'invoice');
+    "#;
+    let dir = tempfile::tempdir().unwrap();
+    drop(Store::open(dir.path(), "main").unwrap());
+    Connection::open(dir.path().join(FILE_NAME)).unwrap().execute_batch(OTHERS).unwrap();
+    let positions = |reader: &Reader, kind: &str, among: &Among| -> Vec<u64> {
+        reader.office_list(kind, &(0, String::new()), 9, among).unwrap().rows.iter().map(|row| row.seq).collect()
+    };
+    let since = |day| Among::BillsSince(BusinessDate::parse(day).unwrap());
+    for (among, expected) in [
+        (Among::BillsOfOrder("new".into()), &[50_001][..]),
+        (Among::BillsOfCustomer("c-2".into()), &[50_001]),
+        (since("2026-03-01"), &[50_001]),
+        (since("2026-03-02"), &[]),
+    ] {
+        let read = kib_read(dir.path(), &|reader| assert_eq!(positions(reader, "bill", &among), expected));
+        assert!(read < 300, "{among:?}: {read} KiB read");
+    }
+    assert_eq!(positions(&open_reader(dir.path()).unwrap(), "invoice", &Among::Blocked), [50_001]);
+}
+
+#[test]
+fn metrics_of_sites_read_no_orders() {
+    let dir = tempfile::tempdir().unwrap();
+    drop(Store::open(dir.path(), "main").unwrap());
+    let unreadable = "INSERT INTO feed (id, participant, destination, epoch, seq, hash) VALUES (1, 'coordinator/1', '', 1, 0, zeroblob(32));
+        INSERT INTO archive VALUES (1, 1, 1, 1, zeroblob(32), 4000000000000, x'ff');";
+    Connection::open(dir.path().join(FILE_NAME)).unwrap().execute_batch(unreadable).unwrap();
+    let (reader, march) = (open_reader(dir.path()).unwrap(), Period::parse("2026-03").unwrap());
+    for (id, reads_orders) in [("items-not-found", false), ("return-processing-time", false), ("fill-rate", true)] {
+        let wanted: Vec<_> = DEFINITIONS.iter().filter(|one| one.id == id).collect();
+        assert_eq!(figures(&reader, &wanted, &Question::of_months(march, march, "")).is_err(), reads_orders, "{id}");
+    }
 }
 
 #[test]
