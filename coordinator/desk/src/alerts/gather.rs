@@ -1,6 +1,7 @@
 //! Collects open exceptions from three sources: the facts that raise and resolve exceptions, this desk's own state, and differences in the books. For
 //! an exception that does not come from a fact, this module also publishes an event for other systems.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rusqlite::Connection;
@@ -79,44 +80,61 @@ fn tell(connection: &Connection, of: &Open, number: u64, is_open: bool) -> Resul
     webhooks::tell(connection, &subject, &format!("evt_exception_{number}_{end}_{now}"), now, data)
 }
 
+/// The list that an exception comes from, if such a list can be cut at [`MAX_PAGE_SIZE`]. Finance cuts each kind of document separately.
+fn cut_list(open: &Open) -> Option<&str> {
+    match open.source.as_str() {
+        PAYMENTS | PARCELS => None,
+        BOOKS => open.id.split('/').next(),
+        source => Some(source),
+    }
+}
+
 /// Replaces a source's open exceptions with `all`.
 fn stand(connection: &Connection, source: &str, all: Vec<Open>) -> Result<(), StoreError> {
-    // Of a longer list only a part is known: nothing says that the others are closed.
-    if all.len() < MAX_PAGE_SIZE {
-        for known in tables::open_of(connection, source)? {
-            if !all.iter().any(|open| open.id == known.id) {
-                tables::close(connection, source, &known.id)?;
-                tell(connection, &known, known.raised.number, false)?;
-            }
+    let mut lengths: BTreeMap<&str, usize> = BTreeMap::new();
+    all.iter().filter_map(cut_list).for_each(|list| *lengths.entry(list).or_default() += 1);
+    // Of a cut list only a part is known: nothing says that the others are closed.
+    let is_cut = |open: &Open| cut_list(open).and_then(|list| lengths.get(list)).is_some_and(|n| *n >= MAX_PAGE_SIZE);
+    let mut new: BTreeSet<&str> = all.iter().map(|open| open.id.as_str()).collect();
+    for known in tables::open_of(connection, source)? {
+        if !new.remove(known.id.as_str()) && !is_cut(&known) {
+            tables::close(connection, source, &known.id)?;
+            tell(connection, &known, known.raised.number, false)?;
         }
     }
-    for open in all {
-        if let Some(number) = tables::raise(connection, &open)? {
-            tell(connection, &open, number, true)?;
+    for open in all.iter().filter(|open| new.contains(open.id.as_str())) {
+        if let Some(number) = tables::raise(connection, open)? {
+            tell(connection, open, number, true)?;
         }
     }
     Ok(())
 }
 
-fn from_desk(connection: &Connection, desk: &Desk, silent: Vec<Failing>) -> Result<(), StoreError> {
-    let open = |source: &str, id: String, (code, node, order_id): (u32, String, String), text: String, since_ms| {
-        let raised = Raised { number: 0, code, node, order_id, text };
-        Open { source: source.to_owned(), id, raised, since_ms }
-    };
+fn open(source: &str, id: String, (code, node, order_id): (u32, String, String), text: String, since_ms: i64) -> Open {
+    Open { source: source.to_owned(), id, raised: Raised { number: 0, code, node, order_id, text }, since_ms }
+}
+
+/// Takes all problems of payments and parcels. Some stay open for months, and would fill any first page.
+fn from_orders(connection: &Connection) -> Result<(), StoreError> {
     let nowhere = String::new;
-    let payments = problems(connection, &Default::default(), MAX_PAGE_SIZE)?.into_iter().filter_map(|problem| {
+    let payments = problems(connection, &Default::default(), usize::MAX)?.into_iter().filter_map(|problem| {
         let code = ExceptionCode::ALL.iter().find(|known| known.code() == problem.code)?.number();
         let id = format!("{} {} {}", problem.order_id, problem.code, problem.about);
         let about = (code, nowhere(), problem.order_id);
         Some(open(PAYMENTS, id, about, problem.description, problem.raised_time_ms))
     });
     stand(connection, PAYMENTS, payments.collect())?;
-    let parcels = shipping::problems(connection, MAX_PAGE_SIZE)?.into_iter().map(|problem| {
+    let parcels = shipping::problems(connection, usize::MAX)?.into_iter().map(|problem| {
         let code = u32::try_from(problem.code).unwrap_or(0);
         let id = format!("{} {code}", problem.document_id);
         open(PARCELS, id, (code, nowhere(), problem.document_id), problem.description, problem.raised_time_ms)
     });
-    stand(connection, PARCELS, parcels.collect())?;
+    stand(connection, PARCELS, parcels.collect())
+}
+
+fn from_desk(connection: &Connection, desk: &Desk, silent: Vec<Failing>) -> Result<(), StoreError> {
+    from_orders(connection)?;
+    let nowhere = String::new;
     let failed = ExceptionCode::IntegrationFailed.number();
     let deliveries = failing(connection, silent, now_ms())?.into_iter();
     let deliveries =
@@ -185,6 +203,7 @@ pub async fn gather(desk: &Arc<Desk>) -> Result<bool, Reject> {
 mod tests {
     use super::*;
     use crate::store::Store;
+    use crate::store::history::History;
 
     fn open(id: &str, order_id: &str) -> Open {
         let (order_id, text) = (order_id.to_owned(), "12.50 GBP".to_owned());
@@ -217,5 +236,32 @@ mod tests {
         // Another source has exceptions of its own.
         stand(connection, PARCELS, Vec::new()).unwrap();
         assert_eq!(tables::open_of(connection, BOOKS).unwrap().len(), 1);
+    }
+
+    #[test]
+    fn only_a_cut_kind_of_the_books_keeps_its_missing_differences() {
+        let history = History::of("");
+        let file = history.open();
+        let connection = file.unchecked_transaction().unwrap();
+        let many = |kind: &'static str, count| (0..count).map(move |n| open(&format!("{kind}/{n}"), ""));
+        stand(&connection, BOOKS, vec![open("payout/old", ""), open("invoice/old", "")]).unwrap();
+        stand(&connection, BOOKS, many("payout", MAX_PAGE_SIZE).chain(many("invoice", 9)).collect()).unwrap();
+        let known = tables::open_of(&connection, BOOKS).unwrap();
+        assert!(known.iter().map(|one| one.id.as_str()).filter(|id| id.ends_with("old")).eq(["payout/old"]));
+    }
+
+    #[test]
+    fn old_problems_of_payments_hide_no_new_one() {
+        let history = History::of(
+            "INSERT INTO payment_problem SELECT 'o-' || n, 'PAYMENT_DISPUTED', '', '', 1, 0 FROM series WHERE n <= 1200;",
+        );
+        let file = history.open();
+        let connection = file.unchecked_transaction().unwrap();
+        from_orders(&connection).unwrap();
+        let change = "UPDATE payment_problem SET order_id = 'z-new' WHERE order_id = 'o-1'";
+        connection.execute(change, []).unwrap();
+        from_orders(&connection).unwrap();
+        let known = tables::open_of(&connection, PAYMENTS).unwrap();
+        assert_eq!((known.len(), known[1_199].raised.order_id.as_str()), (1_200, "z-new"));
     }
 }

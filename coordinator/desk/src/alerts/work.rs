@@ -17,12 +17,15 @@ use super::gather::gather;
 use super::tables::{self, Kept, Wanted};
 use crate::capability::Desk;
 use crate::messages::{Draft, Mail, html_of};
+use crate::store::StoreError;
 use crate::web::locale::Locale;
 
 /// Interval for gathering and mailing exceptions, so that exceptions with one cause arrive together.
 const INTERVAL: Duration = Duration::from_secs(60);
-/// Maximum exceptions considered for one mail.
+/// Maximum exceptions that one mail counts.
 const MOST: usize = 10_000;
+/// Exceptions that are read at a time.
+const PAGE: usize = 1_000;
 
 /// Runs until the desk shuts down.
 pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
@@ -47,27 +50,37 @@ fn interval(desk: &Desk) -> Duration {
     if tries { Duration::from_secs(1) } else { INTERVAL }
 }
 
-/// The exceptions to mail to a recipient now, and the day of the digest; `None`: no mail is due.
-fn due(kept: &Kept, open: &[Raised], today: &str, minute: i64) -> Option<Vec<Raised>> {
+/// The exceptions to mail to a recipient now, and the number of the last one examined; `None`: no mail is due.
+fn due(
+    connection: &Connection,
+    kept: &Kept,
+    today: &str,
+    minute: i64,
+) -> Result<Option<(Vec<Raised>, u64)>, StoreError> {
     let is_daily = !kept.alert.daily.is_empty();
     if is_daily && (kept.told_day == today || minutes(&kept.alert.daily).is_none_or(|from| minute < from)) {
-        return None;
+        return Ok(None);
     }
-    let is_new = |raised: &&Raised| is_daily || raised.number > kept.told;
-    Some(open.iter().filter(is_new).filter(|raised| wants(&kept.alert, raised)).cloned().collect())
+    let (mut found, mut last) = (Vec::new(), if is_daily { 0 } else { kept.told });
+    // Only the recipient's own exceptions count towards the limit, so that nobody else's backlog hides them.
+    while found.len() < MOST {
+        let page = tables::open_after(connection, last, PAGE.min(MOST - found.len()), &Wanted::default())?;
+        let Some(end) = page.last() else { break };
+        last = end.raised.number;
+        found.extend(page.into_iter().map(|open| open.raised).filter(|raised| wants(&kept.alert, raised)));
+    }
+    Ok(Some((found, last)))
 }
 
 async fn tell(desk: &Desk, locale: &Locale) -> Result<(), Reject> {
     let Some(mail) = &desk.mail else { return Ok(()) };
-    let read = |connection: &Connection| {
-        let open = tables::open_after(connection, 0, MOST, &Wanted::default())?.into_iter();
-        Ok((tables::alerts(connection)?, open.map(|open| open.raised).collect::<Vec<_>>()))
-    };
-    let (alerts, open) = desk.readers.read(read).await?;
-    let (now_ms, last) = (now_ms(), open.last().map_or(0, |last| last.number));
+    let alerts = desk.readers.read(|connection| Ok(tables::alerts(connection)?)).await?;
+    let now_ms = now_ms();
     let (today, minute) = (locale.date(now_ms), minutes(&locale.clock_24(now_ms)).unwrap_or(0));
     for kept in alerts {
-        let Some(raised) = due(&kept, &open, &today, minute) else { continue };
+        let day = today.clone();
+        let read = move |connection: &Connection| Ok((due(connection, &kept, &day, minute)?, kept));
+        let (Some((raised, last)), kept) = desk.readers.read(read).await? else { continue };
         if !raised.is_empty() {
             let address = mail.settings.url.as_ref().map(|url| format!("{}/today", url.trim_end_matches('/')));
             let id = format!("alert-{}-{last}-{today}", safe(&kept.alert.alert_id));
@@ -77,7 +90,6 @@ async fn tell(desk: &Desk, locale: &Locale) -> Result<(), Reject> {
                 continue;
             }
         }
-        // A list without an end is worked off first.
         let told = last.max(kept.told);
         if told != kept.told || (!kept.alert.daily.is_empty() && kept.told_day != today) {
             let (id, day) = (kept.alert.alert_id, today.clone());
@@ -110,23 +122,44 @@ mod tests {
     use stockmesh_proto::desk::v1::Alert;
 
     use super::*;
+    use crate::store::history::{History, ROWS};
+
+    fn kept(daily: &str, told: u64, day: &str) -> Kept {
+        let alert = Alert { daily: daily.into(), node: "store-1".into(), ..Alert::default() };
+        Kept { alert, told, told_day: day.into() }
+    }
+
+    /// Open exceptions with the numbers that meet a condition. Only 3, 7 and the last three belong to `store-1`.
+    fn open(numbers: &str) -> History {
+        History::of(&format!(
+            "INSERT INTO open_exception SELECT n, 'books', n, 1, iif(n > {ROWS} - 3 OR n IN (3, 7), 'store-1', 'dc-1'), '', '', 0 \
+             FROM series WHERE {numbers};"
+        ))
+    }
+
+    fn numbers(connection: &Connection, kept: &Kept, minute: i64) -> Result<Option<Vec<u64>>, StoreError> {
+        let found = due(connection, kept, "2026-12-24", minute)?;
+        Ok(found.map(|(all, _)| all.iter().map(|one| one.number).collect()))
+    }
 
     #[test]
     fn new_exceptions_come_at_once_and_lists_once_a_day() {
-        let raised =
-            |number| Raised { number, code: 1, node: "store-1".into(), order_id: String::new(), text: String::new() };
-        let open = [raised(3), raised(7)];
-        let kept = |daily: &str, told, day: &str| Kept {
-            alert: Alert { daily: daily.into(), ..Alert::default() },
-            told,
-            told_day: day.into(),
-        };
-        let numbers = |kept: Kept, minute| {
-            due(&kept, &open, "2026-12-24", minute).map(|all| all.iter().map(|one| one.number).collect::<Vec<_>>())
-        };
+        let history = open("n IN (3, 7)");
+        let numbers = |kept: Kept, minute| history.little(|file| numbers(file, &kept, minute));
         assert_eq!(numbers(kept("", 3, ""), 0), Some(vec![7]));
         assert_eq!(numbers(kept("07:00", 7, "2026-12-23"), 419), None, "it is too early");
         assert_eq!(numbers(kept("07:00", 7, "2026-12-23"), 420), Some(vec![3, 7]));
         assert_eq!(numbers(kept("07:00", 0, "2026-12-24"), 900), None, "they had it today");
+    }
+
+    #[test]
+    fn a_backlog_hides_no_later_exception() {
+        let history = open("true");
+        assert_eq!(history.little(|file| numbers(file, &kept("", ROWS - 1, ""), 0)), Some(vec![ROWS]));
+        let daily = numbers(&history.open(), &kept("07:00", 0, ""), 420).unwrap();
+        assert_eq!(daily, Some(vec![3, 7, ROWS - 2, ROWS - 1, ROWS]));
+        let everything = Kept { alert: Alert::default(), ..kept("", 5, "") };
+        let (found, last) = due(&history.open(), &everything, "2026-12-24", 0).unwrap().unwrap();
+        assert_eq!((found.len(), last), (MOST, MOST as u64 + 5), "the next mail goes on from there");
     }
 }

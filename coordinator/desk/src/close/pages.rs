@@ -25,6 +25,9 @@ use crate::web::request::{Form, Visitor, encoded};
 use crate::web::said::{Answer, SAID};
 use crate::web::words::close as say;
 
+/// Finance counts and sums only so many faults of a kind.
+const MOST_NAMED: u32 = 100;
+
 /// A legal entity's month, and the selected check.
 #[derive(Clone, Debug, Default)]
 pub struct Place {
@@ -90,9 +93,13 @@ impl Pages {
                         @if items.iter().any(|item| item.item == fault.item && item.outcome() == CloseOutcome::Fail) {
                             li {
                                 a.case href=(place.at(&fault.item)) aria-current=[(fault.item == month.check).then_some("true")] { (say::item(&fault.item)) }
-                                b { (self.locale.number(i64::from(fault.count))) }
+                                b {
+                                    @if fault.count >= MOST_NAMED { (say::AT_LEAST) " " }
+                                    (self.locale.number(i64::from(fault.count)))
+                                }
                                 @if !fault.amounts.is_empty() {
                                     small {
+                                        @if fault.count >= MOST_NAMED { (say::AT_LEAST) " " }
                                         @for (n, sum) in fault.amounts.iter().enumerate() {
                                             @if n > 0 { ", " }
                                             (self.locale.money(sum.minor, &sum.currency_code))

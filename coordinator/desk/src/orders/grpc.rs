@@ -105,7 +105,8 @@ impl Stories {
     }
 }
 
-fn place_of(text: &str) -> Result<(i64, String), Reject> {
+/// The number and the name in a page token.
+pub fn place_of(text: &str) -> Result<(i64, String), Reject> {
     let read = text.split_once('\t').and_then(|(time, id)| Some((time.parse().ok()?, id.to_owned())));
     read.ok_or_else(|| {
         Reject::new(Reason::InvalidPageToken, "the page token is not one of this list").field("page_token")

@@ -27,7 +27,7 @@ use tonic::service::RoutesBuilder;
 use crate::capability::{Capability, Desk};
 use crate::store::{Arrived, StoreError};
 
-pub use grpc::Stories;
+pub use grpc::{Stories, place_of};
 pub use live::Names;
 pub use standing::{known, waiting_refunds};
 pub use tables::facts;
@@ -71,6 +71,12 @@ CREATE TABLE order_tracking (
     order_id TEXT NOT NULL,
     PRIMARY KEY (tracking, order_id)
 ) STRICT, WITHOUT ROWID;
+", "
+-- Number of rows of placed_order. Metrics ask for it often, and SQLite would read every row.
+CREATE TABLE placed_count (orders INTEGER NOT NULL) STRICT;
+INSERT INTO placed_count SELECT count(*) FROM placed_order;
+CREATE TRIGGER placed_once BEFORE INSERT ON placed_order WHEN NOT EXISTS (SELECT 1 FROM placed_order WHERE order_id = new.order_id)
+BEGIN UPDATE placed_count SET orders = orders + 1; END;
 "];
 
 /// Normalises a tracking number.
@@ -136,7 +142,7 @@ impl Capability for Orders {
 
     fn forget(&self, connection: &Connection) -> Result<(), StoreError> {
         let sql = "DELETE FROM placed_order; DELETE FROM order_fact; DELETE FROM order_document; \
-                   DELETE FROM order_tracking;";
+                   DELETE FROM order_tracking; UPDATE placed_count SET orders = 0;";
         Ok(connection.execute_batch(sql)?)
     }
 

@@ -183,8 +183,27 @@ pub fn placed_between(connection: &Connection, from_ms: i64, to_ms: i64) -> Resu
 pub fn counts(connection: &Connection) -> Result<(u64, u64), StoreError> {
     let count = |sql: &str| connection.query_row(sql, [], |row| row.get(0));
     // The last row: counting a million takes a while.
-    Ok((
-        unsigned(count("SELECT count(*) FROM placed_order")?),
-        unsigned(count("SELECT coalesce(max(id), 0) FROM fact")?),
-    ))
+    Ok((unsigned(count("SELECT orders FROM placed_count")?), unsigned(count("SELECT coalesce(max(id), 0) FROM fact")?)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{Orders, TABLES};
+    use super::*;
+    use crate::capability::Capability;
+    use crate::store::history::{History, ROWS};
+
+    #[test]
+    fn orders_are_counted_once_and_without_reading_them() {
+        let history = History::of(&format!(
+            "DROP TRIGGER placed_once; DROP TABLE placed_count;
+             INSERT INTO placed_order SELECT 'o-' || n, n, 'web', '' FROM series;
+             {}
+             INSERT OR REPLACE INTO placed_order VALUES ('o-1', 2, 'web', ''), ('new', 2, 'web', '');",
+            TABLES[1]
+        ));
+        assert_eq!(history.little(counts).0, ROWS + 1);
+        Orders.forget(&history.open()).unwrap();
+        assert_eq!(history.little(counts).0, 0);
+    }
 }

@@ -24,7 +24,7 @@ use super::tables::files::{self, File, State};
 use super::tables::orders::{self, State as OrderState};
 use super::tables::{standing, steps, stock};
 use crate::capability::Desk;
-use crate::orders::check_known;
+use crate::orders::{check_known, place_of};
 use crate::people::words;
 use crate::store::{Stop, note, signed};
 
@@ -131,8 +131,9 @@ impl PartnerService for Handlers {
         let before = decode_token::<i64>(FILES, &page_token).map_err(refused)?.unwrap_or(i64::MAX);
         let name = partner.clone();
         let read = move |connection: &Connection| {
-            let condition = "?1 IN ('', partner) AND open >= ?2 AND number < ?3 ORDER BY number DESC LIMIT ?4";
-            let found = files::files(connection, condition, params![partner, open_only, before, signed(size as u64)])?;
+            let open = if open_only { "open = 1 AND" } else { "" };
+            let condition = format!("{open} ?1 IN ('', partner) AND number < ?2 ORDER BY number DESC LIMIT ?3");
+            let found = files::files(connection, &condition, params![partner, before, signed(size as u64)])?;
             let next =
                 found.last().filter(|_| found.len() == size).map(|last| encode_token(FILES, signed(last.number)));
             let files = found.into_iter().map(|file| files::view(connection, file)).collect::<Result<_, _>>()?;
@@ -194,15 +195,15 @@ impl PartnerService for Handlers {
     ) -> Result<Response<ListShippingOrdersResponse>, Status> {
         let ListShippingOrdersRequest { partner, order_id, page_size: size, page_token } = request.into_inner();
         let size = page_size(size).map_err(refused)?;
-        let before = decode_token::<i64>(ORDERS, &page_token).map_err(refused)?.unwrap_or(i64::MAX);
+        let before = decode_token::<String>(ORDERS, &page_token).map_err(refused)?;
+        let before = before.as_deref().map_or(Ok((i64::MAX, String::new())), place_of).map_err(refused)?;
         let name = partner.clone();
         let read = move |connection: &Connection| {
             check_known(connection, &order_id)?;
-            let condition =
-                "?1 IN ('', partner) AND ?2 IN ('', order_id) AND control < ?3 ORDER BY control DESC LIMIT ?4";
-            let found = orders::orders(connection, condition, params![partner, order_id, before, signed(size as u64)])?;
-            let next =
-                found.last().filter(|_| found.len() == size).map(|last| encode_token(ORDERS, i64::from(last.control)));
+            let found = orders::list(connection, &partner, &order_id, (before.0, &before.1), size)?;
+            // Two partners may have equal control numbers.
+            let last = found.last().filter(|_| found.len() == size);
+            let next = last.map(|last| encode_token(ORDERS, format!("{}\t{}", last.control, last.partner)));
             let orders = found.into_iter().map(orders::view).collect();
             Ok(ListShippingOrdersResponse { orders, next_page_token: next.unwrap_or_default() })
         };

@@ -1,13 +1,13 @@
 //! Partner problems that need a person: unreachable folders, waiting files, unanswered shipping orders and stock differences.
 
-use rusqlite::{Connection, params};
+use rusqlite::Connection;
 use stockmesh_proto::coordinator::v1::NetworkException;
 use stockmesh_types::ExceptionCode;
 
 use super::settings::Partners;
 use super::tables::orders::{self, Order, State};
 use super::tables::{files, standing, stock};
-use crate::store::{StoreError, signed};
+use crate::store::StoreError;
 
 /// How long a folder must stay unreachable, or an order unwritten, to raise an exception, milliseconds.
 const LONG_MS: i64 = 15 * 60_000;
@@ -68,15 +68,13 @@ pub fn problems(connection: &Connection, partners: &Partners, now_ms: i64) -> Re
             let text = format!("no file gets through: {}", standing.trouble);
             all.push(of("folder".to_owned(), failed, "", text, standing.since_ms));
         }
-        let open = "partner = ?1 AND open = 1 ORDER BY number LIMIT ?2";
-        for file in files::files(connection, open, params![name, signed(MOST as u64)])? {
+        for file in files::open(connection, name, MOST)? {
             let text = format!("file {} ({}) {}: {}", file.number, file.name, file.state.word(), file.why);
             all.push(of(format!("file {}", file.number), failed, "", text, file.found_ms));
         }
         let Some(warehouse) = &settings.warehouse else { continue };
         let acknowledge_ms = i64::from(warehouse.acknowledge_minutes) * 60_000;
-        let live = "partner = ?1 AND state IN ('writing', 'sent', 'rejected') ORDER BY control LIMIT ?2";
-        for order in orders::orders(connection, live, params![name, signed(MOST as u64)])? {
+        for order in orders::unaccepted(connection, name, MOST)? {
             if let Some((text, since_ms)) = about(&order, acknowledge_ms, now_ms) {
                 all.push(of(
                     format!("order {} {}", order.number, order.control),

@@ -167,10 +167,7 @@ impl Partner {
         let Some((warehouse, cluster)) = self.warehouse() else { return Ok(()) };
         let site = Site { cluster, node: &warehouse.node, asking: self.own_asking() };
         let partner = self.name.clone();
-        let read = move |connection: &Connection| {
-            let condition = "partner = ?1 AND state = 'writing' ORDER BY control LIMIT ?2";
-            Ok(orders::orders(connection, condition, rusqlite::params![partner, crate::store::signed(MOST as u64)])?)
-        };
+        let read = move |connection: &Connection| Ok(orders::unwritten(connection, &partner, MOST)?);
         for order in self.desk.readers.read(read).await? {
             let name = format!("940-{:09}.edi", order.control);
             let state = if order.purpose == Purpose::Cancel { State::Cancelled } else { State::Sent };

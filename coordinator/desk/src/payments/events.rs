@@ -51,7 +51,8 @@ pub fn hear(connection: &Connection, provider: &str, news: &News, now_ms: i64) -
 
 /// Asks the provider again about a confirmed refund that failed after all.
 fn doubt_refund(connection: &Connection, reference: &str, now_ms: i64) -> Result<(), StoreError> {
-    for mut command in commands(connection, "reference = ?1 AND verb = 'refund' AND step = 'done'", [reference])? {
+    let confirmed = "reference = ?1 AND reference != '' AND verb = 'refund' AND step = 'done'";
+    for mut command in commands(connection, confirmed, [reference])? {
         if let Some(mut payment) = find(connection, &command.payment_id)? {
             payment.refund_failed(&command);
             moves::put(connection, &payment, Refund { reference, cause: &command.cause })?;
@@ -60,4 +61,21 @@ fn doubt_refund(connection: &Connection, reference: &str, now_ms: i64) -> Result
         update_command(connection, &command)?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::history::History;
+
+    #[test]
+    fn a_failed_refund_is_found_without_reading_all_commands() {
+        let history = History::of(
+            "INSERT INTO payment_command SELECT n, 'o-' || n, 'p-' || n, 'refund', 1, 0, '', 'done', 'k', 're_' || n, 1, 0, '', 0 \
+             FROM series;",
+        );
+        history.little(|file| doubt_refund(file, "re_7", 5));
+        let waiting = history.little(|file| commands(file, "step = 'waiting'", []));
+        assert!(waiting.iter().map(|command| command.order_id.as_str()).eq(["o-7"]));
+    }
 }

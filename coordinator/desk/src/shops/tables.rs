@@ -10,7 +10,8 @@ use crate::store::{StoreError, damaged, signed, unsigned};
 /// Due time that means "not until the order changes".
 pub const NEVER: i64 = i64::MAX;
 
-pub const TABLES: &[&str] = &["
+pub const TABLES: &[&str] = &[
+    "
 -- Shops, as far as their orders were read.
 CREATE TABLE shop (
     name TEXT PRIMARY KEY,
@@ -43,7 +44,12 @@ CREATE TABLE shop_order (
 CREATE INDEX shop_order_of ON shop_order (order_id) WHERE order_id != '';
 CREATE INDEX shop_order_due ON shop_order (shop, due_ms);
 CREATE INDEX shop_order_trouble ON shop_order (shop, id) WHERE trouble != '';
-"];
+",
+    "CREATE INDEX shop_order_taken ON shop_order (shop) WHERE state = 'taken';",
+];
+
+/// Orders that a person has to look at, as an index with its condition. Unless a query names its index, SQLite reads all orders of the shop.
+const PROBLEMS: &str = "INDEXED BY shop_order_trouble WHERE trouble != '' AND tries > 1 AND closed = 0";
 
 /// How far the network is with an order of a shop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -129,8 +135,8 @@ fn kept(row: &Row<'_>) -> Result<Kept, StoreError> {
     })
 }
 
-fn orders(connection: &Connection, condition: &str, values: impl rusqlite::Params) -> Result<Vec<Kept>, StoreError> {
-    let sql = format!("SELECT {COLUMNS} FROM shop_order WHERE {condition}");
+fn orders(connection: &Connection, rest: &str, values: impl rusqlite::Params) -> Result<Vec<Kept>, StoreError> {
+    let sql = format!("SELECT {COLUMNS} FROM shop_order {rest}");
     let mut statement = connection.prepare_cached(&sql)?;
     let (mut rows, mut found) = (statement.query(values)?, Vec::new());
     while let Some(row) = rows.next()? {
@@ -143,14 +149,18 @@ fn orders(connection: &Connection, condition: &str, values: impl rusqlite::Param
 pub fn due(connection: &Connection, shop: &str, now_ms: i64, size: usize) -> Result<Vec<Kept>, StoreError> {
     orders(
         connection,
-        "shop = ?1 AND due_ms <= ?2 ORDER BY due_ms LIMIT ?3",
+        "WHERE shop = ?1 AND due_ms <= ?2 ORDER BY due_ms LIMIT ?3",
         params![shop, now_ms, signed(size as u64)],
     )
 }
 
 /// An order of a shop, by its id there or in the network.
 pub fn find(connection: &Connection, shop: &str, id: &str) -> Result<Option<Kept>, StoreError> {
-    Ok(orders(connection, "shop = ?1 AND (id = ?2 OR order_id = ?2)", [shop, id])?.pop())
+    if let Some(order) = orders(connection, "WHERE shop = ?1 AND id = ?2", [shop, id])?.pop() {
+        return Ok(Some(order));
+    }
+    let in_network = "INDEXED BY shop_order_of WHERE order_id = ?2 AND order_id != '' AND shop = ?1";
+    Ok(orders(connection, in_network, [shop, id])?.pop())
 }
 
 /// A page of a shop's orders, after a given order. `problems`: only orders that a person has to look at.
@@ -161,9 +171,9 @@ pub fn list(
     problems: bool,
     size: usize,
 ) -> Result<Vec<Kept>, StoreError> {
-    let which = if problems { "trouble != '' AND tries > 1 AND closed = 0 AND" } else { "" };
-    let condition = format!("{which} shop = ?1 AND id > ?2 ORDER BY id LIMIT ?3");
-    orders(connection, &condition, params![shop, after, signed(size as u64)])
+    let which = if problems { PROBLEMS } else { "WHERE true" };
+    let rest = format!("{which} AND shop = ?1 AND id > ?2 ORDER BY id LIMIT ?3");
+    orders(connection, &rest, params![shop, after, signed(size as u64)])
 }
 
 /// Notes orders that changed in a shop, and how far its changes were read.
@@ -322,9 +332,33 @@ pub fn hear_stock(connection: &Connection, shop: &str, trouble: &str, now_ms: i6
 
 /// Counts a shop's orders that are in the network, that await a check, and that need a person.
 pub fn counts(connection: &Connection, shop: &str, now_ms: i64) -> Result<[u64; 3], StoreError> {
-    let count = |condition: &str| -> Result<u64, StoreError> {
-        let sql = format!("SELECT count(*) FROM shop_order WHERE shop = ?1 AND ?2 = ?2 AND {condition}");
+    let count = |which: &str| -> Result<u64, StoreError> {
+        let sql = format!("SELECT count(*) FROM shop_order {which} AND shop = ?1 AND ?2 = ?2");
         Ok(unsigned(connection.prepare_cached(&sql)?.query_row(params![shop, now_ms], |row| row.get(0))?))
     };
-    Ok([count("state = 'taken'")?, count("due_ms <= ?2")?, count("trouble != '' AND tries > 1 AND closed = 0")?])
+    Ok([count("INDEXED BY shop_order_taken WHERE state = 'taken'")?, count("WHERE due_ms <= ?2")?, count(PROBLEMS)?])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::history::History;
+
+    #[test]
+    fn open_orders_are_found_without_reading_a_shops_history() {
+        let history = History::of(
+            "INSERT INTO shop_order SELECT 'web', 's-' || n, 'o-' || n, iif(n < 4, 'taken', 'over'), '', '[]', '', '{}', '', 1, \
+             iif(n < 3, 0, 99), 2, 0, iif(n = 1, 'down', ''), 0 FROM series;",
+        );
+        assert_eq!(history.little(|file| counts(file, "web", 5)), [3, 2, 1]);
+        assert_eq!(history.little(|file| due(file, "web", 5, 9)).len(), 2);
+        assert_eq!(history.little(|file| list(file, "web", "", true, 9)).len(), 1);
+        assert_eq!(history.little(|file| list(file, "web", "", false, 9)).len(), 9);
+        for (shop, id, found) in
+            [("web", "s-7", true), ("web", "o-7", true), ("web", "", false), ("other", "o-7", false)]
+        {
+            let order = history.little(|file| find(file, shop, id));
+            assert_eq!(order.map(|order| order.id), found.then(|| "s-7".to_owned()));
+        }
+    }
 }

@@ -7,6 +7,8 @@
 
 mod actions;
 mod facts;
+#[cfg(test)]
+pub(crate) mod history;
 mod local;
 
 use std::path::{Path, PathBuf};

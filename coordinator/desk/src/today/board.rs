@@ -79,6 +79,8 @@ pub struct Board {
     pub silent: Vec<Silent>,
     pub approvals: Vec<Approval>,
     pub short: Vec<Short>,
+    /// More orders wait than `short` counts.
+    pub more_wait: bool,
     pub next: Vec<Departure>,
     /// The coordinator has more exceptions than were looked at.
     pub has_more: bool,
@@ -97,16 +99,17 @@ struct Own {
     here: Vec<NetworkException>,
     /// Orders with something open at each silent site.
     at_sites: BTreeMap<String, Vec<String>>,
-    short: Vec<Short>,
+    short: (Vec<Short>, bool),
     next: Vec<Departure>,
 }
 
-/// Items that orders wait for, most units first.
-fn short(connection: &Connection) -> Result<Vec<Short>, StoreError> {
+/// Items that [`WAITING`] of the orders wait for, most units first; and whether more orders wait.
+fn short(connection: &Connection) -> Result<(Vec<Short>, bool), StoreError> {
     let mut items: BTreeMap<String, Short> = BTreeMap::new();
     let (no_names, no_days) = (BTreeMap::new(), |_| String::new());
-    for order_id in orders_at(connection, "", WAITING)? {
-        let Some(story) = story_of(connection, &order_id, &Words { items: &no_names, day_of: &no_days })? else {
+    let waiting = orders_at(connection, "", WAITING + 1)?;
+    for order_id in waiting.iter().take(WAITING) {
+        let Some(story) = story_of(connection, order_id, &Words { items: &no_names, day_of: &no_days })? else {
             continue;
         };
         for line in story.lines.into_iter().filter(|line| line.waiting > 0) {
@@ -119,7 +122,7 @@ fn short(connection: &Connection) -> Result<Vec<Short>, StoreError> {
     let mut items: Vec<_> = items.into_values().collect();
     items.sort_by_key(|short| std::cmp::Reverse((short.units, short.orders)));
     items.truncate(SHOWN);
-    Ok(items)
+    Ok((items, waiting.len() > WAITING))
 }
 
 /// Payment exceptions in the form of coordinator exceptions, without a coordinator number. They close by themselves.
@@ -271,7 +274,8 @@ pub async fn look(asking: &Asking) -> Result<Board, Reject> {
         nodes: nodes.len(),
         silent,
         approvals: approvals.unwrap_or_default(),
-        short: own.short,
+        short: own.short.0,
+        more_wait: own.short.1,
         next: own.next,
         has_more,
     })

@@ -263,7 +263,7 @@ impl Pages {
     }
 
     fn beside(&self, board: &Board, now: i64) -> Markup {
-        let Board { nodes, silent, approvals, short, next, .. } = board;
+        let Board { nodes, silent, approvals, short, more_wait, next, .. } = board;
         html! {
             section {
                 h2 { (say::silent(silent.len(), *nodes)) }
@@ -300,6 +300,7 @@ impl Pages {
                 section {
                     h2 { (say::SHORT) }
                     ul.lines { @for item in short { li { span { (item.item) } b { (say::waiting(item.units, item.orders)) } } } }
+                    @if *more_wait { p { small { (say::MORE_WAIT) } } }
                 }
             }
             @if !next.is_empty() {

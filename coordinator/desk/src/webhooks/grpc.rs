@@ -74,6 +74,32 @@ fn start(connection: &Connection, after: &str, since_time_ms: i64) -> Result<Opt
     Ok(Some(log::position(connection, cursor)?))
 }
 
+/// A page of the events after number `first`. An empty order matches all.
+fn events(
+    connection: &Connection,
+    first: u64,
+    size: usize,
+    types: &[String],
+    order_id: &str,
+) -> Result<ListEventsResponse, Stop> {
+    let subject = Some(order_id).filter(|order_id| !order_id.is_empty());
+    let mut found = log::after(connection, first, types, subject, size + 1)?;
+    if found.is_empty() {
+        orders::check_known(connection, order_id)?;
+    }
+    let is_full = found.len() > size;
+    found.truncate(size);
+    let events = found.iter().map(|entry| log::event(connection, entry, types)).collect::<Result<Vec<_>, _>>()?;
+    // A page with room also covers the examined events of other types.
+    let (head, horizon) = (log::head(connection)?, log::horizon(first, subject));
+    let cursor = match events.last() {
+        Some(last) if is_full => last.cursor.clone(),
+        _ if horizon < head.number => log::cursor_at(connection, horizon)?.to_string(),
+        _ => Cursor { heard_ms: head.heard_ms, number: head.number }.to_string(),
+    };
+    Ok(ListEventsResponse { events, cursor, more: is_full || horizon < head.number })
+}
+
 impl EventService for Events {
     async fn list_events(&self, request: Request<ListEventsRequest>) -> Result<Response<ListEventsResponse>, Status> {
         let ListEventsRequest { after, since_time_ms, page_size: size, types, order_id } = request.into_inner();
@@ -81,20 +107,7 @@ impl EventService for Events {
         check_types(&types).map_err(refused)?;
         let read = move |connection: &Connection| {
             let first = start(connection, &after, since_time_ms)?.unwrap_or(0);
-            let subject = Some(order_id.as_str()).filter(|order_id| !order_id.is_empty());
-            let mut found = log::after(connection, first, &types, subject, size + 1)?;
-            if found.is_empty() {
-                orders::check_known(connection, &order_id)?;
-            }
-            let more = found.len() > size;
-            found.truncate(size);
-            let events = found.iter().map(|entry| log::event(connection, entry, &types));
-            let events = events.collect::<Result<Vec<_>, _>>()?;
-            // At the end of the log also events of other types are known.
-            let head = log::head(connection)?;
-            let end = Cursor { heard_ms: head.heard_ms, number: head.number }.to_string();
-            let cursor = events.last().filter(|_| more).map_or(end, |last| last.cursor.clone());
-            Ok(ListEventsResponse { events, cursor, more })
+            events(connection, first, size, &types, &order_id)
         };
         self.0.readers.read(read).await.map(Response::new).map_err(refused)
     }
@@ -292,5 +305,35 @@ impl WebhookService for Endpoints {
         let delete = |connection: &Connection, endpoint: Endpoint| Ok(endpoints::delete(connection, &endpoint.id)?);
         self.change(by, "webhook.removed", id, delete).await?;
         Ok(Response::new(DeleteWebhookResponse {}))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::history::{History, ROWS};
+
+    #[test]
+    fn rare_events_are_all_found_in_bounded_pages() {
+        const RARE: [u64; 4] = [log::EXAMINED, log::EXAMINED + 1, log::EXAMINED + 2, ROWS - 1];
+        let numbers = RARE.map(|number| number.to_string()).join(", ");
+        let history = History::of(&format!(
+            "INSERT INTO event SELECT n, NULL, iif(n IN ({numbers}), 'rare', 'usual'), 'item ' || n, n / 7, x'' FROM series;
+             UPDATE event_head SET number = {ROWS}, heard_ms = {ROWS} / 7;"
+        ));
+        let (file, mut after, mut pages) = (history.open(), String::new(), Vec::new());
+        loop {
+            let first = start(&file, &after, 0).unwrap().unwrap_or(0);
+            let page = events(&file, first, 1, &["rare".to_owned()], "").unwrap();
+            pages.push(page.events.first().map(|event| Cursor::parse(&event.cursor).unwrap().number));
+            after = page.cursor;
+            if !page.more {
+                break;
+            }
+        }
+        assert_eq!(pages, RARE.map(Some));
+        let none = events(&file, 0, 1, &["never".to_owned()], "").unwrap();
+        assert_eq!((none.events.len(), none.more), (0, true));
+        assert_eq!(start(&file, &none.cursor, 0).unwrap(), Some(log::EXAMINED));
     }
 }

@@ -35,6 +35,9 @@ CREATE TABLE event_head (
 INSERT INTO event_head (id, number, heard_ms, fact) VALUES (1, 0, 0, 0);
 ";
 
+/// Most events that one read examines.
+pub const EXAMINED: u64 = 20_000;
+
 /// The end of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Head {
@@ -209,7 +212,12 @@ fn wanted(types: &[String]) -> String {
     serde_json::to_string(types).unwrap_or_default()
 }
 
-/// Events after a number, of these types (none: all), and of one subject where it is named.
+/// The last number that [`after`] examines. A rare type must not make one read walk the whole log.
+pub fn horizon(number: u64, subject: Option<&str>) -> u64 {
+    if subject.is_some() { u64::MAX } else { number.saturating_add(EXAMINED) }
+}
+
+/// Events after a number, up to its [`horizon`]: of these types (none: all), and of one subject where it is named.
 pub fn after(
     connection: &Connection,
     number: u64,
@@ -219,11 +227,12 @@ pub fn after(
 ) -> Result<Vec<Entry>, StoreError> {
     let of = if subject.is_some() { "subject = ?4" } else { "?4 IS NULL" };
     let sql = format!(
-        "SELECT {COLUMNS} FROM event WHERE {of} AND number > ?1 \
+        "SELECT {COLUMNS} FROM event WHERE {of} AND number > ?1 AND number <= ?5 \
          AND (?2 = '[]' OR type IN (SELECT value FROM json_each(?2))) ORDER BY number LIMIT ?3"
     );
     let mut statement = connection.prepare_cached(&sql)?;
-    let rows = statement.query_map(params![signed(number), wanted(types), signed(size as u64), subject], entry)?;
+    let values = params![signed(number), wanted(types), signed(size as u64), subject, signed(horizon(number, subject))];
+    let rows = statement.query_map(values, entry)?;
     Ok(rows.collect::<Result<_, _>>()?)
 }
 

@@ -241,6 +241,10 @@ impl Serving {
             }
             if self.line.cursor() < self.read_to {
                 // The others were of types that it does not get.
+                if self.line.cursor() / log::EXAMINED < self.read_to / log::EXAMINED {
+                    // Stored now and then, so that a restart does not examine them all again.
+                    self.kept.get_or_insert_with(Instant::now);
+                }
                 self.line.pass_to(self.read_to);
             }
             if self.line.cursor() >= last {
@@ -251,7 +255,8 @@ impl Serving {
                 Ok((log::after(connection, after, &endpoint.types, None, PAGE)?, log::head(connection)?.number))
             };
             let (page, head) = self.sender.desk.readers.read(read).await?;
-            self.read_to = if page.len() < PAGE { head } else { page.last().map_or(head, |entry| entry.number) };
+            let end = head.min(log::horizon(after, None));
+            self.read_to = page.get(PAGE - 1).map_or(end, |entry| entry.number);
             self.page = page.into();
         }
         Ok(())

@@ -373,9 +373,15 @@ pub fn view(connection: &Connection, file: File) -> Result<api::PartnerFile, Sto
     })
 }
 
+/// A partner's files that wait for a person, the earliest first.
+pub fn open(connection: &Connection, partner: &str, most: usize) -> Result<Vec<File>, StoreError> {
+    // The plus keeps SQLite from the index of all the partner's files.
+    files(connection, "+partner = ?1 AND open = 1 ORDER BY number LIMIT ?2", params![partner, signed(most as u64)])
+}
+
 /// Files that wait for a person, by partner.
 pub fn waiting(connection: &Connection, partner: &str) -> Result<u32, StoreError> {
-    let sql = "SELECT count(*) FROM partner_file WHERE open = 1 AND partner = ?1";
+    let sql = "SELECT count(*) FROM partner_file INDEXED BY partner_file_open WHERE open = 1 AND partner = ?1";
     let count = connection.prepare_cached(sql)?.query_row([partner], |row| row.get(0)).optional()?;
     Ok(count.unwrap_or(0))
 }

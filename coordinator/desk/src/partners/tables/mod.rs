@@ -9,7 +9,8 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::store::StoreError;
 
-pub const TABLES: &[&str] = &[files::TABLES, steps::TABLES, orders::TABLES, stock::TABLES, PARTNERS, orders::EARLIER];
+pub const TABLES: &[&str] =
+    &[files::TABLES, steps::TABLES, orders::TABLES, stock::TABLES, PARTNERS, orders::EARLIER, orders::LATEST];
 
 const PARTNERS: &str = "
 -- Partners, as far as their folders were reached.
@@ -66,6 +67,7 @@ pub fn draw_control(connection: &Connection, partner: &str, now_ms: i64) -> Resu
 mod tests {
     use super::*;
     use crate::store::Store;
+    use crate::store::history::History;
 
     #[test]
     fn trouble_keeps_its_beginning_and_control_numbers_grow() {
@@ -83,5 +85,40 @@ mod tests {
         assert_eq!(standing(connection, "np").unwrap(), of(20, "", 0));
         let drawn: Vec<u32> = (0..3).map(|_| draw_control(connection, "np", 0).unwrap()).collect();
         assert_eq!(drawn, [1, 2, 3]);
+    }
+
+    #[test]
+    fn a_poll_reads_little_of_a_partners_history() {
+        let history = History::of(
+            "INSERT INTO partner_order SELECT 'np', 'O-' || n, 'o-' || n, n, 0, \
+             CASE n WHEN 7 THEN 'writing' WHEN 8 THEN 'sent' WHEN 9 THEN 'acknowledged' ELSE 'shipped' END, '', 1, 0 FROM series;
+             INSERT INTO partner_order VALUES ('ab', 'O-0', 'o-0', 50, 0, 'shipped', '', 1, 0);
+             INSERT INTO partner_order_part SELECT 'np', 'k1-' || n, 'O-' || n, 'MUG-1', 1 FROM series;
+             INSERT INTO partner_answer SELECT 'np', n, 0, n, iif(n = 7, 'ISA', '') FROM series;
+             INSERT INTO partner_file SELECT n, 'np', 'f', n, '', '', '', 'booked', '', '', 1, '', '', 0, n = 7, 0 FROM series;",
+        );
+        assert_eq!(history.little(|file| orders::live(file, "np")).len(), 3);
+        assert_eq!(history.little(|file| orders::unwritten(file, "np", 9)).len(), 1);
+        assert_eq!(history.little(|file| orders::unaccepted(file, "np", 9)).len(), 2);
+        assert_eq!(history.little(|file| orders::parts(file, "np", "O-8")).len(), 1);
+        assert_eq!(history.little(|file| orders::count(file, "np", "o-8")), 1);
+        assert!(history.little(|file| orders::acknowledge(file, "np", 8, None)));
+        for (partner, order, controls) in [
+            ("", "", &[99, 98][..]),
+            ("np", "", &[99, 98]),
+            ("np", "o-8", &[8]),
+            ("", "o-8", &[8]),
+            ("other", "o-8", &[]),
+        ] {
+            let page = history.little(|file| orders::list(file, partner, order, (100, ""), 2));
+            assert_eq!(page.iter().map(|order| order.control).collect::<Vec<_>>(), controls);
+        }
+        let behind = history.little(|file| orders::list(file, "", "", (50, "np"), 2));
+        assert!(behind.iter().map(|order| (order.control, order.partner.as_str())).eq([(50, "ab"), (49, "np")]));
+        assert_eq!(history.little(|file| orders::answers(file, "np")), [(7, "ISA".to_owned())]);
+        history.little(|file| orders::answered(file, "np", 7));
+        assert_eq!(history.little(|file| orders::answers(file, "np")), []);
+        assert_eq!(history.little(|file| files::waiting(file, "np")), 1);
+        assert_eq!(history.little(|file| files::open(file, "np", 9)).len(), 1);
     }
 }

@@ -61,6 +61,9 @@ CREATE TABLE partner_order_before (
 ) STRICT, WITHOUT ROWID;
 ";
 
+/// An index added in a later schema version.
+pub const LATEST: &str = "CREATE INDEX partner_order_latest ON partner_order (control);";
+
 /// State of a shipping order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
@@ -111,9 +114,9 @@ pub struct Order {
 const PURPOSES: [Purpose; 3] = [Purpose::New, Purpose::Change, Purpose::Cancel];
 const COLUMNS: &str = "partner, number, order_id, control, purpose, state, why, made_ms, sent_ms";
 
-/// Shipping orders that match an SQL condition.
-pub fn orders(connection: &Connection, condition: &str, with: impl rusqlite::Params) -> Result<Vec<Order>, StoreError> {
-    let mut statement = connection.prepare_cached(&format!("SELECT {COLUMNS} FROM partner_order WHERE {condition}"))?;
+/// Shipping orders that match the `rest` of a query. It must name its index: SQLite takes a partner for a few rows, and would read all of them.
+fn orders(connection: &Connection, rest: &str, with: impl rusqlite::Params) -> Result<Vec<Order>, StoreError> {
+    let mut statement = connection.prepare_cached(&format!("SELECT {COLUMNS} FROM partner_order {rest}"))?;
     let order = |row: &Row<'_>| -> rusqlite::Result<Option<Order>> {
         let (purpose, word): (u32, String) = (row.get(4)?, row.get(5)?);
         let purpose = PURPOSES.into_iter().find(|known| *known as u32 == purpose);
@@ -136,7 +139,7 @@ pub fn orders(connection: &Connection, condition: &str, with: impl rusqlite::Par
 }
 
 pub fn get(connection: &Connection, partner: &str, number: &str) -> Result<Option<Order>, StoreError> {
-    Ok(orders(connection, "partner = ?1 AND number = ?2", [partner, number])?.pop())
+    Ok(orders(connection, "WHERE partner = ?1 AND number = ?2", [partner, number])?.pop())
 }
 
 /// Stores a shipping order's current state.
@@ -180,8 +183,8 @@ pub fn lower(connection: &Connection, partner: &str, allocation: &str, units: i6
 
 /// Goods of a shipping order.
 pub fn parts(connection: &Connection, partner: &str, number: &str) -> Result<Vec<Told>, StoreError> {
-    let sql =
-        "SELECT allocation, item, units FROM partner_order_part WHERE partner = ?1 AND number = ?2 ORDER BY allocation";
+    let sql = "SELECT allocation, item, units FROM partner_order_part INDEXED BY partner_order_part_of \
+               WHERE partner = ?1 AND number = ?2 ORDER BY allocation";
     let mut statement = connection.prepare_cached(sql)?;
     let part = |row: &Row<'_>| Ok(Told { allocation: row.get(0)?, item: row.get(1)?, units: row.get(2)? });
     let rows = statement.query_map([partner, number], part)?;
@@ -190,9 +193,42 @@ pub fn parts(connection: &Connection, partner: &str, number: &str) -> Result<Vec
 
 /// Shipping orders whose work may change: the warehouse has them, or never got them. The others already have a change on its way.
 pub fn live(connection: &Connection, partner: &str) -> Result<Vec<Order>, StoreError> {
-    let condition = "partner = ?1 AND (state IN ('sent', 'acknowledged', 'rejected') \
-                     OR (state = 'writing' AND purpose = 0 AND sent_ms = 0))";
-    orders(connection, condition, [partner])
+    let rest = "INDEXED BY partner_order_open WHERE partner = ?1 AND state IN ('writing', 'sent', 'acknowledged', 'rejected') \
+                AND (state != 'writing' OR (purpose = 0 AND sent_ms = 0)) ORDER BY number";
+    orders(connection, rest, [partner])
+}
+
+/// Shipping orders whose files are to be written, the earliest first.
+pub fn unwritten(connection: &Connection, partner: &str, most: usize) -> Result<Vec<Order>, StoreError> {
+    let rest = "INDEXED BY partner_order_open WHERE partner = ?1 AND state = 'writing' ORDER BY control LIMIT ?2";
+    orders(connection, rest, params![partner, signed(most as u64)])
+}
+
+/// Shipping orders that the warehouse has not accepted, the earliest first.
+pub fn unaccepted(connection: &Connection, partner: &str, most: usize) -> Result<Vec<Order>, StoreError> {
+    let rest = "INDEXED BY partner_order_open WHERE partner = ?1 AND state IN ('writing', 'sent', 'rejected') \
+                ORDER BY control LIMIT ?2";
+    orders(connection, rest, params![partner, signed(most as u64)])
+}
+
+/// A page of shipping orders before a control number and partner, the latest first. An empty partner or order matches all.
+pub fn list(
+    connection: &Connection,
+    partner: &str,
+    order_id: &str,
+    before: (i64, &str),
+    size: usize,
+) -> Result<Vec<Order>, StoreError> {
+    let which = match (partner, order_id) {
+        ("", "") => "partner_order_latest WHERE",
+        (_, "") => "partner_order_by_control WHERE partner = ?1 AND",
+        _ => "partner_order_of WHERE order_id = ?2 AND ?1 IN ('', partner) AND",
+    };
+    let rest = format!(
+        "INDEXED BY {which} control <= ?3 AND (control < ?3 OR partner < ?5) \
+         ORDER BY control DESC, partner DESC LIMIT ?4"
+    );
+    orders(connection, &rest, params![partner, order_id, before.0, signed(size as u64), before.1])
 }
 
 /// The given allocations that are in one of the partner's shipping orders.
@@ -210,7 +246,8 @@ pub fn told(connection: &Connection, partner: &str, allocations: &[String]) -> R
 
 /// Number of an order's earlier shipping orders to the partner.
 pub fn count(connection: &Connection, partner: &str, order_id: &str) -> Result<usize, StoreError> {
-    Ok(orders(connection, "partner = ?1 AND order_id = ?2", [partner, order_id])?.len())
+    Ok(orders(connection, "INDEXED BY partner_order_of WHERE partner = ?1 AND order_id = ?2", [partner, order_id])?
+        .len())
 }
 
 /// Records a shipping order's state after a shipment. A pending change is still written, unless the order is finished.
@@ -231,7 +268,8 @@ pub fn acknowledge(
     control: u32,
     refusal: Option<&str>,
 ) -> Result<bool, StoreError> {
-    let known = orders(connection, "partner = ?1 AND control = ?2", params![partner, control])?;
+    let rest = "INDEXED BY partner_order_by_control WHERE partner = ?1 AND control = ?2";
+    let known = orders(connection, rest, params![partner, control])?;
     for order in &known {
         let state = match (order.state, refusal) {
             (State::Sent, None) => State::Acknowledged,
@@ -269,14 +307,16 @@ pub fn is_answered(connection: &Connection, partner: &str, file: u64, place: u32
 
 /// Answers that are to be written: control number and text.
 pub fn answers(connection: &Connection, partner: &str) -> Result<Vec<(u32, String)>, StoreError> {
-    let sql = "SELECT control, text FROM partner_answer WHERE partner = ?1 AND text != '' ORDER BY control LIMIT 1000";
+    let sql = "SELECT control, text FROM partner_answer INDEXED BY partner_answer_open \
+               WHERE partner = ?1 AND text != '' ORDER BY control LIMIT 1000";
     let mut statement = connection.prepare_cached(sql)?;
     let rows = statement.query_map([partner], |row| Ok((row.get(0)?, row.get(1)?)))?;
     Ok(rows.collect::<Result<_, _>>()?)
 }
 
 pub fn answered(connection: &Connection, partner: &str, control: u32) -> Result<(), StoreError> {
-    let sql = "UPDATE partner_answer SET text = '' WHERE partner = ?1 AND control = ?2 AND text != ''";
+    let sql = "UPDATE partner_answer INDEXED BY partner_answer_open SET text = '' \
+               WHERE partner = ?1 AND control = ?2 AND text != ''";
     connection.prepare_cached(sql)?.execute(params![partner, control])?;
     Ok(())
 }

@@ -4,6 +4,7 @@ use super::count;
 
 pub const FINANCE: &str = "Finance";
 pub const CHECKS: &str = "Checks";
+pub const AT_LEAST: &str = "at least";
 pub const CLOSE: &str = "Close";
 pub const SHOW: &str = "Show";
 pub const ENTITY: &str = "Legal entity";

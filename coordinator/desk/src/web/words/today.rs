@@ -22,6 +22,7 @@ pub const APPROVE_NOTHING: &str = "Nothing to approve";
 pub const YOU_ASKED: &str = "You asked: somebody else decides.";
 pub const NEXT: &str = "Next to leave";
 pub const SHORT: &str = "Orders wait for these";
+pub const MORE_WAIT: &str = "More orders wait than are counted here, perhaps for other items.";
 pub const OPEN: &str = "Open";
 pub const BACK: &str = "Back to today";
 pub const SETTLED: &str = "settled, says the person who closed it";

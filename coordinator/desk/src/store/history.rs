@@ -1,0 +1,49 @@
+//! For tests: a desk's file with a long history, to check that a query reads little of it.
+
+use rusqlite::Connection;
+use tempfile::TempDir;
+
+use super::{FILE_NAME, Store, StoreError, keep_statements};
+
+/// Rows of the table `series`.
+pub const ROWS: u64 = 50_000;
+/// The smallest index of that many rows is twice as large.
+const MOST_KIB: u64 = 256;
+
+/// The file.
+pub struct History(TempDir);
+
+impl History {
+    /// A new file, filled by statements. They may select from `series`, whose column `n` counts from 1.
+    pub fn of(statements: &str) -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let series =
+            format!("WITH RECURSIVE up(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM up LIMIT {ROWS}) SELECT n FROM up");
+        let sql = format!("BEGIN; CREATE TEMP TABLE series AS {series}; {statements} COMMIT;");
+        Store::open(dir.path(), "main").unwrap().connection().execute_batch(&sql).unwrap();
+        Self(dir)
+    }
+
+    /// A connection that has cached only the schema.
+    pub fn open(&self) -> Connection {
+        let connection = Connection::open(self.0.path().join(FILE_NAME)).unwrap();
+        keep_statements(&connection, 8).unwrap();
+        connection.prepare("SELECT 1 FROM meta").unwrap();
+        connection
+    }
+
+    /// Runs a query, and asserts that it reads little of the file.
+    #[track_caller]
+    pub fn little<T>(&self, query: impl FnOnce(&Connection) -> Result<T, StoreError>) -> T {
+        let (connection, before) = (self.open(), bytes_read());
+        let found = query(&connection).unwrap();
+        let kib = (bytes_read() - before) >> 10;
+        assert!(kib < MOST_KIB, "{kib} KiB were read");
+        found
+    }
+}
+
+fn bytes_read() -> u64 {
+    let counters = std::fs::read_to_string("/proc/thread-self/io").unwrap();
+    counters.lines().find_map(|line| line.strip_prefix("rchar: ")).unwrap().parse().unwrap()
+}
