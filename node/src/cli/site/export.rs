@@ -157,7 +157,7 @@ mod tests {
         let (mut document, mut earlier) = (Document::new("dc-1"), Earlier::upto(after));
         for entry in (after + 1..=8_004).map(entry) {
             let body = EntryBody::decode(entry.body.clone()).unwrap();
-            assert!(earlier.recall(&mut document, &body, &read).await.is_ok());
+            earlier.recall(&mut document, &body, &read).await.unwrap();
             document.add(1, &entry, &body);
         }
         (document.finish()["epcisBody"]["eventList"].as_array().unwrap().clone(), count.get())
