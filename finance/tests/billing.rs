@@ -110,6 +110,8 @@ fn customers_get_invoices_that_other_programs_read() {
     assert!(done(&["billing", "list", "--customer", "taxed"]).contains("(no details)"));
     let of_order = finance.json(&["billing", "list", "--order", "zero", "--from", "2026-01-05"]);
     assert_eq!(of_order["bills"].as_array().unwrap().len(), 1);
+    assert_eq!(finance.json(&["billing", "list", "--from", "2026-01-05"])["bills"], listed["bills"]);
+    assert_eq!(finance.json(&["billing", "list", "--from", "2099-01-01"])["bills"], serde_json::json!([]));
 
     // Nobody has said who that is.
     let out = out(dir.path());
