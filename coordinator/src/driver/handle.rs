@@ -5,12 +5,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use raft::eraftpb::Message;
+use smol_str::SmolStr;
 use stockmesh_coordinator_core::{Answer, OrderTotals};
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::raft::v1::{Command, FeedAcknowledgement};
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::{mpsc, oneshot, watch};
 
+use super::Bundle;
 use crate::changes::Changes;
 use crate::fault::Fault;
 use crate::leader::OrderRequest;
@@ -46,29 +48,20 @@ pub enum Reply {
     /// A call.
     Call(oneshot::Sender<Result<Answer, Reject>>),
     /// A stream that sent an order, and the order's id.
-    Stream(Outcomes, String),
+    Stream(Outcomes, SmolStr),
 }
 
 /// Outcome of an order that came on a stream.
 #[derive(Debug)]
 pub struct StreamOutcome {
     /// Id of the order.
-    pub order_id: String,
+    pub order_id: SmolStr,
     /// The order's units as placed. `None`: the order was placed earlier, and may have been evicted from memory.
     pub placed: Result<Option<OrderTotals>, Reject>,
 }
 
 /// Queue of a stream's outcomes, in batches of at most [`OUTCOMES_AT_ONCE`]. The stream's writer wakes once per batch.
 pub type Outcomes = mpsc::Sender<Vec<StreamOutcome>>;
-
-/// Orders of a stream, taken together.
-#[derive(Debug)]
-pub struct Bundle {
-    /// Orders, boxed as the leader queues them. Each comes with a copy of its id for its outcome.
-    pub orders: Vec<(String, Box<OrderRequest>)>,
-    /// Queue for the orders' outcomes. The stream reserves room for all of them.
-    pub outcomes: Outcomes,
-}
 
 /// A request to the driver.
 #[derive(Debug)]

@@ -15,6 +15,7 @@
 //! Three measures keep leadership stable on a busy machine. Heartbeats have their own thread (`crate::transport`). A follower answers heartbeats
 //! while its disk syncs (`crate::replica`). Of the ticks in which the replica had no processor time, only a few count towards timeouts (`hearing`).
 
+mod bundle;
 mod effects;
 mod handle;
 mod hearing;
@@ -36,9 +37,10 @@ use stockmesh_types::{Reason, Reject};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::MissedTickBehavior;
 
+pub use bundle::{Bundle, Bundled};
 pub use handle::{
-    Board, Bundle, Control, Handle, Heard, MemberCommand, NodeStatus, OUTCOMES_AT_ONCE, Outcomes, PeerView, Reply,
-    Request, STREAM_WINDOW, StreamOutcome,
+    Board, Control, Handle, Heard, MemberCommand, NodeStatus, OUTCOMES_AT_ONCE, Outcomes, PeerView, Reply, Request,
+    STREAM_WINDOW, StreamOutcome,
 };
 pub use open::{Beginning, Opened, open};
 
@@ -406,9 +408,13 @@ impl<P: Peers> Driver<P> {
     }
 
     fn bundle(&mut self, bundle: Bundle) {
-        let Bundle { orders, outcomes } = bundle;
-        for (order_id, order) in orders {
-            self.leader.queue(Asked::Order(order), Reply::Stream(outcomes.clone(), order_id));
+        let Bundle { principal, orders, outcomes } = bundle;
+        for (order_id, request) in orders.into_iter().map(|order| order.decode(&principal)) {
+            let reply = Reply::Stream(outcomes.clone(), order_id);
+            match request {
+                Ok(request) => self.leader.queue(Asked::Order(request), reply),
+                Err(reject) => tell(std::iter::once((reply, Err(reject))), &self.machine.state()),
+            }
         }
     }
 

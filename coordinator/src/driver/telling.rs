@@ -63,14 +63,14 @@ mod tests {
         let refused = Err(Reject::new(Reason::UnknownItem, "there is no such item"));
         let ids = || (0..=OUTCOMES_AT_ONCE).map(|n| format!("L{n}"));
         let mut outcomes: Vec<Told<Reply>> =
-            ids().map(|id| (Reply::Stream(large.clone(), id.clone()), placed(&id))).collect();
-        outcomes.insert(3, (Reply::Stream(small.clone(), "S".to_owned()), refused));
+            ids().map(|id| (Reply::Stream(large.clone(), id.as_str().into()), placed(&id))).collect();
+        outcomes.insert(3, (Reply::Stream(small.clone(), "S".into()), refused));
         outcomes.insert(5, (Reply::Call(call), placed("C")));
         tell(outcomes.into_iter(), &SharedState::default());
         assert_eq!(of_call.try_recv().unwrap(), placed("C"));
         let told = [of_large.try_recv().unwrap(), of_large.try_recv().unwrap()];
         assert_eq!(told.each_ref().map(Vec::len), [OUTCOMES_AT_ONCE, 1]);
-        assert!(told.iter().flatten().map(|outcome| outcome.order_id.clone()).eq(ids()));
+        assert!(told.iter().flatten().map(|outcome| outcome.order_id.to_string()).eq(ids()));
         let told = of_small.try_recv().unwrap();
         let [StreamOutcome { order_id, placed: Err(reject) }] = &told[..] else {
             panic!("one refusal");

@@ -30,8 +30,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{Context, ORDERS};
-use crate::driver::{Bundle, OUTCOMES_AT_ONCE, Outcomes, STREAM_WINDOW, StreamOutcome};
-use crate::leader::OrderRequest;
+use crate::driver::{Bundle, Bundled, OUTCOMES_AT_ONCE, Outcomes, STREAM_WINDOW, StreamOutcome};
 
 /// Most orders per message.
 const MAX_ORDERS: usize = 500;
@@ -151,23 +150,23 @@ impl Reader {
             sent.clear();
             order.encode_raw(&mut sent);
             let hash = Sha256::digest(&sent).into();
+            let order_id = order.order_id.as_str().into();
             let tax_difference = match checked.and_then(|()| self.context.tax(&mut order, compute_taxes)) {
                 Ok(difference) => difference,
                 Err(reject) => {
-                    refused.push(StreamOutcome { order_id: order.order_id, placed: Err(reject) });
+                    refused.push(StreamOutcome { order_id, placed: Err(reject) });
                     continue;
                 }
             };
             let holds = self.context.holds(&order, &price_signature, holds);
-            // Calculated taxes change the order.
-            let encoded = (!compute_taxes).then(|| {
+            if compute_taxes {
+                // Calculated taxes change the order.
+                order.encode_raw(&mut block);
+            } else {
                 block.extend_from_slice(&sent);
-                block.split().freeze()
-            });
-            let principal = self.principal.clone();
-            let request =
-                OrderRequest { principal, order, encoded, hash, incarnation, reservation_id, holds, tax_difference };
-            bundle.push((request.order.order_id.clone(), Box::new(request)));
+            }
+            let encoded = block.split().freeze();
+            bundle.push(Bundled { order_id, encoded, hash, incarnation, reservation_id, holds, tax_difference });
         }
         if !refused.is_empty() {
             // There is room: these orders were given some above.
@@ -176,7 +175,7 @@ impl Reader {
         if bundle.is_empty() {
             return Ok(());
         }
-        let bundle = Bundle { orders: bundle, outcomes: self.outcomes.clone() };
+        let bundle = Bundle { principal: self.principal.clone(), orders: bundle, outcomes: self.outcomes.clone() };
         self.context.handle.place_bundle(bundle).await.map_err(|reject| to_status(&reject))
     }
 }
@@ -235,7 +234,7 @@ async fn write(
                     Outcome::Refused(refused(&reject))
                 }
             };
-            OrderOutcome { order_id, outcome: Some(outcome) }
+            OrderOutcome { order_id: order_id.into(), outcome: Some(outcome) }
         });
         let response =
             PlaceOrdersResponse { outcomes: told.collect(), incarnation: context.handle.identity().incarnation };
