@@ -22,10 +22,11 @@ built="$out/$host/lto/stockmesh-coordinator"
 counts="$(mktemp -d /tmp/stockmesh-counts.XXXXXX)"
 trap 'rm -rf "$counts"' EXIT
 
-# With --target, the flags don't reach build scripts.
+# build LTO FLAGS: LTO is the kind of link-time optimisation. With --target, the flags don't reach build scripts.
 build() {
-    RUSTFLAGS="${RUSTFLAGS:-} $*" \
-        cargo build --locked --profile lto --config profile.lto.debug=false --target "$host" --target-dir "$out" -p stockmesh-coordinator
+    RUSTFLAGS="${RUSTFLAGS:-} ${*:2}" \
+        cargo rustc --locked --profile lto --config profile.lto.debug=false --target "$host" --target-dir "$out" \
+        -p stockmesh-coordinator --bin stockmesh-coordinator -- "-Clto=$1"
 }
 
 # A replica writes its counts when `bench` stops it, after the load.
@@ -33,11 +34,11 @@ train() {
     LLVM_PROFILE_FILE="$counts/%p.profraw" "$sim" bench --program "$built" --seconds 5 --steady-seconds 3 --replayed 10000 "$@" > /dev/null
 }
 
-build -Cprofile-generate -Cllvm-args=-vp-counters-per-site=4
+build thin -Cprofile-generate -Cllvm-args=-vp-counters-per-site=4
 train --orders 200000 --in-flight 256 --stream-in-flight 4096
 # Code that never ran is optimised for size, so large orders take part too.
 train --lines 12 --items 1000 --in-flight 16 --stream-in-flight 256
 "$profdata" merge -o "$counts/all.profdata" "$counts"/*.profraw
-build "-Cprofile-use=$counts/all.profdata"
+build fat "-Cprofile-use=$counts/all.profdata"
 install -m 755 "$built" "$out/"
 echo "$out/stockmesh-coordinator"
