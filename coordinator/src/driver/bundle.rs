@@ -56,3 +56,24 @@ impl Bundled {
         (order_id, request)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_types::PrincipalKind;
+
+    use super::*;
+
+    #[test]
+    fn an_order_that_is_cut_off_is_refused_under_its_id() {
+        let order = Order { order_id: "A-1".into(), channel: "web".into(), ..Order::default() };
+        let whole = Bytes::from(order.encode_to_vec());
+        let [read, cut] = [whole.clone(), whole.slice(..whole.len() - 1)].map(|encoded| {
+            let (reservation_id, holds, tax_difference) = Default::default();
+            let (order_id, hash) = ("A-1".into(), [7; 32]);
+            Bundled { order_id, encoded, hash, incarnation: 1, reservation_id, holds, tax_difference }
+                .decode(&Principal { kind: PrincipalKind::User, id: "shop".into() })
+        });
+        assert_eq!(read.1.unwrap().order, order);
+        assert_eq!((cut.0.as_str(), cut.1.unwrap_err().reason), ("A-1", Reason::InvalidValue));
+    }
+}
