@@ -32,7 +32,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError, RwLock, TryLockError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError, RwLock, TryLockError};
 
 use sha2::{Digest, Sha256};
 use stockmesh_coordinator_core::{ColdStore, PieceName, Reads, Stored};
@@ -65,6 +65,10 @@ pub struct Pieces {
     cached: Mutex<Cached>,
     /// The last write failed. The failure is reported only once until a write succeeds.
     failing: AtomicBool,
+    /// Held during each sync, until its failure is noted. Locked after `writing`.
+    syncing: Mutex<()>,
+    /// The first failed sync. A later sync need not report the loss, so none follows.
+    sync_failure: OnceLock<String>,
     /// Bytes written since the start.
     written: AtomicU64,
 }
@@ -144,6 +148,8 @@ impl Pieces {
             unread: Mutex::new(unread),
             cached: Mutex::default(),
             failing: AtomicBool::new(false),
+            syncing: Mutex::default(),
+            sync_failure: OnceLock::new(),
             written: AtomicU64::new(0),
         })
     }
@@ -170,17 +176,17 @@ impl Pieces {
     /// Makes all stored pieces durable, folds idle lists, and removes packs that were already unneeded.
     ///
     /// # Errors
-    /// I/O.
+    /// I/O, also of an earlier sync.
     pub fn seal(&self) -> Result<(), StorageFault> {
         let emptied = std::mem::take(&mut lock(&self.table).emptied);
         let mut writing = lock(&self.writing);
         self.write_locators(&mut writing)?;
         for (_, pack, pieces) in writing.open.iter_mut().filter(|(_, _, pieces)| !pieces.is_empty()) {
-            pack.seal(pieces)?;
+            self.sync(|| pack.seal(pieces))?;
             pieces.clear();
         }
         writing.unsynced = 0;
-        sync_folder(&self.folder)?;
+        self.sync(|| sync_folder(&self.folder))?;
         steps::done("packs are sealed");
         let full: Vec<_> = writing.open.extract_if(.., |(_, pack, _)| pack.end >= self.pack_bytes).collect();
         let mut table = lock(&self.table);
@@ -214,9 +220,23 @@ impl Pieces {
             writing.open.last().map(|(_, pack, _)| pack.clone())
         };
         if let Some(pack) = pack {
-            pack.file.sync_data().map_err(StorageFault::io("could not sync", &pack.path))?;
+            self.sync(|| pack.file.sync_data().map_err(StorageFault::io("could not sync", &pack.path)))?;
         }
         Ok(true)
+    }
+
+    fn sync(&self, sync: impl FnOnce() -> Result<(), StorageFault>) -> Result<(), StorageFault> {
+        let _syncing = lock(&self.syncing);
+        self.check()?;
+        sync().inspect_err(|fault| _ = self.sync_failure.set(fault.to_string()))
+    }
+
+    /// Checks that no sync has failed. Never waits.
+    ///
+    /// # Errors
+    /// The first failure: the process must stop, because a start discards the pieces that were not sealed.
+    pub fn check(&self) -> Result<(), StorageFault> {
+        self.sync_failure.get().map_or(Ok(()), |why| Err(StorageFault::Corrupt(format!("pieces may be lost: {why}"))))
     }
 
     /// Moves live pieces out of full packs that are mostly garbage, a bounded amount per call. Returns the bytes moved. `pause` is called after each

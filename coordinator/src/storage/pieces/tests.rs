@@ -51,6 +51,26 @@ fn a_piece_is_kept_once_for_as_long_as_somebody_needs_it() {
     assert_eq!((count, live_bytes), (0, 0));
 }
 
+/// The kernel reports a failed write to only one sync, which may be another thread's.
+#[test]
+fn no_seal_follows_a_failed_sync() {
+    for fails_in_a_seal in [false, true] {
+        let folder = tempfile::tempdir().unwrap();
+        let pieces = Pieces::open(folder.path()).unwrap();
+        put(&pieces, 0..3);
+        pieces.check().unwrap();
+        let swap = |file| std::mem::replace(&mut lock(&pieces.writing).open[0].1.file, file);
+        // A pipe can't be synced.
+        let pipe = std::os::fd::OwnedFd::from(std::io::pipe().unwrap().1);
+        let pack = swap(std::fs::File::from(pipe).into());
+        let failure = if fails_in_a_seal { pieces.seal() } else { pieces.sync_beyond(0).map(drop) }.unwrap_err();
+        swap(pack);
+        for refusal in [pieces.seal(), pieces.check()].map(|result| result.unwrap_err().to_string()) {
+            assert!(refusal.contains("pieces may be lost") && refusal.contains(&failure.to_string()), "{refusal}");
+        }
+    }
+}
+
 #[test]
 fn pieces_of_one_write_are_stored_once_each_or_not_at_all() {
     let folder = tempfile::tempdir().unwrap();
