@@ -78,8 +78,8 @@ pub struct Config {
     /// Entries kept in the log before a snapshot, for followers that lag a little.
     #[serde(default = "default_keep_entries")]
     pub log_keep_entries: u64,
-    /// Minutes of log time without a change before an order's records are evicted to disk until needed. 0: at once. Above about 130,000 orders,
-    /// records are evicted sooner. Affects only this replica's memory use.
+    /// Minutes of log time without a change before an order's records are evicted to disk until needed. 0: at once. In a peak of orders, records
+    /// are evicted sooner. Affects only this replica's memory use.
     #[serde(default = "default_order_memory_minutes")]
     pub order_memory_minutes: u32,
     /// Overrides of the default limits: how much of one order each role may refund without a second person.

@@ -3,6 +3,7 @@
 //! In a group below [`PIECES_LEVEL`], a replica may still be rolled back to a release that can't read such incremental snapshots. So each snapshot of
 //! such a group holds the whole state and every pending feed.
 
+mod ahead;
 mod pace;
 #[cfg(test)]
 mod tests;
@@ -20,6 +21,7 @@ use crate::outbox::{Outbox, Pin};
 use crate::storage::partial::Partial;
 use crate::storage::snapshots::{Manifest, Place, ROOT, Snapshots};
 use crate::storage::{StorageFault, backup, steps};
+pub(crate) use ahead::Ahead;
 use pace::Pace;
 pub use pace::Spread;
 
@@ -54,9 +56,8 @@ impl SnapshotJob {
     /// # Errors
     /// I/O.
     pub fn write(self, snapshots: &Snapshots) -> Result<Manifest, Fault> {
-        self.outbox.sync()?;
-        steps::done("feeds are synced");
         if self.snapshot.state().feature_level() < PIECES_LEVEL {
+            sync_feeds(&self.outbox)?;
             // Records that left memory lie there as well, and go when they are not needed.
             snapshots.pieces().seal()?;
             return self.write_whole(snapshots);
@@ -69,6 +70,8 @@ impl SnapshotJob {
         pace.end()?;
         let saved = saved.ok_or_else(|| StorageFault::Corrupt("pieces could not be written: see above".to_owned()))?;
         snapshots.pieces().seal()?;
+        // Only now, because the snapshot held on to memory until it was saved.
+        sync_feeds(&self.outbox)?;
         let mut partial = snapshots.begin("taken")?;
         add_root(&mut partial, &saved.root)?;
         let manifest = partial.finish(self.manifest)?;
@@ -88,6 +91,12 @@ impl SnapshotJob {
         add_feeds(&mut partial, &self.outbox, self.snapshot.state().feed_heads())?;
         Ok(partial.finish(self.manifest)?)
     }
+}
+
+fn sync_feeds(outbox: &Outbox) -> Result<(), Fault> {
+    outbox.sync()?;
+    steps::done("feeds are synced");
+    Ok(())
 }
 
 fn add_root(partial: &mut Partial, root: &[u8]) -> Result<(), StorageFault> {

@@ -8,8 +8,9 @@
 //! ```
 //!
 //! A snapshot stores every chunk as a piece, a content-addressed block of bytes ([`ColdVec::save`]). Evicting a saved chunk costs nothing, and the
-//! next snapshot skips it unless it changed. Beyond [`MOST_WARM`] records, saved chunks are evicted regardless of age, so a peak of orders does not
-//! fill memory. A saved group of evicted chunks shrinks to its list of pieces, so an old chunk takes no allocation of its own.
+//! next snapshot skips it unless it changed. Beyond [`MOST_WARM`] records, saved chunks are evicted before they are idle, so a peak of orders does
+//! not fill memory. Chunks may be saved ahead of a snapshot for that ([`crate::unsaved`]). A saved group of evicted chunks shrinks to its list of
+//! pieces, so an old chunk takes no allocation of its own.
 //!
 //! Eviction affects only this replica's memory: commands, answers, snapshots and digests stay the same. The core sees no disk, only slower memory
 //! (a read of about 20 KB). A clone shares every chunk and every piece, as with [`crate::cow`].
@@ -27,6 +28,8 @@ use crate::piece::{ColdStore, LIST, List, Piece, Reads, Saver};
 
 /// Approximate number of records of one kind that stay in memory because they are recent.
 pub(crate) const MOST_WARM: usize = 1 << 17;
+/// An evicted record leaves a few bytes in indexes. So many records take the memory of a recent one, and lower [`MOST_WARM`] by one.
+pub(crate) const OLD_FOR_A_WARM: usize = 128;
 
 /// A record that can be evicted.
 pub(crate) trait Cold: Saved + Clone {
@@ -34,6 +37,8 @@ pub(crate) trait Cold: Saved + Clone {
     type Key: Copy + Debug;
     /// A record counts this many times towards [`MOST_WARM`].
     const WEIGHT: usize = 1;
+    /// Number of newest records that are likely to change soon. They are not saved ahead, and stay in memory until they are idle.
+    const FRESH: usize = 0;
     /// How often an evicted record is needed again.
     const READS: Reads = Reads::Often;
 
@@ -64,6 +69,25 @@ impl<T: Cold> Chunk<T> {
     }
 }
 
+/// Chunks of a vector that can be saved on another thread.
+#[derive(Debug)]
+pub(crate) struct Chunks<T>(Vec<Shared<Chunk<T>>>);
+
+impl<T: Cold> Chunks<T> {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Gives each chunk its piece. A chunk that the vector has changed meanwhile is a copy, and gets none.
+    pub fn save(self, saver: &mut Saver<'_>) {
+        save_chunks(&self.0, saver);
+    }
+}
+
+fn save_chunks<T: Cold>(chunks: &[Shared<Chunk<T>>], saver: &mut Saver<'_>) -> Option<Vec<Arc<Piece>>> {
+    saver.keep(T::READS, chunks.iter().map(|chunk| (&chunk.piece, chunk.values.get().map_or(&[][..], Vec::as_slice))))
+}
+
 /// Chunks that a clone shares as a unit, because there are thousands of chunks.
 #[derive(Clone, Debug)]
 struct Group<T> {
@@ -92,10 +116,7 @@ impl<T: Cold> Group<T> {
     }
 
     fn save(&self, saver: &mut Saver<'_>) -> Option<Arc<List>> {
-        saver.keep_list(&self.list, |saver| {
-            let chunks = self.chunks().iter();
-            saver.keep(T::READS, chunks.map(|chunk| (&chunk.piece, chunk.values.get().map_or(&[][..], Vec::as_slice))))
-        })
+        saver.keep_list(&self.list, |saver| save_chunks(self.chunks(), saver))
     }
 
     /// Number of chunks whose values are in memory.
@@ -304,20 +325,23 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         self.minute = self.minute.max(minute);
     }
 
-    /// Evicts chunks unchanged since the minute `before`, and saved chunks beyond [`MOST_WARM`]. Examines `looks` chunks in memory, and two more for
-    /// each reloaded chunk, so that eviction keeps up with reads. The last chunk still grows, and is never evicted.
+    /// Evicts chunks unchanged since the minute `before`. Beyond [`MOST_WARM`], less the share of old records, also evicts saved chunks that are not
+    /// [`Cold::FRESH`]. Examines `looks` chunks in memory, and two more for each reloaded chunk, so that eviction keeps up with reads. The last chunk
+    /// still grows, and is never evicted.
     pub fn cool(&mut self, store: &Arc<dyn ColdStore>, before: u32, looks: usize) {
         self.cool_next_group();
         let warmed = std::mem::take(&mut *self.warmed.lock().unwrap_or_else(PoisonError::into_inner));
         let looks = looks.saturating_add(2 * warmed.len());
         self.warm.extend(warmed);
+        let most = MOST_WARM.saturating_sub(self.len / OLD_FOR_A_WARM);
         for _ in 0..looks.min(self.warm.len()) {
             let Some(number) = self.warm.pop_front() else { return };
             let at = number as usize;
             // One that a clone went on with alone is not here.
             let Some(chunk) = self.chunk_in_memory(at) else { continue };
             let Some(values) = chunk.values.get() else { continue };
-            let is_excess = self.warm.len() * N * T::WEIGHT >= MOST_WARM && chunk.piece.get().is_some();
+            let is_full = self.warm.len() * N * T::WEIGHT >= most;
+            let is_excess = is_full && chunk.piece.get().is_some() && at < self.aged_chunks();
             if (chunk.changed > before && !is_excess) || at + 1 == self.keys.len() {
                 self.warm.push_back(number);
                 continue;
@@ -340,6 +364,23 @@ impl<T: Cold, const N: usize> ColdVec<T, N> {
         if let Some(list) = group.list.get().filter(|_| group.chunks.get().is_some() && group.warm() == 0) {
             *group = Group::away(list);
         }
+    }
+
+    pub fn full_chunks(&self) -> usize {
+        self.len / N
+    }
+
+    /// Number of full chunks without a [`Cold::FRESH`] record.
+    fn aged_chunks(&self) -> usize {
+        self.len.saturating_sub(T::FRESH) / N
+    }
+
+    /// Up to [`LIST`] aged chunks without a piece, from the chunk `from` on. Also returns the chunk to go on from.
+    pub fn unsaved(&self, from: usize) -> (Chunks<T>, usize) {
+        let mut rest = from..self.aged_chunks();
+        let warm = rest.by_ref().filter_map(|at| self.chunk_in_memory(at));
+        let chunks = warm.filter(|chunk| chunk.piece.get().is_none()).take(LIST).cloned().collect();
+        (Chunks(chunks), rest.start)
     }
 
     /// A piece for each chunk, in lists; chunks without a change since the last save are neither encoded nor written.

@@ -44,6 +44,7 @@ mod supply;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod unsaved;
 pub mod validate;
 
 pub use answer::{Answer, Applied, Notice, Shown};
@@ -59,3 +60,4 @@ pub use read_supply::{ExceptionFilter, PurchaseOrderFilter, TransferFilter};
 pub use recovery::{RestoreStanding, WelcomePage};
 pub use snapshot::{Needed, SavedSnapshot, Snapshot, SnapshotChunk, SnapshotError};
 pub use state::{Counters, FeedStanding, State};
+pub use unsaved::{Bookmark, Unsaved};

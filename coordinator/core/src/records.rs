@@ -308,20 +308,26 @@ impl AllocationRecord {
     }
 }
 
+/// Newest orders that may soon ship or be cancelled. A usual order has two lines and two allocations.
+const FRESH_ORDERS: usize = 1 << 15;
+
 impl Cold for OrderRecord {
     type Key = ();
+    const FRESH: usize = FRESH_ORDERS;
     const READS: Reads = Reads::Seldom;
     fn key(&self) {}
 }
 
 impl Cold for LineRecord {
     type Key = ();
+    const FRESH: usize = 2 * FRESH_ORDERS;
     const READS: Reads = Reads::Seldom;
     fn key(&self) {}
 }
 
 impl Cold for AllocationRecord {
     type Key = AllocationId;
+    const FRESH: usize = 2 * FRESH_ORDERS;
     const READS: Reads = Reads::Seldom;
     fn key(&self) -> AllocationId {
         self.id

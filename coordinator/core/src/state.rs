@@ -88,7 +88,7 @@ impl State {
     }
 
     /// Evicts records of orders and refunds that were unchanged for `idle_minutes` of log time. They are reloaded when next needed. In a peak,
-    /// newer records are evicted too once a snapshot has them. Each call examines only some records, so call it with each tick.
+    /// newer records are evicted too once they are saved. Each call examines only some records, so call it with each tick.
     ///
     /// Only memory use changes: commands, answers, snapshots and digests are unaffected.
     pub fn cool(&mut self, idle_minutes: u32) {

@@ -56,6 +56,7 @@ impl<P: Peers> Driver<P> {
                         log.offer_snapshot(manifest.announcement()?);
                         self.last_snapshot = place;
                         self.applied_bytes = 0;
+                        self.snapshot_costs.installed(snapshots);
                     }
                     Effect::Persist { snapshot, entries, hard_state, sync } => {
                         log.write(Write { snapshot, entries, hard_state }, sync)?;

@@ -52,6 +52,7 @@ use crate::replica::members::{Members, StoreId};
 use crate::storage::identity::Identity;
 use crate::storage::log::DiskLog;
 use crate::storage::snapshots::{Hold, Place, Snapshots};
+use crate::taking::Ahead;
 use hearing::Hearing;
 use telling::tell;
 use watched::Watched;
@@ -128,6 +129,7 @@ pub struct Driver<P: Peers> {
     /// Start of the last snapshot, or of the driver.
     snapshot_begun: Instant,
     snapshot_costs: snapshotting::Costs,
+    ahead: Ahead,
     /// The members changed since the last snapshot. A new member can only be sent a snapshot that lists it.
     snapshot_wanted: bool,
     /// Snapshot transfers by peer. Once a snapshot has arrived, also the ticks left for the peer to advance past it.
@@ -160,7 +162,7 @@ impl<P: Peers> Driver<P> {
     /// Joins an opened replica with its peers. Call it in the runtime that serves the peers.
     ///
     /// # Errors
-    /// When Raft refuses the log.
+    /// When Raft refuses the log, or a thread can't be started.
     pub fn new(opened: Opened, peers: P, options: DriverOptions) -> Result<(Self, Inbox, Handle), Fault> {
         let Opened { data_dir, identity, settings, log, machine, snapshots, snapshot } = opened;
         let replica = Replica::new(&settings, log.clone())?;
@@ -194,6 +196,7 @@ impl<P: Peers> Driver<P> {
             finance: options.finance.clone(),
             desks: options.desks.clone(),
         });
+        let ahead = Ahead::begin(snapshots.pieces().clone()).map_err(Fault::Thread)?;
         let driver = Self {
             data_dir,
             identity,
@@ -216,6 +219,7 @@ impl<P: Peers> Driver<P> {
             snapshotting: None,
             snapshot_begun: Instant::now(),
             snapshot_costs: snapshotting::Costs::default(),
+            ahead,
             snapshot_wanted: false,
             transfers: BTreeMap::new(),
             leaving: None,
@@ -234,6 +238,7 @@ impl<P: Peers> Driver<P> {
         if let Some(running) = self.snapshotting.take() {
             running.finish();
         }
+        self.ahead.finish();
         // It holds the log's lock: whoever opens the folder next must not find it taken.
         if let Some(purge) = self.purge.take()
             && purge.join().is_err()
@@ -252,6 +257,8 @@ impl<P: Peers> Driver<P> {
         // A long log takes a while to replay, and people ask how far it is.
         self.publish();
         self.turns(None)?;
+        // The replayed records have taken their memory already. Saving them now would only delay the election.
+        self.ahead.skip(&self.machine.state().read());
         self.publish();
         loop {
             let woken = tokio::select! {
@@ -347,6 +354,8 @@ impl<P: Peers> Driver<P> {
         }
         self.leader.tick();
         self.machine.cool();
+        self.snapshots.pieces().check()?;
+        self.ahead.tick(&self.machine.state().read());
         let gone: Vec<u64> = self.reads.iter().filter(|(_, reply)| reply.is_closed()).map(|(id, _)| *id).collect();
         for ticket in &gone {
             self.reads.remove(ticket);

@@ -44,9 +44,9 @@ impl Running {
 /// Bytes that snapshots write.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Costs {
-    /// Bytes written by the last snapshot; `None`: no snapshot since the start.
+    /// Bytes written for the last snapshot, also ahead of it; `None`: no snapshot since the start.
     last: Option<u64>,
-    /// Total bytes of pieces written when the snapshot began.
+    /// Total bytes of pieces written when the last snapshot was taken or installed.
     before: u64,
     /// The last snapshot wrote the whole state, as groups below feature level 4 do.
     whole: bool,
@@ -56,8 +56,13 @@ impl Costs {
     fn taken(&mut self, manifest: &Manifest, snapshots: &Snapshots) {
         let files: u64 = manifest.files.iter().map(|file| file.bytes).sum();
         self.whole = !manifest.has(ROOT);
-        let pieces = if self.whole { 0 } else { snapshots.pieces().written().saturating_sub(self.before) };
-        self.last = Some(files + pieces);
+        let before = std::mem::replace(&mut self.before, snapshots.pieces().written());
+        self.last = Some(files + if self.whole { 0 } else { self.before - before });
+    }
+
+    /// Received pieces are no cost of the next snapshot.
+    pub(super) fn installed(&mut self, snapshots: &Snapshots) {
+        self.before = snapshots.pieces().written();
     }
 }
 
@@ -107,7 +112,7 @@ impl<P: Peers> Driver<P> {
         let spread = if self.snapshot_wanted { Spread::default() } else { Spread::new(expected, interval) };
         let job = self.machine.begin_snapshot(self.identity, place, self.replica.members()).spread(spread.clone());
         let snapshots = self.snapshots.clone();
-        self.snapshot_costs.before = snapshots.pieces().written();
+        self.ahead.skip(&self.machine.state().read());
         let (writing, written) = channel();
         self.snapshotting = Some(Running { spread, written });
         self.snapshot_wanted = false;
@@ -168,6 +173,25 @@ mod tests {
         });
         Running { spread: Spread::default(), written }.finish();
         assert_eq!(disk.try_recv(), Ok("root"));
+    }
+
+    #[test]
+    fn pieces_saved_ahead_count_for_their_snapshot_and_received_pieces_do_not() {
+        let folder = tempfile::tempdir().unwrap();
+        let (snapshots, mut costs) = (Snapshots::open(folder.path()).unwrap(), Costs::default());
+        let manifest = serde_json::json!({
+            "format": 1, "group": 1, "incarnation": 1, "index": 9, "term": 1, "voters": [1], "learners": [],
+            "files": [{ "name": ROOT, "bytes": 7, "crc32": 0, "sha256": "" }],
+        });
+        let manifest = serde_json::from_value(manifest).unwrap();
+        let put = |bytes: usize| snapshots.store().put(&vec![1; bytes]).unwrap();
+        put(5_000);
+        costs.installed(&snapshots);
+        for bytes in [300, 20] {
+            put(bytes);
+            costs.taken(&manifest, &snapshots);
+            assert_eq!(costs.last, Some(7 + bytes as u64));
+        }
     }
 
     #[test]

@@ -225,6 +225,58 @@ fn a_crash_at_any_step_of_writing_or_removing_loses_nothing_and_leaves_nothing_b
     assert!(written >= 4 * 8 && removed >= 4, "{written} and {removed} steps");
 }
 
+/// Orders with more lines than count as fresh.
+fn many_lines() -> impl Iterator<Item = wire::Order> {
+    (1_000..1_040).map(order).map(|order| {
+        let lines = (1..=2_000).map(|line| wire::OrderLine { line, ..order.lines[0].clone() }).collect();
+        wire::Order { lines, shortage_policy: wire::ShortagePolicy::Backorder.into(), ..order }
+    })
+}
+
+/// Saves ahead as the driver's tick does, and returns the written bytes.
+fn save_ahead(replica: &Replica) -> u64 {
+    let before = replica.written();
+    let mut ahead = Ahead::begin(replica.opened.snapshots.pieces().clone()).unwrap();
+    ahead.tick(&replica.opened.machine.state().read());
+    ahead.finish();
+    replica.written() - before
+}
+
+#[test]
+fn records_are_not_saved_ahead_of_whole_snapshots() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut replica = Replica::begin(folder.path(), PIECES_LEVEL - 1);
+    replica.place_all(many_lines());
+    assert_eq!(save_ahead(&replica), 0);
+    replica.level = PIECES_LEVEL;
+    replica.place(0..1);
+    assert!(save_ahead(&replica) > 0);
+}
+
+#[test]
+fn records_saved_ahead_serve_the_next_snapshot_and_a_crash_before_it_leaves_none_behind() {
+    let pack_bytes = |folder: &Path| std::fs::metadata(folder.join("snapshots/pieces/0000000000.pack")).unwrap().len();
+    let folder = tempfile::tempdir().unwrap();
+    let mut replica = Replica::begin(folder.path(), PIECES_LEVEL);
+    replica.job().write(&replica.opened.snapshots).unwrap();
+    let (sealed, before) = (pack_bytes(folder.path()), replica.written());
+    replica.place_all(many_lines());
+    let (ahead, digest) = (save_ahead(&replica), replica.digest());
+    assert!(ahead > 100_000 && save_ahead(&replica) == 0, "{ahead} bytes");
+
+    let (_, crashes) = steps::crashes(folder.path(), || replica.job().write(&replica.opened.snapshots).unwrap());
+    let (first, last) = (&crashes[0], &crashes[crashes.len() - 1]);
+    assert!(pack_bytes(first.folder.path()) > sealed + ahead);
+    assert_eq!([first, last].map(|Crash { step, folder }| look(folder.path(), digest, step).len()), [1, 2]);
+    assert_eq!(pack_bytes(first.folder.path()), sealed);
+    let [replayed, opened] = [first, last].map(|crash| Replica::open(crash.folder.path(), PIECES_LEVEL));
+    let status = |of: &Replica| of.opened.machine.state().read().order(&OrderId::new("O1000").unwrap()).unwrap();
+    assert_eq!(status(&opened), status(&replayed));
+    replayed.job().write(&replayed.opened.snapshots).unwrap();
+    let (with, without) = (replica.written() - before, replayed.written());
+    assert!(with.abs_diff(without) < ahead / 10, "{with} bytes with saving ahead, {without} without");
+}
+
 #[test]
 fn the_older_snapshot_serves_when_the_newest_lacks_pieces() {
     let folder = tempfile::tempdir().unwrap();

@@ -3,6 +3,7 @@
 
 use std::path::PathBuf;
 
+use stockmesh_proto::common::v1::OrderLine;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::{GetOrderRequest, ListOrdersRequest, OrderState};
 
@@ -20,6 +21,23 @@ fn files(processes: &Processes, at: usize) -> Vec<(PathBuf, u64)> {
     let folder = processes.group.data_dir(at).join("snapshots/pieces");
     let entries = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap());
     entries.map(|entry| (entry.path(), entry.metadata().unwrap().len())).collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_replica_saves_the_older_records_of_a_peak_before_any_snapshot() {
+    let processes = Processes::start_with("").await;
+    stock(&processes.group, &[("MUG-1", 1)]).await;
+    for n in 0..40 {
+        let mut large = order(&id(n), "MUG-1", 1);
+        large.lines = (1..=2_000).map(|line| OrderLine { line, ..large.lines[0].clone() }).collect();
+        place(&processes.group, large).await;
+    }
+    for at in 0..3 {
+        let bytes = || files(&processes, at).iter().map(|(_, bytes)| bytes).sum::<u64>();
+        eventually("records on disk", || async { (bytes() > 100_000).then_some(()) }).await;
+        let folders = std::fs::read_dir(processes.group.data_dir(at).join("snapshots")).unwrap();
+        assert_eq!(folders.count(), 1, "only the pieces");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -16,7 +16,7 @@ use super::shelf::Shelf;
 use super::transfers::opened;
 use super::world::{World, order};
 use crate::codec::{Reader, Saved, Writer};
-use crate::cold::{Cold, ColdVec, MOST_WARM};
+use crate::cold::{Cold, ColdVec, MOST_WARM, OLD_FOR_A_WARM};
 use crate::index::ids_of_one_shard;
 use crate::piece::{LIST, Saver};
 use crate::snapshot::Needed;
@@ -175,8 +175,9 @@ fn young_records_beyond_the_limit_leave_memory_once_they_are_saved() {
     vector.save(&mut Saver { store: &store, pause: &mut || () }).unwrap();
     shelf.work();
     vector.cool(&store, 9, usize::MAX);
-    assert_eq!((vector.cold_chunks(), shelf.work()), (MOST_WARM / 1_024, (0, 0)));
-    assert_eq!((vector[MOST_WARM as u32].number, shelf.work()), (MOST_WARM as u32, (0, 0)), "the younger half stays");
+    let evicted = MOST_WARM + vector.len() / OLD_FOR_A_WARM;
+    assert_eq!((vector.cold_chunks(), shelf.work()), (evicted / 1_024, (0, 0)));
+    assert_eq!((vector[evicted as u32].number, shelf.work()), (evicted as u32, (0, 0)), "the younger ones stay");
     assert_eq!((vector[0].number, shelf.work()), (0, (0, 1)));
 }
 

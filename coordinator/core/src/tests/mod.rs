@@ -33,4 +33,5 @@ mod shortfalls;
 mod supply;
 mod supply_random;
 mod transfers;
+mod unsaved;
 pub(crate) mod world;
