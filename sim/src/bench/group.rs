@@ -238,7 +238,7 @@ impl Group {
             // Their rights are in memory until they are told.
             if all.len().is_multiple_of(NODES_AT_ONCE) || n + 1 == nodes {
                 let from = (all.len() - 1) / NODES_AT_ONCE * NODES_AT_ONCE;
-                let links = self.links(&all[from..], false);
+                let links = self.links(&all[from..], false).await?;
                 self.told(&all[from..]).await?;
                 links.close().await;
             }
@@ -247,8 +247,12 @@ impl Group {
     }
 
     /// Opens the sites' links. With `finance`, their facts also go to finance.
-    pub(super) fn links(&self, sites: &[Arc<Site>], finance: bool) -> Links {
-        Links::open(sites, finance, &self.dialer, &self.addresses)
+    ///
+    /// They read their feeds from the leader. Serving feeds and leading both take memory, so the election would otherwise decide a group's peak.
+    pub(super) async fn links(&self, sites: &[Arc<Site>], finance: bool) -> anyhow::Result<Links> {
+        let (leader, mut addresses) = (self.leader().await?, self.addresses.clone());
+        addresses.sort_by_key(|address| *address != leader);
+        Ok(Links::open(sites, finance, &self.dialer, &addresses))
     }
 
     /// Waits until the coordinator has every fact of these sites.

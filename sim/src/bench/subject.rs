@@ -43,7 +43,7 @@ impl<'a> Subject<'a> {
         let orders = Orders::new(args.items, args.lines, args.hot);
         if count > 0 {
             eprintln!("filling the group with {count} orders");
-            let links = group.links(&sites, true);
+            let links = group.links(&sites, true).await?;
             load::fill(&group, &orders, count).await.context("filling the group")?;
             group.told(&sites).await?;
             links.close().await;
