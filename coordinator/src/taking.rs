@@ -67,7 +67,6 @@ impl SnapshotJob {
         steps::done("pieces are written");
         snapshots.pieces().tidy(&mut || pace.pause())?;
         steps::done("pieces are moved");
-        pace.end()?;
         let saved = saved.ok_or_else(|| StorageFault::Corrupt("pieces could not be written: see above".to_owned()))?;
         snapshots.pieces().seal()?;
         // Only now, because the snapshot held on to memory until it was saved.

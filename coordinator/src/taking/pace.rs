@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use crate::storage::StorageFault;
 use crate::storage::gradual::SYNCED_AT_ONCE;
 use crate::storage::pieces::Pieces;
 
@@ -59,35 +58,30 @@ pub(super) struct Pace<'a> {
     since: Instant,
     /// Time worked since the last sync, less the rests.
     owed: Duration,
-    failed: Option<StorageFault>,
 }
 
 impl<'a> Pace<'a> {
     pub fn new(pieces: &'a Pieces, spread: Option<Spread>) -> Self {
         let since = Instant::now();
-        Self { pieces, spread, begun: (since, pieces.written()), since, owed: Duration::ZERO, failed: None }
+        Self { pieces, spread, begun: (since, pieces.written()), since, owed: Duration::ZERO }
     }
 
     /// Call it after each write.
     pub fn pause(&mut self) {
         let Some(spread) = &self.spread else { return };
-        let synced = self.pieces.sync_beyond(SYNCED_AT_ONCE);
+        // The snapshot's seal reports a failure.
+        let has_synced = self.pieces.sync_beyond(SYNCED_AT_ONCE).unwrap_or(false);
         self.owed += self.since.elapsed();
         let (begun, before) = self.begun;
         let due = spread.time_for(self.pieces.written().saturating_sub(before));
         let mut rest = due.saturating_sub(begun.elapsed());
-        match synced {
-            Ok(true) => rest = rest.max(std::mem::take(&mut self.owed).min(REST)),
-            Ok(false) => self.owed = self.owed.saturating_sub(rest),
-            // Unsynced pieces may be gone, and a later sync need not say so.
-            Err(fault) => self.failed = Some(fault),
+        if has_synced {
+            rest = rest.max(std::mem::take(&mut self.owed).min(REST));
+        } else {
+            self.owed = self.owed.saturating_sub(rest);
         }
         std::thread::sleep(rest);
         self.since = Instant::now();
-    }
-
-    pub fn end(self) -> Result<(), StorageFault> {
-        self.failed.map_or(Ok(()), Err)
     }
 }
 
