@@ -37,6 +37,9 @@ const NODES_AT_ONCE: usize = 4;
 /// Committed entries that a restarted replica may learn of only from the next leader, after it has begun its snapshot.
 const UNWRITTEN_COMMITS: u64 = 32;
 
+/// The country of all nodes and customers.
+pub(super) const COUNTRY: &str = "GB";
+
 /// Three replicas. Dropping it ends them.
 pub(crate) struct Group {
     program: Program,
@@ -339,11 +342,12 @@ pub(super) fn stock_key(item: &str) -> StockKey {
 impl Random {
     /// Somewhere on an island of 900 by 400 kilometres.
     pub fn place(&mut self) -> Place {
-        Place {
-            country_code: "GB".into(),
-            latitude_e7: 500_000_000 + self.below(80_000_000) as i32,
-            longitude_e7: -50_000_000 + self.below(60_000_000) as i32,
-            ..Place::default()
-        }
+        let (latitude_e7, longitude_e7) = self.coordinates();
+        Place { country_code: COUNTRY.into(), latitude_e7, longitude_e7, ..Place::default() }
+    }
+
+    /// Latitude and longitude of a [`Random::place`].
+    pub fn coordinates(&mut self) -> (i32, i32) {
+        (500_000_000 + self.below(80_000_000) as i32, -50_000_000 + self.below(60_000_000) as i32)
     }
 }

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use hdrhistogram::Histogram;
-use prost::Message as _;
 use stockmesh_proto::common::v1::{LinePrice, Order, OrderLine, PartyRef, PaymentTerms, ShortagePolicy};
 use stockmesh_proto::coordinator::v1::PlaceOrderRequest;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
@@ -18,7 +17,8 @@ use tonic::{Code, Status};
 use super::group::{Group, stock_key};
 use super::report::Figures;
 use super::sites::stays_open;
-use super::stream::{self, Width};
+use super::stream::{self, Answered, Width};
+use super::wire::OrdersWriter;
 
 /// How long an order is retried.
 const REPEATS: Duration = Duration::from_secs(10);
@@ -88,7 +88,7 @@ impl Orders {
         first + self.cumulative[first..last].partition_point(|sum| *sum < at)
     }
 
-    /// An order without the fields that [`Orders::draw`] sets.
+    /// An order without the fields that are drawn: id, destination, items and quantities.
     fn blank(&self) -> Order {
         let line = |line: u32| OrderLine {
             line,
@@ -108,14 +108,9 @@ impl Orders {
         }
     }
 
-    /// Sets the destination, the items and their quantities.
-    fn draw(&self, order: &mut Order, random: &mut Random) {
-        order.ship_to = Some(random.place());
-        for line in &mut order.lines {
-            let item = self.item(random.next() as f64 / u64::MAX as f64);
-            line.stock_key.get_or_insert_default().item.clone_from(&self.names[item]);
-            line.quantity = 1 + random.below(3) as i64;
-        }
+    /// Draws the item and the quantity of a line.
+    fn line(&self, random: &mut Random) -> (&str, i64) {
+        (&self.names[self.item(random.next() as f64 / u64::MAX as f64)], 1 + random.below(3) as i64)
     }
 }
 
@@ -135,34 +130,40 @@ impl Series {
 
     /// The request for the order of a number.
     pub fn request(&self, number: u64) -> PlaceOrderRequest {
-        let mut request = PlaceOrderRequest::default();
-        self.draw(number, &mut request);
-        request
+        let mut random = self.random(number);
+        let mut order = Order { order_id: self.id(number), ship_to: Some(random.place()), ..self.orders.blank() };
+        for line in &mut order.lines {
+            let (item, quantity) = self.orders.line(&mut random);
+            (line.stock_key.get_or_insert_default().item, line.quantity) = (item.to_owned(), quantity);
+        }
+        PlaceOrderRequest { order: Some(order), ..PlaceOrderRequest::default() }
     }
 
-    /// The encoded requests for these numbers. One order is drawn anew for each, which takes less processor time from the replicas.
-    pub fn encoded(&self, numbers: &[u64]) -> Vec<Vec<u8>> {
-        let (mut request, mut bytes) = (PlaceOrderRequest::default(), Vec::new());
-        let encoded = |number: &u64| {
-            self.draw(*number, &mut request);
-            bytes.clear();
-            request.encode_raw(&mut bytes);
-            bytes.clone()
-        };
-        numbers.iter().map(encoded).collect()
+    /// The encoded `PlaceOrdersRequest` with the [`Series::request`] of each number.
+    pub fn encoded(&self, numbers: &[u64]) -> Vec<u8> {
+        let (mut message, mut id) = (OrdersWriter::new(&self.orders.blank(), numbers.len()), String::new());
+        for number in numbers {
+            let mut random = self.random(*number);
+            id.clear();
+            self.write_id(*number, &mut id);
+            message.add(&id, random.coordinates(), || self.orders.line(&mut random));
+        }
+        message.into_bytes()
     }
 
-    fn draw(&self, number: u64, request: &mut PlaceOrderRequest) {
-        let order = request.order.get_or_insert_with(|| self.orders.blank());
-        order.order_id = self.id(number);
-        self.orders.draw(order, &mut Random::new((self.seed << 32) + number));
+    fn random(&self, number: u64) -> Random {
+        Random::new((self.seed << 32) + number)
     }
 
     fn id(&self, number: u64) -> String {
         let mut id = String::with_capacity(self.prefix.len() + 12);
+        self.write_id(number, &mut id);
+        id
+    }
+
+    fn write_id(&self, number: u64, id: &mut String) {
         // A string takes every write.
         let _ = write!(id, "{}-{number}", self.prefix);
-        id
     }
 
     /// The number of an order id; `None`: the id belongs to another series.
@@ -203,7 +204,10 @@ impl Measured {
     }
 
     pub fn note(&mut self, sent: Instant, placed: bool) {
-        let now = Instant::now();
+        self.note_at(Instant::now(), sent, placed);
+    }
+
+    fn note_at(&mut self, now: Instant, sent: Instant, placed: bool) {
         if now < self.from || now > self.until {
             return;
         }
@@ -289,8 +293,8 @@ impl Load {
         let until = measured.until;
         let width = Width { in_flight: self.in_flight, message: message.min(self.in_flight).max(1) };
         let series = Series::new(self.orders.clone(), &self.prefix, 1);
-        let more = |_| Instant::now() < until;
-        stream::place(group, width, &series, more, |sent, placed| measured.note(sent, placed)).await?;
+        let answered = |Answered { sent, at, is_placed }| measured.note_at(at, sent, is_placed);
+        stream::place(group, width, &series, |_, now| now < until, answered).await?;
         Ok(measured.figures())
     }
 }
@@ -313,8 +317,9 @@ async fn place_one(client: &mut OrderServiceClient<Channel>, series: &Series, nu
 /// Places exactly `count` orders of a series on a stream.
 pub(super) async fn place_all(group: &Group, series: &Series, count: u64) -> anyhow::Result<()> {
     let mut refused = 0;
-    let answered = |_, was_placed: bool| refused += u64::from(!was_placed);
-    stream::place(group, Width { in_flight: 4_096, message: 100 }, series, |number| number <= count, answered).await?;
+    let answered = |answered: Answered| refused += u64::from(!answered.is_placed);
+    stream::place(group, Width { in_flight: 4_096, message: 100 }, series, |number, _| number <= count, answered)
+        .await?;
     anyhow::ensure!(refused == 0, "{refused} of {count} orders were refused");
     Ok(())
 }

@@ -6,6 +6,7 @@
 //!   sites.rs     nodes that ship their work, and finance, while the group is filled
 //!   load.rs      random orders; calls and streams with a given number of orders in flight
 //!   stream.rs    a stream that survives a change of leader
+//!   wire.rs      its messages, written and read with little processor time
 //!   cost.rs      processor time, disk and memory
 //!   reads.rs     availability reads under order load
 //!   hardware.rs  the machine
@@ -34,6 +35,7 @@ mod report;
 mod sites;
 mod stream;
 mod subject;
+mod wire;
 
 use std::path::PathBuf;
 

@@ -3,12 +3,10 @@
 //! A resent order is regenerated from its number, as a shop would read it from its own records. So no order has to be copied as a precaution
 //! against a broken stream.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
-use stockmesh_proto::coordinator::v1::order_outcome::Outcome;
-use stockmesh_proto::coordinator::v1::{OrderOutcome, PlaceOrdersResponse};
 use stockmesh_service::status::{explain, is_retryable};
 use stockmesh_types::Reason;
 use tokio::sync::mpsc;
@@ -17,21 +15,23 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;
 use tonic::{Request, Status, Streaming};
-use tonic_prost::ProstCodec;
 
 use super::group::Group;
 use super::load::Series;
+use super::wire::{Outcome, Outcomes, StreamCodec};
 
 /// Maximum consecutive stream breaks without an answer.
 const MOST_BREAKS: u32 = 100;
 
 const PLACE_ORDERS: &str = "/stockmesh.coordinator.v1.OrderStreamService/PlaceOrders";
 
-/// A `PlaceOrdersRequest` whose orders are encoded already.
-#[derive(prost::Message)]
-struct EncodedOrders {
-    #[prost(bytes = "vec", repeated, tag = "1")]
-    orders: Vec<Vec<u8>>,
+/// The final answer to an order.
+pub(super) struct Answered {
+    /// When the order was sent first.
+    pub sent: Instant,
+    /// When its answer arrived.
+    pub at: Instant,
+    pub is_placed: bool,
 }
 
 /// Limits of a stream.
@@ -46,8 +46,9 @@ pub(super) struct Width {
 /// Orders that were sent and not answered, by number.
 struct UnderWay {
     width: Width,
-    /// When each was sent first.
-    orders: BTreeMap<u64, Instant>,
+    /// When each order from the oldest unanswered one on was sent first; `None`: it is answered.
+    sent: VecDeque<Option<Instant>>,
+    unanswered: usize,
     /// To be sent again.
     again: VecDeque<u64>,
     /// Number of the next new order.
@@ -56,16 +57,17 @@ struct UnderWay {
 
 impl UnderWay {
     fn new(width: Width) -> Self {
-        Self { width, orders: BTreeMap::new(), again: VecDeque::new(), next: 1 }
+        Self { width, sent: VecDeque::new(), unanswered: 0, again: VecDeque::new(), next: 1 }
     }
 
-    /// The numbers of the next message; `None`: there is no room, or nothing to send. `more` tells whether a new order is to be sent.
-    fn message(&mut self, more: &mut impl FnMut(u64) -> bool) -> Option<Vec<u64>> {
+    /// The numbers of the next message; `None`: there is no room, or nothing to send. See [`place`] for `more`.
+    fn message(&mut self, more: &mut impl FnMut(u64, Instant) -> bool) -> Option<Vec<u64>> {
         let now = Instant::now();
         let again = self.again.len().min(self.width.message);
         let mut numbers: Vec<u64> = self.again.drain(..again).collect();
-        while numbers.len() < self.width.message && self.orders.len() < self.width.in_flight && more(self.next) {
-            self.orders.insert(self.next, now);
+        while numbers.len() < self.width.message && self.unanswered < self.width.in_flight && more(self.next, now) {
+            self.sent.push_back(Some(now));
+            self.unanswered += 1;
             numbers.push(self.next);
             self.next += 1;
         }
@@ -73,38 +75,46 @@ impl UnderWay {
     }
 
     /// Returns when the order was first sent, and whether it was placed; `None`: it must be resent.
-    fn answered(
-        &mut self,
-        series: &Series,
-        OrderOutcome { order_id, outcome }: OrderOutcome,
-    ) -> Option<(Instant, bool)> {
+    fn answered(&mut self, series: &Series, Outcome { order_id, placed, refused }: Outcome) -> Option<(Instant, bool)> {
         let elsewhere = [Reason::NotLeader, Reason::OutcomeUnknown, Reason::ShuttingDown];
-        if let Some(Outcome::Refused(refused)) = &outcome
-            && elsewhere.iter().any(|reason| reason.code() == refused.reason)
-        {
+        if refused.is_some_and(|refused| elsewhere.iter().any(|reason| reason.code() == refused.reason)) {
             return None;
         }
-        let sent = self.orders.remove(&series.number(&order_id)?)?;
-        Some((sent, matches!(outcome, Some(Outcome::Placed(_)))))
+        let at = series.number(str::from_utf8(&order_id).ok()?)?.checked_sub(self.oldest())?;
+        let sent = self.sent.get_mut(usize::try_from(at).ok()?)?.take()?;
+        self.unanswered -= 1;
+        while self.sent.front() == Some(&None) {
+            self.sent.pop_front();
+        }
+        Some((sent, placed.is_some()))
+    }
+
+    fn oldest(&self) -> u64 {
+        self.next - self.sent.len() as u64
+    }
+
+    /// Queues all unanswered orders to be sent again.
+    fn repeat_all(&mut self) {
+        self.again = (self.oldest()..).zip(&self.sent).filter_map(|(number, sent)| sent.map(|_| number)).collect();
     }
 }
 
-/// Places orders of a series while `more` says so, until all are answered. `answered` gets each order's first send time, and whether it was placed.
+/// Places orders of a series until all are answered. `more` gets the next number and the time, and tells whether that order is to be sent.
 /// Returns how often the stream moved to another replica.
 pub(super) async fn place(
     group: &Group,
     width: Width,
     series: &Series,
-    mut more: impl FnMut(u64) -> bool,
-    mut answered: impl FnMut(Instant, bool),
+    mut more: impl FnMut(u64, Instant) -> bool,
+    mut answered: impl FnMut(Answered),
 ) -> anyhow::Result<u32> {
     let mut under_way = UnderWay::new(width);
     let (mut moves, mut breaks) = (0, 0);
     loop {
         let channel = group.channel(&group.leader().await?)?;
-        let broke = stream(channel, &mut under_way, series, &mut more, |sent, placed| {
+        let broke = stream(channel, &mut under_way, series, &mut more, |answer| {
             breaks = 0;
-            answered(sent, placed);
+            answered(answer);
         });
         let Some(status) = broke.await else { return Ok(moves) };
         if !is_retryable(&status) {
@@ -114,8 +124,8 @@ pub(super) async fn place(
         if breaks > MOST_BREAKS {
             bail!("the stream breaks again and again: {}", explain(&status));
         }
-        eprintln!("the stream broke ({}); {} orders are sent again", explain(&status), under_way.orders.len());
-        under_way.again = under_way.orders.keys().copied().collect();
+        eprintln!("the stream broke ({}); {} orders are sent again", explain(&status), under_way.unanswered);
+        under_way.repeat_all();
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
 }
@@ -124,11 +134,11 @@ async fn open(
     channel: Channel,
     series: Series,
     numbers: mpsc::Receiver<Vec<u64>>,
-) -> Result<Streaming<PlaceOrdersResponse>, Status> {
+) -> Result<Streaming<Outcomes>, Status> {
     let mut client = tonic::client::Grpc::new(channel);
     client.ready().await.map_err(|error| Status::unavailable(error.to_string()))?;
-    let orders = ReceiverStream::new(numbers).map(move |numbers| EncodedOrders { orders: series.encoded(&numbers) });
-    let opened = client.streaming(Request::new(orders), PathAndQuery::from_static(PLACE_ORDERS), ProstCodec::default());
+    let orders = ReceiverStream::new(numbers).map(move |numbers| series.encoded(&numbers));
+    let opened = client.streaming(Request::new(orders), PathAndQuery::from_static(PLACE_ORDERS), StreamCodec);
     Ok(opened.await?.into_inner())
 }
 
@@ -137,8 +147,8 @@ async fn stream(
     channel: Channel,
     under_way: &mut UnderWay,
     series: &Series,
-    more: &mut impl FnMut(u64) -> bool,
-    mut answered: impl FnMut(Instant, bool),
+    more: &mut impl FnMut(u64, Instant) -> bool,
+    mut answered: impl FnMut(Answered),
 ) -> Option<Status> {
     let (requests, outgoing) = mpsc::channel(4);
     let mut answers = match open(channel, series.clone(), outgoing).await {
@@ -148,7 +158,7 @@ async fn stream(
     let mut message = None;
     loop {
         message = message.or_else(|| under_way.message(more));
-        if message.is_none() && under_way.orders.is_empty() {
+        if message.is_none() && under_way.unanswered == 0 {
             return None;
         }
         let answer = tokio::select! {
@@ -163,9 +173,10 @@ async fn stream(
         };
         match answer {
             Ok(Some(answer)) => {
+                let at = Instant::now();
                 for outcome in answer.outcomes {
-                    if let Some((sent, placed)) = under_way.answered(series, outcome) {
-                        answered(sent, placed);
+                    if let Some((sent, is_placed)) = under_way.answered(series, outcome) {
+                        answered(Answered { sent, at, is_placed });
                     }
                 }
             }
@@ -178,44 +189,55 @@ async fn stream(
 #[cfg(test)]
 mod tests {
     use prost::Message as _;
-    use stockmesh_proto::coordinator::v1::{PlaceOrdersRequest, PlacedOrder, RefusedOrder};
+    use stockmesh_proto::coordinator::v1::order_outcome::Outcome as Told;
+    use stockmesh_proto::coordinator::v1::{
+        OrderOutcome, PlaceOrdersRequest, PlaceOrdersResponse, PlacedOrder, RefusedOrder,
+    };
 
     use super::super::load::Orders;
     use super::*;
 
-    fn outcome(id: &str, outcome: Outcome) -> OrderOutcome {
-        OrderOutcome { order_id: id.to_owned(), outcome: Some(outcome) }
+    /// An outcome of the contract, as the stream reads it.
+    fn outcome(id: &str, told: Told) -> Outcome {
+        let outcomes = vec![OrderOutcome { order_id: id.to_owned(), outcome: Some(told) }];
+        let sent = PlaceOrdersResponse { outcomes, incarnation: 1 }.encode_to_vec();
+        Outcomes::decode(&sent[..]).unwrap().outcomes.remove(0)
     }
 
     #[test]
     fn encoded_orders_are_the_request_of_the_contract() {
-        let (series, numbers) = (Series::new(Orders::new(1_000, 3, false), "o", 1), [1_000_000, 7, 8]);
-        let request = PlaceOrdersRequest { orders: numbers.map(|number| series.request(number)).to_vec() };
-        assert_eq!(EncodedOrders { orders: series.encoded(&numbers) }.encode_to_vec(), request.encode_to_vec());
+        // The lengths of these orders take one byte, and two.
+        for lines in [1, 2, 3, 100] {
+            let (series, numbers) = (Series::new(Orders::new(1_000, lines, false), "o", 1), [1_000_000, 7, 8]);
+            let request = PlaceOrdersRequest { orders: numbers.map(|number| series.request(number)).to_vec() };
+            assert_eq!(series.encoded(&numbers), request.encode_to_vec());
+        }
     }
 
     #[test]
     fn an_order_is_under_way_until_it_is_answered_for_good() {
         let series = Series::new(Orders::new(10, 1, false), "o", 1);
         let mut under_way = UnderWay::new(Width { in_flight: 5, message: 2 });
-        let mut more = |number| number <= 7;
+        let mut more = |number, _| number <= 7;
         let sent: Vec<Vec<u64>> = std::iter::from_fn(|| under_way.message(&mut more)).collect();
         assert_eq!(sent, [&[1, 2][..], &[3, 4], &[5]], "no more than five under way");
         let first = series.request(1);
         let refused = |reason: Reason| {
-            Outcome::Refused(RefusedOrder { reason: reason.code().to_owned(), ..RefusedOrder::default() })
+            Told::Refused(RefusedOrder { reason: reason.code().to_owned(), ..RefusedOrder::default() })
         };
-        let mut answered =
-            |id: &str, is: Outcome| under_way.answered(&series, outcome(id, is)).map(|(_, placed)| placed);
-        let placed = Outcome::Placed(PlacedOrder::default());
+        let mut answered = |id: &str, is: Told| under_way.answered(&series, outcome(id, is)).map(|(_, placed)| placed);
+        let placed = Told::Placed(PlacedOrder::default());
         assert_eq!(answered("o-1", refused(Reason::NotLeader)), None);
         assert_eq!(answered("o-2", refused(Reason::Overloaded)), Some(false));
         assert_eq!(answered("o-3", placed.clone()), Some(true));
         assert_eq!(answered("o-3", placed.clone()), None, "it counts once");
         assert_eq!(answered("other-4", placed), None, "of another series");
-        assert_eq!(under_way.orders.keys().collect::<Vec<_>>(), [&1, &4, &5], "the first is to be sent again");
-        under_way.again = under_way.orders.keys().copied().collect();
+        under_way.repeat_all();
+        assert_eq!(under_way.again, [1, 4, 5], "the first is to be sent again");
         assert_eq!(under_way.message(&mut more), Some(vec![1, 4]));
         assert_eq!(series.request(1), first, "a resent order is the same");
+        let placed = || outcome("o-1", Told::Placed(PlacedOrder::default()));
+        assert!(under_way.answered(&series, placed()).is_some() && under_way.answered(&series, placed()).is_none());
+        assert_eq!((under_way.oldest(), under_way.sent.len(), under_way.unanswered), (4, 2, 2));
     }
 }
