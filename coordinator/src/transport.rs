@@ -33,8 +33,8 @@ const SNAPSHOT_QUEUE: usize = 2;
 /// Limits on the messages of one request, by count and bytes.
 const BATCH_MESSAGES: usize = 128;
 const BATCH_BYTES: usize = 1 << 20;
-/// Requests handed to the connection and not sent yet.
-const STREAM_QUEUE: usize = 8;
+/// Requests handed to the connection and not sent yet. Each is a copy, while a queued message shares its entries with the log.
+const STREAM_QUEUE: usize = 2;
 /// Largest request between replicas. A log entry holds at most one client command (4 MiB) plus the commands gathered before it. Every entry must fit,
 /// because no later entry can commit before it.
 pub(crate) const MAX_RAFT_BYTES: usize = 16 << 20;

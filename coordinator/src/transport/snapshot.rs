@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 
-use super::{PATIENCE, STREAM_QUEUE, client};
+use super::{PATIENCE, client};
 use crate::chunks::feed_file;
 use crate::driver::{Control, Handle};
 use crate::storage::StorageFault;
@@ -26,6 +26,8 @@ use crate::storage::snapshots::{MANIFEST, Manifest, Place, ROOT};
 
 /// Largest piece of a snapshot's file.
 const PIECE_BYTES: usize = 256 << 10;
+/// Requests that are read from disk and not sent yet.
+const READ_AHEAD: usize = 8;
 /// Timeout for the peer to take one piece of a snapshot.
 const PIECE_PATIENCE: Duration = Duration::from_secs(10);
 /// Timeout for the peer to store a snapshot after its last piece.
@@ -76,7 +78,7 @@ async fn send_snapshot(address: &str, dialer: &Dialer, handle: &Handle, message:
         }
         _ => None,
     };
-    let (requests, outgoing) = mpsc::channel(STREAM_QUEUE);
+    let (requests, outgoing) = mpsc::channel(READ_AHEAD);
     let sending = Sending { handle: handle.clone(), place, first: Some(first), requests };
     let reader = tokio::task::spawn_blocking(move || sending.send_all(&there, pieces));
     let explain = |status: tonic::Status| stockmesh_service::status::explain(&status);

@@ -131,7 +131,11 @@ impl Write for Appender {
         let (end, padded_end) = (start + bytes.len() as u64, self.padded_end(start, bytes.len()));
         if padded_end > end {
             let page_end = end.next_multiple_of(PAGE).min(padded_end);
-            self.writer.write_all(&[bytes, &ZEROS[..(page_end - end) as usize]].concat())?;
+            // Of a large write, only the last page is copied to add its zeros.
+            let (pages, rest) =
+                bytes.split_at(if bytes.len() > SMALL { bytes.len() - (end % PAGE) as usize } else { 0 });
+            self.writer.write_all(pages)?;
+            self.writer.write_all(&[rest, &ZEROS[..(page_end - end) as usize]].concat())?;
             // Page by page: the kernel caches a larger write as one unit, and handles that whole unit at each later sync.
             for page in (page_end..padded_end).step_by(ZEROS.len()) {
                 self.writer.write_all(&ZEROS[..PAGE.min(padded_end - page) as usize])?;
@@ -235,6 +239,43 @@ mod tests {
         appender.truncate(10).unwrap();
         appender.write_all(&[2; 5_000]).unwrap();
         assert_eq!(runs(file.path()), [(1, 10), (2, 5_010)]);
+    }
+
+    #[test]
+    fn a_large_write_keeps_its_bytes_wherever_it_ends_in_a_page() {
+        for length in [SMALL + 1, 9 * PAGE as usize - 101, 9 * PAGE as usize - 100, 9 * PAGE as usize - 99] {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            let mut expected = vec![9; 50_000];
+            std::fs::write(&file, &expected).unwrap();
+            let (mut appender, end) = (appender(file.path()), 100 + length);
+            expected[..end].iter_mut().enumerate().for_each(|(at, byte)| *byte = (at % 251) as u8);
+            expected[end..end.next_multiple_of(PAGE as usize)].fill(0);
+            appender.write_all(&expected[..100]).unwrap();
+            appender.write_all(&expected[100..end]).unwrap();
+            assert!(std::fs::read(&file).unwrap() == expected, "{length} bytes");
+            assert_eq!(appender.stream_position().unwrap(), end as u64);
+        }
+    }
+
+    #[test]
+    fn a_crash_before_the_last_page_of_a_large_write_loses_only_that_write() {
+        let folder = tempfile::tempdir().unwrap();
+        let config = Config { target_file_size: ReadableSize(150_000), ..config(folder.path()) };
+        let engine = Engine::open_with_file_system(config.clone(), Arc::new(Files)).unwrap();
+        for key in 1..=2 {
+            let mut batch = LogBatch::default();
+            batch.put(1, vec![key], vec![key; 2 * SMALL]).unwrap();
+            engine.write(&mut batch, true).unwrap();
+        }
+        drop(engine);
+        let file = folder.path().join("0000000000000001.raftlog");
+        let mut bytes = std::fs::read(&file).unwrap();
+        bytes.truncate(bytes.len() / PAGE as usize * PAGE as usize);
+        // The rest of a reused file.
+        bytes.resize(150_000, 9);
+        std::fs::write(&file, bytes).unwrap();
+        let reopened = Engine::open(config).unwrap();
+        assert_eq!([1, 2].map(|key| reopened.get(1, &[key]).is_some()), [true, false]);
     }
 
     fn config(folder: &Path) -> Config {
