@@ -49,4 +49,7 @@ pub enum Fault {
     /// A thread could not be started.
     #[error("could not start a thread: {0}")]
     Thread(std::io::Error),
+    /// A thread that the replica needs has panicked.
+    #[error("the thread `{0}` panicked: see the message above")]
+    Panicked(&'static str),
 }

@@ -53,6 +53,7 @@ use crate::storage::identity::Identity;
 use crate::storage::log::DiskLog;
 use crate::storage::snapshots::{Hold, Place, Snapshots};
 use crate::taking::Ahead;
+use crate::threads::Worker;
 use hearing::Hearing;
 use telling::tell;
 use watched::Watched;
@@ -126,6 +127,7 @@ pub struct Driver<P: Peers> {
     last_snapshot: Place,
     applied_bytes: u64,
     snapshotting: Option<snapshotting::Running>,
+    snapshot_worker: Worker,
     /// Start of the last snapshot, or of the driver.
     snapshot_begun: Instant,
     snapshot_costs: snapshotting::Costs,
@@ -217,6 +219,7 @@ impl<P: Peers> Driver<P> {
             last_snapshot: snapshot,
             applied_bytes: 0,
             snapshotting: None,
+            snapshot_worker: Worker::begin("snapshot").map_err(Fault::Thread)?,
             snapshot_begun: Instant::now(),
             snapshot_costs: snapshotting::Costs::default(),
             ahead,
@@ -355,7 +358,8 @@ impl<P: Peers> Driver<P> {
         self.leader.tick();
         self.machine.cool();
         self.snapshots.pieces().check()?;
-        self.ahead.tick(&self.machine.state().read());
+        self.snapshot_worker.check()?;
+        self.ahead.tick(&self.machine.state().read())?;
         let gone: Vec<u64> = self.reads.iter().filter(|(_, reply)| reply.is_closed()).map(|(id, _)| *id).collect();
         for ticket in &gone {
             self.reads.remove(ticket);

@@ -96,7 +96,8 @@ impl<P: Peers> Driver<P> {
         };
         let is_due = policy.is_due(counted(entries), counted(self.applied_bytes), self.snapshot_costs);
         if let Some(running) = &self.snapshotting {
-            // The next snapshot is wanted now, or the load has risen.
+            running.spread.keep_up_with(self.applied_bytes);
+            // The next snapshot is wanted now, or is due soon.
             if self.snapshot_wanted || self.applied_bytes >= policy.every_bytes / 2 {
                 running.spread.hurry();
             }
@@ -117,15 +118,14 @@ impl<P: Peers> Driver<P> {
         self.snapshotting = Some(Running { spread, written });
         self.snapshot_wanted = false;
         self.applied_bytes = 0;
-        std::thread::Builder::new()
-            .name("snapshot".to_owned())
-            .spawn(move || {
-                let taken = job.write(&snapshots);
-                drop(writing);
-                // The driver has stopped when this fails: nobody is left to tell.
-                let _ = control.blocking_send(Control::SnapshotTaken { place, taken });
-            })
-            .map_err(Fault::Thread)?;
+        let write = move || {
+            let taken = job.write(&snapshots);
+            drop(writing);
+            // The driver has stopped when this fails: nobody is left to tell.
+            let _ = control.blocking_send(Control::SnapshotTaken { place, taken });
+        };
+        let is_begun = self.snapshot_worker.offer(write);
+        debug_assert!(is_begun, "the last snapshot has ended, so no job waits");
         Ok(())
     }
 

@@ -4,14 +4,14 @@
 //! No snapshot names these pieces yet: a start discards them, and the log reproduces their records.
 
 use std::sync::Arc;
-use std::sync::mpsc::{SyncSender, sync_channel};
-use std::thread::JoinHandle;
 
 use stockmesh_coordinator_core::{Bookmark, ColdStore, State, Unsaved};
 
 use super::PIECES_LEVEL;
+use crate::fault::Fault;
 use crate::storage::gradual::SYNCED_AT_ONCE;
 use crate::storage::pieces::Pieces;
+use crate::threads::Worker;
 
 /// Bytes that may stay unsynced between two ticks. Every replica writes the same bytes, so large syncs would delay the logs of all at once.
 const LEFT_UNSYNCED: u64 = SYNCED_AT_ONCE / 4;
@@ -19,16 +19,14 @@ const LEFT_UNSYNCED: u64 = SYNCED_AT_ONCE / 4;
 /// Handle to the thread.
 pub(crate) struct Ahead {
     bookmark: Bookmark,
+    pieces: Arc<Pieces>,
     /// `None`: it has finished.
-    running: Option<(SyncSender<Unsaved>, JoinHandle<()>)>,
+    worker: Option<Worker>,
 }
 
 impl Ahead {
     pub fn begin(pieces: Arc<Pieces>) -> std::io::Result<Self> {
-        let (sender, handed) = sync_channel(1);
-        let work = move || handed.into_iter().for_each(|unsaved| save(unsaved, &pieces));
-        let thread = std::thread::Builder::new().name("records".to_owned()).spawn(work)?;
-        Ok(Self { bookmark: Bookmark::default(), running: Some((sender, thread)) })
+        Ok(Self { bookmark: Bookmark::default(), pieces, worker: Some(Worker::begin("records")?) })
     }
 
     /// Leaves all present records to a snapshot.
@@ -37,20 +35,21 @@ impl Ahead {
     }
 
     /// Hands over the records that have aged. Never waits: while the thread is behind, they stay for a later call.
-    pub fn tick(&mut self, state: &State) {
+    pub fn tick(&mut self, state: &State) -> Result<(), Fault> {
         // A whole snapshot would read them all back.
-        let Some((sender, _)) = self.running.as_ref().filter(|_| state.feature_level() >= PIECES_LEVEL) else { return };
-        let (unsaved, after) = state.unsaved(self.bookmark);
-        if unsaved.is_empty() || sender.try_send(unsaved).is_ok() {
+        let Some(worker) = self.worker.as_ref().filter(|_| state.feature_level() >= PIECES_LEVEL) else {
+            return Ok(());
+        };
+        let ((unsaved, after), pieces) = (state.unsaved(self.bookmark), self.pieces.clone());
+        if unsaved.is_empty() || worker.offer(move || save(unsaved, &pieces)) {
             self.bookmark = after;
         }
+        worker.check()
     }
 
     /// Waits for the last write, because this process may open the folder again.
     pub fn finish(&mut self) {
-        let Some((sender, thread)) = self.running.take() else { return };
-        drop(sender);
-        if thread.join().is_err() {
+        if self.worker.take().is_some_and(|worker| worker.finish().is_err()) {
             tracing::error!("the thread that saves records ahead of a snapshot panicked");
         }
     }

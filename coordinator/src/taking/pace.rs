@@ -1,9 +1,10 @@
 //! Throttles a snapshot in favour of orders. It syncs a little at a time, and then rests as long as it has worked.
 //!
 //! That alone takes half a processor, which delays orders. So a routine snapshot is also spread over a part of the time until the next one.
+//! It keeps up with the log, because orders that arrive meanwhile take more memory.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::storage::gradual::SYNCED_AT_ONCE;
@@ -15,6 +16,10 @@ const REST: Duration = Duration::from_millis(50);
 const LONGEST: Duration = Duration::from_secs(8);
 /// Bytes a second that orders hardly notice. No snapshot is slowed below this rate.
 const SLOWEST: u64 = 8 << 20;
+/// A snapshot takes one of so many parts of an interval. So the snapshots of three replicas stay apart.
+const PARTS: u32 = 4;
+/// A resting snapshot checks its pace this often.
+const CHECKED: Duration = Duration::from_millis(10);
 
 /// The least time for a snapshot's expected bytes. Half as many again keep that pace, because a snapshot often outgrows the last. Further bytes are
 /// not slowed. The default slows nothing.
@@ -22,26 +27,31 @@ const SLOWEST: u64 = 8 << 20;
 pub struct Spread {
     bytes: u64,
     period: Duration,
-    /// Shared by clones.
-    is_hurried: Arc<AtomicBool>,
+    /// So many bytes are not slowed. Shared by clones.
+    hurried: Arc<AtomicU64>,
 }
 
 impl Spread {
-    /// Spreads `bytes` over a quarter of the `interval` between snapshots. So the snapshots of three replicas stay apart.
+    /// Spreads `bytes` over a part of the `interval` between snapshots.
     #[must_use]
     pub fn new(bytes: u64, interval: Duration) -> Self {
         let slowest = Duration::from_secs_f64(bytes as f64 / SLOWEST as f64);
-        Self { bytes, period: (interval / 4).min(slowest).min(LONGEST * 2 / 3), is_hurried: Arc::default() }
+        Self { bytes, period: (interval / PARTS).min(slowest).min(LONGEST * 2 / 3), hurried: Arc::default() }
     }
 
     /// Ends the spread, because somebody waits for the snapshot.
     pub fn hurry(&self) {
-        self.is_hurried.store(true, Ordering::Relaxed);
+        self.hurried.store(u64::MAX, Ordering::Relaxed);
+    }
+
+    /// Notes the bytes logged since the snapshot began. A snapshot that began in a quiet time so speeds up in a peak.
+    pub fn keep_up_with(&self, logged: u64) {
+        self.hurried.fetch_max(logged.saturating_mul(PARTS.into()), Ordering::Relaxed);
     }
 
     /// The least time for the first `written` bytes.
     fn time_for(&self, written: u64) -> Duration {
-        if self.is_hurried.load(Ordering::Relaxed) {
+        if written <= self.hurried.load(Ordering::Relaxed) {
             return Duration::ZERO;
         }
         self.period.mul_f64(written.min(self.bytes + self.bytes / 2) as f64 / self.bytes.max(1) as f64)
@@ -72,15 +82,16 @@ impl<'a> Pace<'a> {
         // The snapshot's seal reports a failure.
         let has_synced = self.pieces.sync_beyond(SYNCED_AT_ONCE).unwrap_or(false);
         self.owed += self.since.elapsed();
-        let (begun, before) = self.begun;
-        let due = spread.time_for(self.pieces.written().saturating_sub(before));
-        let mut rest = due.saturating_sub(begun.elapsed());
-        if has_synced {
-            rest = rest.max(std::mem::take(&mut self.owed).min(REST));
-        } else {
-            self.owed = self.owed.saturating_sub(rest);
+        let ((begun, before), resting) = (self.begun, Instant::now());
+        let written = self.pieces.written().saturating_sub(before);
+        while let Some(early) = spread.time_for(written).checked_sub(begun.elapsed()).filter(|early| !early.is_zero()) {
+            std::thread::sleep(early.min(CHECKED));
         }
-        std::thread::sleep(rest);
+        if has_synced {
+            std::thread::sleep(std::mem::take(&mut self.owed).min(REST).saturating_sub(resting.elapsed()));
+        } else {
+            self.owed = self.owed.saturating_sub(resting.elapsed());
+        }
         self.since = Instant::now();
     }
 }
@@ -95,7 +106,15 @@ mod tests {
         let of_job = of_driver.clone();
         assert!(!of_job.time_for(1 << 20).is_zero());
         of_driver.hurry();
+        of_driver.keep_up_with(0);
         assert!(of_job.time_for(1 << 20).is_zero());
+    }
+
+    #[test]
+    fn a_snapshot_keeps_up_with_a_peak_of_orders() {
+        let spread = Spread::new(80 << 20, Duration::from_secs(3_600));
+        spread.keep_up_with(2 << 20);
+        assert_eq!([8, 9].map(|mib| spread.time_for(mib << 20).is_zero()), [true, false]);
     }
 
     #[test]

@@ -237,7 +237,7 @@ fn many_lines() -> impl Iterator<Item = wire::Order> {
 fn save_ahead(replica: &Replica) -> u64 {
     let before = replica.written();
     let mut ahead = Ahead::begin(replica.opened.snapshots.pieces().clone()).unwrap();
-    ahead.tick(&replica.opened.machine.state().read());
+    ahead.tick(&replica.opened.machine.state().read()).unwrap();
     ahead.finish();
     replica.written() - before
 }
