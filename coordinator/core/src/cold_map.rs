@@ -33,7 +33,8 @@ impl<K: Saved, V: Saved> Saved for Leaf<K, V> {
 
 impl<K: Saved + Clone, V: Saved + Clone> Cold for Leaf<K, V> {
     type Key = ();
-    const WEIGHT: usize = 512;
+    /// A leaf of refunds has hundreds of small allocations.
+    const WEIGHT: usize = 2_048;
 
     fn key(&self) {}
 }
@@ -172,7 +173,7 @@ mod tests {
         let opened = reopened(&map, &store);
         map.cool(&store, 9, usize::MAX);
         assert!(map.stream().eq(opened.stream()) && map.stream().map(|(key, _)| key).eq(0..3_000));
-        assert_eq!(map.leaves.len() - map.leaves.cold_chunks(), 256);
+        assert_eq!(map.leaves.len() - map.leaves.cold_chunks(), 64);
         assert_eq!(opened.leaves.cold_chunks(), opened.leaves.len());
     }
 }

@@ -13,6 +13,9 @@ use crate::piece::{Piece, Reads, Saver};
 /// A shared chunk. The standard `Arc::make_mut` takes an atomic lock against weak references, which stalls each of an order's thirty writes.
 pub(crate) type Shared<T> = triomphe::Arc<T>;
 
+/// Chunks that [`CowVec::into_saved`] lets go of together.
+pub(crate) const RELEASED: usize = 32;
+
 /// Values of some orders that are prefetched together. They seldom need an allocation.
 pub(crate) type Few<T> = SmallVec<[T; 64]>;
 
@@ -51,6 +54,10 @@ impl<T: Clone> Chunk<T> {
         chunk.piece.take();
         &mut chunk.values
     }
+}
+
+fn save_chunks<T: Saved>(chunks: &[Shared<Chunk<T>>], saver: &mut Saver<'_>) -> Option<Vec<Arc<Piece>>> {
+    saver.keep(Reads::Often, chunks.iter().map(|chunk| (&chunk.piece, &chunk.values[..])))
 }
 
 impl<T, const N: usize> Clone for CowVec<T, N> {
@@ -111,7 +118,19 @@ impl<T: Clone, const N: usize> CowVec<T, N> {
     where
         T: Saved,
     {
-        saver.keep(Reads::Often, self.chunks.iter().map(|chunk| (&chunk.piece, &chunk.values[..])))
+        save_chunks(&self.chunks, saver)
+    }
+
+    /// As [`CowVec::save`]. Lets go of the chunks as they are saved, so that another clone changes them without a copy.
+    pub fn into_saved(self, saver: &mut Saver<'_>) -> Option<Vec<Arc<Piece>>>
+    where
+        T: Saved,
+    {
+        let (mut pieces, mut rest) = (Vec::with_capacity(self.chunks.len()), self.chunks.into_iter());
+        while rest.len() > 0 {
+            pieces.extend(save_chunks(&rest.by_ref().take(RELEASED).collect::<Vec<_>>(), saver)?);
+        }
+        Some(pieces)
     }
 }
 
@@ -199,13 +218,15 @@ impl<K: Ord + Clone, V: Clone, const N: usize> CowMap<K, V, N> {
                 if place == 0 {
                     self.firsts[at] = key.clone();
                 }
+                // A copy has no spare room either. With equal sizes, later copies reuse this chunk's memory.
+                chunk.reserve_exact(1);
                 chunk.insert(place, (key, value));
                 self.len += 1;
                 if chunk.len() > N {
                     // Appending is the common case: a full last chunk is left full, not halved.
                     let cut = if place == N { N } else { N / 2 };
                     let tail = chunk.split_off(cut);
-                    // The last insertion may have doubled the chunk's room. The allocator may keep that room after `shrink_to_fit`.
+                    // The allocator may keep the tail's room after `shrink_to_fit`.
                     *chunk = chunk.clone();
                     self.firsts.insert(at + 1, tail[0].0.clone());
                     self.chunks.insert(at + 1, Shared::new(tail));
@@ -338,6 +359,18 @@ mod tests {
                 let found = map.get(&key).copied();
                 prop_assert_eq!(map.get_dense_mut(key).copied(), found);
             }
+        }
+    }
+
+    #[test]
+    fn a_growing_map_takes_the_memory_of_its_copy() {
+        let mut map: CowMap<u32, u64, 64> = CowMap::default();
+        for key in 0..200 {
+            map.insert(key * 7 % 200, 0);
+            assert_eq!(
+                map.chunks.iter().map(|chunk| chunk.capacity()).max(),
+                map.chunks.iter().map(|chunk| chunk.len()).max()
+            );
         }
     }
 

@@ -179,21 +179,21 @@ fn save_small(state: &State, saver: &mut Saver<'_>) -> Option<Vec<(String, Vec<A
 impl Snapshot {
     /// Writes the pieces that a store lacks, and returns the root. Calls `pause` after each write. `None`: the store can't take the snapshot now.
     ///
-    /// New orders arrive meanwhile. So the large tables are let go of one after the other, orders first, and the new orders take their memory.
+    /// New orders arrive meanwhile, so each large table is let go of once it is saved. Stock keys go first, because an order copies all cells of
+    /// a key that the snapshot still holds.
     pub fn save(self, store: &Arc<dyn ColdStore>, pause: &mut dyn FnMut()) -> Option<SavedSnapshot> {
         let (state, mut saver) = (self.0, Saver { store, pause });
         let (mut root, mut head) = (Writer::default(), Writer::default());
         Head::of(&state).write(&mut head);
         let small = save_small(&state, &mut saver)?;
-        let orders = state.orders.into_saved(&mut saver)?;
         let mut kinds: Vec<(String, Vec<Arc<List>>)> = Vec::new();
         let network = [
             state.feeds.save(&mut saver)?,
             state.items.save(&mut saver)?,
             state.nodes.save(&mut saver)?,
-            state.keys.save(&mut saver)?,
+            state.keys.into_saved(&mut saver)?,
         ];
-        drop(state.keys);
+        let orders = state.orders.into_saved(&mut saver)?;
         for (kind, pieces) in NETWORK.into_iter().zip(network) {
             kinds.push((kind.to_owned(), saver.lists(&pieces)?));
         }

@@ -1,10 +1,12 @@
 //! Stock keys: the promise rights of their cells, and the lines that wait for them.
 
 use std::ops::Deref;
+use std::sync::Arc;
 
 use stockmesh_types::Quantity;
 
 use crate::cow::{CowMap, CowVec};
+use crate::piece::{Piece, Saver};
 use crate::records::{Cell, KeyRecord, LineRecord, Marks, Stirred};
 
 #[derive(Clone, Debug, Default)]
@@ -123,6 +125,11 @@ impl StockKeys {
             cell.open -= units;
             row.free_total += units;
         }
+    }
+
+    /// See [`CowVec::into_saved`].
+    pub fn into_saved(self, saver: &mut Saver<'_>) -> Option<Vec<Arc<Piece>>> {
+        self.rows.into_saved(saver)
     }
 
     /// Sets the life of a cell of a snapshot. `None`: there is no such cell.

@@ -17,6 +17,7 @@ use super::transfers::opened;
 use super::world::{World, order};
 use crate::codec::{Reader, Saved, Writer};
 use crate::cold::{Cold, ColdVec, MOST_WARM, OLD_FOR_A_WARM};
+use crate::cow::{CowVec, RELEASED};
 use crate::index::ids_of_one_shard;
 use crate::piece::{LIST, Saver};
 use crate::snapshot::Needed;
@@ -223,6 +224,23 @@ fn a_snapshot_lets_go_of_each_group_before_it_saves_the_next() {
     vector.into_saved(&mut Saver { store: &store, pause: &mut || held.push(Arc::strong_count(&copies) - 1) }).unwrap();
     held.dedup();
     assert_eq!(held, [3 * LIST, 2 * LIST, LIST]);
+}
+
+#[test]
+fn a_snapshot_lets_go_of_saved_chunks_and_the_next_one_reuses_their_pieces() {
+    let shelf = Arc::new(Shelf::default());
+    let store: Arc<dyn ColdStore> = shelf.clone();
+    let mut vector = CowVec::<Counted, 1>::default();
+    let copies = Arc::new(());
+    (0..2 * RELEASED + 5).for_each(|_| _ = vector.push(Counted(copies.clone())));
+    vector.clone().into_saved(&mut Saver { store: &store, pause: &mut || () }).unwrap();
+    shelf.work();
+    let pieces = vector.clone().into_saved(&mut Saver { store: &store, pause: &mut || () }).unwrap();
+    assert_eq!((pieces.len(), shelf.work().0), (vector.len(), 0));
+    (0..vector.len() as u32).for_each(|index| vector[index] = Counted(copies.clone()));
+    let mut held = Vec::new();
+    vector.into_saved(&mut Saver { store: &store, pause: &mut || held.push(Arc::strong_count(&copies) - 1) }).unwrap();
+    assert_eq!(held, [2 * RELEASED + 5, RELEASED + 5, 5]);
 }
 
 /// A record that counts the records in memory.
