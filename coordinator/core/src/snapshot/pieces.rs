@@ -33,7 +33,7 @@ use crate::tables::OldLinks;
 use crate::{FeedStanding, State};
 
 /// Version of the root that this build writes and reads.
-const VERSION: u32 = 6;
+const VERSION: u32 = 7;
 /// Minimum bytes of a piece before a record may end it.
 const SHORT: usize = 4 << 10;
 /// Leading bytes of a record that decide whether it ends a piece: a tag and a number, or two numbers.
@@ -179,25 +179,26 @@ fn save_small(state: &State, saver: &mut Saver<'_>) -> Option<Vec<(String, Vec<A
 impl Snapshot {
     /// Writes the pieces that a store lacks, and returns the root. Calls `pause` after each write. `None`: the store can't take the snapshot now.
     ///
-    /// New orders arrive meanwhile, so each large table is let go of once it is saved. Stock keys go first, because an order copies all cells of
-    /// a key that the snapshot still holds.
+    /// New orders arrive meanwhile, so each large table is let go of once it is saved. Lines and allocations go first, because they free the most
+    /// memory for each written byte. Stock keys follow, because an order copies all cells of a key that the snapshot still holds.
     pub fn save(self, store: &Arc<dyn ColdStore>, pause: &mut dyn FnMut()) -> Option<SavedSnapshot> {
-        let (state, mut saver) = (self.0, Saver { store, pause });
+        let (mut state, mut saver) = (self.0, Saver { store, pause });
         let (mut root, mut head) = (Writer::default(), Writer::default());
         Head::of(&state).write(&mut head);
         let small = save_small(&state, &mut saver)?;
         let mut kinds: Vec<(String, Vec<Arc<List>>)> = Vec::new();
+        let [lines, allocations] = state.orders.take_saved_lines(&mut saver)?;
         let network = [
             state.feeds.save(&mut saver)?,
             state.items.save(&mut saver)?,
             state.nodes.save(&mut saver)?,
             state.keys.into_saved(&mut saver)?,
         ];
-        let orders = state.orders.into_saved(&mut saver)?;
+        let [orders, ids, runs, links] = state.orders.into_saved(&mut saver)?;
         for (kind, pieces) in NETWORK.into_iter().zip(network) {
             kinds.push((kind.to_owned(), saver.lists(&pieces)?));
         }
-        kinds.extend(ORDERS.map(str::to_owned).into_iter().zip(orders));
+        kinds.extend(ORDERS.map(str::to_owned).into_iter().zip([orders, ids, runs, lines, allocations, links]));
         kinds.extend(Refunds::KINDS.map(str::to_owned).into_iter().zip(state.supply.refunds.save(&mut saver)?));
         kinds.extend(small);
         root.u32(VERSION);

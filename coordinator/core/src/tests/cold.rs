@@ -572,5 +572,5 @@ fn a_snapshot_puts_what_changed_and_is_opened_without_reading_orders() {
     assert!(matches!(refused(&root), SnapshotError::Incomplete { .. }), "a piece is missing");
     assert!(matches!(refused(&root[..root.len() - 1]), SnapshotError::Malformed { .. }), "the root is cut");
     let older = refused(&[&[0, 0, 0, 1], &root[4..]].concat());
-    assert_eq!(older.to_string(), "chunk root has version 1, and this build reads 6");
+    assert_eq!(older.to_string(), "chunk root has version 1, and this build reads 7");
 }

@@ -231,12 +231,17 @@ impl Orders {
         (rows.len(), lines.len(), allocations.len())
     }
 
-    /// The lists of orders, ids, runs, lines, allocations and links.
-    pub fn into_saved(self, saver: &mut Saver<'_>) -> Option<[Vec<Arc<List>>; 6]> {
-        let Self { rows, by_id, lines, allocations, later, .. } = self;
-        let rows = rows.into_saved(saver)?;
-        let (lines, allocations) = (lines.into_saved(saver)?, allocations.into_saved(saver)?);
-        Some([rows, by_id.save_hashes(saver)?, by_id.save_runs(saver)?, lines, allocations, later.save(saver)?])
+    /// Takes the lines and the allocations out, and returns their lists. Only [`Orders::into_saved`] may follow.
+    pub fn take_saved_lines(&mut self, saver: &mut Saver<'_>) -> Option<[Vec<Arc<List>>; 2]> {
+        let (lines, allocations) = (std::mem::take(&mut self.lines), std::mem::take(&mut self.allocations));
+        Some([lines.into_saved(saver)?, allocations.into_saved(saver)?])
+    }
+
+    /// The lists of orders, ids, runs and links.
+    pub fn into_saved(self, saver: &mut Saver<'_>) -> Option<[Vec<Arc<List>>; 4]> {
+        let Self { rows, by_id, later, .. } = self;
+        let (rows, later) = (rows.into_saved(saver)?, later.into_saved(saver)?);
+        Some([rows, by_id.save_hashes(saver)?, by_id.save_runs(saver)?, later])
     }
 
     pub fn ids(&self) -> &RecordIndex {

@@ -1,6 +1,7 @@
 //! The links of old open allocations, stored beside their records. See [`super::links`].
 //!
-//! A page covers a fixed range of allocations. So a link is found without a search, and a snapshot writes only the pages that changed.
+//! A page covers a fixed range of allocations, so a snapshot writes only the pages that changed. Most pages of a large group have few links or none.
+//! A page therefore takes memory only for the links that it has.
 
 use std::sync::Arc;
 
@@ -8,54 +9,52 @@ use crate::codec::{Integers, Reader, Saved, Writer, Wrong};
 use crate::cow::{CowVec, cache_lines, touch};
 use crate::piece::{List, Saver};
 
-/// Allocations of a page.
-const PAGE: u32 = 256;
+/// Allocations of a page. A byte numbers them.
+const PAGE: u32 = 1 << u8::BITS;
 
 /// Maps an allocation to the next open allocation of its cell.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OldLinks(CowVec<Page, 64>);
 
+/// An allocation's number within its page, and then the next allocation, big-endian. Stored as it is.
+type Link = [u8; 5];
+
+/// Links, ordered by allocation.
 #[derive(Clone, Debug, Default)]
-struct Page {
-    /// One bit for each allocation that has a link.
-    linked: [u64; 4],
-    /// One link for each set bit, in order.
-    links: Vec<u32>,
+struct Page(Box<[Link]>);
+
+fn link(allocation: u32, later: u32) -> Link {
+    let [a, b, c, d] = later.to_be_bytes();
+    [allocation as u8, a, b, c, d]
+}
+
+fn later_of([_, later @ ..]: Link) -> u32 {
+    u32::from_be_bytes(later)
 }
 
 impl Page {
     /// The position of an allocation's link, or else the position at which it belongs.
     fn position(&self, allocation: u32) -> Result<usize, usize> {
-        let (word, bit) = bit_of(allocation);
-        let before = self.linked[..word].iter().copied().chain([self.linked[word] & (bit - 1)]);
-        let position = before.map(u64::count_ones).sum::<u32>() as usize;
-        if self.linked[word] & bit == 0 { Err(position) } else { Ok(position) }
+        self.0.binary_search_by_key(&(allocation as u8), |link| link[0])
     }
-
-    fn flip(&mut self, allocation: u32) {
-        let (word, bit) = bit_of(allocation);
-        self.linked[word] ^= bit;
-    }
-}
-
-fn bit_of(allocation: u32) -> (usize, u64) {
-    ((allocation % PAGE / 64) as usize, 1 << (allocation % 64))
 }
 
 impl OldLinks {
     pub fn get(&self, allocation: u32) -> Option<u32> {
         let page = self.0.get(allocation / PAGE)?;
-        page.position(allocation).ok().map(|at| page.links[at])
+        page.position(allocation).ok().map(|at| later_of(page.0[at]))
     }
 
     pub fn insert(&mut self, allocation: u32, later: u32) {
         while self.0.get(allocation / PAGE).is_none() && self.0.push(Page::default()).is_some() {}
         let page = &mut self.0[allocation / PAGE];
         match page.position(allocation) {
-            Ok(at) => page.links[at] = later,
+            Ok(at) => page.0[at] = link(allocation, later),
             Err(at) => {
-                page.links.insert(at, later);
-                page.flip(allocation);
+                let mut links = std::mem::take(&mut page.0).into_vec();
+                links.reserve_exact(1);
+                links.insert(at, link(allocation, later));
+                page.0 = links.into();
             }
         }
     }
@@ -63,42 +62,39 @@ impl OldLinks {
     /// Takes a link out. Without a link, the page stays unchanged.
     pub fn remove(&mut self, allocation: u32) -> Option<u32> {
         let at = self.0.get(allocation / PAGE)?.position(allocation).ok()?;
-        let page = &mut self.0[allocation / PAGE];
-        page.flip(allocation);
-        let later = page.links.remove(at);
-        // Most links go once their orders ship, and an old page seldom gets new ones.
-        if page.links.len() * 4 <= page.links.capacity() {
-            page.links = page.links.clone();
-        }
+        let Page(links) = &mut self.0[allocation / PAGE];
+        let later = later_of(links[at]);
+        // A copy, because the allocator may keep the room of a block that shrinks.
+        *links = [&links[..at], &links[at + 1..]].concat().into();
         Some(later)
     }
 
     /// All allocations with their links, in order.
     pub fn iter(&self) -> impl Iterator<Item = (u32, u32)> {
-        let pages = (0_u32..).zip(self.0.iter()).filter(|(_, page)| !page.links.is_empty());
+        let pages = (0_u32..).zip(self.0.iter());
         pages.flat_map(|(number, page)| {
-            let linked = (0..PAGE).filter(|within| page.linked[bit_of(*within).0] & bit_of(*within).1 != 0);
-            linked.map(move |within| number * PAGE + within).zip(page.links.iter().copied())
+            page.0.iter().map(move |link| (number * PAGE + u32::from(link[0]), later_of(*link)))
         })
     }
 
     /// Loads the pages of these allocations into the processor's cache.
     pub fn prefetch(&self, allocations: impl Iterator<Item = u32>) {
-        let pages = touch(allocations.filter_map(|allocation| self.0.get(allocation / PAGE)), |page| page.links.len());
-        std::hint::black_box(pages.iter().flat_map(|page| cache_lines(&page.links)).fold(0, |all, link| all ^ link));
+        let pages = touch(allocations.filter_map(|allocation| self.0.get(allocation / PAGE)), |page| page.0.len());
+        std::hint::black_box(pages.iter().flat_map(|page| cache_lines(&page.0)).fold(0, |all, link| all ^ link[0]));
     }
 
-    pub fn save(&self, saver: &mut Saver<'_>) -> Option<Vec<Arc<List>>> {
-        let pieces = self.0.save(saver)?;
+    /// Lets go of the pages as they are saved, so that another clone changes them without a copy.
+    pub fn into_saved(self, saver: &mut Saver<'_>) -> Option<Vec<Arc<List>>> {
+        let pieces = self.0.into_saved(saver)?;
         saver.lists(&pieces)
     }
 
-    /// Opens the lists of [`OldLinks::save`]. `None`: a page or a link lies beyond these `allocations`.
+    /// Opens the lists of [`OldLinks::into_saved`]. `None`: a page or a link lies beyond these `allocations`.
     pub fn saved(lists: &[Arc<List>], allocations: usize) -> Option<Self> {
         let mut pages = CowVec::default();
         for page in List::read_all(lists).flat_map(|piece| piece.records::<Page>(Integers::Short)) {
-            let is_known = |link: &u32| *link == crate::records::NONE || (*link as usize) < allocations;
-            page.links.iter().all(is_known).then_some(())?;
+            let is_known = |later: u32| later == crate::records::NONE || (later as usize) < allocations;
+            page.0.iter().copied().map(later_of).all(is_known).then_some(())?;
             pages.push(page)?;
         }
         (pages.len() <= allocations.div_ceil(PAGE as usize)).then_some(Self(pages))
@@ -107,25 +103,15 @@ impl OldLinks {
 
 impl Saved for Page {
     fn write(&self, to: &mut Writer) {
-        let Self { linked, links } = self;
-        to.u8(u8::from(!links.is_empty()));
-        if !links.is_empty() {
-            to.words(linked);
-            links.iter().for_each(|link| to.array(&link.to_be_bytes()));
-        }
+        to.slice(self.0.as_flattened());
     }
 
     fn read(from: &mut Reader<'_>) -> Result<Self, Wrong> {
-        let mut page = Self::default();
-        if from.flag()? {
-            page.linked.iter_mut().zip(from.words(4)?).for_each(|(word, read)| *word = read);
-            let count = page.linked.iter().map(|word| word.count_ones() as usize).sum();
-            page.links.reserve_exact(count);
-            for _ in 0..count {
-                page.links.push(u32::from_be_bytes(from.array()?));
-            }
+        let (links, rest): (&[Link], _) = from.slice()?.as_chunks();
+        if !rest.is_empty() || !links.is_sorted_by(|a, b| a[0] < b[0]) {
+            return Err("a page's links are cut or out of order".to_owned());
         }
-        Ok(page)
+        Ok(Self(links.into()))
     }
 }
 
@@ -140,7 +126,7 @@ mod tests {
     use crate::tests::shelf::Shelf;
 
     fn save(links: &OldLinks, store: &Arc<dyn ColdStore>) -> Vec<Arc<List>> {
-        links.save(&mut Saver { store, pause: &mut || () }).unwrap()
+        links.clone().into_saved(&mut Saver { store, pause: &mut || () }).unwrap()
     }
 
     proptest! {
@@ -161,6 +147,21 @@ mod tests {
             let opened = OldLinks::saved(&save(&links, &store), 700).unwrap();
             prop_assert!(links.iter().eq(model.clone()) && opened.iter().eq(model));
         }
+    }
+
+    #[test]
+    fn a_full_page_is_read_back_and_a_cut_or_unordered_page_is_refused() {
+        let read = |links: &[u8]| {
+            let mut to = Writer::default();
+            to.slice(links);
+            Page::read(&mut Reader::new(&to.bytes)).map(|page| page.0.len()).ok()
+        };
+        let mut links = OldLinks::default();
+        (0..PAGE).rev().for_each(|allocation| links.insert(allocation, allocation + 1));
+        assert!(links.iter().eq((0..PAGE).zip(1..)));
+        assert_eq!(read(links.0[0].0.as_flattened()), Some(PAGE as usize));
+        assert_eq!(read(&link(1, 2)[..4]), None);
+        assert_eq!([3, 2, 1].map(|second| read([link(2, 9), link(second, 9)].as_flattened())), [Some(2), None, None]);
     }
 
     #[test]
