@@ -2,6 +2,7 @@
 
 use super::records::home;
 use crate::codec::{Reader, Writer};
+use crate::cow::cache_lines;
 
 const BITS_PER_ID: usize = 16;
 
@@ -40,6 +41,12 @@ impl Filter {
     pub fn add(&mut self, hash: u64) {
         let at = home(hash, self.0.len());
         self.0[at].0.iter_mut().zip(Block::of(hash).0).for_each(|(word, bits)| *word |= bits);
+    }
+
+    /// Adds many slots. Loads the blocks front to back first, which is far quicker than a cache miss for each.
+    pub fn add_all(&mut self, slots: &[u64]) {
+        std::hint::black_box(cache_lines(&self.0).fold(0, |all, block| all ^ block.0[0]));
+        slots.iter().for_each(|slot| self.add(*slot));
     }
 
     /// False: the hash was never added.

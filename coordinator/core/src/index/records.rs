@@ -196,7 +196,7 @@ impl RecordIndex {
         });
         // One table after the other, because a table fits the processor's cache and the whole index does not.
         let tables = tables.into_iter().zip(recent).map(|(mut table, slots)| {
-            slots.iter().for_each(|slot| table.filter.add(*slot));
+            table.filter.add_all(&slots);
             table.recent = Recent::of(slots);
             Shared::new(table)
         });
