@@ -371,6 +371,9 @@ impl<P: Peers> Driver<P> {
             *ticks = ticks.saturating_sub(1);
         }
         let replica = &self.replica;
+        // Raft still asks for the term of the slowest member's last entry.
+        let matched = replica.members().addresses().filter_map(|(member, _)| replica.matched(member));
+        self.log.uncache_before(matched.fold(replica.applied().0, u64::min));
         self.transfers.retain(|peer, (hold, left)| match left {
             None => true,
             Some(ticks) => {

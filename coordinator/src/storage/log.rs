@@ -276,6 +276,14 @@ impl DiskLog {
         self.0.read.store(0, Ordering::Relaxed);
     }
 
+    /// Drops the cached entries before `index`, which nobody is expected to ask for. They stay readable from files.
+    pub fn uncache_before(&self, index: u64) {
+        let mut kept = self.kept_mut();
+        while kept.recent.front().is_some_and(|entry| entry.index < index && entry.index <= kept.engine_index) {
+            kept.forget_oldest();
+        }
+    }
+
     /// Offers this snapshot to followers that are too far behind.
     pub fn offer_snapshot(&self, snapshot: Snapshot) {
         self.kept_mut().snapshot = Some(snapshot);

@@ -85,6 +85,22 @@ fn entries_beyond_the_recent_ones_are_read_from_disk() {
 }
 
 #[test]
+fn uncached_entries_are_read_from_files_and_unwritten_ones_stay_cached() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = DiskLog::open(folder.path(), &[1]).unwrap();
+    let cached = || log.kept().recent.iter().map(|entry| entry.index).collect::<Vec<_>>();
+    append(&log, 1..=3, 1, 3);
+    append(&log, 4..=5, 2, 3);
+    log.uncache_before(4);
+    assert_eq!(cached(), [4, 5]);
+    assert_eq!((read(&log, 2, 6), log.term(3).unwrap()), (vec![(2, 1), (3, 1), (4, 2), (5, 2)], 1));
+    // As if its write were still queued.
+    log.kept_mut().remember(vec![entry(6, 2)]);
+    log.uncache_before(u64::MAX);
+    assert_eq!((cached(), log.kept().recent_bytes), (vec![6], entry(6, 2).data.len()));
+}
+
+#[test]
 fn a_follower_far_behind_gets_a_few_megabytes_in_each_round_and_catches_up() {
     const LAST: u64 = 80;
     let folder = tempfile::tempdir().unwrap();
