@@ -23,6 +23,7 @@ mod members;
 mod open;
 mod snapshotting;
 mod telling;
+mod ticks;
 mod watched;
 
 use std::collections::BTreeMap;
@@ -35,7 +36,6 @@ use raft::eraftpb::Message;
 use stockmesh_coordinator_core::PREFETCHED;
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::MissedTickBehavior;
 
 pub use bundle::{Bundle, Bundled};
 pub use handle::{
@@ -56,6 +56,7 @@ use crate::taking::Ahead;
 use crate::threads::Worker;
 use hearing::Hearing;
 use telling::tell;
+use ticks::Ticks;
 use watched::Watched;
 
 /// Messages taken in one go before the replica gets its turn.
@@ -252,9 +253,7 @@ impl<P: Peers> Driver<P> {
     }
 
     async fn serve(&mut self, mut inbox: Inbox) -> Result<(), Fault> {
-        let mut ticker = tokio::time::interval(self.options.tick);
-        // After a stall, time goes on from where it was: a burst of ticks would start an election for nothing.
-        ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = Ticks::new(self.options.tick);
         let mut written = self.log.written();
         self.peers.members(self.replica.members());
         // A long log takes a while to replay, and people ask how far it is.
@@ -266,7 +265,7 @@ impl<P: Peers> Driver<P> {
         loop {
             let woken = tokio::select! {
                 biased;
-                due = ticker.tick() => Woken::Tick(due),
+                due = ticks.next() => Woken::Tick(due),
                 Some(control) = inbox.control.recv() => Woken::Control(control),
                 Some(message) = inbox.messages.recv() => Woken::Message(message),
                 Ok(()) = written.changed() => Woken::Written,
