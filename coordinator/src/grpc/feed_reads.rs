@@ -1,4 +1,4 @@
-//! Reads the coordinator's own feeds for their consumers, on a few threads.
+//! Reads the files of the coordinator's own feeds for their consumers, on a few threads. Entries in memory need no such thread.
 //!
 //! One log entry can wake every consumer. The shared pool would start a thread for each, and each thread keeps some 6 MiB of memory. Reads wait in
 //! order of arrival. A stream has one read at a time, and streams are limited: see [`super::sessions`].
@@ -10,7 +10,7 @@ use crate::outbox::reads_again;
 use crate::threads::Threads;
 
 /// Most reads at once for nodes.
-const FOR_NODES: usize = 4;
+const FOR_NODES: usize = 2;
 /// Most reads at once for finance and desks. They may search old entries on a slow disk, and the work of nodes must not wait for that.
 const FOR_OTHERS: usize = 2;
 

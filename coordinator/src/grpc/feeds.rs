@@ -230,6 +230,9 @@ impl FeedSource for OurFeed {
     }
 
     async fn read(&self, after: u64, max_bytes: usize) -> Result<Vec<FeedEntry>, LinkError> {
+        if let Some(entries) = self.handle.outbox().try_read(&self.feed.destination, after, max_bytes) {
+            return Ok(entries);
+        }
         let (outbox, destination) = (self.handle.outbox().clone(), self.feed.destination.clone());
         match self.reads.run(destination, move |to| outbox.read(to, after, max_bytes)).await? {
             Ok(entries) => Ok(entries),
@@ -249,7 +252,10 @@ impl FeedSource for OurFeed {
             return Ok(());
         }
         let (outbox, destination) = (self.handle.outbox().clone(), self.feed.destination.clone());
-        let position = self.reads.run(destination, move |to| outbox.position(to, cursor.seq)).await?;
+        let position = match outbox.try_position(&destination, cursor.seq) {
+            Some(ours) => Ok(Some(ours)),
+            None => self.reads.run(destination, move |to| outbox.position(to, cursor.seq)).await?,
+        };
         match position.map_err(|fault| LinkError::Fault(fault.to_string()))? {
             Some(ours) if ours != cursor => Err(Reject::new(
                 Reason::FeedForked,

@@ -262,11 +262,20 @@ impl Destination {
         Ok(Read::Done(self.pending.read(after, max_bytes)))
     }
 
+    /// Entries after `after`, up to `max_bytes`; `None`: the first of them is not in memory.
+    pub(super) fn read_in_memory(&self, after: u64, max_bytes: usize) -> Option<Vec<FeedEntry>> {
+        (after >= self.last().head.seq).then(|| self.pending.read(after, max_bytes))
+    }
+
+    /// The position of entry `seq`; `None`: it is not in memory.
+    pub(super) fn position_in_memory(&self, seq: u64) -> Option<Head> {
+        let bases = self.segments.iter().map(|segment| segment.base);
+        self.pending.position(seq).or_else(|| bases.chain([self.last().head]).find(|position| position.seq == seq))
+    }
+
     /// Begins to look up the position of entry `seq`.
     pub(super) fn position(&self, seq: u64) -> Result<Position, OutboxFault> {
-        let bases = self.segments.iter().map(|segment| segment.base);
-        let known = bases.chain([self.last().head]).find(|position| position.seq == seq);
-        let known = known.or_else(|| self.pending.position(seq));
+        let known = self.position_in_memory(seq);
         if known.is_some() || seq <= self.tail().seq || seq > self.head().seq {
             return Ok(Position::Known(known));
         }

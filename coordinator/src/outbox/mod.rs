@@ -367,6 +367,24 @@ impl Outbox {
         Ok(lock(&*self.feed(destination)?).watch())
     }
 
+    /// As [`Outbox::read`], for a thread that must not wait for the disk. `None`: the entries are not in memory, or the feed is busy.
+    #[must_use]
+    pub fn try_read(&self, destination: &str, after: u64, max_bytes: usize) -> Option<Vec<FeedEntry>> {
+        self.try_feed(destination, |feed| feed.read_in_memory(after, max_bytes))
+    }
+
+    /// The position of entry `seq`, as [`Outbox::try_read`] would find it.
+    #[must_use]
+    pub fn try_position(&self, destination: &str, seq: u64) -> Option<Head> {
+        self.try_feed(destination, |feed| feed.position_in_memory(seq))
+    }
+
+    /// Looks at an open feed, unless a lock is taken. Its holder may wait for the disk.
+    fn try_feed<T>(&self, destination: &str, look: impl FnOnce(&Destination) -> Option<T>) -> Option<T> {
+        let shared = self.feeds.try_lock().ok()?.get(destination)?.clone();
+        look(&*shared.try_lock().ok()?)
+    }
+
     /// Reads entries after `after`, up to `max_bytes`. Returns at least one entry if any exists.
     ///
     /// # Errors

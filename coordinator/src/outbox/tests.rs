@@ -62,6 +62,24 @@ fn entries_are_read_back_in_bounded_pieces_and_over_a_restart() {
 }
 
 #[test]
+fn a_read_that_must_not_wait_finds_only_entries_in_memory() {
+    let folder = tempfile::tempdir().unwrap();
+    let (outbox, (entries, heads)) = (Outbox::open(folder.path()).unwrap(), entries(10, "x"));
+    assert_eq!(outbox.try_read(NODE, 0, 4_000), None, "opening a feed reads its folder");
+    append(&outbox, &entries[..6]);
+    outbox.take(&to_node(&entries[6..])).unwrap();
+    for after in 0..=10 {
+        let (read, head) = (outbox.read(NODE, after, 4_000).unwrap(), heads[usize::try_from(after).unwrap()]);
+        assert_eq!(outbox.try_read(NODE, after, 4_000), (after >= 6).then_some(read));
+        assert_eq!(outbox.try_position(NODE, after), (after == 0 || after >= 6).then_some(head));
+    }
+    assert_eq!((outbox.try_read(NODE, 6, 0).unwrap(), outbox.try_position(NODE, 11)), (entries[6..7].to_vec(), None));
+    let feed = outbox.feed(NODE).unwrap();
+    let _writing = lock(&feed);
+    assert_eq!((outbox.try_read(NODE, 6, 4_000), outbox.try_position(NODE, 7)), (None, None));
+}
+
+#[test]
 fn many_busy_feeds_do_not_wait_for_large_writes() {
     let folder = tempfile::tempdir().unwrap();
     let outbox = Outbox::open(folder.path()).unwrap();
