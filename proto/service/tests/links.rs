@@ -242,6 +242,23 @@ async fn a_slow_consumer_bounds_what_is_under_way() {
     link.stopped().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backlog_is_under_way_half_a_mebibyte_at_a_time_and_applied_in_smaller_parts() {
+    let (books, log) = (Arc::new(Books::default()), Log::new(node_feed()));
+    books.blocked.send_replace(true);
+    log.append(3_000, 0, 1_024);
+    let server = insecure(&books, &log, FREE);
+    let link = Link::push(&log, &[server.address.to_string()]);
+    eventually("the window is full", || log.reads.lock().unwrap().len() == MAX_UNACKNOWLEDGED).await;
+    let under_way: usize = log.reads.lock().unwrap().iter().map(|(_, entries)| entries).sum();
+    assert!((450..=512).contains(&under_way), "{under_way}");
+    books.blocked.send_replace(false);
+    eventually("everything is acknowledged", || link.state.acknowledged_seq() == 3_000).await;
+    assert_eq!(books.effects(), up_to(3_000));
+    assert!(books.state.lock().unwrap().most_applied < under_way);
+    link.stopped().await;
+}
+
 /// Applies an earlier session's entries while the current session waits, so that the consumer jumps to `head`.
 fn overtake(books: &Books, feed: &FeedId, head: Head, effects: std::ops::RangeInclusive<i64>) {
     {

@@ -40,9 +40,11 @@ pub use state::{LinkSnapshot, LinkState};
 /// Maximum unacknowledged batches in flight.
 pub const MAX_UNACKNOWLEDGED: usize = 8;
 /// Approximate size limit of a batch, in bytes. A larger entry is sent alone.
-pub const MAX_BATCH_BYTES: usize = 256 * 1024;
-/// Bytes of entries that a consumer takes in one go, so that a backlog is made durable in few writes.
-const MAX_APPLY_BYTES: usize = 1024 * 1024;
+///
+/// A link's buffers grow to several batches and never shrink, and a leader has two links for each node.
+pub const MAX_BATCH_BYTES: usize = 64 * 1024;
+/// Bytes of entries that a consumer takes in one go, so that a backlog is made durable in few writes. The other half of the window travels meanwhile.
+const MAX_APPLY_BYTES: usize = MAX_UNACKNOWLEDGED * MAX_BATCH_BYTES / 2;
 
 /// Why a source can't serve its feed.
 #[derive(Debug, thiserror::Error)]

@@ -255,6 +255,8 @@ async fn give_pull<S: FeedSource>(
                     None => return Ok(()),
                     Some(PullRequest { message: Some(pull_request::Message::Ack(ack)) }) => {
                         window.acknowledge(ack.cursor.as_ref()).await?;
+                        // Neither step has to wait, so a flood of acknowledgements would keep this thread.
+                        tokio::task::coop::consume_budget().await;
                     }
                     Some(_) => return Err(no_hello(&"and has one only")),
                 }

@@ -124,6 +124,8 @@ pub struct BooksState {
     /// Every n-th `apply` becomes durable and then fails, so that its acknowledgement is lost.
     pub fail_every: usize,
     pub applies: usize,
+    /// Most entries in one `apply`.
+    pub most_applied: usize,
     pub refuse: Option<Reason>,
 }
 
@@ -159,6 +161,7 @@ impl FeedSink for Books {
             }
         }
         state.applies += 1;
+        state.most_applied = state.most_applied.max(entries.len());
         if state.fail_every > 0 && state.applies.is_multiple_of(state.fail_every) {
             return Err(Reject::new(Reason::Overloaded, "the acknowledgement is lost on purpose"));
         }
