@@ -136,7 +136,7 @@ impl FeedSink for NodeFacts {
         self.handle.submit(command).await.map(|_| ())
     }
 
-    async fn apply(&self, feed: &FeedId, mut entries: Vec<FeedEntry>) -> Result<Head, Reject> {
+    async fn apply(&self, feed: &FeedId, entries: Vec<FeedEntry>) -> Result<Head, Reject> {
         let principal = Principal { kind: PrincipalKind::Node, id: node_of(feed)?.to_string() };
         let feed_ref = FeedRef::from(feed);
         // No node writes one as large; a stranger's would hold up the log for everybody.
@@ -145,9 +145,10 @@ impl FeedSink for NodeFacts {
                 format!("entry {} has {} bytes, and holds at most {MAX_ENTRY_BYTES}", entry.seq, entry.body.len());
             return Err(Reject::new(Reason::TextTooLong, message).field("batch.entries"));
         }
-        let mut cursor = None;
-        while !entries.is_empty() {
-            let rest = entries.split_off(validate::cut_batch(&entries, MAX_COMMAND_BYTES)?.min(entries.len()));
+        let (mut cursor, mut rest) = (None, entries.into_iter());
+        while !rest.as_slice().is_empty() {
+            let count = validate::cut_batch(rest.as_slice(), MAX_COMMAND_BYTES)?;
+            let entries: Vec<FeedEntry> = rest.by_ref().take(count).collect();
             validate::facts(&feed_ref, &entries)?;
             let facts = ApplyFacts { feed: Some(feed_ref.clone()), entries };
             let command = Command {
@@ -163,7 +164,6 @@ impl FeedSink for NodeFacts {
                     return Err(Reject::new(Reason::OutcomeUnknown, "facts were answered with something else"));
                 }
             }
-            entries = rest;
         }
         match cursor {
             Some(cursor) => Ok(cursor),

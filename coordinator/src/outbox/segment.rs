@@ -13,6 +13,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
+use bytes::{Buf, Bytes};
 use prost::Message;
 use prost::encoding::{WireType, encode_key, encode_varint, uint64};
 use stockmesh_proto::entry::Head;
@@ -29,7 +30,8 @@ pub(super) const RECORD_HEADER: usize = 8;
 const MAX_RECORD: usize = 8 << 20;
 /// Bytes of file between two index marks. Each mark costs 16 bytes of memory.
 const MARK_EVERY_BYTES: u64 = 64 << 10;
-const READ_CHUNK: usize = 256 << 10;
+/// Bytes read from a file at once. The entries of a chunk share its memory.
+pub(super) const READ_CHUNK: usize = 64 << 10;
 
 /// One file.
 pub(super) struct Segment {
@@ -292,13 +294,12 @@ pub(super) struct Records<'a> {
     /// Offset of `buffer[0]` in the file.
     at: u64,
     end: u64,
-    buffer: Vec<u8>,
-    used: usize,
+    buffer: Bytes,
 }
 
 impl<'a> Records<'a> {
     pub(super) fn new(file: &'a File, at: u64, end: u64) -> Self {
-        Self { file, at, end, buffer: Vec::new(), used: 0 }
+        Self { file, at, end, buffer: Bytes::new() }
     }
 
     /// The next record with its start and end offsets; `None` at the end, or at a torn record.
@@ -306,38 +307,38 @@ impl<'a> Records<'a> {
         if !self.fill(RECORD_HEADER)? {
             return Ok(None);
         }
-        let header = &self.buffer[self.used..self.used + RECORD_HEADER];
+        let header = &self.buffer[..RECORD_HEADER];
         let number = |at: usize| u32::from_be_bytes([header[at], header[at + 1], header[at + 2], header[at + 3]]);
         let (length, crc32) = (number(0) as usize, number(4));
         if length > MAX_RECORD || !self.fill(RECORD_HEADER + length)? {
             return Ok(None);
         }
-        let payload = &self.buffer[self.used + RECORD_HEADER..self.used + RECORD_HEADER + length];
-        if crc32fast::hash(payload) != crc32 {
+        let payload = self.buffer.slice(RECORD_HEADER..RECORD_HEADER + length);
+        if crc32fast::hash(&payload) != crc32 {
             return Ok(None);
         }
         let Ok(entry) = FeedEntry::decode(payload) else { return Ok(None) };
-        let offset = self.at + self.used as u64;
-        self.used += RECORD_HEADER + length;
-        Ok(Some((entry, offset, self.at + self.used as u64)))
+        let offset = self.at;
+        self.buffer.advance(RECORD_HEADER + length);
+        self.at += (RECORD_HEADER + length) as u64;
+        Ok(Some((entry, offset, self.at)))
     }
 
-    /// Ensures that `wanted` bytes are buffered after `used`. Returns false if the file ends first.
+    /// Ensures that `wanted` bytes are buffered. Returns false if the file ends first.
     fn fill(&mut self, wanted: usize) -> std::io::Result<bool> {
-        if self.buffer.len() - self.used >= wanted {
+        if self.buffer.len() >= wanted {
             return Ok(true);
         }
-        self.buffer.drain(..self.used);
-        self.at += self.used as u64;
-        self.used = 0;
-        let have = self.buffer.len();
-        let left = usize::try_from(self.end.saturating_sub(self.at + have as u64)).unwrap_or(usize::MAX);
-        if have + left < wanted {
+        let left = usize::try_from(self.end.saturating_sub(self.at)).unwrap_or(usize::MAX);
+        if left < wanted {
             return Ok(false);
         }
-        let take = left.min(READ_CHUNK.max(wanted - have));
-        self.buffer.resize(have + take, 0);
-        self.file.read_exact_at(&mut self.buffer[have..], self.at + have as u64)?;
+        // A short chunk takes the full size too: the allocator keeps a page for each size on each thread.
+        let size = READ_CHUNK.max(wanted);
+        let mut chunk = Vec::with_capacity(size);
+        chunk.resize(size.min(left), 0);
+        self.file.read_exact_at(&mut chunk, self.at)?;
+        self.buffer = chunk.into();
         Ok(true)
     }
 }

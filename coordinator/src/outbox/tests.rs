@@ -3,6 +3,7 @@
 use stockmesh_proto::feed::v1::EntryBody;
 use stockmesh_types::FeedId;
 
+use super::segment::READ_CHUNK;
 use super::*;
 
 const NODE: &str = "node/dc-1";
@@ -58,6 +59,25 @@ fn entries_are_read_back_in_bounded_pieces_and_over_a_restart() {
         assert_eq!(outbox.read(NODE, 499, 0).unwrap(), entries[499..], "one at least");
         assert!(outbox.read(NODE, 500, 4_000).unwrap().is_empty());
         assert_eq!(outbox.position(NODE, 123).unwrap(), Some(heads[123]));
+    }
+}
+
+#[test]
+fn records_are_read_wherever_a_chunk_of_their_file_ends() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut head = Head::START;
+    // A chunk begins with a long record. It ends in that record, or at each byte of the short one after it.
+    let lengths = (READ_CHUNK - 120..READ_CHUNK).flat_map(|long| [long, 1]).chain([3 * READ_CHUNK, 1]);
+    let body = |length| EntryBody { request_id: "x".repeat(length), ..EntryBody::default() };
+    let entries: Vec<FeedEntry> = lengths.map(|length| head.append(&feed(), &body(length))).collect();
+    let outbox = Outbox::open(folder.path()).unwrap();
+    append(&outbox, &entries);
+    for outbox in [outbox.clone(), Outbox::open(folder.path()).unwrap()] {
+        assert!(outbox.read(NODE, 0, usize::MAX).unwrap() == entries);
+        for (after, pair) in (0..).step_by(2).zip(entries.chunks(2)) {
+            let bytes = pair.iter().map(|entry| entry.body.len() + 48).sum();
+            assert!(outbox.read(NODE, after, bytes).unwrap() == pair, "after {after}");
+        }
     }
 }
 
