@@ -5,8 +5,10 @@ use crate::codec::{Reader, Writer};
 use crate::cow::cache_lines;
 
 const BITS_PER_ID: usize = 16;
+/// Blocks in a part: 4 KiB. Each merge makes a larger filter, and only parts of one size can reuse the memory of the old filter.
+const PART: usize = 128;
 
-/// A part of the filter within one cache line. An id sets one bit in each half of each word.
+/// Bits of the filter within one cache line. An id sets one bit in each half of each word.
 #[derive(Clone, Copy, Debug, Default)]
 #[repr(align(32))]
 struct Block([u64; 4]);
@@ -22,12 +24,21 @@ impl Block {
 
 /// Never without a block.
 #[derive(Clone, Debug)]
-pub(super) struct Filter(Box<[Block]>);
+pub(super) struct Filter {
+    blocks: usize,
+    /// All but the last are full.
+    parts: Box<[Box<[Block]>]>,
+}
 
 impl Filter {
     /// An empty filter with room for so many ids. It takes more ids too, and then errs more often.
     pub fn with_room(ids: usize) -> Self {
-        Self(vec![Block::default(); blocks(ids)].into())
+        Self::of_blocks(blocks(ids), Block::default)
+    }
+
+    fn of_blocks(blocks: usize, mut next: impl FnMut() -> Block) -> Self {
+        let part = |first: usize| (first..blocks.min(first + PART)).map(|_| next()).collect();
+        Self { blocks, parts: (0..blocks).step_by(PART).map(part).collect() }
     }
 
     /// The filter of these slots.
@@ -39,13 +50,14 @@ impl Filter {
 
     /// Adds a hash or slot.
     pub fn add(&mut self, hash: u64) {
-        let at = home(hash, self.0.len());
-        self.0[at].0.iter_mut().zip(Block::of(hash).0).for_each(|(word, bits)| *word |= bits);
+        let at = home(hash, self.blocks);
+        self.parts[at / PART][at % PART].0.iter_mut().zip(Block::of(hash).0).for_each(|(word, bits)| *word |= bits);
     }
 
     /// Adds many slots. Loads the blocks front to back first, which is far quicker than a cache miss for each.
     pub fn add_all(&mut self, slots: &[u64]) {
-        std::hint::black_box(cache_lines(&self.0).fold(0, |all, block| all ^ block.0[0]));
+        let lines = self.parts.iter().flat_map(|part| cache_lines(part));
+        std::hint::black_box(lines.fold(0, |all, block| all ^ block.0[0]));
         slots.iter().for_each(|slot| self.add(*slot));
     }
 
@@ -60,27 +72,53 @@ impl Filter {
     }
 
     fn block(&self, hash: u64) -> &Block {
-        &self.0[home(hash, self.0.len())]
+        let at = home(hash, self.blocks);
+        &self.parts[at / PART][at % PART]
     }
 
     pub fn write(&self, to: &mut Writer) {
-        self.0.iter().for_each(|block| to.words(&block.0));
+        self.parts.iter().flatten().for_each(|block| to.words(&block.0));
     }
 
     /// Reads a filter with room for so many ids. `None`: the bytes end early.
     pub fn read(from: &mut Reader<'_>, ids: usize) -> Option<Self> {
         let mut words = from.words(4 * blocks(ids) as u64).ok()?;
-        let block = |_| Block(std::array::from_fn(|_| words.next().unwrap_or(0)));
-        Some(Self((0..blocks(ids)).map(block).collect()))
+        Some(Self::of_blocks(blocks(ids), || Block(std::array::from_fn(|_| words.next().unwrap_or(0)))))
     }
 
     /// Bytes of the blocks.
     #[cfg(test)]
     pub fn memory(&self) -> usize {
-        size_of_val(&*self.0)
+        self.parts.iter().map(|part| size_of_val(&**part)).sum()
     }
 }
 
 fn blocks(ids: usize) -> usize {
     (ids * BITS_PER_ID).div_ceil(8 * size_of::<Block>()).max(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_filter_is_saved_as_one_row_of_blocks_wherever_its_last_part_ends() {
+        for ids in [0, 1, 16 * PART - 1, 16 * PART, 16 * PART + 1, 40 * PART] {
+            let slots: Vec<u64> = (1..=ids as u64).map(|n| n.wrapping_mul(0x9e37_79b9_7f4a_7c15)).collect();
+            let mut row = vec![[0; 4]; blocks(ids)];
+            for slot in &slots {
+                let words = row[home(*slot, blocks(ids))].iter_mut();
+                words.zip(Block::of(*slot).0).for_each(|(word, bits)| *word |= bits);
+            }
+            let (mut saved, mut expected) = (Writer::default(), Writer::default());
+            Filter::of(&slots).write(&mut saved);
+            expected.words(row.as_flattened());
+            assert!(saved.bytes == expected.bytes, "{ids} ids");
+
+            let read = Filter::read(&mut Reader::new(&saved.bytes), ids).unwrap();
+            assert!(slots.iter().all(|slot| read.may_have(*slot)), "{ids} ids");
+            assert!(read.parts.iter().all(|part| size_of_val(&**part) <= 4_096));
+            assert!(Filter::read(&mut Reader::new(&saved.bytes[1..]), ids).is_none());
+        }
+    }
 }
