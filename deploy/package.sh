@@ -3,7 +3,7 @@
 #
 #   deploy/package.sh target/release dist        # writes dist/stockmesh_VERSION_ARCHITECTURE.deb, and prints its path
 #
-# The package has every program, stripped, with completions, systemd units and settings. deploy/install.md says how it is used.
+# The package has every program, stripped, with completions, systemd units and settings. docs/start/install.md says how it is used.
 set -euo pipefail
 [ $# = 2 ] || { echo "usage: $0 FOLDER_OF_PROGRAMS FOLDER_OF_THE_PACKAGE" >&2; exit 2; }
 built="$(realpath "$1")"
@@ -41,7 +41,8 @@ for service in "${services[@]}"; do
     sed -e '/^# .*Install the binary as/d' -e 's|/usr/local/bin/|/usr/bin/|' "systemd/stockmesh-$service.service" \
         > "$root/usr/lib/systemd/system/stockmesh-$service.service"
 done
-install -D -m 644 -t "$root/usr/share/doc/stockmesh" ./*.md ../CHANGELOG.md
+install -D -m 644 -t "$root/usr/share/doc/stockmesh" ../CHANGELOG.md
+cp -r ../docs/. "$root/usr/share/doc/stockmesh"
 install -D -m 644 ../LICENSE "$root/usr/share/doc/stockmesh/copyright"
 install -D -m 644 -t "$root/usr/share/doc/stockmesh/monitoring" monitoring/*
 install -D -m 644 -t "$root/usr/share/doc/stockmesh/move-in" move-in/*

@@ -35,7 +35,7 @@ from handheld import Shop
 
 MEDUSA = "2.21.2"
 HERE = Path(__file__).resolve().parent
-PLUGIN = HERE.parent / "coordinator/desk/shops/medusa"
+PLUGIN = HERE.parent / "desk/shops/medusa"
 # One item for each rush, so that none sees the units of another.
 ITEMS = ["LAMP", "KETTLE-STEEL", "TEAPOT"]
 # Items of the orders that are paid by card. The second has a shipping profile of its own.

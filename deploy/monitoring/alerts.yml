@@ -1,4 +1,4 @@
-# Prometheus rules for Stockmesh. Each alert says what is at stake; what to do stands in deploy/operations.md.
+# Prometheus rules for Stockmesh. Each alert says what is at stake; what to do stands in docs/operate/operations.md.
 groups:
   - name: stockmesh-coordinator
     rules:

@@ -7,21 +7,21 @@ use stockmesh_tests::tree::{dependencies, files, read, root, rust_files};
 
 const CORES: [&str; 11] = [
     "proto/types",
-    "proto/tables",
-    "proto/sheets",
-    "proto/formats",
-    "proto/pricing",
+    "lib/tables",
+    "lib/sheets",
+    "lib/formats",
+    "lib/pricing",
     "proto/json",
     "node/core",
     "coordinator/core",
     "coordinator/planner",
-    "coordinator/desk/core",
+    "desk/core",
     "finance/core",
 ];
-/// Services by folder, with the prefix of their package names. The desk is a separate service, although it is in the coordinator's folder.
+/// Services by folder, with the prefix of their package names.
 const SERVICES: [(&str, &str); 4] = [
     ("node/", "stockmesh-node"),
-    ("coordinator/desk/", "stockmesh-desk"),
+    ("desk/", "stockmesh-desk"),
     ("coordinator/", "stockmesh-coordinator"),
     ("finance/", "stockmesh-finance"),
 ];
@@ -147,20 +147,26 @@ fn services_meet_only_in_the_contract() {
             let other = SERVICES
                 .iter()
                 .find(|(_, package)| *package != own.1 && (name == package || name == &format!("{package}-core")));
-            assert!(other.is_none(), "{manifest} depends on {name}: services meet in proto/, never in each other.");
+            assert!(
+                other.is_none(),
+                "{manifest} depends on {name}: services meet in proto/ and lib/, never in each other."
+            );
         }
     }
 }
 
 #[test]
-fn the_contract_knows_no_service() {
-    for manifest in
-        ["proto/Cargo.toml", "proto/types/Cargo.toml", "proto/tables/Cargo.toml", "proto/service/Cargo.toml"]
-    {
-        let ours: Vec<_> = dependencies(manifest)
+fn the_contract_and_the_libraries_know_no_service() {
+    let is_shared =
+        |path: &String| path.ends_with("/Cargo.toml") && ["proto/", "lib/"].iter().any(|top| path.starts_with(top));
+    for manifest in files().into_iter().filter(is_shared) {
+        let ours: Vec<_> = dependencies(&manifest)
             .into_iter()
             .filter(|name| SERVICES.iter().any(|(_, package)| name.starts_with(package)))
             .collect();
-        assert!(ours.is_empty(), "{manifest} depends on {ours:?}: the contract stands below the services.");
+        assert!(
+            ours.is_empty(),
+            "{manifest} depends on {ours:?}: the contract and the libraries stand below the services."
+        );
     }
 }

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use stockmesh_tests::tree::{files, read, root, rust_files};
 
+const LAYOUT: [&str; 10] = ["proto", "lib", "node", "coordinator", "finance", "desk", "sim", "deploy", "tests", "docs"];
+
 #[test]
 fn every_module_says_what_it_is_for() {
     let silent: Vec<_> = rust_files().into_iter().filter(|path| !read(path).trim_start().starts_with("//!")).collect();
@@ -97,13 +99,12 @@ fn panels_have_something_to_show_at_any_scrape_interval() {
 
 #[test]
 fn the_top_folder_is_the_owners_layout() {
-    let layout = ["proto", "node", "coordinator", "finance", "sim", "deploy", "tests"];
     let folders: BTreeSet<String> = files()
         .iter()
         .filter_map(|path| path.split_once('/').map(|(top, _)| top.to_owned()))
         .filter(|top| !top.starts_with('.'))
         .collect();
-    let extra: Vec<_> = folders.iter().filter(|top| !layout.contains(&top.as_str())).collect();
+    let extra: Vec<_> = folders.iter().filter(|top| !LAYOUT.contains(&top.as_str())).collect();
     assert!(extra.is_empty(), "folders at the top that the layout does not have: {extra:?}");
 }
 
@@ -119,29 +120,10 @@ fn expanded(text: &str) -> Vec<String> {
 
 #[test]
 fn documents_name_only_what_is_there() {
-    let tops = ["proto", "node", "coordinator", "finance", "sim", "tests", "deploy", ".ci"];
+    let tops = [&LAYOUT[..], &[".ci"]].concat();
     let files = files();
     let mut gone = Vec::new();
-    for document in [
-        "README.md",
-        "ARCHITECTURE.md",
-        "coordinator/core/src/rights/promise-rights.md",
-        "deploy/files.md",
-        "deploy/imports.md",
-        "deploy/install.md",
-        "deploy/limits.md",
-        "deploy/messages.md",
-        "deploy/moving-in.md",
-        "deploy/operations.md",
-        "deploy/partners.md",
-        "deploy/payments.md",
-        "deploy/prices.md",
-        "deploy/refunds.md",
-        "deploy/shipping.md",
-        "deploy/shops.md",
-        "deploy/walkthrough.md",
-        "tests/measurements.md",
-    ] {
+    for document in files.iter().filter(|path| path.ends_with(".md") && *path != "CHANGELOG.md") {
         for quoted in read(document).split('`').skip(1).step_by(2).flat_map(expanded) {
             if !quoted.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c)) {
                 continue;

@@ -361,9 +361,9 @@ mod tests {
 
     #[test]
     fn many_orders_are_read_before_the_first_is_sent() {
-        let array = include_bytes!("../../../proto/tables/samples/place-many-array.json");
+        let array = include_bytes!("../../../lib/tables/samples/place-many-array.json");
         assert_eq!(placed(array), Ok(vec!["A1".to_owned()]));
-        let lines = include_bytes!("../../../proto/tables/samples/place-many-all-refused.jsonl");
+        let lines = include_bytes!("../../../lib/tables/samples/place-many-all-refused.jsonl");
         assert_eq!(placed(lines), Ok(vec!["p-1".to_owned()]));
         let good = String::from_utf8_lossy(lines).into_owned();
         let told = placed(format!("{good}{{}}\n{good}{{\"order_id\":3}}\n").as_bytes()).unwrap_err();

@@ -493,9 +493,9 @@ mod tests {
         assert_eq!(data.carriers[0].services[0].zones[0].steps[1].price_minor, 520);
         assert_eq!(data.profiles[0].bid_price_percent, Some(100));
         assert_eq!(data.calendars[0].holidays, ["2026-12-25", "2026-12-28"]);
-        let saved = include_str!("../../../proto/tables/samples/network-toml-dates.toml");
+        let saved = include_str!("../../../lib/tables/samples/network-toml-dates.toml");
         assert_eq!(parse(saved).unwrap().calendars[0].holidays, ["2026-12-25", "2026-12-28"]);
-        let empty = include_str!("../../../proto/tables/samples/network-empty.toml");
+        let empty = include_str!("../../../lib/tables/samples/network-empty.toml");
         assert_eq!(parse(empty).unwrap_err(), "the file is empty");
     }
 

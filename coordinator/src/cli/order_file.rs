@@ -411,7 +411,7 @@ mod tests {
 
     macro_rules! sample {
         ($name:literal) => {
-            include_bytes!(concat!("../../../proto/tables/samples/", $name))
+            include_bytes!(concat!("../../../lib/tables/samples/", $name))
         };
     }
 

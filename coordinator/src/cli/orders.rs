@@ -453,7 +453,7 @@ mod tests {
 
     #[test]
     fn options_beside_a_file_count() {
-        let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../proto/tables/samples/order-for-payment-option.json");
+        let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../lib/tables/samples/order-for-payment-option.json");
         let plain = order(&["--file", file]);
         assert_eq!((plain.payment_terms(), plain.channel.as_str()), (wire::PaymentTerms::Prepaid, "web"));
         let more = ["--payment", "on-account", "--channel", "phone", "--postal-code", "M1 1AA", "--vat-percent", "5"];

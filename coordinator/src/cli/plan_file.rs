@@ -260,9 +260,9 @@ mod tests {
         assert_eq!((read[1].variance_milli, read[1].lost_micro, read[1].stays), (2_250, 4_000_000, 1));
         assert!(stockmesh_tables::again::hold(text, &DEMAND, demands) > 100);
         // German for 1,800 kg, and a node in capitals.
-        let german = include_bytes!("../../../proto/tables/samples/lanes-german-1.800-kg-is-1.8.csv");
+        let german = include_bytes!("../../../lib/tables/samples/lanes-german-1.800-kg-is-1.8.csv");
         assert_eq!(lanes(german.to_vec()).unwrap()[0].capacity_grams, Some(1_800_000));
-        let capitals = include_bytes!("../../../proto/tables/samples/lanes-node-in-capitals.csv");
+        let capitals = include_bytes!("../../../lib/tables/samples/lanes-node-in-capitals.csv");
         assert_eq!(lanes(capitals.to_vec()).unwrap()[0].from, "dc-1");
     }
 

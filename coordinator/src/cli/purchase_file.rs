@@ -261,7 +261,7 @@ mod tests {
             table.rows(orders).map_err(|faults| faults.to_string())
         };
         assert!(stockmesh_tables::again::hold(&text, &FILE, wares) > 100);
-        let grouped = include_bytes!("../../../proto/tables/samples/purchases-1,234.56.csv");
+        let grouped = include_bytes!("../../../lib/tables/samples/purchases-1,234.56.csv");
         let (orders, problems) = read(&FILE.read(grouped.to_vec()).unwrap());
         assert_eq!((lines(&orders[0]), problems), (vec![(1, 10, 123_456)], vec![]));
     }

@@ -339,7 +339,7 @@ mod tests {
         assert_eq!(minor, [120_000, -120_000]);
         assert!(hold(sample, &COLUMNS, lines) > 100);
         // German for 1,200, and not 1.20.
-        let german = include_bytes!("../../../proto/tables/samples/journal-german-1.200-posted-as-1.20.csv");
+        let german = include_bytes!("../../../lib/tables/samples/journal-german-1.200-posted-as-1.20.csv");
         assert_eq!(lines(german.to_vec()).unwrap()[0].amount_minor, 120_000);
     }
 

@@ -477,7 +477,7 @@ mod tests {
         assert_eq!((read[0].quantity, read[0].net_minor, read[1].net_minor), (12_480, 2_496_000, 4_000));
         assert_eq!(read[2].landed_cost.as_ref().unwrap().receipts.len(), 2);
         assert!(stockmesh_tables::again::hold(sample, &COLUMNS, lines) > 100);
-        let long = include_bytes!("../../../proto/tables/samples/invoice-300-lines.csv");
+        let long = include_bytes!("../../../lib/tables/samples/invoice-300-lines.csv");
         assert_eq!(lines(long.to_vec()).unwrap().len(), 300);
     }
 

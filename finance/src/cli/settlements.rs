@@ -447,22 +447,22 @@ mod tests {
         for (name, file, dates) in [
             (
                 "a blank line",
-                &include_bytes!("../../../proto/tables/samples/bank-blank-line.csv")[..],
+                &include_bytes!("../../../lib/tables/samples/bank-blank-line.csv")[..],
                 &["2026-12-02"][..],
             ),
             (
                 "a separator at the end",
-                &include_bytes!("../../../proto/tables/samples/bank-trailing-separator.csv")[..],
+                &include_bytes!("../../../lib/tables/samples/bank-trailing-separator.csv")[..],
                 &["2026-12-02"],
             ),
             (
                 "days before months",
-                &include_bytes!("../../../proto/tables/samples/bank-dates.csv")[..],
+                &include_bytes!("../../../lib/tables/samples/bank-dates.csv")[..],
                 &["2026-12-02", "2026-12-03", "2026-12-04"],
             ),
             (
                 "a workbook",
-                &include_bytes!("../../../proto/tables/samples/bank.xlsx")[..],
+                &include_bytes!("../../../lib/tables/samples/bank.xlsx")[..],
                 &["2026-12-02", "2026-12-11", "2026-12-15"],
             ),
         ] {

@@ -26,7 +26,7 @@ fn files_of_other_systems_are_taken_once() {
         std::fs::write(&path, text).unwrap();
         path.to_str().unwrap().to_owned()
     };
-    let sample = |name: &str| format!("{}/../proto/formats/samples/{name}", env!("CARGO_MANIFEST_DIR"));
+    let sample = |name: &str| format!("{}/../lib/formats/samples/{name}", env!("CARGO_MANIFEST_DIR"));
     let finance = Finance::start(dir.path(), "127.0.0.1:0");
     let import = |words: &[&str]| finance.json(&[&["import"], words, &["--person", "ann"]].concat());
 

@@ -11,7 +11,7 @@ use crate::demo::DemoResult;
 pub const CHECK: Check = Check {
     name: "stories told",
     guarantee: "the desk knows every order, and says of each that it left, waits or is cancelled, as the coordinator does",
-    source: "coordinator/desk/README.md",
+    source: "docs/develop/desk.md",
     run,
 };
 

@@ -405,13 +405,13 @@ mod tests {
 
     #[test]
     fn files_of_other_countries_are_read_by_their_own_style() {
-        let semicolons = include_str!("../../../proto/tables/samples/replay-semicolons.csv");
+        let semicolons = include_str!("../../../lib/tables/samples/replay-semicolons.csv");
         let stream = read_text(semicolons, EXAMPLE).unwrap();
         let order = stream.orders().next().unwrap();
         // 11,90 with 19 % in it, on the third of November.
         assert_eq!((order.lines[0].price.sales_minor, order.placed_time_ms), (1_000, 1_793_697_300_000));
         assert_eq!(order.ship_to.country_code, "DE");
-        let days_first = include_str!("../../../proto/tables/samples/replay-uk-dates.csv");
+        let days_first = include_str!("../../../lib/tables/samples/replay-uk-dates.csv");
         let stream = read_text(days_first, EXAMPLE).unwrap();
         let days: Vec<i64> = stream.orders().map(|order| order.placed_time_ms / 86_400_000).collect();
         assert_eq!(days, [20_760, 20_770, 20_771]);

@@ -6,9 +6,9 @@ use stockmesh_proto::coordinator::v1::OrderState;
 use crate::desk::{Desk, rows};
 use crate::world::{World, balance, create_items, eventually, shipment};
 
-/// Copies a sample from `proto/formats`, with its dates moved into the past so that no order is ahead of the clock.
+/// Copies a sample from `lib/formats`, with its dates moved into the past so that no order is ahead of the clock.
 fn sample(world: &World, name: &str) -> String {
-    let path = format!("{}/../proto/formats/samples/{name}", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../lib/formats/samples/{name}", env!("CARGO_MANIFEST_DIR"));
     let text = std::fs::read_to_string(path).unwrap().replace("2026-12-", "2025-06-");
     let path = world.network.dir().join(name);
     std::fs::write(&path, text).unwrap();

@@ -441,7 +441,7 @@ async fn a_folder_brings_orders_and_payouts_and_unclear_ones_wait_for_a_person()
     let folders = Folders::describe(&mut world, "shop", &settings).await;
     let desk = Desk::of(&world);
     let sample = |name: &str| {
-        let path = format!("{}/../proto/formats/samples/{name}", env!("CARGO_MANIFEST_DIR"));
+        let path = format!("{}/../lib/formats/samples/{name}", env!("CARGO_MANIFEST_DIR"));
         std::fs::read_to_string(path).unwrap().replace("2026-12-", "2025-06-")
     };
 

@@ -7,8 +7,8 @@ use stockmesh_types::PrincipalKind;
 use crate::desk::{Desk, Said, rows};
 use crate::world::World;
 
-const INVOICE: &str = include_str!("../../../proto/formats/samples/invoice-ubl.xml");
-const PAYOUT: &str = include_str!("../../../proto/formats/samples/own-shopify-payments-payouts.csv");
+const INVOICE: &str = include_str!("../../../lib/formats/samples/invoice-ubl.xml");
+const PAYOUT: &str = include_str!("../../../lib/formats/samples/own-shopify-payments-payouts.csv");
 const STATEMENT: &str = ":20:X\n:25:GB1\n:60F:C250601GBP0,\n:61:250602C10,NTRFNONREF\n:62F:C250602GBP10,\n";
 const PURCHASE_ORDER: &str = "ISA*00**00**ZZ*SHOP*ZZ*WE*250601*1534*U*00401*1*0*P*>~GS*PO*SHOP*WE*20250601*1534*1*X*004010~ST*850*1~\
                               BEG*00*SA*P-1**{}~CUR*BY*GBP~N1*ST*Store*92*1~N4*Leeds**LS1 1AA*GB~PO1*1*5*EA*4.00**VN*MUG-1~SE*7*1~GE*1*1~IEA*1*1~";
