@@ -6,7 +6,6 @@
 use std::sync::Arc;
 
 use axum::Router;
-use rusqlite::Connection;
 use stockmesh_proto::feed::v1::EntryBody;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::access::{ask_for, carry_token};
@@ -23,7 +22,7 @@ use crate::keys::Keys;
 use crate::people::provider::Provider;
 use crate::people::sessions::Gate;
 use crate::readers::Readers;
-use crate::store::{Arrived, StoreError};
+use crate::store::{Arrived, Connection, StoreError};
 use crate::writer::Writer;
 
 /// Every capability, in the order in which they receive facts. Register a new capability here.
@@ -119,11 +118,11 @@ pub type Work = futures::future::BoxFuture<'static, ()>;
 
 /// A capability.
 pub trait Capability: Send + Sync {
-    /// Name under which the capability's migrations are counted. Never changes.
+    /// Name under which the capability's migrations are counted. Never changes, and is not `frame`.
     fn name(&self) -> &'static str;
 
-    /// Migrations that create the tables, oldest first. Never change a released migration: add another.
-    fn tables(&self) -> &'static [&'static str];
+    /// Migrations that create the tables, oldest first. Never change a released migration: add another. Checksums enforce it.
+    fn migrations(&self) -> &'static [&'static str];
 
     /// Whether the capability uses a fact of this writer. Only used facts are stored.
     fn uses(&self, _participant: &str, _fact: &Fact) -> bool {
@@ -134,24 +133,24 @@ pub trait Capability: Send + Sync {
     ///
     /// # Errors
     /// A fault: the desk stops.
-    fn take(&self, _connection: &Connection, _arrived: &Arrived<'_>) -> Result<(), StoreError> {
+    fn apply(&self, _connection: &Connection, _arrived: &Arrived<'_>) -> Result<(), StoreError> {
         Ok(())
     }
 
-    /// Whether the capability has taken this entry from another feed. After a restore of the group, the coordinator's facts can arrive both in its
+    /// Whether the capability has applied this entry from another feed. After a restore of the group, the coordinator's facts can arrive both in its
     /// feed to the desk and in its feed to finance.
     ///
     /// # Errors
     /// A fault.
-    fn has_taken(&self, _connection: &Connection, _participant: &str, _body: &EntryBody) -> Result<bool, StoreError> {
+    fn has_applied(&self, _connection: &Connection, _participant: &str, _body: &EntryBody) -> Result<bool, StoreError> {
         Ok(false)
     }
 
-    /// Empties the tables that [`Self::take`] fills. All stored facts are replayed afterwards.
+    /// Empties the tables that [`Self::apply`] fills. All stored facts are replayed afterwards.
     ///
     /// # Errors
     /// A fault.
-    fn forget(&self, _connection: &Connection) -> Result<(), StoreError> {
+    fn reset(&self, _connection: &Connection) -> Result<(), StoreError> {
         Ok(())
     }
 

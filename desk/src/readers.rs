@@ -4,12 +4,11 @@ use std::any::Any;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use rusqlite::Connection;
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-use crate::store::{Stop, StoreError, open_reader};
+use crate::store::{Connection, Stop, open_reader, params};
 
 /// Reads at a time; more wait.
 const READERS: usize = 8;
@@ -67,7 +66,7 @@ impl Readers {
         let work = tokio::task::spawn_blocking(move || {
             let kept = idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
             let connection = kept.map_or_else(|| open_reader(&path), Ok)?;
-            let snapshot = |sql| connection.execute_batch(sql).map_err(StoreError::from);
+            let snapshot = |sql| connection.execute(sql, params![]);
             snapshot("BEGIN")?;
             let result = read(&connection);
             snapshot("COMMIT")?;

@@ -16,7 +16,7 @@ use tonic::{Request, Response, Status};
 use crate::capability::Desk;
 use crate::copy::{AGE, age_seconds, last_take_over};
 use crate::orders;
-use crate::store::cursors;
+use crate::store::{Connection, cursors};
 
 /// Status and figures.
 #[derive(Clone)]
@@ -34,7 +34,7 @@ struct Known {
 
 impl Standing {
     async fn known(&self) -> Result<Known, Reject> {
-        let read = |connection: &rusqlite::Connection| {
+        let read = |connection: &Connection| {
             let (orders, facts) = orders::counts(connection)?;
             let payments = crate::payments::waiting(connection)?;
             let messages = crate::messages::waiting(connection)?;

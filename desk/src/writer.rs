@@ -8,11 +8,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 
-use rusqlite::Connection;
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::{mpsc, oneshot};
 
-use crate::store::{Stop, Store, StoreError};
+use crate::store::{Connection, Stop, Store, StoreError, params};
 
 /// Queue length. When the queue is full, callers wait before submitting more work.
 const QUEUE: usize = 64;
@@ -50,16 +49,16 @@ impl Writer {
             if closed.load(Ordering::Relaxed) {
                 return Ok(Box::new(move || drop(reply.send(Err(gone())))));
             }
-            connection.execute_batch("SAVEPOINT work")?;
+            connection.execute("SAVEPOINT work", params![])?;
             let outcome = match work(connection) {
                 Ok(value) => Ok(value),
                 Err(Stop::Reject(reject)) => {
-                    connection.execute_batch("ROLLBACK TO work")?;
+                    connection.execute("ROLLBACK TO work", params![])?;
                     Err(reject)
                 }
                 Err(Stop::Fault(fault)) => return Err(fault),
             };
-            connection.execute_batch("RELEASE work")?;
+            connection.execute("RELEASE work", params![])?;
             // An error means that nobody waits any more.
             Ok(Box::new(move || drop(reply.send(outcome))))
         });
@@ -124,14 +123,14 @@ pub fn start(store: Store, mut committed: impl FnMut() + Send + 'static) -> std:
 fn write(store: &Store, mut waiting: mpsc::Receiver<Work>, committed: &mut impl FnMut()) -> Result<(), StoreError> {
     let connection = store.connection();
     while let Some(first) = waiting.blocking_recv() {
-        connection.execute_batch("BEGIN IMMEDIATE")?;
+        connection.execute("BEGIN IMMEDIATE", params![])?;
         let mut answers = Vec::new();
         let mut next = Some(first);
         while let Some(work) = next {
             answers.push(work(connection)?);
             next = if answers.len() < MAX_BATCH { waiting.try_recv().ok() } else { None };
         }
-        connection.execute_batch("COMMIT")?;
+        connection.execute("COMMIT", params![])?;
         committed();
         answers.into_iter().for_each(|answer| answer());
     }

@@ -1,9 +1,7 @@
 //! Finds deliveries that keep failing: to webhook endpoints, the mail server, shops, payment providers and carriers.
 
-use rusqlite::Connection;
-
 use crate::capability::Desk;
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 use crate::{payments, shops, webhooks};
 
 /// How long a delivery must keep failing to raise an exception, milliseconds.

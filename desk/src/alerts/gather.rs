@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::alerts::Raised;
 use stockmesh_proto::coordinator::v1::NetworkException;
@@ -23,7 +22,7 @@ use super::tables::{self, Open};
 use crate::capability::Desk;
 use crate::orders::order_of;
 use crate::payments::problems;
-use crate::store::{StoreError, facts_after};
+use crate::store::{Connection, StoreError, facts_after};
 use crate::{partners, shipping, webhooks};
 
 /// Facts that are read at a time.
@@ -202,8 +201,8 @@ pub async fn gather(desk: &Arc<Desk>) -> Result<bool, Reject> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::Store;
     use crate::store::history::History;
+    use crate::store::{Store, params};
 
     fn open(id: &str, order_id: &str) -> Open {
         let (order_id, text) = (order_id.to_owned(), "12.50 GBP".to_owned());
@@ -218,9 +217,8 @@ mod tests {
         let store = Store::open(dir.path(), "main").unwrap();
         let connection = store.connection();
         let told = || -> Vec<(String, String)> {
-            let mut statement = connection.prepare("SELECT type, subject FROM event ORDER BY number").unwrap();
-            let rows = statement.query_map([], |row| Ok((row.get(0)?, row.get(1)?))).unwrap();
-            rows.map(Result::unwrap).collect()
+            let sql = "SELECT type, subject FROM event ORDER BY number";
+            connection.all_with(sql, params![], |row| Ok((row.get("type")?, row.get("subject")?))).unwrap()
         };
         let both = || vec![open("statement/s-1/1/NOT_MATCHED", ""), open("payout/p-1/2/MORE_THAN_OPEN", "o-1")];
         stand(connection, BOOKS, both()).unwrap();
@@ -242,7 +240,7 @@ mod tests {
     fn only_a_cut_kind_of_the_books_keeps_its_missing_differences() {
         let history = History::of("");
         let file = history.open();
-        let connection = file.unchecked_transaction().unwrap();
+        let connection = file.transaction().unwrap();
         let many = |kind: &'static str, count| (0..count).map(move |n| open(&format!("{kind}/{n}"), ""));
         stand(&connection, BOOKS, vec![open("payout/old", ""), open("invoice/old", "")]).unwrap();
         stand(&connection, BOOKS, many("payout", MAX_PAGE_SIZE).chain(many("invoice", 9)).collect()).unwrap();
@@ -256,10 +254,10 @@ mod tests {
             "INSERT INTO payment_problem SELECT 'o-' || n, 'PAYMENT_DISPUTED', '', '', 1, 0 FROM series WHERE n <= 1200;",
         );
         let file = history.open();
-        let connection = file.unchecked_transaction().unwrap();
+        let connection = file.transaction().unwrap();
         from_orders(&connection).unwrap();
         let change = "UPDATE payment_problem SET order_id = 'z-new' WHERE order_id = 'o-1'";
-        connection.execute(change, []).unwrap();
+        connection.execute(change, params![]).unwrap();
         from_orders(&connection).unwrap();
         let known = tables::open_of(&connection, PAYMENTS).unwrap();
         assert_eq!((known.len(), known[1_199].raised.order_id.as_str()), (1_200, "z-new"));

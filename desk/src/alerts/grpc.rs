@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::alerts::{Raised, check, codes_of};
 use stockmesh_proto::convert::required;
 use stockmesh_proto::desk::v1::alert_service_server::AlertService;
@@ -19,9 +18,9 @@ use tonic::{Request, Response, Status};
 
 use super::OF_BOOKS;
 use super::gather::{BOOKS, PARCELS, PARTNERS, PAYMENTS};
-use super::tables::{self, Open, Wanted};
+use super::tables::{self, ExceptionFilter, Open};
 use crate::capability::Desk;
-use crate::store::note;
+use crate::store::{Connection, audit};
 use crate::{partners, payments, shipping};
 
 /// Maximum number of alerts.
@@ -77,7 +76,7 @@ impl AlertService for Handlers {
         }
         let without = GUARDED.into_iter().filter(|(_, method)| judge(method, &credentials).is_err());
         let without = without.map(|(source, _)| source).collect();
-        let wanted = Wanted { codes: codes_of(&owner, &code).map_err(refused)?, node, without };
+        let wanted = ExceptionFilter { codes: codes_of(&owner, &code).map_err(refused)?, node, without };
         let read = move |connection: &Connection| Ok(tables::open_after(connection, after, size + 1, &wanted)?);
         let mut open = self.0.readers.read(read).await.map_err(refused)?;
         let more = open.len() > size;
@@ -104,7 +103,7 @@ impl AlertService for Handlers {
                 return Err(Reject::new(Reason::TooManyLines, message).into());
             }
             tables::put(connection, &alert)?;
-            note(connection, &by, "alert.set", &alert.alert_id)?;
+            audit::record(connection, &by, "alert.set", &alert.alert_id)?;
             Ok(alert)
         };
         let alert = self.0.writer.run(change).await.map_err(refused)?;
@@ -127,7 +126,7 @@ impl AlertService for Handlers {
                 let message = format!("nobody called {id:?} gets exceptions");
                 return Err(Reject::new(Reason::UnknownAlert, message).field("alert_id").into());
             }
-            Ok(note(connection, &by, "alert.removed", &id)?)
+            Ok(audit::record(connection, &by, "alert.removed", &id)?)
         };
         self.0.writer.run(change).await.map_err(refused)?;
         Ok(Response::new(DeleteAlertResponse {}))

@@ -39,8 +39,8 @@ impl Capability for Alerts {
         "alerts"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        &[tables::TABLES]
+    fn migrations(&self) -> &'static [&'static str] {
+        &[tables::MIGRATION]
     }
 
     /// Keeps the facts for [`gather`], which reads them at its own pace, so that a rebuild notifies nobody twice.

@@ -6,7 +6,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::alerts::{Raised, letter, minutes, wants};
 use stockmesh_desk_core::messages::Letter;
 use stockmesh_service::clock::now_ms;
@@ -14,10 +13,10 @@ use stockmesh_types::Reject;
 use tokio::sync::watch;
 
 use super::gather::gather;
-use super::tables::{self, Kept, Wanted};
+use super::tables::{self, AlertRow, ExceptionFilter};
 use crate::capability::Desk;
 use crate::messages::{Draft, Mail, html_of};
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 use crate::web::locale::Locale;
 
 /// Interval for gathering and mailing exceptions, so that exceptions with one cause arrive together.
@@ -53,7 +52,7 @@ fn interval(desk: &Desk) -> Duration {
 /// The exceptions to mail to a recipient now, and the number of the last one examined; `None`: no mail is due.
 fn due(
     connection: &Connection,
-    kept: &Kept,
+    kept: &AlertRow,
     today: &str,
     minute: i64,
 ) -> Result<Option<(Vec<Raised>, u64)>, StoreError> {
@@ -64,7 +63,7 @@ fn due(
     let (mut found, mut last) = (Vec::new(), if is_daily { 0 } else { kept.told });
     // Only the recipient's own exceptions count towards the limit, so that nobody else's backlog hides them.
     while found.len() < MOST {
-        let page = tables::open_after(connection, last, PAGE.min(MOST - found.len()), &Wanted::default())?;
+        let page = tables::open_after(connection, last, PAGE.min(MOST - found.len()), &ExceptionFilter::default())?;
         let Some(end) = page.last() else { break };
         last = end.raised.number;
         found.extend(page.into_iter().map(|open| open.raised).filter(|raised| wants(&kept.alert, raised)));
@@ -124,9 +123,9 @@ mod tests {
     use super::*;
     use crate::store::history::{History, ROWS};
 
-    fn kept(daily: &str, told: u64, day: &str) -> Kept {
+    fn kept(daily: &str, told: u64, day: &str) -> AlertRow {
         let alert = Alert { daily: daily.into(), node: "store-1".into(), ..Alert::default() };
-        Kept { alert, told, told_day: day.into() }
+        AlertRow { alert, told, told_day: day.into() }
     }
 
     /// Open exceptions with the numbers that meet a condition. Only 3, 7 and the last three belong to `store-1`.
@@ -137,7 +136,7 @@ mod tests {
         ))
     }
 
-    fn numbers(connection: &Connection, kept: &Kept, minute: i64) -> Result<Option<Vec<u64>>, StoreError> {
+    fn numbers(connection: &Connection, kept: &AlertRow, minute: i64) -> Result<Option<Vec<u64>>, StoreError> {
         let found = due(connection, kept, "2026-12-24", minute)?;
         Ok(found.map(|(all, _)| all.iter().map(|one| one.number).collect()))
     }
@@ -145,7 +144,7 @@ mod tests {
     #[test]
     fn new_exceptions_come_at_once_and_lists_once_a_day() {
         let history = open("n IN (3, 7)");
-        let numbers = |kept: Kept, minute| history.little(|file| numbers(file, &kept, minute));
+        let numbers = |kept: AlertRow, minute| history.little(|file| numbers(file, &kept, minute));
         assert_eq!(numbers(kept("", 3, ""), 0), Some(vec![7]));
         assert_eq!(numbers(kept("07:00", 7, "2026-12-23"), 419), None, "it is too early");
         assert_eq!(numbers(kept("07:00", 7, "2026-12-23"), 420), Some(vec![3, 7]));
@@ -158,7 +157,7 @@ mod tests {
         assert_eq!(history.little(|file| numbers(file, &kept("", ROWS - 1, ""), 0)), Some(vec![ROWS]));
         let daily = numbers(&history.open(), &kept("07:00", 0, ""), 420).unwrap();
         assert_eq!(daily, Some(vec![3, 7, ROWS - 2, ROWS - 1, ROWS]));
-        let everything = Kept { alert: Alert::default(), ..kept("", 5, "") };
+        let everything = AlertRow { alert: Alert::default(), ..kept("", 5, "") };
         let (found, last) = due(&history.open(), &everything, "2026-12-24", 0).unwrap().unwrap();
         assert_eq!((found.len(), last), (MOST, MOST as u64 + 5), "the next mail goes on from there");
     }

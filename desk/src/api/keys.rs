@@ -5,15 +5,14 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
 use ring::digest::{Context, SHA256};
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
 
 use crate::capability::Desk;
-use crate::store::{Stop, StoreError};
+use crate::store::{Connection, Stop, columns, params};
 
 /// Tables of the capability.
-pub const TABLES: &[&str] = &["
+pub const MIGRATIONS: &[&str] = &["
 -- Idempotency keys of the last 24 hours.
 CREATE TABLE idempotency_key (
     key BLOB PRIMARY KEY,              -- SHA-256 of the caller and the text
@@ -83,18 +82,18 @@ pub struct KeyedRequest<'a> {
 
 /// Stores a new key, or finds the request id of a known key.
 fn note(connection: &Connection, key: &Hash, body: &Hash, drawn: String, now_ms: i64) -> Result<(String, bool), Stop> {
-    connection.prepare_cached("DELETE FROM idempotency_key WHERE made_ms < ?1")?.execute([now_ms - KEPT_MS])?;
-    let mut find = connection.prepare_cached("SELECT body, request_id FROM idempotency_key WHERE key = ?1")?;
-    let known: Option<(Vec<u8>, String)> = find.query_row([key], |row| Ok((row.get(0)?, row.get(1)?))).optional()?;
+    connection.execute("DELETE FROM idempotency_key WHERE made_ms < ?1", params![now_ms - KEPT_MS])?;
+    let sql = "SELECT body, request_id FROM idempotency_key WHERE key = ?1";
+    let known =
+        connection.optional_with(sql, params![key], |row| Ok((row.get::<Hash>("body")?, row.get("request_id")?)))?;
     match known {
-        Some((known, request_id)) if known == body => Ok((request_id, false)),
+        Some((known, request_id)) if known == *body => Ok((request_id, false)),
         Some(_) => {
             let message = "this key came with another request before: take a new key for a new request";
             Err(Reject::new(Reason::IdempotencyKeyReused, message).field(HEADER).into())
         }
         None => {
-            let sql = "INSERT INTO idempotency_key (key, body, request_id, made_ms) VALUES (?1, ?2, ?3, ?4)";
-            connection.prepare_cached(sql)?.execute(params![key, body, drawn, now_ms])?;
+            connection.insert("idempotency_key", columns! { key, body, request_id: drawn, made_ms: now_ms })?;
             Ok((drawn, true))
         }
     }
@@ -134,8 +133,7 @@ impl KeyedRequest<'_> {
         }
         let key = self.in_use.key;
         let forget = move |connection: &Connection| {
-            connection.execute("DELETE FROM idempotency_key WHERE key = ?1", [key]).map_err(StoreError::from)?;
-            Ok(())
+            Ok(connection.execute("DELETE FROM idempotency_key WHERE key = ?1", params![key])?)
         };
         desk.writer.run(forget).await
     }
@@ -147,8 +145,7 @@ mod tests {
 
     #[test]
     fn a_key_names_one_request_for_a_day() {
-        let connection = Connection::open_in_memory().unwrap();
-        TABLES.iter().for_each(|step| connection.execute_batch(step).unwrap());
+        let connection = Connection::in_memory(MIGRATIONS);
         let (key, one, other) = (hash(&[b"shop", b"k-1"]), hash(&[b"a"]), hash(&[b"b"]));
         let note = |body, drawn: &str, now_ms| match note(&connection, &key, &body, drawn.to_owned(), now_ms) {
             Ok((request_id, is_first)) => Ok((request_id, is_first)),

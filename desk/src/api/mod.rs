@@ -65,8 +65,8 @@ impl Capability for Api {
         "api"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        keys::TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        keys::MIGRATIONS
     }
 
     fn methods(&self, _: &Arc<Desk>, _: &mut RoutesBuilder) {}

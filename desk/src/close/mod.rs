@@ -29,7 +29,7 @@ impl Capability for Close {
         "close"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
+    fn migrations(&self) -> &'static [&'static str] {
         &[]
     }
 

@@ -22,7 +22,7 @@ use super::changes::Lacking;
 use super::mirror::{hash, read_block};
 use super::{file_name, take_overs};
 use crate::capability::Desk;
-use crate::store::FILE_NAME;
+use crate::store::{Connection, FILE_NAME};
 
 /// Bytes of blocks in one answer, and of pages in one piece.
 const PIECE: usize = 1 << 20;
@@ -111,7 +111,7 @@ impl DeskCopyService for Copying {
         self.allow(&request)?;
         let key = std::fs::read_to_string(self.desk.config.customer_key()).map_err(|error| internal(&error))?;
         let changes = Arc::clone(&self.desk.changes);
-        let begin = move |connection: &rusqlite::Connection| Ok((file_name(connection)?, changes.begin()));
+        let begin = move |connection: &Connection| Ok((file_name(connection)?, changes.begin()));
         let (file, run) = self.desk.writer.run(begin).await.map_err(refused)?;
         tracing::info!(run, "a copy of this desk begins to follow");
         Ok(Response::new(BeginCopyResponse { run, customer_key: key.trim().to_owned(), file }))
@@ -154,7 +154,7 @@ impl DeskCopyService for Copying {
 
     async fn meet_desk(&self, request: Request<MeetDeskRequest>) -> Result<Response<MeetDeskResponse>, Status> {
         self.allow(&request)?;
-        let read = |connection: &rusqlite::Connection| Ok(take_overs(connection)?);
+        let read = |connection: &Connection| Ok(take_overs(connection)?);
         let own = self.desk.readers.read(read).await.map_err(refused)?;
         if request.into_inner().take_overs > own {
             self.desk.retiring.retire("its copy took over while it was away");

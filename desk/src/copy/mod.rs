@@ -22,13 +22,12 @@ mod wal;
 
 use std::sync::Arc;
 
-use rusqlite::Connection;
 use stockmesh_proto::desk::v1::desk_copy_service_server::DeskCopyServiceServer;
 use stockmesh_service::MAX_MESSAGE_BYTES;
 use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk};
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError, params};
 
 pub use changes::Changes;
 pub use meet::{Retiring, meet, taken_over_note};
@@ -41,7 +40,7 @@ pub use wal::Log;
 /// The capability.
 pub struct Copies;
 
-const TABLES: &[&str] = &[
+const MIGRATIONS: &[&str] = &[
     "
 -- Copies that became the desk, each time.
 CREATE TABLE take_over (
@@ -66,7 +65,7 @@ INSERT INTO file_name (id, name) VALUES (1, lower(hex(randomblob(16))));
 /// # Errors
 /// See [`StoreError`].
 pub fn file_name(connection: &Connection) -> Result<String, StoreError> {
-    Ok(connection.query_row("SELECT name FROM file_name", [], |row| row.get(0))?)
+    connection.one("SELECT name FROM file_name", params![])
 }
 
 /// Name of this incarnation of the desk's file, which changes with each restore and each take-over.
@@ -82,11 +81,9 @@ pub fn life(connection: &Connection) -> Result<String, StoreError> {
 /// # Errors
 /// See [`StoreError`].
 pub fn name_anew(connection: &Connection) -> Result<(), StoreError> {
-    let sql = "SELECT count(*) FROM sqlite_schema WHERE name = 'file_name'";
-    let named: i64 = connection.query_row(sql, [], |row| row.get(0))?;
     // An older backup gets its first name when it is opened.
-    if named > 0 {
-        connection.execute("UPDATE file_name SET name = lower(hex(randomblob(16)))", [])?;
+    if connection.exists("SELECT 1 FROM sqlite_schema WHERE name = 'file_name'", params![])? {
+        connection.execute("UPDATE file_name SET name = lower(hex(randomblob(16)))", params![])?;
     }
     Ok(())
 }
@@ -96,8 +93,8 @@ impl Capability for Copies {
         "copy"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        MIGRATIONS
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

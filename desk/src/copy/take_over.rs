@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_proto::desk::v1::TakeOver;
 use stockmesh_service::clock::now_ms;
 
@@ -10,18 +9,22 @@ use super::mirror::{Mirror, set_free};
 use crate::config::Config;
 use crate::keys::Keys;
 use crate::serve::ServeError;
-use crate::store::{Store, StoreError, unsigned};
+use crate::store::{Connection, Store, StoreError, columns, from_row, params};
 use crate::{customers, orders};
 
 /// Maximum listed orders that lack a customer.
 const NAMED: usize = 100;
+
+from_row! { |row| TakeOver {
+    time_ms, copied_time_ms: row.get("copied_ms")?, handed_over, orders_without_customer: Vec::new(),
+} }
 
 /// Number of take-overs in this file's history.
 ///
 /// # Errors
 /// See [`StoreError`].
 pub fn take_overs(connection: &Connection) -> Result<u64, StoreError> {
-    Ok(unsigned(connection.query_row("SELECT count(*) FROM take_over", [], |row| row.get(0))?))
+    connection.one("SELECT count(*) FROM take_over", params![])
 }
 
 /// The last take-over, with the orders whose customer it lost, as far as the network has since reported those orders.
@@ -29,16 +32,8 @@ pub fn take_overs(connection: &Connection) -> Result<u64, StoreError> {
 /// # Errors
 /// See [`StoreError`].
 pub fn last_take_over(connection: &Connection) -> Result<Option<TakeOver>, StoreError> {
-    let sql = "SELECT time_ms, copied_ms, handed_over FROM take_over ORDER BY number DESC LIMIT 1";
-    let last = connection.query_row(sql, [], |row| {
-        Ok(TakeOver {
-            time_ms: row.get(0)?,
-            copied_time_ms: row.get(1)?,
-            handed_over: row.get(2)?,
-            orders_without_customer: Vec::new(),
-        })
-    });
-    let Some(mut last) = last.optional()? else { return Ok(None) };
+    let sql = "SELECT * FROM take_over ORDER BY number DESC LIMIT 1";
+    let Some(mut last): Option<TakeOver> = connection.optional(sql, params![])? else { return Ok(None) };
     if !last.handed_over {
         for (order_id, customer) in orders::placed_between(connection, last.copied_time_ms, last.time_ms)? {
             if last.orders_without_customer.len() == NAMED {
@@ -65,8 +60,7 @@ pub(super) fn take_over(
     customers::check_key(store.connection(), &Keys::open(&config.customer_key())?)?;
     customers::complete_erased(store.connection(), &config.erased())?;
     let time_ms = now_ms();
-    let sql = "INSERT INTO take_over (time_ms, copied_ms, handed_over) VALUES (?1, ?2, ?3)";
-    store.connection().execute(sql, params![time_ms, copied_ms, handed_over]).map_err(StoreError::from)?;
+    store.connection().insert("take_over", columns! { time_ms, copied_ms, handed_over })?;
     drop(store);
     set_free(dir).map_err(|error| StoreError::Io { path: dir.to_owned(), error })?;
     Ok(TakeOver { time_ms, copied_time_ms: copied_ms, handed_over, orders_without_customer: Vec::new() })
@@ -110,7 +104,7 @@ mod tests {
         let written = |action: &str| {
             let store = Store::open(&desk, "main").unwrap();
             let sql = "INSERT INTO action (time_ms, by, action, subject) VALUES (1, 'user/ann', ?1, 'c-1')";
-            store.connection().execute(sql, [action]).unwrap();
+            store.connection().execute(sql, params![action]).unwrap();
             drop(store);
             std::fs::read(desk.join(FILE_NAME)).unwrap()
         };
@@ -123,7 +117,7 @@ mod tests {
 
         take_over(&copy, &config, 5, false).unwrap();
         let store = Store::open(&copy, "main").unwrap();
-        let count = |sql: &str| store.connection().query_row(sql, [], |row| row.get::<_, i64>(0)).unwrap();
-        assert_eq!(count("SELECT count(*) FROM action WHERE action = 'second'"), 1);
+        let sql = "SELECT count(*) FROM action WHERE action = 'second'";
+        assert_eq!(store.connection().one::<u64, _>(sql, params![]).unwrap(), 1);
     }
 }

@@ -5,15 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::customers::{is_same_place, updated};
 use stockmesh_proto::desk::v1::CustomerDetails;
 
 use super::changes::changed;
 use super::recipient;
-use super::tables::{Known, aliases, get, noted, noted_orders, put, set_recipient};
+use super::tables::{CustomerRow, aliases, get, noted, noted_orders, put, set_recipient};
 use crate::keys::Keys;
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 use crate::{orders, shipping};
 
 /// Orders of a customer that were placed at the coordinator directly, and have no record here.
@@ -33,7 +32,7 @@ fn direct_orders(connection: &Connection, reference: &str) -> Result<Vec<String>
 fn pin(
     connection: &Connection,
     keys: &Keys,
-    known: &Known,
+    known: &CustomerRow,
     keeps: impl Fn(&str) -> Result<bool, StoreError>,
 ) -> Result<(), StoreError> {
     // Orders without an address wait for one.
@@ -63,7 +62,7 @@ pub fn before_edit(
     reference: &str,
     new: &CustomerDetails,
 ) -> Result<(), StoreError> {
-    let moves = |known: &Known| !is_same_place(&known.details, new);
+    let moves = |known: &CustomerRow| !is_same_place(&known.details, new);
     let Some(known) = get(connection, keys, reference)?.filter(moves) else { return Ok(()) };
     pin(connection, keys, &known, |order_id| {
         Ok(orders::is_open(connection, order_id)? != Some(false) && !shipping::is_refused(connection, order_id)?)
@@ -72,7 +71,7 @@ pub fn before_edit(
 
 /// The recipient of a known customer's order to another address. The customer gets that address only once the order is placed; a node may ask
 /// before that, and another order may come between.
-pub fn while_placing(known: &Known, given: &CustomerDetails) -> Option<CustomerDetails> {
+pub fn while_placing(known: &CustomerRow, given: &CustomerDetails) -> Option<CustomerDetails> {
     let new = updated(known.details.clone(), given);
     (new.address != known.details.address).then_some(new)
 }
@@ -82,7 +81,7 @@ pub fn after_order(
     connection: &Connection,
     keys: &Keys,
     (order_id, for_customer): (&str, bool),
-    before: &Known,
+    before: &CustomerRow,
     given: &CustomerDetails,
     now_ms: i64,
 ) -> Result<(), StoreError> {
@@ -137,7 +136,7 @@ mod tests {
 
     use super::super::tables::{merge, put_recipient};
     use super::*;
-    use crate::store::{Store, cursor, take_entries};
+    use crate::store::{Store, cursor, params, take_entries};
 
     struct Shop {
         store: Store,
@@ -193,7 +192,7 @@ mod tests {
             }));
         }
 
-        fn known(&self) -> Known {
+        fn known(&self) -> CustomerRow {
             get(self.store.connection(), &self.keys, "c-1").unwrap().unwrap()
         }
 
@@ -255,7 +254,7 @@ mod tests {
         let shop = Shop::new();
         let refused = "INSERT INTO parcel VALUES \
                        (1, 'dc-1', 's-1', 'here', 1, 'refused', '', '', '', '', '', '', '', NULL, 'announced', 0, '', 0, '', 0, NULL, 0)";
-        shop.store.connection().execute(refused, []).unwrap();
+        shop.store.connection().execute(refused, params![]).unwrap();
         shop.edit(&work());
         assert_eq!(shop.both_go_to(), [work(), home()]);
     }

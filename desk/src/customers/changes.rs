@@ -3,13 +3,11 @@
 //! A position consists of a change's number and a random mark. After a restore from a backup, the desk's file may have another change under that
 //! number. The mark then differs, and the site starts over.
 
-use rusqlite::{Connection, OptionalExtension};
-
 use super::tables::aliases;
 use crate::keys::{hex, random};
-use crate::store::{StoreError, signed};
+use crate::store::{Connection, Row, StoreError, params};
 
-pub(super) const TABLES: &str = "
+pub(super) const MIGRATION: &str = "
 -- Changes of customers, by the references that orders name them by.
 CREATE TABLE customer_change (
     number INTEGER PRIMARY KEY AUTOINCREMENT,
@@ -39,9 +37,7 @@ pub struct Changes {
 
 fn add(connection: &Connection, reference: &str) -> Result<(), StoreError> {
     let mark = hex(&random::<6>().map_err(|error| StoreError::Damaged(error.to_string()))?);
-    let sql = "INSERT INTO customer_change (reference, mark) VALUES (?1, ?2)";
-    connection.prepare_cached(sql)?.execute([reference, &mark])?;
-    Ok(())
+    connection.execute("INSERT INTO customer_change (reference, mark) VALUES (?1, ?2)", params![reference, mark])
 }
 
 /// Logs a change of a customer's name or address, under each of their references.
@@ -52,8 +48,8 @@ pub(super) fn changed(connection: &Connection, reference: &str) -> Result<(), St
 
 /// Notes that a reference was erased.
 pub(super) fn erased(connection: &Connection, reference: &str) -> Result<(), StoreError> {
-    let sql = "INSERT OR IGNORE INTO erased_customer (reference) VALUES (?1)";
-    connection.prepare_cached(sql)?.execute([reference])?;
+    let sql = "INSERT INTO erased_customer (reference) VALUES (?1) ON CONFLICT DO NOTHING";
+    connection.execute(sql, params![reference])?;
     add(connection, reference)
 }
 
@@ -62,8 +58,7 @@ pub(super) fn erased(connection: &Connection, reference: &str) -> Result<(), Sto
 /// # Errors
 /// See [`StoreError`].
 pub fn was_erased(connection: &Connection, reference: &str) -> Result<bool, StoreError> {
-    let sql = "SELECT EXISTS (SELECT 1 FROM erased_customer WHERE reference = ?1)";
-    Ok(connection.prepare_cached(sql)?.query_row([reference], |row| row.get(0))?)
+    connection.exists("SELECT 1 FROM erased_customer WHERE reference = ?1", params![reference])
 }
 
 fn number_of(connection: &Connection, position: &str) -> Result<Option<i64>, StoreError> {
@@ -73,7 +68,7 @@ fn number_of(connection: &Connection, position: &str) -> Result<Option<i64>, Sto
     let read = position.split_once('-').and_then(|(number, mark)| Some((number.parse::<i64>().ok()?, mark)));
     let Some((number, mark)) = read else { return Ok(None) };
     let sql = "SELECT mark FROM customer_change WHERE number = ?1";
-    let known: Option<String> = connection.prepare_cached(sql)?.query_row([number], |row| row.get(0)).optional()?;
+    let known: Option<String> = connection.optional(sql, params![number])?;
     Ok(known.filter(|known| known == mark).map(|_| number))
 }
 
@@ -82,19 +77,18 @@ fn number_of(connection: &Connection, position: &str) -> Result<Option<i64>, Sto
 /// # Errors
 /// See [`StoreError`].
 pub fn changes(connection: &Connection, position: &str, limit: usize) -> Result<Changes, StoreError> {
-    let row = |row: &rusqlite::Row<'_>| {
-        let (number, mark): (i64, String) = (row.get(0)?, row.get(1)?);
-        Ok((format!("{number}-{mark}"), row.get::<_, String>(2)?))
+    let row = |row: &Row<'_>| {
+        let (number, mark): (i64, String) = (row.get("number")?, row.get("mark")?);
+        Ok((format!("{number}-{mark}"), row.get::<String>("reference")?))
     };
     let Some(after) = number_of(connection, position)? else {
         let sql = "SELECT number, mark, reference FROM customer_change ORDER BY number DESC LIMIT 1";
-        let last = connection.prepare_cached(sql)?.query_row([], row).optional()?;
+        let last = connection.optional_with(sql, params![], row)?;
         let position = last.map_or_else(|| START.to_owned(), |(position, _)| position);
         return Ok(Changes { customers: Vec::new(), start_over: true, position });
     };
     let sql = "SELECT number, mark, reference FROM customer_change WHERE number > ?1 ORDER BY number LIMIT ?2";
-    let mut statement = connection.prepare_cached(sql)?;
-    let found = statement.query_map([after, signed(limit as u64)], row)?.collect::<Result<Vec<_>, _>>()?;
+    let found = connection.all_with(sql, params![after, limit], row)?;
     let position = found.last().map_or_else(|| position.to_owned(), |(position, _)| position.clone());
     let customers = found.into_iter().map(|(_, reference)| reference).collect();
     Ok(Changes { customers, start_over: false, position })
@@ -107,9 +101,7 @@ mod tests {
     use crate::capability::Capability;
 
     fn file() -> Connection {
-        let connection = Connection::open_in_memory().unwrap();
-        Customers.tables().iter().for_each(|step| connection.execute_batch(step).unwrap());
-        connection
+        Connection::in_memory(Customers.migrations())
     }
 
     #[test]

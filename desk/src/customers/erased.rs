@@ -3,12 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use rusqlite::Connection;
-
 use super::changes::{self, was_erased};
 use super::tables::erase;
 use crate::store::lists::{ListError, append, read};
-use crate::store::{StoreError, note_again, subjects};
+use crate::store::{Connection, audit};
 
 /// Action that notes an erasure.
 pub(super) const ACTION: &str = "customer.erased";
@@ -28,7 +26,7 @@ fn latest(erasures: &[(i64, String)]) -> BTreeMap<&str, i64> {
 /// # Errors
 /// See [`ListError`].
 pub fn complete_erased(connection: &Connection, path: &Path) -> Result<(), ListError> {
-    let (listed, logged) = (read(path)?, subjects(connection, ACTION)?);
+    let (listed, logged) = (read(path)?, audit::subjects(connection, ACTION)?);
     let listed = latest(&listed);
     for (reference, time_ms) in latest(&logged) {
         if listed.get(reference).is_none_or(|listed| *listed < time_ms) {
@@ -45,8 +43,8 @@ pub fn complete_erased(connection: &Connection, path: &Path) -> Result<(), ListE
 /// See [`ListError`].
 pub fn apply_erased(connection: &Connection, path: &Path) -> Result<usize, ListError> {
     let listed = read(path)?;
-    let transaction = connection.unchecked_transaction().map_err(StoreError::from)?;
-    let logged = subjects(&transaction, ACTION)?;
+    let transaction = connection.transaction()?;
+    let logged = audit::subjects(&transaction, ACTION)?;
     let logged = latest(&logged);
     let mut erased = 0;
     for (reference, time_ms) in latest(&listed) {
@@ -55,11 +53,11 @@ pub fn apply_erased(connection: &Connection, path: &Path) -> Result<usize, ListE
             changes::erased(&transaction, reference)?;
         }
         if logged.get(reference).is_none_or(|logged| *logged < time_ms) {
-            note_again(&transaction, time_ms, ACTION, reference)?;
+            audit::record_again(&transaction, time_ms, ACTION, reference)?;
         }
         erased += usize::from(was_back);
     }
-    transaction.commit().map_err(StoreError::from)?;
+    transaction.commit()?;
     Ok(erased)
 }
 
@@ -71,7 +69,7 @@ mod tests {
     use super::super::tables::{get, put};
     use super::*;
     use crate::keys::Keys;
-    use crate::store::{FILE_NAME, Store, note};
+    use crate::store::{FILE_NAME, Store};
 
     #[test]
     fn nobody_comes_back_at_a_copy_that_took_over_and_is_restored() {
@@ -94,7 +92,7 @@ mod tests {
         let desk = open("first");
         assert_eq!(apply_erased(desk.connection(), &first).unwrap(), 1);
         assert_eq!(apply_erased(desk.connection(), &first).unwrap(), 0, "another start finds nothing to do");
-        assert_eq!(subjects(desk.connection(), ACTION).unwrap(), [(20, "c-1".to_owned())]);
+        assert_eq!(audit::subjects(desk.connection(), ACTION).unwrap(), [(20, "c-1".to_owned())]);
         // Another comes back later, and stays.
         put(desk.connection(), &keys, "c-1", &CustomerDetails::default(), 30).unwrap();
         assert_eq!(apply_erased(desk.connection(), &first).unwrap(), 0);
@@ -108,7 +106,7 @@ mod tests {
         assert_eq!(apply_erased(copy.connection(), &second).unwrap(), 1);
         assert!(get(copy.connection(), &keys, "c-1").unwrap().is_none());
         assert!(get(copy.connection(), &keys, "c-2").unwrap().is_some());
-        note(copy.connection(), &Principal::insecure(), ACTION, "c-1").unwrap();
+        audit::record(copy.connection(), &Principal::insecure(), ACTION, "c-1").unwrap();
         complete_erased(copy.connection(), &second).unwrap();
         assert_eq!(read(&second).unwrap().len(), 2, "the list has the last erasure as well");
     }

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::customers::check;
 use stockmesh_proto::convert::required;
 use stockmesh_proto::desk::v1::customer_service_server::CustomerService;
@@ -22,7 +21,7 @@ use tonic::{Request, Response, Status};
 use super::addresses::{self, Undelivered};
 use super::{changes, erased, order, tables};
 use crate::capability::Desk;
-use crate::store::{Stop, lists, note};
+use crate::store::{Connection, Stop, audit, lists};
 
 /// How long an erasure waits for the copy of the desk.
 const COPYING: Duration = Duration::from_millis(2_500);
@@ -139,7 +138,7 @@ impl CustomerService for Handlers {
             addresses::before_edit(connection, &desk.keys, &reference, &details)?;
             tables::put(connection, &desk.keys, &reference, &details, now_ms())?;
             changes::changed(connection, &reference)?;
-            note(connection, &by, "customer.changed", &reference)?;
+            audit::record(connection, &by, "customer.changed", &reference)?;
             shown(connection, desk, &reference, "customer_id")
         };
         Ok(Response::new(SetCustomerResponse { customer: Some(self.write(work).await?) }))
@@ -159,7 +158,7 @@ impl CustomerService for Handlers {
                 changes::changed(connection, &merged)?;
                 addresses::before_merge(connection, &desk.keys, &merged)?;
                 tables::merge(connection, &desk.keys, &into, &merged)?;
-                note(connection, &by, "customer.merged", &format!("{merged} into {into}"))?;
+                audit::record(connection, &by, "customer.merged", &format!("{merged} into {into}"))?;
             }
             shown(connection, desk, &into, "customer_id")
         };
@@ -189,7 +188,7 @@ impl CustomerService for Handlers {
             for reference in references {
                 changes::erased(connection, &reference)?;
                 // Other names as well: an older backup may have them as customers.
-                note(connection, &by, erased::ACTION, &reference)?;
+                audit::record(connection, &by, erased::ACTION, &reference)?;
                 if tables::erase(connection, &reference, i64::MAX)? {
                     gone.push(reference);
                 }

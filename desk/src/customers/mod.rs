@@ -14,7 +14,6 @@ mod tables;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rusqlite::{Connection, OptionalExtension};
 use stockmesh_proto::desk::v1::CustomerDetails;
 use stockmesh_proto::desk::v1::customer_service_server::CustomerServiceServer;
 use stockmesh_service::MAX_MESSAGE_BYTES;
@@ -22,7 +21,7 @@ use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk};
 use crate::keys::Keys;
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError, params};
 
 pub use changes::{Changes, changes, was_erased};
 pub use erased::{apply_erased, complete_erased};
@@ -32,7 +31,7 @@ pub use tables::{check_addressee, copy_recipient, forget_recipient, put, readdre
 /// The capability.
 pub struct Customers;
 
-const TABLES: &[&str] = &[
+const MIGRATIONS: &[&str] = &[
     "
 -- Customers, by the reference that orders name them by.
 CREATE TABLE customer (
@@ -69,7 +68,7 @@ CREATE TABLE recipient (
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX recipient_of ON recipient (reference);
 ",
-    changes::TABLES,
+    changes::MIGRATION,
 ];
 
 impl Capability for Customers {
@@ -77,8 +76,8 @@ impl Capability for Customers {
         "customers"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        MIGRATIONS
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
@@ -92,8 +91,7 @@ impl Capability for Customers {
 /// # Errors
 /// See [`StoreError`].
 pub fn check_key(connection: &Connection, keys: &Keys) -> Result<(), StoreError> {
-    let sql = "SELECT reference FROM customer LIMIT 1";
-    let one: Option<String> = connection.query_row(sql, [], |row| row.get(0)).optional()?;
+    let one: Option<String> = connection.optional("SELECT reference FROM customer LIMIT 1", params![])?;
     one.map_or(Ok(()), |reference| tables::get(connection, keys, &reference).map(drop))
 }
 
@@ -102,10 +100,7 @@ pub fn check_key(connection: &Connection, keys: &Keys) -> Result<(), StoreError>
 /// # Errors
 /// See [`StoreError`].
 pub fn is_known(connection: &Connection, reference: &str) -> Result<bool, StoreError> {
-    let sql = "SELECT count(*) FROM customer WHERE reference = ?1";
-    let known: i64 =
-        connection.prepare_cached(sql)?.query_row([tables::resolve(connection, reference)?], |row| row.get(0))?;
-    Ok(known > 0)
+    connection.exists("SELECT 1 FROM customer WHERE reference = ?1", params![tables::resolve(connection, reference)?])
 }
 
 /// Every reference that orders may use for the customers matching a query.

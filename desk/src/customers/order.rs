@@ -24,7 +24,7 @@ use super::changes::changed;
 use super::tables::{find, forget_recipient, get, noted, put, put_recipient, resolve, set_placed};
 use crate::capability::Desk;
 use crate::keys::{Keys, hex, random};
-use crate::store::{Stop, damaged, note};
+use crate::store::{Connection, Stop, audit, damaged};
 
 /// Longest note of a hold, characters.
 const MAX_NOTE: usize = 200;
@@ -42,12 +42,7 @@ struct Noted {
 }
 
 /// The customer reference for the order: the given reference, the reference found by e-mail address, or a new reference.
-fn reference(
-    connection: &rusqlite::Connection,
-    keys: &Keys,
-    given: &str,
-    details: &CustomerDetails,
-) -> Result<String, Stop> {
+fn reference(connection: &Connection, keys: &Keys, given: &str, details: &CustomerDetails) -> Result<String, Stop> {
     if !given.is_empty() {
         return Ok(OrderId::new(given).map_err(|reject| reject.field("order.customer.id"))?.to_string());
     }
@@ -62,7 +57,7 @@ fn reference(
 }
 
 fn note_order(
-    connection: &rusqlite::Connection,
+    connection: &Connection,
     keys: &Keys,
     order_id: &str,
     given: &str,
@@ -229,9 +224,8 @@ pub async fn place(
             };
             if forgets {
                 let new = noted.new_customer.then(|| noted.named.clone());
-                let forget = move |connection: &rusqlite::Connection| {
-                    Ok(forget_recipient(connection, &order_id, new.as_deref())?)
-                };
+                let forget =
+                    move |connection: &Connection| Ok(forget_recipient(connection, &order_id, new.as_deref())?);
                 desk.writer.run(forget).await.map_err(refused)?;
             }
             return Err(status);
@@ -243,13 +237,13 @@ pub async fn place(
         }
         let (with, by) = (std::sync::Arc::clone(desk), credentials.caller.principal().clone());
         let (named, was_known) = (noted.named.clone(), !noted.new_customer);
-        let placed = move |connection: &rusqlite::Connection| {
+        let placed = move |connection: &Connection| {
             // A customer who was known changes with an order that was taken, and with no other.
             if let Some(before) = get(connection, &with.keys, &named)?.filter(|_| was_known) {
                 after_order(connection, &with.keys, (&order_id, for_customer), &before, &details, now_ms())?;
             }
             set_placed(connection, &order_id)?;
-            Ok(note(connection, &by, "order.placed", &order_id)?)
+            Ok(audit::record(connection, &by, "order.placed", &order_id)?)
         };
         desk.writer.run(placed).await.map_err(refused)?;
     }

@@ -3,21 +3,20 @@
 use std::collections::BTreeSet;
 
 use prost::Message;
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_desk_core::customers::{meant, with_one_code, words};
 use stockmesh_proto::desk::v1::{Customer, CustomerDetails, PostalAddress};
 use stockmesh_types::{Reason, Reject};
 
 use super::changes::changed;
 use crate::keys::{KEY_BYTES, Keys, random};
-use crate::store::{Stop, StoreError, damaged, unsigned};
+use crate::store::{Connection, Row, Stop, StoreError, columns, damaged, decode, params};
 
 /// Maximum customers per search.
 const MOST: usize = 100;
 
 /// A stored customer.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Known {
+pub struct CustomerRow {
     pub reference: String,
     pub details: CustomerDetails,
     pub changed_ms: i64,
@@ -32,28 +31,25 @@ fn of_order(order_id: &str) -> String {
 
 /// The main reference, under which the details are stored.
 pub fn resolve(connection: &Connection, reference: &str) -> Result<String, StoreError> {
-    let mut find = connection.prepare_cached("SELECT reference FROM customer_alias WHERE alias = ?1")?;
-    let found: Option<String> = find.query_row([reference], |row| row.get(0)).optional()?;
+    let sql = "SELECT reference FROM customer_alias WHERE alias = ?1";
+    let found: Option<String> = connection.optional(sql, params![reference])?;
     Ok(found.unwrap_or_else(|| reference.to_owned()))
 }
 
 /// Further references of a customer.
 pub fn aliases(connection: &Connection, reference: &str) -> Result<Vec<String>, StoreError> {
-    let mut find = connection.prepare_cached("SELECT alias FROM customer_alias WHERE reference = ?1 ORDER BY alias")?;
-    let rows = find.query_map([reference], |row| row.get(0))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all("SELECT alias FROM customer_alias WHERE reference = ?1 ORDER BY alias", params![reference])
 }
 
 fn salt(connection: &Connection, reference: &str) -> Result<Option<Vec<u8>>, StoreError> {
-    let mut find = connection.prepare_cached("SELECT salt FROM customer WHERE reference = ?1")?;
-    Ok(find.query_row([reference], |row| row.get(0)).optional()?)
+    connection.optional("SELECT salt FROM customer WHERE reference = ?1", params![reference])
 }
 
 fn opened(keys: &Keys, salt: &[u8], about: &str, sealed: &[u8]) -> Result<CustomerDetails, StoreError> {
     let text = keys.open_sealed(salt, about, sealed);
     let text =
         text.ok_or_else(|| damaged("a customer can't be read: is customer_key the key that it was written with?"))?;
-    CustomerDetails::decode(text.as_slice()).map_err(|_| damaged("a customer's details are none"))
+    decode(&text)
 }
 
 fn sealed(keys: &Keys, salt: &[u8], about: &str, details: &CustomerDetails) -> Result<Vec<u8>, StoreError> {
@@ -62,14 +58,12 @@ fn sealed(keys: &Keys, salt: &[u8], about: &str, details: &CustomerDetails) -> R
 }
 
 /// A customer, by any of their references.
-pub fn get(connection: &Connection, keys: &Keys, reference: &str) -> Result<Option<Known>, StoreError> {
+pub fn get(connection: &Connection, keys: &Keys, reference: &str) -> Result<Option<CustomerRow>, StoreError> {
     let reference = resolve(connection, reference)?;
-    let mut find = connection.prepare_cached("SELECT salt, details, changed_ms FROM customer WHERE reference = ?1")?;
-    let row: Option<(Vec<u8>, Vec<u8>, i64)> =
-        find.query_row([&reference], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?))).optional()?;
-    let Some((salt, details, changed_ms)) = row else { return Ok(None) };
-    let details = opened(keys, &salt, DETAILS, &details)?;
-    Ok(Some(Known { reference, details, changed_ms }))
+    connection.optional_with("SELECT * FROM customer WHERE reference = ?1", params![reference], |row| {
+        let details = opened(keys, &row.get::<Vec<u8>>("salt")?, DETAILS, &row.get::<Vec<u8>>("details")?)?;
+        Ok(CustomerRow { reference: reference.clone(), details, changed_ms: row.get("changed_ms")? })
+    })
 }
 
 /// Replaces a customer's details; `reference` must not be an alias. The time serves as the version, so no two changes share a time.
@@ -89,17 +83,14 @@ pub fn put(
         None => fresh().map_err(|error| StoreError::Damaged(error.to_string()))?,
     };
     let written = sealed(keys, &salt, DETAILS, details)?;
-    connection
-        .prepare_cached(
-            "INSERT INTO customer (reference, salt, details, created_ms, changed_ms) VALUES (?1, ?2, ?3, ?4, ?4) \
-             ON CONFLICT (reference) DO UPDATE SET details = excluded.details, changed_ms = max(excluded.changed_ms, changed_ms + 1)",
-        )?
-        .execute(params![reference, salt, written, now_ms])?;
-    connection.prepare_cached("DELETE FROM customer_word WHERE reference = ?1")?.execute([reference])?;
-    let mut insert =
-        connection.prepare_cached("INSERT OR IGNORE INTO customer_word (word, reference) VALUES (?1, ?2)")?;
+    let sql = "INSERT INTO customer (reference, salt, details, created_ms, changed_ms) VALUES (?1, ?2, ?3, ?4, ?4) \
+               ON CONFLICT (reference) DO UPDATE SET details = ?3, \
+               changed_ms = CASE WHEN ?4 > customer.changed_ms THEN ?4 ELSE customer.changed_ms + 1 END";
+    connection.execute(sql, params![reference, salt, written, now_ms])?;
+    connection.execute("DELETE FROM customer_word WHERE reference = ?1", params![reference])?;
+    let sql = "INSERT INTO customer_word (word, reference) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
     for word in words(details) {
-        insert.execute(params![keys.word(&word.text()), reference])?;
+        connection.execute(sql, params![keys.word(&word.text()), reference])?;
     }
     Ok(())
 }
@@ -108,12 +99,9 @@ pub fn put(
 /// rarest word determines the cost.
 fn with_words(connection: &Connection, words: &[Vec<u8>]) -> Result<Vec<String>, StoreError> {
     let sql = "SELECT reference FROM customer_word WHERE word = ?1 AND reference >= ?2 ORDER BY reference LIMIT 1";
-    let mut next = connection.prepare_cached(sql)?;
     let (mut found, mut from, mut agreed) = (Vec::new(), String::new(), 0);
     for word in words.iter().cycle() {
-        let Some(reference) = next.query_row(params![word, from], |row| row.get::<_, String>(0)).optional()? else {
-            break;
-        };
+        let Some(reference): Option<String> = connection.optional(sql, params![word, from])? else { break };
         agreed = if reference == from { agreed + 1 } else { 1 };
         from = reference;
         if agreed == words.len() {
@@ -140,16 +128,20 @@ pub fn find(connection: &Connection, keys: &Keys, query: &str) -> Result<Vec<Str
     Ok(found.into_iter().take(MOST).collect())
 }
 
+fn version(changed_ms: i64) -> u64 {
+    u64::try_from(changed_ms).unwrap_or(0)
+}
+
 /// The API view of a customer.
-pub fn message(connection: &Connection, known: Known) -> Result<Customer, StoreError> {
-    let Known { reference, details, changed_ms } = known;
+pub fn message(connection: &Connection, known: CustomerRow) -> Result<Customer, StoreError> {
+    let CustomerRow { reference, details, changed_ms } = known;
     let merged = aliases(connection, &reference)?;
     Ok(Customer {
         customer_id: reference,
         details: Some(details),
         merged,
         changed_time_ms: changed_ms,
-        version: unsigned(changed_ms),
+        version: version(changed_ms),
     })
 }
 
@@ -161,7 +153,7 @@ pub fn check_version(connection: &Connection, keys: &Keys, reference: &str, expe
     if expected == 0 {
         return Ok(());
     }
-    let now = get(connection, keys, reference)?.map_or(0, |known| unsigned(known.changed_ms));
+    let now = get(connection, keys, reference)?.map_or(0, |known| version(known.changed_ms));
     if now == expected {
         return Ok(());
     }
@@ -175,47 +167,43 @@ pub fn merge(connection: &Connection, keys: &Keys, reference: &str, merged: &str
         return Err(damaged("a customer who is merged is gone"));
     };
     // Texts that were encrypted for the one are encrypted for the other.
-    let mut find = connection.prepare_cached("SELECT order_id, details FROM recipient WHERE reference = ?1")?;
-    let rows = find.query_map([merged], |row| Ok((row.get::<_, String>(0)?, row.get::<_, Option<Vec<u8>>>(1)?)))?;
-    for (order_id, details) in rows.collect::<Result<Vec<_>, _>>()? {
+    let read = |row: &Row<'_>| Ok((row.get::<String>("order_id")?, row.get::<Option<Vec<u8>>>("details")?));
+    let sql = "SELECT order_id, details FROM recipient WHERE reference = ?1";
+    for (order_id, details) in connection.all_with(sql, params![merged], read)? {
         let about = of_order(&order_id);
         let details = details.map(|details| opened(keys, &from, &about, &details)).transpose()?;
         let details = details.map(|details| sealed(keys, &to, &about, &details)).transpose()?;
-        let sql = "UPDATE recipient SET reference = ?2, details = ?3 WHERE order_id = ?1";
-        connection.prepare_cached(sql)?.execute(params![order_id, reference, details])?;
+        connection.update("recipient", &["order_id"], columns! { order_id, reference, details })?;
     }
-    connection.execute("UPDATE customer_alias SET reference = ?1 WHERE reference = ?2", [reference, merged])?;
-    connection.execute("INSERT INTO customer_alias (alias, reference) VALUES (?1, ?2)", [merged, reference])?;
-    connection.execute("DELETE FROM customer WHERE reference = ?1", [merged])?;
-    Ok(())
+    connection.execute("UPDATE customer_alias SET reference = ?1 WHERE reference = ?2", params![reference, merged])?;
+    connection.execute("INSERT INTO customer_alias (alias, reference) VALUES (?1, ?2)", params![merged, reference])?;
+    connection.execute("DELETE FROM customer WHERE reference = ?1", params![merged])
 }
 
 /// Deletes a customer and all their data, if the customer was created by the given time.
 pub fn erase(connection: &Connection, reference: &str, made_by_ms: i64) -> Result<bool, StoreError> {
     let sql = "DELETE FROM customer WHERE reference = ?1 AND created_ms <= ?2";
-    if connection.execute(sql, params![reference, made_by_ms])? == 0 {
+    if connection.execute_count(sql, params![reference, made_by_ms])? == 0 {
         return Ok(false);
     }
-    connection.execute(
-        "DELETE FROM customer_word WHERE reference = ?1 \
-         OR reference IN (SELECT alias FROM customer_alias WHERE reference = ?1)",
-        [reference],
-    )?;
-    connection.execute("DELETE FROM customer_alias WHERE reference = ?1", [reference])?;
-    connection.execute("DELETE FROM recipient WHERE reference = ?1", [reference])?;
+    let sql = "DELETE FROM customer_word WHERE reference = ?1 \
+               OR reference IN (SELECT alias FROM customer_alias WHERE reference = ?1)";
+    connection.execute(sql, params![reference])?;
+    connection.execute("DELETE FROM customer_alias WHERE reference = ?1", params![reference])?;
+    connection.execute("DELETE FROM recipient WHERE reference = ?1", params![reference])?;
     Ok(true)
 }
 
 /// For an order placed through this desk: its customer reference, whether the customer was created with it, and whether the coordinator has it.
 pub fn noted(connection: &Connection, order_id: &str) -> Result<Option<(String, bool, bool)>, StoreError> {
-    let mut find = connection.prepare_cached("SELECT named, brought, placed FROM recipient WHERE order_id = ?1")?;
-    Ok(find.query_row([order_id], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?))).optional()?)
+    let sql = "SELECT named, brought, placed FROM recipient WHERE order_id = ?1";
+    connection
+        .optional_with(sql, params![order_id], |row| Ok((row.get("named")?, row.get("brought")?, row.get("placed")?)))
 }
 
 /// Records that the coordinator has an order.
 pub fn set_placed(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
-    connection.execute("UPDATE recipient SET placed = 1 WHERE order_id = ?1", [order_id])?;
-    Ok(())
+    connection.execute("UPDATE recipient SET placed = 1 WHERE order_id = ?1", params![order_id])
 }
 
 /// Records an order that is being placed here. `details`: the recipient, if not the customer. `brought`: the customer is new.
@@ -230,20 +218,13 @@ pub fn put_recipient(
     let reference = resolve(connection, named)?;
     let salt = salt(connection, &reference)?.ok_or_else(|| damaged("an order's customer is gone"))?;
     let details = details.map(|details| sealed(keys, &salt, &of_order(order_id), details)).transpose()?;
-    connection
-        .prepare_cached(
-            "INSERT INTO recipient (order_id, named, reference, details, brought) VALUES (?1, ?2, ?3, ?4, ?5)",
-        )?
-        .execute(params![order_id, named, reference, details, brought])?;
-    Ok(())
+    connection.insert("recipient", columns! { order_id, named, reference, details, brought })
 }
 
 /// Orders that were recorded here for a customer, and whether each has a recipient of its own.
 pub fn noted_orders(connection: &Connection, reference: &str) -> Result<Vec<(String, bool)>, StoreError> {
-    let mut find =
-        connection.prepare_cached("SELECT order_id, details IS NOT NULL FROM recipient WHERE reference = ?1")?;
-    let rows = find.query_map([reference], |row| Ok((row.get(0)?, row.get(1)?)))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    let sql = "SELECT order_id, details IS NOT NULL AS has_recipient FROM recipient WHERE reference = ?1";
+    connection.all_with(sql, params![reference], |row| Ok((row.get("order_id")?, row.get("has_recipient")?)))
 }
 
 /// Sets the recipient of a placed order whose customer exists; `None`: the customer gets it, wherever they live.
@@ -261,9 +242,7 @@ pub fn set_recipient(
     let salt =
         salt(connection, &resolve(connection, &named)?)?.ok_or_else(|| damaged("an order's customer is gone"))?;
     let details = details.map(|details| sealed(keys, &salt, &of_order(order_id), details)).transpose()?;
-    let sql = "UPDATE recipient SET details = ?2 WHERE order_id = ?1";
-    connection.prepare_cached(sql)?.execute(params![order_id, details])?;
-    Ok(())
+    connection.execute("UPDATE recipient SET details = ?2 WHERE order_id = ?1", params![order_id, details])
 }
 
 /// Copies another order's recipient, if known, to an order.
@@ -281,7 +260,7 @@ pub fn copy_recipient(connection: &Connection, keys: &Keys, from: &str, to: &str
 }
 
 /// The customer of an order that gets an address of its own.
-fn addressee(connection: &Connection, keys: &Keys, order_id: &str, customer: &str) -> Result<Known, Stop> {
+fn addressee(connection: &Connection, keys: &Keys, order_id: &str, customer: &str) -> Result<CustomerRow, Stop> {
     let named = noted(connection, order_id)?.map_or_else(|| customer.to_owned(), |(named, ..)| named);
     let unknown = || {
         let message = "the customer of this order is not known here, or was erased: no address can be kept for it";
@@ -318,9 +297,9 @@ pub fn readdress(
 
 /// An order's recipient, if not the customer.
 pub fn recipient(connection: &Connection, keys: &Keys, order_id: &str) -> Result<Option<CustomerDetails>, StoreError> {
-    let mut find = connection.prepare_cached("SELECT reference, details FROM recipient WHERE order_id = ?1")?;
+    let sql = "SELECT reference, details FROM recipient WHERE order_id = ?1";
     let row: Option<(String, Option<Vec<u8>>)> =
-        find.query_row([order_id], |row| Ok((row.get(0)?, row.get(1)?))).optional()?;
+        connection.optional_with(sql, params![order_id], |row| Ok((row.get("reference")?, row.get("details")?)))?;
     let Some((reference, Some(details))) = row else { return Ok(None) };
     let Some(salt) = salt(connection, &reference)? else { return Ok(None) };
     opened(keys, &salt, &of_order(order_id), &details).map(Some)
@@ -328,12 +307,12 @@ pub fn recipient(connection: &Connection, keys: &Keys, order_id: &str) -> Result
 
 /// Deletes the record of a refused order, and any customer created with it. A customer with other orders, changes or merged references is kept.
 pub fn forget_recipient(connection: &Connection, order_id: &str, new_customer: Option<&str>) -> Result<(), StoreError> {
-    connection.execute("DELETE FROM recipient WHERE order_id = ?1", [order_id])?;
+    connection.execute("DELETE FROM recipient WHERE order_id = ?1", params![order_id])?;
     let Some(reference) = new_customer else { return Ok(()) };
     let sql = "SELECT (SELECT count(*) FROM recipient WHERE reference = ?1) \
                     + (SELECT count(*) FROM customer_alias WHERE reference = ?1) \
                     + (SELECT count(*) FROM customer WHERE reference = ?1 AND changed_ms <> created_ms)";
-    let uses: i64 = connection.query_row(sql, [reference], |row| row.get(0))?;
+    let uses: i64 = connection.one(sql, params![reference])?;
     if uses == 0 {
         erase(connection, reference, i64::MAX)?;
     }
@@ -354,8 +333,7 @@ mod tests {
     fn a_refused_order_takes_only_an_untouched_customer_with_it() {
         let dir = tempfile::tempdir().unwrap();
         let keys = Keys::open(&dir.path().join("key")).unwrap();
-        let connection = Connection::open_in_memory().unwrap();
-        Customers.tables().iter().for_each(|step| connection.execute_batch(step).unwrap());
+        let connection = Connection::in_memory(Customers.migrations());
         for (customer, changed) in [("c-1", false), ("c-2", true)] {
             put(&connection, &keys, customer, &details("J. Example", ""), 10).unwrap();
             put_recipient(&connection, &keys, "o-1", customer, None, true).unwrap();
@@ -371,14 +349,13 @@ mod tests {
     fn a_customer_is_found_however_many_share_a_part_of_their_name() {
         let dir = tempfile::tempdir().unwrap();
         let keys = Keys::open(&dir.path().join("key")).unwrap();
-        let connection = Connection::open_in_memory().unwrap();
-        Customers.tables().iter().for_each(|step| connection.execute_batch(step).unwrap());
+        let connection = Connection::in_memory(Customers.migrations());
         for (customer, name) in [("a", "John Example"), ("b", "Ann Example"), ("z", "John Example"), ("z1", "John")] {
             put(&connection, &keys, customer, &details(name, ""), 10).unwrap();
         }
         let others = "WITH RECURSIVE counted (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM counted WHERE n < 15000) \
                       INSERT INTO customer_word SELECT word, 'c-' || n FROM counted, customer_word WHERE reference = 'z1'";
-        connection.execute(others, []).unwrap();
+        connection.execute(others, params![]).unwrap();
         let found = |query| find(&connection, &keys, query).unwrap();
         assert_eq!([found("john example"), found("Example, John"), found("john john example")], [["a", "z"]; 3]);
         assert_eq!((found("example").len(), found("john").len(), found("ann john").len()), (3, MOST, 0));
@@ -388,8 +365,7 @@ mod tests {
     fn each_change_makes_another_version_and_older_ones_are_refused() {
         let dir = tempfile::tempdir().unwrap();
         let keys = Keys::open(&dir.path().join("key")).unwrap();
-        let connection = Connection::open_in_memory().unwrap();
-        Customers.tables().iter().for_each(|step| connection.execute_batch(step).unwrap());
+        let connection = Connection::in_memory(Customers.migrations());
         let change = |name: &str| {
             put(&connection, &keys, "c-1", &details(name, ""), 10).unwrap();
             let known = get(&connection, &keys, "c-1").unwrap().unwrap();
@@ -413,8 +389,7 @@ mod tests {
     fn an_address_is_kept_or_refused() {
         let dir = tempfile::tempdir().unwrap();
         let keys = Keys::open(&dir.path().join("key")).unwrap();
-        let connection = Connection::open_in_memory().unwrap();
-        Customers.tables().iter().for_each(|step| connection.execute_batch(step).unwrap());
+        let connection = Connection::in_memory(Customers.migrations());
         put(&connection, &keys, "c-1", &details("J. Example", ""), 10).unwrap();
         let address = PostalAddress { city: "Leeds".to_owned(), ..PostalAddress::default() };
         let send = |customer: &str| readdress(&connection, &keys, "o-1", customer, address.clone());
@@ -431,8 +406,7 @@ mod tests {
     fn customers_are_found_merged_and_erased_with_all_that_is_theirs() {
         let dir = tempfile::tempdir().unwrap();
         let keys = Keys::open(&dir.path().join("key")).unwrap();
-        let connection = Connection::open_in_memory().unwrap();
-        Customers.tables().iter().for_each(|step| connection.execute_batch(step).unwrap());
+        let connection = Connection::in_memory(Customers.migrations());
         put(&connection, &keys, "c-1", &details("J. Example", "j@example.com"), 10).unwrap();
         put(&connection, &keys, "c-2", &details("Jo Example", "jo@example.com"), 20).unwrap();
         let gift = details("A. Example", "");
@@ -453,7 +427,7 @@ mod tests {
         }
         for table in ["customer", "customer_alias", "customer_word", "recipient"] {
             let sql = format!("SELECT count(*) FROM {table}");
-            let left: i64 = connection.query_row(&sql, [], |row| row.get(0)).unwrap();
+            let left: i64 = connection.one(&sql, params![]).unwrap();
             assert_eq!(left, 0, "{table}");
         }
     }

@@ -15,7 +15,6 @@ mod tables;
 use std::sync::Arc;
 
 use prost::Message;
-use rusqlite::Connection;
 use stockmesh_proto::desk::v1::decision_service_server::DecisionServiceServer;
 use stockmesh_proto::desk::v1::{
     DecideRequest, Decision, DecisionState, MattersOfNode, ReportMattersRequest, ReportMattersResponse,
@@ -31,7 +30,7 @@ use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk};
 use crate::outbox;
-use crate::store::{Stop, note};
+use crate::store::{Connection, Stop, audit};
 
 pub use tables::{all_matters, decision};
 
@@ -52,8 +51,8 @@ impl Capability for Decisions {
         "decisions"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        tables::TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        tables::MIGRATIONS
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
@@ -138,7 +137,7 @@ pub async fn decide(desk: &Desk, credentials: &Credentials, request: DecideReque
         }
         check_reports(connection, &made.node)?;
         tables::add(connection, &made, time_ms + LASTS_MS)?;
-        note(connection, &principal, "site.decided", &format!("{} {}", made.node, made.decision_id))?;
+        audit::record(connection, &principal, "site.decided", &format!("{} {}", made.node, made.decision_id))?;
         let sent = outbox::append(connection, &id, &format!("node/{}", made.node), &body)?;
         Ok((made, Some(sent)))
     };

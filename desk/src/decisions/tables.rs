@@ -1,13 +1,12 @@
 //! Tables of matters and decisions.
 
 use prost::Message;
-use rusqlite::{Connection, OptionalExtension, Row, params};
 use stockmesh_proto::desk::v1::{Decision, DecisionOutcome, DecisionState, MattersOfNode};
 use stockmesh_proto::feed::v1::site_decision::About;
 
-use crate::store::{StoreError, damaged, signed, unsigned};
+use crate::store::{Connection, Row, StoreError, columns, decode, params};
 
-pub const TABLES: &[&str] = &["
+pub const MIGRATIONS: &[&str] = &["
 -- Matters that wait for a second person, as each node last reported them.
 CREATE TABLE site_matters (
     node TEXT PRIMARY KEY,
@@ -35,33 +34,21 @@ pub struct Numbered {
     pub decision: Decision,
 }
 
-const COLUMNS: &str = "number, details, until_ms, outcome, answered_ms";
-type Kept = (i64, Vec<u8>, i64, Option<Vec<u8>>, i64);
-
-fn kept(row: &Row<'_>) -> rusqlite::Result<Kept> {
-    Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?, row.get(4)?))
-}
-
-fn read<M: Message + Default>(bytes: &[u8]) -> Result<M, StoreError> {
-    M::decode(bytes).map_err(|_| damaged("a decision, or what waits at a site, can't be read"))
-}
-
-fn shown((number, details, until_ms, outcome, answered_time_ms): Kept, now_ms: i64) -> Result<Numbered, StoreError> {
-    let mut decision = Decision { answered_time_ms, ..read(&details)? };
-    if let Some(outcome) = outcome {
-        let DecisionOutcome { decision_id: _, done, reason, message } = read(&outcome)?;
+fn shown(row: &Row<'_>, now_ms: i64) -> Result<Numbered, StoreError> {
+    let mut decision = Decision { answered_time_ms: row.get("answered_ms")?, ..row.message("details")? };
+    if let Some(outcome) = row.get::<Option<Vec<u8>>>("outcome")? {
+        let DecisionOutcome { decision_id: _, done, reason, message } = decode(&outcome)?;
         decision.state = if done { DecisionState::Done } else { DecisionState::Refused }.into();
         (decision.reason, decision.message) = (reason, message);
-    } else if now_ms > until_ms + LATE_MS {
+    } else if now_ms > row.get::<i64>("until_ms")? + LATE_MS {
         decision.state = DecisionState::Unanswered.into();
     }
-    Ok(Numbered { number: unsigned(number), decision })
+    Ok(Numbered { number: row.get("number")?, decision })
 }
 
 pub fn add(connection: &Connection, decision: &Decision, until_ms: i64) -> Result<(), StoreError> {
     let sql = "INSERT INTO site_decision (decision_id, node, details, until_ms) VALUES (?1, ?2, ?3, ?4)";
-    connection.execute(sql, params![decision.decision_id, decision.node, decision.encode_to_vec(), until_ms])?;
-    Ok(())
+    connection.execute(sql, params![decision.decision_id, decision.node, decision.encode_to_vec(), until_ms])
 }
 
 /// A decision in its current state.
@@ -69,17 +56,15 @@ pub fn add(connection: &Connection, decision: &Decision, until_ms: i64) -> Resul
 /// # Errors
 /// The file can't be read.
 pub fn decision(connection: &Connection, decision_id: &str, now_ms: i64) -> Result<Option<Decision>, StoreError> {
-    let sql = format!("SELECT {COLUMNS} FROM site_decision WHERE decision_id = ?1");
-    let found = connection.prepare_cached(&sql)?.query_row([decision_id], kept).optional()?;
-    found.map(|found| shown(found, now_ms).map(|numbered| numbered.decision)).transpose()
+    let sql = "SELECT * FROM site_decision WHERE decision_id = ?1";
+    connection.optional_with(sql, params![decision_id], |row| Ok(shown(row, now_ms)?.decision))
 }
 
 /// Records the outcome of a decision at a node. The first outcome wins, since a node that lost its disk may report another.
 pub fn answer(connection: &Connection, node: &str, outcome: &DecisionOutcome, now_ms: i64) -> Result<(), StoreError> {
     let sql = "UPDATE site_decision SET outcome = ?3, answered_ms = ?4 \
                WHERE decision_id = ?1 AND node = ?2 AND outcome IS NULL";
-    connection.prepare_cached(sql)?.execute(params![outcome.decision_id, node, outcome.encode_to_vec(), now_ms])?;
-    Ok(())
+    connection.execute(sql, params![outcome.decision_id, node, outcome.encode_to_vec(), now_ms])
 }
 
 /// Decisions before a number, the latest first; `None`: from the end. `node`: only this node's decisions.
@@ -90,12 +75,9 @@ pub fn decisions(
     size: usize,
     now_ms: i64,
 ) -> Result<Vec<Numbered>, StoreError> {
-    let sql = format!(
-        "SELECT {COLUMNS} FROM site_decision WHERE number < ?1 AND (?2 IS NULL OR node = ?2) ORDER BY number DESC LIMIT ?3"
-    );
-    let mut statement = connection.prepare_cached(&sql)?;
-    let rows = statement.query_map(params![before.map_or(i64::MAX, signed), node, signed(size as u64)], kept)?;
-    rows.map(|row| shown(row?, now_ms).map(briefly)).collect()
+    let sql =
+        "SELECT * FROM site_decision WHERE number < ?1 AND (node = ?2 OR ?2 IS NULL) ORDER BY number DESC LIMIT ?3";
+    connection.all_with(sql, params![before.unwrap_or(u64::MAX), node, size], |row| shown(row, now_ms).map(briefly))
 }
 
 /// Drops the lines of opening stock, which would make a page too long.
@@ -107,16 +89,13 @@ fn briefly(mut numbered: Numbered) -> Numbered {
 }
 
 pub fn set_matters(connection: &Connection, matters: &MattersOfNode) -> Result<(), StoreError> {
-    let sql = "INSERT OR REPLACE INTO site_matters (node, details) VALUES (?1, ?2)";
-    connection.prepare_cached(sql)?.execute(params![matters.node, matters.encode_to_vec()])?;
-    Ok(())
+    connection.upsert("site_matters", &["node"], columns! { node: matters.node, details: matters.encode_to_vec() })
 }
 
 /// Matters that wait at a node; `None`: it never reported.
 pub fn matters(connection: &Connection, node: &str) -> Result<Option<MattersOfNode>, StoreError> {
     let sql = "SELECT details FROM site_matters WHERE node = ?1";
-    let found: Option<Vec<u8>> = connection.prepare_cached(sql)?.query_row([node], |row| row.get(0)).optional()?;
-    found.map(|found| read(&found)).transpose()
+    connection.optional_with(sql, params![node], |row| row.message("details"))
 }
 
 /// Matters that wait at all nodes.
@@ -124,9 +103,7 @@ pub fn matters(connection: &Connection, node: &str) -> Result<Option<MattersOfNo
 /// # Errors
 /// The file can't be read.
 pub fn all_matters(connection: &Connection) -> Result<Vec<MattersOfNode>, StoreError> {
-    let mut statement = connection.prepare_cached("SELECT details FROM site_matters ORDER BY node")?;
-    let rows = statement.query_map([], |row| row.get::<_, Vec<u8>>(0))?;
-    rows.map(|row| read(&row?)).collect()
+    connection.all_with("SELECT details FROM site_matters ORDER BY node", params![], |row| row.message("details"))
 }
 
 #[cfg(test)]

@@ -14,6 +14,7 @@ use tonic::{Request, Response, Status};
 use super::steps;
 use super::tables::of_order;
 use crate::capability::Desk;
+use crate::store::Connection;
 use crate::web::asking::Asking;
 
 /// The service.
@@ -50,7 +51,7 @@ impl ExchangeService for Handlers {
         request: Request<ListExchangesRequest>,
     ) -> Result<Response<ListExchangesResponse>, Status> {
         let order = OrderId::new(&request.get_ref().order_id).map_err(|reject| to_status(&reject.field("order_id")))?;
-        let read = move |connection: &rusqlite::Connection| Ok(of_order(connection, order.as_str())?);
+        let read = move |connection: &Connection| Ok(of_order(connection, order.as_str())?);
         let exchanges = self.0.readers.read(read).await.map_err(|reject| to_status(&reject))?;
         Ok(Response::new(ListExchangesResponse { exchanges }))
     }

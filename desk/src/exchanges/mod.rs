@@ -19,7 +19,6 @@ mod work;
 use std::sync::Arc;
 
 use axum::Router;
-use rusqlite::Connection;
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::desk::v1::exchange_service_server::ExchangeServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -29,7 +28,7 @@ use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk, Work};
 use crate::orders::order_of;
-use crate::store::{Arrived, StoreError};
+use crate::store::{Arrived, Connection, StoreError};
 
 pub use pages::{form, list};
 pub use tables::of_order;
@@ -42,15 +41,15 @@ impl Capability for Exchanges {
         "exchanges"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        tables::TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        tables::MIGRATIONS
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
         matches!(fact, Fact::ReturnInspected(_) | Fact::RefundCommitted(_)) && about(participant, fact).is_some()
     }
 
-    fn take(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
         match arrived.fact {
             Fact::ReturnInspected(_) => {
                 let Some(about) = about(arrived.participant, arrived.fact) else { return Ok(()) };

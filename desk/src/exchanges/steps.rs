@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use prost::Message;
-use rusqlite::Connection;
 use stockmesh_desk_core::exchanges::{Basis, Exchange, Wish, difference, inspected};
 use stockmesh_desk_core::prices::markdown::Replaced;
 use stockmesh_proto::common::v1::{HoldReason, Order, PaymentTerms};
@@ -22,11 +21,11 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::retry_delay;
 use stockmesh_types::{OrderId, Reason, Reject, RequestId};
 
-use super::tables::{self, Kept, NEVER, Step};
+use super::tables::{self, ExchangeRow, NEVER, Step};
 use crate::orders::{facts, known, tax_by_class};
 use crate::own_order::return_number;
 use crate::people::words;
-use crate::store::note;
+use crate::store::{Connection, audit};
 use crate::web::asking::{Asking, ask};
 use crate::{customers, payments, prices};
 
@@ -196,7 +195,7 @@ async fn begin(
     request: &ExchangeGoodsRequest,
     request_id: &str,
     new_order_id: &str,
-) -> Result<Kept, Reject> {
+) -> Result<ExchangeRow, Reject> {
     let (Exchange { basis, credit_minor, order }, old) = arranged(asking, request, new_order_id).await?;
     let replaced = Replaced { line: request.line, units: request.quantity, credit_minor };
     for goods in &order.lines {
@@ -204,7 +203,7 @@ async fn begin(
     }
     let (credentials, now) = (asking.credentials(), now_ms());
     let by = credentials.caller.principal().clone();
-    let kept = Kept {
+    let kept = ExchangeRow {
         request: request_id.to_owned(),
         order_id: request.order_id.clone(),
         line: request.line,
@@ -227,14 +226,14 @@ async fn begin(
         let (begun, is_new) = tables::begin(connection, kept)?;
         if is_new {
             customers::copy_recipient(connection, &desk.keys, &begun.order_id, &begun.order.order_id)?;
-            note(connection, &by, "exchange.arranged", &begun.order.order_id)?;
+            audit::record(connection, &by, "exchange.arranged", &begun.order.order_id)?;
         }
         Ok(begun)
     };
     asking.desk.writer.run(write).await
 }
 
-async fn save(asking: &Asking, kept: &Kept) -> Result<(), Reject> {
+async fn save(asking: &Asking, kept: &ExchangeRow) -> Result<(), Reject> {
     let kept = kept.clone();
     asking.desk.writer.run(move |connection| Ok(tables::put(connection, &kept)?)).await
 }
@@ -243,7 +242,7 @@ async fn save(asking: &Asking, kept: &Kept) -> Result<(), Reject> {
 ///
 /// # Errors
 /// The refusal that ended the exchange, or a service that does not answer.
-pub async fn go_on(asking: &Asking, mut kept: Kept) -> Result<Kept, Reject> {
+pub async fn go_on(asking: &Asking, mut kept: ExchangeRow) -> Result<ExchangeRow, Reject> {
     let mut refusal = None;
     loop {
         let next = match kept.step {
@@ -301,16 +300,16 @@ pub async fn go_on(asking: &Asking, mut kept: Kept) -> Result<Kept, Reject> {
 }
 
 /// Whether the old goods came back after the exchange was arranged. If so, the new goods stay promised despite any refusal.
-fn is_later(kept: &Kept) -> bool {
+fn is_later(kept: &ExchangeRow) -> bool {
     kept.basis == Basis::Awaited && matches!(kept.step, Step::Credit | Step::Pay)
 }
 
-fn is_prepaid(kept: &Kept) -> bool {
+fn is_prepaid(kept: &ExchangeRow) -> bool {
     kept.order.payment_terms() == PaymentTerms::Prepaid
 }
 
 /// Orders the new goods. Nothing ships until the old goods, plus a payment if needed, cover the price.
-async fn place(asking: &Asking, kept: &Kept) -> Result<Step, Reject> {
+async fn place(asking: &Asking, kept: &ExchangeRow) -> Result<Step, Reject> {
     let holds = if is_prepaid(kept) { vec![HoldReason::Payment.into()] } else { Vec::new() };
     let message = PlaceOrderRequest { order: Some(kept.order.clone()), holds, ..PlaceOrderRequest::default() };
     ask!(asking, coordinator, OrderServiceClient::place_order, message).await?;
@@ -331,7 +330,7 @@ fn once<T>(answer: Result<T, Reject>, also: &[Reason]) -> Result<(), Reject> {
     }
 }
 
-async fn expect(asking: &Asking, kept: &Kept) -> Result<Step, Reject> {
+async fn expect(asking: &Asking, kept: &ExchangeRow) -> Result<Step, Reject> {
     let line = ReturnAuthorisationLine { line: kept.line, quantity: kept.units, received: 0 };
     let authorisation = ReturnAuthorisation {
         authorisation_id: return_number(&kept.request),
@@ -348,7 +347,7 @@ async fn expect(asking: &Asking, kept: &Kept) -> Result<Step, Reject> {
 }
 
 /// Whether the old goods are back and inspected; `None`: not yet.
-async fn is_back(asking: &Asking, kept: &Kept) -> Result<Option<Step>, Reject> {
+async fn is_back(asking: &Asking, kept: &ExchangeRow) -> Result<Option<Step>, Reject> {
     let message = GetOrderRequest { order_id: kept.order.order_id.clone() };
     let new = ask!(asking, coordinator, OrderServiceClient::get_order, message).await?.status.unwrap_or_default();
     if new.state() == OrderState::Cancelled {
@@ -370,7 +369,7 @@ async fn is_back(asking: &Asking, kept: &Kept) -> Result<Option<Step>, Reject> {
 }
 
 /// The refund of the old goods pays for the new ones.
-async fn credit(asking: &Asking, kept: &mut Kept) -> Result<Step, Reject> {
+async fn credit(asking: &Asking, kept: &mut ExchangeRow) -> Result<Step, Reject> {
     // Nothing is left of the price of the old goods.
     if kept.credit_minor == 0 {
         return Ok(Step::Pay);
@@ -407,7 +406,7 @@ async fn credit(asking: &Asking, kept: &mut Kept) -> Result<Step, Reject> {
 }
 
 /// Charges the difference to the card that paid for the old goods. Without such a card, the customer owes the difference and the new order waits.
-async fn pay(asking: &Asking, kept: &Kept) -> Result<Step, Reject> {
+async fn pay(asking: &Asking, kept: &ExchangeRow) -> Result<Step, Reject> {
     let (due_minor, old, new) = (kept.due_minor(), kept.order_id.clone(), kept.order.order_id.clone());
     if due_minor > 0 && is_prepaid(kept) {
         let by = asking.credentials().caller.principal().clone();
@@ -418,7 +417,7 @@ async fn pay(asking: &Asking, kept: &Kept) -> Result<Step, Reject> {
 }
 
 /// Cancels the new order, and the expected return unless its goods were refunded.
-async fn undo(asking: &Asking, kept: &Kept) -> Result<Step, Reject> {
+async fn undo(asking: &Asking, kept: &ExchangeRow) -> Result<Step, Reject> {
     let order_id = kept.order.order_id.clone();
     let message = CancelOrderRequest { request_id: new_request_id(), order_id, lines: Vec::new() };
     let answer = ask!(asking, coordinator, OrderServiceClient::cancel_order, message).await;

@@ -1,15 +1,14 @@
 //! Rows of exchanges.
 
 use prost::Message;
-use rusqlite::{Connection, Row, params};
 use stockmesh_desk_core::exchanges::{Basis, difference};
 use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::desk::v1 as api;
 use stockmesh_proto::prices::order_total_minor;
 
-use crate::store::{StoreError, damaged};
+use crate::store::{Connection, StoreError, columns, from_row, params};
 
-pub const TABLES: &[&str] = &[
+pub const MIGRATIONS: &[&str] = &[
     "
 -- Exchanges, each with the order of its new goods.
 CREATE TABLE exchange (
@@ -86,7 +85,7 @@ impl Step {
 
 /// A stored exchange.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Kept {
+pub struct ExchangeRow {
     pub request: String,
     pub order_id: String,
     pub line: u32,
@@ -107,7 +106,7 @@ pub struct Kept {
     pub asked: Vec<u8>,
 }
 
-impl Kept {
+impl ExchangeRow {
     /// Part of the new price that the customer pays, minor units.
     pub fn due_minor(&self) -> i64 {
         difference(self.credit_minor, order_total_minor(&self.order)).0
@@ -145,44 +144,15 @@ impl Kept {
     }
 }
 
-fn kept(row: &Row<'_>) -> Result<Kept, StoreError> {
-    let (basis, step, body): (String, String, Vec<u8>) = (row.get(4)?, row.get(8)?, row.get(6)?);
-    Ok(Kept {
-        request: row.get(0)?,
-        order_id: row.get(1)?,
-        line: row.get(2)?,
-        units: row.get(3)?,
-        basis: Basis::from_word(&basis).ok_or_else(|| damaged("an exchange has no known basis"))?,
-        credit_minor: row.get(5)?,
-        order: Order::decode(body.as_slice()).map_err(|_| damaged("the order of an exchange is none"))?,
-        reason: row.get(7)?,
-        step: Step::from_word(&step).ok_or_else(|| damaged("an exchange has no known step"))?,
-        approving: row.get(9)?,
-        asked_by: row.get(10)?,
-        roles: row.get(11)?,
-        trouble: row.get(12)?,
-        created_ms: row.get(13)?,
-        next_ms: row.get(14)?,
-        asked: row.get(15)?,
-    })
-}
-
-fn select(connection: &Connection, condition: &str, values: impl rusqlite::Params) -> Result<Vec<Kept>, StoreError> {
-    let sql = format!(
-        "SELECT request, order_id, line, units, basis, credit_minor, body, reason, step, approving, asked_by, roles, \
-         trouble, created_ms, next_ms, asked FROM exchange WHERE {condition}"
-    );
-    let mut statement = connection.prepare_cached(&sql)?;
-    let (mut rows, mut found) = (statement.query(values)?, Vec::new());
-    while let Some(row) = rows.next()? {
-        found.push(kept(row)?);
-    }
-    Ok(found)
-}
+from_row! { |row| ExchangeRow {
+    request, order_id, line, units, credit_minor, reason, approving, asked_by, roles, trouble, created_ms, next_ms,
+    asked, order: row.message("body")?, basis: row.parse("basis", Basis::from_word)?,
+    step: row.parse("step", Step::from_word)?,
+} }
 
 /// The exchange that a request began.
-pub fn of_request(connection: &Connection, request: &str) -> Result<Option<Kept>, StoreError> {
-    Ok(select(connection, "request = ?1", [request])?.pop())
+pub fn of_request(connection: &Connection, request: &str) -> Result<Option<ExchangeRow>, StoreError> {
+    connection.optional("SELECT * FROM exchange WHERE request = ?1", params![request])
 }
 
 /// Exchanges that have this order as their old or new order, the earliest first.
@@ -190,21 +160,20 @@ pub fn of_request(connection: &Connection, request: &str) -> Result<Option<Kept>
 /// # Errors
 /// See [`StoreError`].
 pub fn of_order(connection: &Connection, order_id: &str) -> Result<Vec<api::Exchange>, StoreError> {
-    let found = select(connection, "order_id = ?1 OR new_order = ?1 ORDER BY created_ms, new_order", [order_id])?;
-    Ok(found.iter().map(Kept::view).collect())
+    let sql = "SELECT * FROM exchange WHERE order_id = ?1 OR new_order = ?1 ORDER BY created_ms, new_order";
+    connection.all_with(sql, params![order_id], |row| row.read().map(|exchange: ExchangeRow| exchange.view()))
 }
 
 /// Exchanges that are due to be resumed.
-pub fn due(connection: &Connection, now_ms: i64, most: u32) -> Result<Vec<Kept>, StoreError> {
-    let condition = "next_ms <= ?1 AND step NOT IN ('done', 'refused') ORDER BY next_ms LIMIT ?2";
-    select(connection, condition, params![now_ms, most])
+pub fn due(connection: &Connection, now_ms: i64, most: u32) -> Result<Vec<ExchangeRow>, StoreError> {
+    let sql =
+        "SELECT * FROM exchange WHERE next_ms <= ?1 AND step NOT IN ('done', 'refused') ORDER BY next_ms LIMIT ?2";
+    connection.all(sql, params![now_ms, most])
 }
 
 /// An id for the next order that replaces goods of this one: `o-1-x1`.
 pub fn next_id(connection: &Connection, order_id: &str, request: &str) -> Result<String, StoreError> {
-    let sql = "SELECT count(*) FROM exchange WHERE order_id = ?1";
-    let known: i64 = connection.prepare_cached(sql)?.query_row([order_id], |row| row.get(0))?;
-    let mut find = connection.prepare_cached("SELECT EXISTS (SELECT 1 FROM exchange WHERE new_order = ?1)")?;
+    let known: i64 = connection.one("SELECT count(*) FROM exchange WHERE order_id = ?1", params![order_id])?;
     let mut number = known + 1;
     loop {
         let id = format!("{order_id}-x{number}");
@@ -213,8 +182,7 @@ pub fn next_id(connection: &Connection, order_id: &str, request: &str) -> Result
             return Ok(format!("x-{request}"));
         }
         // Refused exchanges are deleted: there may be fewer than the highest number says.
-        let is_taken: bool = find.query_row([&id], |row| row.get(0))?;
-        if !is_taken {
+        if !connection.exists("SELECT 1 FROM exchange WHERE new_order = ?1", params![id])? {
             return Ok(id);
         }
         number += 1;
@@ -222,7 +190,7 @@ pub fn next_id(connection: &Connection, order_id: &str, request: &str) -> Result
 }
 
 /// Adds an exchange, with a fresh id for the new order. `false`: the same request already began an exchange, which is returned unchanged.
-pub fn begin(connection: &Connection, mut exchange: Kept) -> Result<(Kept, bool), StoreError> {
+pub fn begin(connection: &Connection, mut exchange: ExchangeRow) -> Result<(ExchangeRow, bool), StoreError> {
     if let Some(known) = of_request(connection, &exchange.request)? {
         return Ok((known, false));
     }
@@ -231,9 +199,9 @@ pub fn begin(connection: &Connection, mut exchange: Kept) -> Result<(Kept, bool)
     Ok((exchange, true))
 }
 
-/// Writes an exchange, replacing any row with the same new order.
-pub fn put(connection: &Connection, exchange: &Kept) -> Result<(), StoreError> {
-    let Kept {
+/// Writes an exchange, replacing any row with the same new order or the same request.
+pub fn put(connection: &Connection, exchange: &ExchangeRow) -> Result<(), StoreError> {
+    let ExchangeRow {
         request,
         order_id,
         line,
@@ -251,49 +219,29 @@ pub fn put(connection: &Connection, exchange: &Kept) -> Result<(), StoreError> {
         next_ms,
         asked,
     } = exchange;
-    let sql = "INSERT OR REPLACE INTO exchange (new_order, request, order_id, line, units, basis, credit_minor, body, reason, \
-               step, approving, asked_by, roles, trouble, created_ms, next_ms, asked) \
-               VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17)";
-    connection.prepare_cached(sql)?.execute(params![
-        order.order_id,
-        request,
-        order_id,
-        line,
-        units,
-        basis.word(),
-        credit_minor,
-        order.encode_to_vec(),
-        reason,
-        step.word(),
-        approving,
-        asked_by,
-        roles,
-        trouble,
-        created_ms,
-        next_ms,
-        asked,
-    ])?;
-    Ok(())
+    let new_order = &order.order_id;
+    connection.execute("DELETE FROM exchange WHERE request = ?1 AND new_order <> ?2", params![request, new_order])?;
+    let row = columns! {
+        new_order, request, order_id, line, units, basis: basis.word(), credit_minor, body: order.encode_to_vec(),
+        reason, step: step.word(), approving, asked_by, roles, trouble, created_ms, next_ms, asked,
+    };
+    connection.upsert("exchange", &["new_order"], row)
 }
 
 /// Deletes an exchange that had no effect, here or at the coordinator.
 pub fn remove(connection: &Connection, request: &str) -> Result<(), StoreError> {
-    connection.prepare_cached("DELETE FROM exchange WHERE request = ?1")?.execute([request])?;
-    Ok(())
+    connection.execute("DELETE FROM exchange WHERE request = ?1", params![request])
 }
 
 /// Records that a site inspected an order's returned goods.
 pub fn goods_inspected(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
-    let sql = "UPDATE exchange SET next_ms = 0 WHERE order_id = ?1 AND step = 'return'";
-    connection.prepare_cached(sql)?.execute([order_id])?;
-    Ok(())
+    connection.execute("UPDATE exchange SET next_ms = 0 WHERE order_id = ?1 AND step = 'return'", params![order_id])
 }
 
 /// Records that the refund paying for a new order was approved.
 pub fn refund_approved(connection: &Connection, new_order: &str) -> Result<(), StoreError> {
     if !new_order.is_empty() {
-        let sql = "UPDATE exchange SET approving = 0 WHERE new_order = ?1";
-        connection.prepare_cached(sql)?.execute([new_order])?;
+        connection.execute("UPDATE exchange SET approving = 0 WHERE new_order = ?1", params![new_order])?;
     }
     Ok(())
 }
@@ -302,8 +250,8 @@ pub fn refund_approved(connection: &Connection, new_order: &str) -> Result<(), S
 mod tests {
     use super::*;
 
-    fn exchange(request: &str, new_order: &str, step: Step) -> Kept {
-        Kept {
+    fn exchange(request: &str, new_order: &str, step: Step) -> ExchangeRow {
+        ExchangeRow {
             request: request.to_owned(),
             order_id: "o-1".to_owned(),
             line: 1,
@@ -325,8 +273,7 @@ mod tests {
 
     #[test]
     fn an_exchange_is_found_by_either_order_and_goes_on_when_its_goods_are_inspected() {
-        let connection = Connection::open_in_memory().unwrap();
-        connection.execute_batch(&TABLES.concat()).unwrap();
+        let connection = Connection::in_memory(MIGRATIONS);
         assert_eq!(next_id(&connection, "o-1", "r").unwrap(), "o-1-x1");
         let waits = exchange("r-1", "o-1-x1", Step::Return);
         put(&connection, &waits).unwrap();
@@ -338,7 +285,7 @@ mod tests {
         assert_eq!((found("o-1"), found("o-1-x2"), found("o-2")), (2, 1, 0));
         assert!(due(&connection, 1_000, 10).unwrap().is_empty());
         goods_inspected(&connection, "o-1").unwrap();
-        assert_eq!(due(&connection, 1_000, 10).unwrap(), [Kept { next_ms: 0, ..waits }]);
+        assert_eq!(due(&connection, 1_000, 10).unwrap(), [ExchangeRow { next_ms: 0, ..waits }]);
         remove(&connection, "r-1").unwrap();
         assert!(due(&connection, 1_000, 10).unwrap().is_empty());
     }
@@ -346,8 +293,7 @@ mod tests {
     /// Two clicks on one button, and an exchange that was refused beside another one.
     #[test]
     fn one_request_begins_one_exchange_and_none_takes_the_place_of_another() {
-        let connection = Connection::open_in_memory().unwrap();
-        connection.execute_batch(&TABLES.concat()).unwrap();
+        let connection = Connection::in_memory(MIGRATIONS);
         let begin = |request: &str| begin(&connection, exchange(request, "", Step::Place)).unwrap();
         let (first, is_new) = begin("r-1");
         assert_eq!((first.order.order_id.as_str(), is_new), ("o-1-x1", true));
@@ -356,6 +302,9 @@ mod tests {
         remove(&connection, "r-1").unwrap();
         assert_eq!(begin("r-3").0.order.order_id, "o-1-x3");
         assert!(of_request(&connection, "r-2").unwrap().is_some());
+        let moved = exchange("r-3", "o-1-x1", Step::Pay);
+        put(&connection, &moved).unwrap();
+        assert_eq!(of_request(&connection, "r-3").unwrap(), Some(moved), "a request has one row");
     }
 
     #[test]

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stockmesh_proto::entry::Head;
-use stockmesh_proto::feed::v1::{FeedEntry, FeedPosition, FeedRef};
+use stockmesh_proto::feed::v1::{EntryBody, FeedEntry, FeedPosition, FeedRef};
 use stockmesh_proto::finance::v1::feed_archive_service_client::FeedArchiveServiceClient;
 use stockmesh_proto::finance::v1::{ArchivedFeed, ListFeedsRequest, ReadFeedRequest, ReadFeedResponse};
 use stockmesh_service::link::FeedSink;
@@ -29,7 +29,7 @@ use tonic::transport::Channel;
 
 use super::{Following, Sink, Standing};
 use crate::config::Config;
-use crate::store::{ALL, body_of, cursors, last_fact_ms, open_feeds, trust};
+use crate::store::{ALL, Connection, cursors, decode, last_fact_ms, open_feeds, trust};
 
 /// Interval for polling the archive.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -108,7 +108,7 @@ fn client(channel: Channel) -> FeedArchiveServiceClient<Channel> {
 impl Reading {
     /// Catches up on every feed that has new entries.
     async fn round(&mut self) -> Result<(), String> {
-        let read = |connection: &rusqlite::Connection| Ok((cursors(connection)?, open_feeds(connection)?));
+        let read = |connection: &Connection| Ok((cursors(connection)?, open_feeds(connection)?));
         let (known, limits) = self.sink.0.run(read).await.map_err(|reject| reject.to_string())?;
         let limits: BTreeMap<FeedId, u64> = limits.into_iter().collect();
         let own = known.keys().filter(|feed| feed.participant == self.coordinator && feed.destination == self.desk);
@@ -147,7 +147,8 @@ impl Reading {
         self.read(progress, before_desk, |_| true).await?;
         // Not before the desk's own feed has left the epochs that these entries come from: it might still bring them.
         if (2..=incarnation).contains(&progress.feed.epoch) && !self.resent_read.contains(&progress.feed) {
-            self.read(progress, ALL, |entry| body_of(&entry.body).is_ok_and(|body| body.carried_seq > 0)).await?;
+            self.read(progress, ALL, |entry| decode::<EntryBody>(&entry.body).is_ok_and(|body| body.carried_seq > 0))
+                .await?;
             if progress.cursor_seq < progress.last_seq {
                 self.resent_read.insert(progress.feed.clone());
             }
@@ -170,7 +171,7 @@ impl Reading {
         while low < high {
             let middle = low.midpoint(high);
             let entry = self.page(&progress.feed, middle, 1).await?.entries.into_iter().next();
-            match entry.filter(|entry| body_of(&entry.body).is_ok_and(|body| body.time_ms < known_ms)) {
+            match entry.filter(|entry| decode::<EntryBody>(&entry.body).is_ok_and(|body| body.time_ms < known_ms)) {
                 Some(older) => (low, last_older) = (middle + 1, Some(older)),
                 None => high = middle,
             }

@@ -25,7 +25,7 @@ impl Capability for Figures {
         "figures"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
+    fn migrations(&self) -> &'static [&'static str] {
         &[]
     }
 

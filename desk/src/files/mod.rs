@@ -26,6 +26,7 @@ use tonic::{Request, Response, Status};
 
 use crate::capability::{Capability, Desk};
 use crate::customers;
+use crate::store::Connection;
 
 /// Maximum orders, and maximum items, per request.
 pub const AT_ONCE: usize = 200;
@@ -40,7 +41,7 @@ impl Capability for Files {
         "files"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
+    fn migrations(&self) -> &'static [&'static str] {
         &[]
     }
 
@@ -77,7 +78,7 @@ impl Handler {
         {
             check_price(price, "price")?;
         }
-        let read = move |connection: &rusqlite::Connection| Ok(placed::difference(connection, &order)?);
+        let read = move |connection: &Connection| Ok(placed::difference(connection, &order)?);
         let difference = self.0.readers.read(read).await?;
         difference.map_or(Ok(()), |why| Err(Reject::new(Reason::OrderIdReused, why).field("order.order_id")))
     }

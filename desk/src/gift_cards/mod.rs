@@ -7,7 +7,6 @@
 
 use std::sync::Arc;
 
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::desk::v1::gift_card_service_server::{GiftCardService, GiftCardServiceServer};
@@ -19,9 +18,9 @@ use tonic::{Request, Response, Status};
 
 use crate::capability::{Capability, Desk};
 use crate::keys::Keys;
-use crate::store::{Stop, StoreError};
+use crate::store::{Connection, Stop, StoreError, params};
 
-const TABLES: &[&str] = &["
+const MIGRATIONS: &[&str] = &["
 -- Gift cards.
 CREATE TABLE gift_card (
     number BLOB PRIMARY KEY,           -- keyed hash
@@ -48,8 +47,8 @@ impl Capability for GiftCards {
         "gift-cards"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        MIGRATIONS
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
@@ -77,11 +76,11 @@ pub fn shown(number: &str) -> String {
 /// # Errors
 /// A fault.
 pub fn add(connection: &Connection, keys: &Keys, cards: &[GiftCard]) -> Result<(), StoreError> {
-    let sql = "INSERT OR IGNORE INTO gift_card (number, program, currency, balance_minor) VALUES (?1, ?2, ?3, ?4)";
-    let mut statement = connection.prepare_cached(sql)?;
+    let sql = "INSERT INTO gift_card (number, program, currency, balance_minor) VALUES (?1, ?2, ?3, ?4) \
+               ON CONFLICT DO NOTHING";
     for GiftCard { number, program, balance } in cards {
         let Money { currency_code, minor } = balance.clone().unwrap_or_default();
-        statement.execute(params![hash(keys, number), program, currency_code, minor])?;
+        connection.execute(sql, params![hash(keys, number), program, currency_code, minor])?;
     }
     Ok(())
 }
@@ -89,11 +88,10 @@ pub fn add(connection: &Connection, keys: &Keys, cards: &[GiftCard]) -> Result<(
 /// Finds a card by the hash of its number. The result does not include the number.
 pub(crate) fn find(connection: &Connection, card: &[u8]) -> Result<Option<GiftCard>, StoreError> {
     let sql = "SELECT program, currency, balance_minor FROM gift_card WHERE number = ?1";
-    let read = |row: &rusqlite::Row<'_>| {
-        let balance = Some(Money { currency_code: row.get(1)?, minor: row.get(2)? });
-        Ok(GiftCard { number: String::new(), program: row.get(0)?, balance })
-    };
-    Ok(connection.prepare_cached(sql)?.query_row([card], read).optional()?)
+    connection.optional_with(sql, params![card], |row| {
+        let balance = Some(Money { currency_code: row.get("currency")?, minor: row.get("balance_minor")? });
+        Ok(GiftCard { number: String::new(), program: row.get("program")?, balance })
+    })
 }
 
 /// Takes an amount off a card. A number that is not known here changes nothing.
@@ -109,8 +107,7 @@ pub fn spend(connection: &Connection, card: &[u8], currency_code: &str, minor: i
         return Err(Reject::new(Reason::GiftCardShort, message).field("amount").into());
     }
     let sql = "UPDATE gift_card SET balance_minor = balance_minor - ?2 WHERE number = ?1";
-    connection.prepare_cached(sql)?.execute(params![card, minor])?;
-    Ok(())
+    Ok(connection.execute(sql, params![card, minor])?)
 }
 
 /// Puts an amount onto a card. False: no card of this number and currency is known here.
@@ -119,7 +116,7 @@ pub fn spend(connection: &Connection, card: &[u8], currency_code: &str, minor: i
 /// A fault.
 pub fn put_back(connection: &Connection, card: &[u8], currency_code: &str, minor: i64) -> Result<bool, StoreError> {
     let sql = "UPDATE gift_card SET balance_minor = balance_minor + ?3 WHERE number = ?1 AND currency = ?2";
-    Ok(connection.prepare_cached(sql)?.execute(params![card, currency_code, minor])? > 0)
+    Ok(connection.execute_count(sql, params![card, currency_code, minor])? > 0)
 }
 
 /// The service.

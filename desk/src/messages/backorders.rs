@@ -7,7 +7,6 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use rusqlite::{Connection, params};
 use stockmesh_desk_core::messages::{Backorder, expected_day};
 use stockmesh_proto::coordinator::v1::GetOrderRequest;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
@@ -18,9 +17,9 @@ use tonic::Code;
 
 use super::tables;
 use crate::capability::Desk;
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError, from_row, params};
 
-pub const TABLES: &str = "
+pub const MIGRATION: &str = "
 -- Order lines that wait for stock.
 CREATE TABLE message_backorder (
     order_id TEXT NOT NULL,
@@ -46,25 +45,23 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 /// Expected days by line, for the lines that still wait for an inbound document.
 type Days = Vec<(u32, String)>;
 
+from_row! { Backorder { line, first_day, day, since_ms } }
+
 /// The waiting lines of an order.
 pub fn of_order(connection: &Connection, order_id: &str) -> Result<Vec<Backorder>, StoreError> {
-    let sql = "SELECT line, first_day, day, since_ms FROM message_backorder WHERE order_id = ?1 ORDER BY line";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map([order_id], |row| {
-        Ok(Backorder { line: row.get(0)?, first_day: row.get(1)?, day: row.get(2)?, since_ms: row.get(3)? })
-    })?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all("SELECT * FROM message_backorder WHERE order_id = ?1 ORDER BY line", params![order_id])
 }
 
 /// Sets which lines of an order wait.
 pub fn put_waiting(connection: &Connection, order_id: &str, lines: &[u32]) -> Result<(), StoreError> {
     for ended in of_order(connection, order_id)?.iter().filter(|known| !lines.contains(&known.line)) {
         let sql = "DELETE FROM message_backorder WHERE order_id = ?1 AND line = ?2";
-        connection.prepare_cached(sql)?.execute(params![order_id, ended.line])?;
+        connection.execute(sql, params![order_id, ended.line])?;
     }
     for line in lines {
-        let sql = "INSERT OR IGNORE INTO message_backorder VALUES (?1, ?2, '', '', 0)";
-        connection.prepare_cached(sql)?.execute(params![order_id, line])?;
+        let sql = "INSERT INTO message_backorder (order_id, line, first_day, day, since_ms) VALUES (?1, ?2, '', '', 0) \
+                   ON CONFLICT DO NOTHING";
+        connection.execute(sql, params![order_id, line])?;
     }
     Ok(())
 }
@@ -88,7 +85,7 @@ fn changed(known: Vec<Backorder>, days: &Days, now_ms: i64) -> Vec<Backorder> {
 fn put(connection: &Connection, order_id: &str, backorder: &Backorder) -> Result<(), StoreError> {
     let Backorder { line, first_day, day, since_ms } = backorder;
     let sql = "UPDATE message_backorder SET first_day = ?3, day = ?4, since_ms = ?5 WHERE order_id = ?1 AND line = ?2";
-    connection.prepare_cached(sql)?.execute(params![order_id, line, first_day, day, since_ms])?;
+    connection.execute(sql, params![order_id, line, first_day, day, since_ms])?;
     tables::put_look(connection, order_id, Some(*since_ms))
 }
 
@@ -98,9 +95,7 @@ fn batch(connection: &Connection, after: Option<&str>) -> Result<Vec<String>, St
     let sql = format!(
         "SELECT DISTINCT order_id FROM message_backorder WHERE order_id > ?1 {only} ORDER BY order_id LIMIT ?2"
     );
-    let mut statement = connection.prepare_cached(&sql)?;
-    let rows = statement.query_map(params![after.unwrap_or_default(), BATCH], |row| row.get(0))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all(&sql, params![after.unwrap_or_default(), BATCH])
 }
 
 /// Asks the coordinator; `None`: it gives no answer now.
@@ -210,7 +205,7 @@ mod tests {
             let written = Written { kind: Kind::Ordered, about: String::new(), days: days.into(), waits: true };
             tables::add(connection, order_id, &written, 1).unwrap();
         }
-        connection.execute_batch(&format!("DROP TABLE message_backorder; {TABLES}")).unwrap();
+        connection.execute_batch(&format!("DROP TABLE message_backorder; {MIGRATION}")).unwrap();
         assert_eq!(tables::looks(connection, 1, 10).unwrap(), ["o-1", "o-3"]);
     }
 }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::messages::{Kind, Letter, Value, Values, days_of, expected_days_of, write};
 use stockmesh_desk_core::payments::refund_cause;
 use stockmesh_desk_core::story::Told;
@@ -13,9 +12,10 @@ use stockmesh_types::Reject;
 
 use super::outlet::Mail;
 use super::pickups;
-use super::tables::{Row, Text, texts};
+use super::tables::{MessageRow, Text, texts};
 use crate::capability::Desk;
 use crate::orders::{Stories, facts};
+use crate::store::Connection;
 use crate::web::locale::Locale;
 use crate::web::words::messages::{units, units_by, units_expected};
 use crate::{customers, exchanges, own_order};
@@ -111,7 +111,7 @@ fn refund<'a>(facts: &'a [Told], cause: &str) -> Option<&'a RefundCommitted> {
 }
 
 /// Writes a message; `None`: the customer has no address, or was erased.
-pub async fn letter(stories: &Stories, mail: &Mail, row: &Row) -> Result<Option<Addressed>, Reject> {
+pub async fn letter(stories: &Stories, mail: &Mail, row: &MessageRow) -> Result<Option<Addressed>, Reject> {
     let story = stories.story(&row.order_id).await?;
     let (desk, order, customer) = (Arc::clone(&stories.desk), row.order_id.clone(), story.customer_id.clone());
     let read = move |connection: &Connection| {
@@ -136,7 +136,7 @@ pub async fn letter(stories: &Stories, mail: &Mail, row: &Row) -> Result<Option<
     Ok(Some(Addressed { name: details.name, address: details.email, letter }))
 }
 
-fn fill(of: &mut Filling<'_>, desk: &Desk, mail: &Mail, row: &Row, story: &OrderStory, facts: &[Told]) {
+fn fill(of: &mut Filling<'_>, desk: &Desk, mail: &Mail, row: &MessageRow, story: &OrderStory, facts: &[Told]) {
     let (node, id) = place(&row.about);
     match row.kind {
         Kind::Ordered => {

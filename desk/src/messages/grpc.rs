@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::messages::{Kind, Letter, Written, check, write};
 use stockmesh_proto::desk::v1::message_service_server::MessageService;
 use stockmesh_proto::desk::v1::{
@@ -20,10 +19,10 @@ use stockmesh_types::{OrderId, Principal, Reason, Reject};
 use tonic::{Request, Response, Status};
 
 use super::outlet::{Draft, Mail};
-use super::tables::{self, Row, Text};
+use super::tables::{self, MessageRow, Text};
 use super::{content, html};
 use crate::capability::Desk;
-use crate::store::{Stop, note};
+use crate::store::{Connection, Stop, audit};
 use crate::web::locale::Locale;
 use crate::{orders, own_order};
 
@@ -52,8 +51,9 @@ fn message(text: Text) -> MessageText {
     MessageText { kind: kind.word().to_owned(), on: is_on, subject, text, usual: is_usual, placeholders }
 }
 
-fn row(row: Row) -> CustomerMessage {
-    let Row { number, order_id, kind, about, days: _, state, tries, created_ms, next_ms, ended_ms, trouble } = row;
+fn row(row: MessageRow) -> CustomerMessage {
+    let MessageRow { number, order_id, kind, about, days: _, state, tries, created_ms, next_ms, ended_ms, trouble } =
+        row;
     CustomerMessage {
         number,
         order_id,
@@ -84,7 +84,7 @@ pub async fn set_text(desk: &Desk, by: Principal, kind: Kind, subject: String, t
         let new = if is_usual { Text::usual(kind) } else { Text { subject, text, is_usual, ..Text::usual(kind) } };
         let new = Text { is_on: known.is_on, since_ms: known.since_ms, ..new };
         tables::put_text(connection, &new)?;
-        note(connection, &by, "message.text_changed", kind.word())?;
+        audit::record(connection, &by, "message.text_changed", kind.word())?;
         Ok(new)
     };
     desk.writer.run(change).await
@@ -99,7 +99,8 @@ pub async fn switch(desk: &Desk, by: Principal, kind: Kind, is_on: bool) -> Resu
         }
         let new = Text { is_on, since_ms: now_ms(), ..known };
         tables::put_text(connection, &new)?;
-        note(connection, &by, if is_on { "message.switched_on" } else { "message.switched_off" }, kind.word())?;
+        let action = if is_on { "message.switched_on" } else { "message.switched_off" };
+        audit::record(connection, &by, action, kind.word())?;
         Ok(new)
     };
     desk.writer.run(change).await
@@ -112,7 +113,7 @@ pub fn preview(desk: &Desk, kind: Kind, subject: &str, text: &str) -> Result<Let
 }
 
 /// Queues a message for resending. Its link stays valid as long as a new message's link.
-pub async fn repeat(desk: &Arc<Desk>, by: Principal, number: u64) -> Result<Row, Reject> {
+pub async fn repeat(desk: &Arc<Desk>, by: Principal, number: u64) -> Result<MessageRow, Reject> {
     let with = Arc::clone(desk);
     let change = move |connection: &Connection| {
         let unknown = || Reject::new(Reason::UnknownMessage, format!("there is no message {number}")).field("number");
@@ -121,20 +122,20 @@ pub async fn repeat(desk: &Arc<Desk>, by: Principal, number: u64) -> Result<Row,
             let days = mail.settings.link_days;
             own_order::open_link(connection, &with.keys, &row.order_id, days, now_ms())?;
         }
-        note(connection, &by, "message.repeated", &row.order_id)?;
+        audit::record(connection, &by, "message.repeated", &row.order_id)?;
         Ok(row)
     };
     desk.writer.run(change).await
 }
 
 /// Revokes an order's leaked link, and writes a message with a new link; `None`: such messages are switched off.
-pub async fn replace_link(desk: &Arc<Desk>, by: Principal, order_id: &str) -> Result<Option<Row>, Reject> {
+pub async fn replace_link(desk: &Arc<Desk>, by: Principal, order_id: &str) -> Result<Option<MessageRow>, Reject> {
     let order_id = OrderId::new(order_id).map_err(|reject| reject.field("order_id"))?.to_string();
     let (with, days) = (Arc::clone(desk), mail_of(desk)?.settings.link_days);
     let change = move |connection: &Connection| {
         orders::check_known(connection, &order_id)?;
         let number = own_order::replace_link(connection, &with.keys, &order_id, days, now_ms())?;
-        note(connection, &by, "order.link_replaced", &order_id)?;
+        audit::record(connection, &by, "order.link_replaced", &order_id)?;
         if !text_of(connection, Kind::Linked)?.is_on {
             return Ok(None);
         }

@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::messages::{Due, Kind, Terms, due};
 use stockmesh_desk_core::story::Told;
@@ -23,7 +22,7 @@ use crate::capability::Desk;
 use crate::copy::file_name;
 use crate::keys::Keys;
 use crate::orders::{facts, order_of};
-use crate::store::{StoreError, facts_after};
+use crate::store::{Connection, StoreError, facts_after};
 use crate::{customers, exchanges, own_order, payments};
 
 /// Maximum facts per pass.

@@ -30,7 +30,6 @@ mod work;
 use std::sync::Arc;
 
 use axum::Router;
-use rusqlite::Connection;
 use stockmesh_desk_core::messages::Kind;
 use stockmesh_proto::desk::v1::message_service_server::MessageServiceServer;
 use tokio::sync::watch;
@@ -38,7 +37,7 @@ use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk, Work};
 use crate::keys::Keys;
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 
 pub use html::part as html_of;
 pub use outlet::{Draft, Mail, MailError, Outcome, Session, Trouble};
@@ -79,8 +78,8 @@ impl Capability for Messages {
         "messages"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        &[tables::TABLES, backorders::TABLES]
+    fn migrations(&self) -> &'static [&'static str] {
+        &[tables::MIGRATION, backorders::MIGRATION]
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

@@ -7,16 +7,16 @@ use axum::extract::{Path, Request, State};
 use axum::response::Response;
 use axum::routing::{get, post};
 use maud::{Markup, html};
-use rusqlite::Connection;
 use stockmesh_desk_core::messages::Kind;
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::Reject;
 
 use super::grpc::{kind_of, preview, repeat, replace_link, set_text, switch};
-use super::tables::{self, Row, Text};
+use super::tables::{self, MessageRow, Text};
 use super::{SHOW, html as part};
 use crate::capability::Desk;
+use crate::store::Connection;
 use crate::web::asking::Asking;
 use crate::web::locale::Locale;
 use crate::web::page::{page, redirect};
@@ -82,7 +82,7 @@ async fn list(State(desk): State<Arc<Desk>>, visitor: Visitor, request: Request)
     Ok(page(&visitor, say::MESSAGES, "/messages", "", main))
 }
 
-fn waiting(locale: &Locale, rows: &[Row]) -> Markup {
+fn waiting(locale: &Locale, rows: &[MessageRow]) -> Markup {
     html! {
         table {
             thead { tr { @for column in say::LIST { th { (column) } } } }

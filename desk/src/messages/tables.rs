@@ -1,12 +1,11 @@
 //! Tables of messages: people's templates, the messages written for each order, and the cursor over facts. No name, no address and no text
 //! of a message is kept.
 
-use rusqlite::{Connection, OptionalExtension, Row as SqlRow, params};
 use stockmesh_desk_core::messages::{Kind, Written, usual};
 
-use crate::store::{StoreError, damaged, signed, unsigned};
+use crate::store::{Connection, StoreError, columns, from_row, params};
 
-pub const TABLES: &str = "
+pub const MIGRATION: &str = "
 -- Kinds of messages that people changed; the others are sent with their usual text.
 CREATE TABLE message_text (
     kind TEXT PRIMARY KEY,
@@ -78,7 +77,7 @@ impl Text {
 
 /// A message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Row {
+pub struct MessageRow {
     pub number: u64,
     pub order_id: String,
     pub kind: Kind,
@@ -100,50 +99,22 @@ pub struct Head {
     pub since_ms: i64,
 }
 
-const COLUMNS: &str = "number, order_id, kind, about, days, state, tries, created_ms, next_ms, ended_ms, trouble";
-
-fn kind_of(word: &str) -> Result<Kind, StoreError> {
-    Kind::from_word(word).ok_or_else(|| damaged("a message is of no known kind"))
-}
-
-fn row(row: &SqlRow<'_>) -> Result<Row, StoreError> {
-    Ok(Row {
-        number: unsigned(row.get(0)?),
-        order_id: row.get(1)?,
-        kind: kind_of(&row.get::<_, String>(2)?)?,
-        about: row.get(3)?,
-        days: row.get(4)?,
-        state: row.get(5)?,
-        tries: row.get(6)?,
-        created_ms: row.get(7)?,
-        next_ms: row.get(8)?,
-        ended_ms: row.get(9)?,
-        trouble: row.get(10)?,
-    })
-}
-
-fn rows(connection: &Connection, rest: &str, values: impl rusqlite::Params) -> Result<Vec<Row>, StoreError> {
-    let mut statement = connection.prepare_cached(&format!("SELECT {COLUMNS} FROM message {rest}"))?;
-    let (mut found, mut all) = (statement.query(values)?, Vec::new());
-    while let Some(next) = found.next()? {
-        all.push(row(next)?);
-    }
-    Ok(all)
-}
+from_row! { Head { fact, file, since_ms } }
+from_row! { |row| Text { kind: row.parse("kind", Kind::from_word)?, is_on, since_ms, subject, text, is_usual: false } }
+from_row! { |row| MessageRow {
+    number, order_id, kind: row.parse("kind", Kind::from_word)?, about, days, state, tries, created_ms, next_ms,
+    ended_ms, trouble,
+} }
 
 /// Every kind, with its text.
 pub fn texts(connection: &Connection) -> Result<Vec<Text>, StoreError> {
-    let mut find =
-        connection.prepare_cached("SELECT is_on, since_ms, subject, text FROM message_text WHERE kind = ?1")?;
     let mut texts = Vec::new();
     for kind in Kind::ALL {
-        let read = |row: &SqlRow<'_>| Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?));
-        let known: Option<(bool, i64, String, String)> = find.query_row([kind.word()], read).optional()?;
         let usual = Text::usual(kind);
-        texts.push(match known {
+        texts.push(match connection.optional("SELECT * FROM message_text WHERE kind = ?1", params![kind.word()])? {
             None => usual,
-            Some((is_on, since_ms, subject, _)) if subject.is_empty() => Text { is_on, since_ms, ..usual },
-            Some((is_on, since_ms, subject, text)) => Text { kind, is_on, since_ms, subject, text, is_usual: false },
+            Some(Text { is_on, since_ms, subject, .. }) if subject.is_empty() => Text { is_on, since_ms, ..usual },
+            Some(own) => own,
         });
     }
     Ok(texts)
@@ -153,35 +124,34 @@ pub fn texts(connection: &Connection) -> Result<Vec<Text>, StoreError> {
 pub fn put_text(connection: &Connection, of: &Text) -> Result<(), StoreError> {
     let Text { kind, is_on, since_ms, subject, text, is_usual } = of;
     let (subject, text) = if *is_usual { ("", "") } else { (subject.as_str(), text.as_str()) };
-    let sql = "INSERT OR REPLACE INTO message_text (kind, is_on, since_ms, subject, text) VALUES (?1, ?2, ?3, ?4, ?5)";
-    connection.prepare_cached(sql)?.execute(params![kind.word(), is_on, since_ms, subject, text])?;
-    Ok(())
+    connection.upsert("message_text", &["kind"], columns! { kind: kind.word(), is_on, since_ms, subject, text })
 }
 
 /// Messages of an order, in the order in which they were written.
 pub fn written(connection: &Connection, order_id: &str) -> Result<Vec<Written>, StoreError> {
-    let found = rows(connection, "WHERE order_id = ?1 ORDER BY number", [order_id])?;
-    let of = |row: Row| Written { waits: row.state == WAITING, kind: row.kind, about: row.about, days: row.days };
+    let found = connection.all("SELECT * FROM message WHERE order_id = ?1 ORDER BY number", params![order_id])?;
+    let of =
+        |row: MessageRow| Written { waits: row.state == WAITING, kind: row.kind, about: row.about, days: row.days };
     Ok(found.into_iter().map(of).collect())
 }
 
 /// Adds a message; `false`: it is a duplicate.
 pub fn add(connection: &Connection, order_id: &str, of: &Written, now_ms: i64) -> Result<bool, StoreError> {
-    let sql = "INSERT OR IGNORE INTO message (order_id, kind, about, days, state, tries, created_ms, next_ms, ended_ms, trouble) \
-               VALUES (?1, ?2, ?3, ?4, 'waiting', 0, ?5, ?5, 0, '')";
+    let sql = "INSERT INTO message (order_id, kind, about, days, state, tries, created_ms, next_ms, ended_ms, trouble) \
+               VALUES (?1, ?2, ?3, ?4, 'waiting', 0, ?5, ?5, 0, '') ON CONFLICT DO NOTHING";
     let values = params![order_id, of.kind.word(), of.about, of.days, now_ms];
-    Ok(connection.prepare_cached(sql)?.execute(values)? > 0)
+    Ok(connection.execute_count(sql, values)? > 0)
 }
 
 /// Messages whose time has come, the earliest first.
-pub fn due(connection: &Connection, now_ms: i64, size: usize) -> Result<Vec<Row>, StoreError> {
-    let rest = "WHERE state = 'waiting' AND next_ms <= ?1 ORDER BY next_ms, number LIMIT ?2";
-    rows(connection, rest, params![now_ms, signed(size as u64)])
+pub fn due(connection: &Connection, now_ms: i64, size: usize) -> Result<Vec<MessageRow>, StoreError> {
+    let sql = "SELECT * FROM message WHERE state = 'waiting' AND next_ms <= ?1 ORDER BY next_ms, number LIMIT ?2";
+    connection.all(sql, params![now_ms, size])
 }
 
 /// One message.
-pub fn find(connection: &Connection, number: u64) -> Result<Option<Row>, StoreError> {
-    Ok(rows(connection, "WHERE number = ?1", [signed(number)])?.pop())
+pub fn find(connection: &Connection, number: u64) -> Result<Option<MessageRow>, StoreError> {
+    connection.optional("SELECT * FROM message WHERE number = ?1", params![number])
 }
 
 /// Messages before a number, the latest first.
@@ -191,77 +161,66 @@ pub fn list(
     unsent: bool,
     before: Option<u64>,
     size: usize,
-) -> Result<Vec<Row>, StoreError> {
+) -> Result<Vec<MessageRow>, StoreError> {
     let of = if order_id.is_empty() { "?1 = ''" } else { "order_id = ?1" };
     let state = if unsent { "AND state <> 'sent'" } else { "" };
-    let rest = format!("WHERE {of} {state} AND number < ?2 ORDER BY number DESC LIMIT ?3");
-    rows(connection, &rest, params![order_id, before.map_or(i64::MAX, signed), signed(size as u64)])
+    let sql = format!("SELECT * FROM message WHERE {of} {state} AND number < ?2 ORDER BY number DESC LIMIT ?3");
+    connection.all(&sql, params![order_id, before.unwrap_or(u64::MAX), size])
 }
 
 /// Stores a message's outcome, unless someone asked to resend the message meanwhile.
-pub fn note(connection: &Connection, before: &Row, after: &Row) -> Result<(), StoreError> {
-    let Row { state, tries, next_ms, ended_ms, trouble, .. } = after;
-    let sql = "UPDATE message SET state = ?3, tries = ?4, next_ms = ?5, ended_ms = ?6, trouble = ?7 \
-               WHERE number = ?1 AND created_ms = ?2";
-    let values = params![signed(before.number), before.created_ms, state, tries, next_ms, ended_ms, trouble];
-    connection.prepare_cached(sql)?.execute(values)?;
-    Ok(())
+pub fn note(connection: &Connection, before: &MessageRow, after: &MessageRow) -> Result<(), StoreError> {
+    let MessageRow { state, tries, next_ms, ended_ms, trouble, .. } = after;
+    let row =
+        columns! { number: before.number, created_ms: before.created_ms, state, tries, next_ms, ended_ms, trouble };
+    connection.update("message", &["number", "created_ms"], row)
 }
 
 /// Queues a message for resending under a new identity, because mail programs would hide a duplicate.
-pub fn repeat(connection: &Connection, number: u64, now_ms: i64) -> Result<Option<Row>, StoreError> {
-    let sql = "UPDATE message SET state = 'waiting', tries = 0, created_ms = max(?2, created_ms + 1), next_ms = ?2, \
-               ended_ms = 0, trouble = '' WHERE number = ?1";
-    connection.prepare_cached(sql)?.execute(params![signed(number), now_ms])?;
+pub fn repeat(connection: &Connection, number: u64, now_ms: i64) -> Result<Option<MessageRow>, StoreError> {
+    let sql = "UPDATE message SET state = 'waiting', tries = 0, \
+               created_ms = CASE WHEN ?2 > created_ms THEN ?2 ELSE created_ms + 1 END, next_ms = ?2, ended_ms = 0, \
+               trouble = '' WHERE number = ?1";
+    connection.execute(sql, params![number, now_ms])?;
     find(connection, number)
 }
 
 /// Number of queued messages.
 pub fn waiting(connection: &Connection) -> Result<u64, StoreError> {
-    let sql = "SELECT count(*) FROM message WHERE state = 'waiting'";
-    Ok(unsigned(connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?))
+    connection.one("SELECT count(*) FROM message WHERE state = 'waiting'", params![])
 }
 
 /// Deletes messages that finished before the given time.
 pub fn tidy(connection: &Connection, before_ms: i64) -> Result<(), StoreError> {
-    connection.prepare_cached("DELETE FROM message WHERE ended_ms > 0 AND ended_ms < ?1")?.execute([before_ms])?;
-    Ok(())
+    connection.execute("DELETE FROM message WHERE ended_ms > 0 AND ended_ms < ?1", params![before_ms])
 }
 
 /// How far facts were read; `None`: no mail was ever sent.
 pub fn head(connection: &Connection) -> Result<Option<Head>, StoreError> {
-    let mut find = connection.prepare_cached("SELECT fact, file, since_ms FROM message_head")?;
-    let read = |row: &SqlRow<'_>| Ok(Head { fact: row.get(0)?, file: row.get(1)?, since_ms: row.get(2)? });
-    Ok(find.query_row([], read).optional()?)
+    connection.optional("SELECT * FROM message_head", params![])
 }
 
 /// Notes how far facts were read.
 pub fn put_head(connection: &Connection, head: &Head) -> Result<(), StoreError> {
-    let sql = "INSERT OR REPLACE INTO message_head (id, fact, file, since_ms) VALUES (1, ?1, ?2, ?3)";
-    connection.prepare_cached(sql)?.execute(params![head.fact, head.file, head.since_ms])?;
-    Ok(())
+    let Head { fact, file, since_ms } = head;
+    connection.upsert("message_head", &["id"], columns! { id: 1, fact, file, since_ms })
 }
 
 /// Number of the last stored fact.
 pub fn last_fact(connection: &Connection) -> Result<i64, StoreError> {
-    Ok(connection.prepare_cached("SELECT coalesce(max(id), 0) FROM fact")?.query_row([], |row| row.get(0))?)
+    connection.one("SELECT coalesce(max(id), 0) FROM fact", params![])
 }
 
 /// Schedules the next check of an order; `None`: not until it has new facts.
 pub fn put_look(connection: &Connection, order_id: &str, look_ms: Option<i64>) -> Result<(), StoreError> {
     match look_ms {
-        Some(look_ms) => connection
-            .prepare_cached("INSERT OR REPLACE INTO message_look (order_id, look_ms) VALUES (?1, ?2)")?
-            .execute(params![order_id, look_ms])?,
-        None => connection.prepare_cached("DELETE FROM message_look WHERE order_id = ?1")?.execute([order_id])?,
-    };
-    Ok(())
+        Some(look_ms) => connection.upsert("message_look", &["order_id"], columns! { order_id, look_ms }),
+        None => connection.execute("DELETE FROM message_look WHERE order_id = ?1", params![order_id]),
+    }
 }
 
 /// Orders that are due for a check.
 pub fn looks(connection: &Connection, now_ms: i64, size: usize) -> Result<Vec<String>, StoreError> {
     let sql = "SELECT order_id FROM message_look WHERE look_ms <= ?1 ORDER BY look_ms LIMIT ?2";
-    let mut statement = connection.prepare_cached(sql)?;
-    let found = statement.query_map(params![now_ms, signed(size as u64)], |row| row.get(0))?;
-    Ok(found.collect::<Result<_, _>>()?)
+    connection.all(sql, params![now_ms, size])
 }

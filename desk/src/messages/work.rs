@@ -13,7 +13,7 @@ use tokio::sync::watch;
 
 use super::backorders::Round;
 use super::outlet::{Draft, Mail, Outcome, Session};
-use super::tables::{self, LATE, NOBODY, REFUSED, Row, SENT};
+use super::tables::{self, LATE, MessageRow, NOBODY, REFUSED, SENT};
 use super::{content, html, look};
 use crate::capability::Desk;
 use crate::orders::Stories;
@@ -79,7 +79,12 @@ async fn turn(
 }
 
 /// Sends messages one after the other.
-async fn send(stories: &Stories, mail: &Mail, rows: &[Row], stopping: &watch::Receiver<bool>) -> Result<(), Reject> {
+async fn send(
+    stories: &Stories,
+    mail: &Mail,
+    rows: &[MessageRow],
+    stopping: &watch::Receiver<bool>,
+) -> Result<(), Reject> {
     let mut open: Option<Session> = None;
     for row in rows {
         if *stopping.borrow() {
@@ -116,38 +121,38 @@ async fn send(stories: &Stories, mail: &Mail, rows: &[Row], stopping: &watch::Re
     Ok(())
 }
 
-async fn keep(desk: &Desk, before: &Row, after: Row) -> Result<(), Reject> {
+async fn keep(desk: &Desk, before: &MessageRow, after: MessageRow) -> Result<(), Reject> {
     let before = before.clone();
     desk.writer.run(move |connection| Ok(tables::note(connection, &before, &after)?)).await
 }
 
-fn ended(row: &Row, state: &str, trouble: String, now_ms: i64) -> Row {
-    Row { state: state.to_owned(), trouble, ended_ms: now_ms, next_ms: 0, ..row.clone() }
+fn ended(row: &MessageRow, state: &str, trouble: String, now_ms: i64) -> MessageRow {
+    MessageRow { state: state.to_owned(), trouble, ended_ms: now_ms, next_ms: 0, ..row.clone() }
 }
 
 /// The message's state after a try.
-fn after(row: &Row, outcome: Outcome, now_ms: i64) -> Row {
+fn after(row: &MessageRow, outcome: Outcome, now_ms: i64) -> MessageRow {
     let tries = row.tries + 1;
     let later = |trouble: String, least_ms: i64| {
         let delay = usize::try_from(row.tries).ok().and_then(|tries| DELAYS_MS.get(tries));
         match delay {
-            Some(delay) => Row { tries, next_ms: now_ms + delay.max(&least_ms), trouble, ..row.clone() },
-            None => Row { tries, ..ended(row, LATE, trouble, now_ms) },
+            Some(delay) => MessageRow { tries, next_ms: now_ms + delay.max(&least_ms), trouble, ..row.clone() },
+            None => MessageRow { tries, ..ended(row, LATE, trouble, now_ms) },
         }
     };
     match outcome {
-        Outcome::Taken => Row { tries, ..ended(row, SENT, String::new(), now_ms) },
-        Outcome::Refused(trouble) => Row { tries, ..ended(row, REFUSED, trouble, now_ms) },
+        Outcome::Taken => MessageRow { tries, ..ended(row, SENT, String::new(), now_ms) },
+        Outcome::Refused(trouble) => MessageRow { tries, ..ended(row, REFUSED, trouble, now_ms) },
         // A blocked mail steps back, so that it holds up no others if it alone is the cause.
         Outcome::Later(trouble) | Outcome::Blocked(trouble) => later(trouble, 0),
         Outcome::Unclear(trouble) => later(trouble, UNCLEAR_MS),
         // It is no fault of this mail.
-        Outcome::Silent(trouble) => Row { trouble, ..row.clone() },
+        Outcome::Silent(trouble) => MessageRow { trouble, ..row.clone() },
     }
 }
 
 /// The mail of a message; `None`: it is not sent.
-async fn formed(stories: &Stories, mail: &Mail, row: &Row) -> Result<Option<lettre::Message>, Reject> {
+async fn formed(stories: &Stories, mail: &Mail, row: &MessageRow) -> Result<Option<lettre::Message>, Reject> {
     let now_ms = now_ms();
     if now_ms - row.created_ms > GIVEN_UP_MS {
         keep(&stories.desk, row, ended(row, LATE, row.trouble.clone(), now_ms)).await?;
@@ -185,7 +190,7 @@ mod tests {
 
     #[test]
     fn a_mail_that_is_not_taken_is_tried_for_days() {
-        let mut row = Row {
+        let mut row = MessageRow {
             number: 1,
             order_id: "O-1".into(),
             kind: Kind::Shipped,

@@ -4,7 +4,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
-use rusqlite::Connection;
 use stockmesh_proto::desk::v1::move_in_service_server::MoveInService;
 use stockmesh_proto::desk::v1::{
     ApproveMoveDocumentsRequest, ApproveMoveDocumentsResponse, BookMoveDocumentsRequest, BookMoveDocumentsResponse,
@@ -24,10 +23,11 @@ use tonic::{Request, Response, Status};
 use super::calls::Calls;
 use super::carry_out::{Done, carry_out};
 use super::opened::OtherImports;
-use super::tables::{self, Kept};
+use super::tables::{self, DocumentRow};
 use super::{approve, check};
 use crate::api::Services;
 use crate::capability::Desk;
+use crate::store::Connection;
 
 /// Maximum documents that one request submits, and maximum begun documents that it resumes.
 const MOST_DOCUMENTS: usize = 200;
@@ -125,8 +125,8 @@ impl Handlers {
     }
 
     /// Carries out a stored document, and records its outcome.
-    async fn go_on(&self, calls: Calls<'_>, move_id: &str, kept: Kept) -> Result<MoveOutcome, Reject> {
-        let Kept { document, request_id, state } = kept;
+    async fn go_on(&self, calls: Calls<'_>, move_id: &str, kept: DocumentRow) -> Result<MoveOutcome, Reject> {
+        let DocumentRow { document, request_id, state } = kept;
         let MoveDocument { document_id, content, .. } = document;
         let outcome = MoveOutcome { document_id, state: MoveState::Done.into(), ..MoveOutcome::default() };
         let Some(content) = content.filter(|_| state != MoveState::Done) else { return Ok(outcome) };
@@ -157,7 +157,7 @@ impl Handlers {
         if document.rows.is_empty() {
             // It follows from others, and leaves no trace.
             let state = MoveState::Begun;
-            let kept = Kept { document, request_id: new_request_id(), state };
+            let kept = DocumentRow { document, request_id: new_request_id(), state };
             return self.go_on(calls, move_id, kept).await;
         }
         let (with, id, by) = (Arc::clone(&self.desk), move_id.to_owned(), calls.credentials.caller.principal().clone());
@@ -173,7 +173,7 @@ impl Handlers {
         }
     }
 
-    async fn open(&self, move_id: &str, state: MoveState, size: usize) -> Result<Vec<Kept>, Reject> {
+    async fn open(&self, move_id: &str, state: MoveState, size: usize) -> Result<Vec<DocumentRow>, Reject> {
         let (with, id) = (Arc::clone(&self.desk), move_id.to_owned());
         let read = move |connection: &Connection| Ok(tables::open(connection, &with.keys, &id, state, size)?);
         self.desk.readers.read(read).await

@@ -37,8 +37,8 @@ impl Capability for Moving {
         "moving"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        tables::TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        tables::MIGRATIONS
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

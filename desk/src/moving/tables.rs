@@ -6,16 +6,15 @@
 use std::collections::BTreeSet;
 
 use prost::Message;
-use rusqlite::{Connection, OptionalExtension, Row, params};
 use stockmesh_proto::desk::v1::{MoveDocument, MoveOutcome, MoveRow, MoveRowState, MoveState};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Principal, Reason, Reject};
 
 use crate::keys::{Keys, hex};
-use crate::store::{Stop, StoreError, damaged, note, unsigned};
+use crate::store::{Connection, Row, Stop, StoreError, audit, columns, damaged, decode, params};
 
-pub const TABLES: &[&str] = &["
+pub const MIGRATIONS: &[&str] = &["
 -- Documents of moves, in the order in which they were begun.
 CREATE TABLE move_document (
     number INTEGER PRIMARY KEY AUTOINCREMENT,
@@ -45,7 +44,7 @@ CREATE INDEX move_row_of ON move_row (move_id, document_id);
 const SALT: &[u8] = b"documents of moves";
 
 /// A document that is kept.
-pub struct Kept {
+pub struct DocumentRow {
     pub document: MoveDocument,
     pub request_id: String,
     pub state: MoveState,
@@ -54,10 +53,6 @@ pub struct Kept {
 fn hashes(keys: &Keys, row: &MoveRow) -> (Vec<u8>, Vec<u8>) {
     let content = keys.word(&format!("moved {} {}", row.key, hex(&row.content)));
     (keys.word(&format!("row {}", row.key)), content)
-}
-
-fn state(number: i64) -> MoveState {
-    i32::try_from(number).ok().and_then(|number| MoveState::try_from(number).ok()).unwrap_or_default()
 }
 
 /// Whether a row is booked, and whether with the same values.
@@ -69,8 +64,7 @@ pub fn row_state(
 ) -> Result<MoveRowState, StoreError> {
     let (key, content) = hashes(keys, row);
     let sql = "SELECT content FROM move_row WHERE move_id = ?1 AND row = ?2";
-    let known: Option<Vec<u8>> =
-        connection.prepare_cached(sql)?.query_row(params![move_id, key], |row| row.get(0)).optional()?;
+    let known: Option<Vec<u8>> = connection.optional(sql, params![move_id, key])?;
     Ok(match known {
         None => MoveRowState::New,
         Some(known) if known == content => MoveRowState::Booked,
@@ -80,20 +74,19 @@ pub fn row_state(
 
 /// Number of rows that are booked.
 pub fn booked(connection: &Connection, move_id: &str) -> Result<u64, StoreError> {
-    let sql = "SELECT count(*) FROM move_row WHERE move_id = ?1";
-    Ok(unsigned(connection.query_row(sql, [move_id], |row| row.get(0))?))
+    connection.one("SELECT count(*) FROM move_row WHERE move_id = ?1", params![move_id])
 }
 
 /// Ids of the documents of a move.
 pub fn document_ids(connection: &Connection, move_id: &str) -> Result<BTreeSet<String>, StoreError> {
-    let mut statement = connection.prepare_cached("SELECT document_id FROM move_document WHERE move_id = ?1")?;
-    Ok(statement.query_map([move_id], |row| row.get(0))?.collect::<Result<_, _>>()?)
+    let sql = "SELECT document_id FROM move_document WHERE move_id = ?1";
+    connection.all(sql, params![move_id]).map(BTreeSet::from_iter)
 }
 
 /// Number of documents of a state.
 pub fn count(connection: &Connection, move_id: &str, state: MoveState) -> Result<u32, StoreError> {
     let sql = "SELECT count(*) FROM move_document WHERE move_id = ?1 AND state = ?2";
-    Ok(connection.prepare_cached(sql)?.query_row(params![move_id, state as i32], |row| row.get(0))?)
+    connection.one(sql, params![move_id, state as i32])
 }
 
 /// Stores a document to be carried out. An existing document stays unchanged.
@@ -103,7 +96,7 @@ pub fn begin(
     move_id: &str,
     document: &MoveDocument,
     by: &Principal,
-) -> Result<Kept, Stop> {
+) -> Result<DocumentRow, Stop> {
     if let Some(kept) = find(connection, keys, move_id, &document.document_id)? {
         return Ok(kept);
     }
@@ -116,49 +109,39 @@ pub fn begin(
     }
     for row in &document.rows {
         let (key, content) = hashes(keys, row);
-        let sql = "INSERT INTO move_row (move_id, row, content, document_id) VALUES (?1, ?2, ?3, ?4)";
-        connection.prepare_cached(sql)?.execute(params![move_id, key, content, document.document_id])?;
+        connection.insert("move_row", columns! { move_id, row: key, content, document_id: document.document_id })?;
     }
     let sealed = keys.seal(SALT, &document.document_id, &document.encode_to_vec());
     let sealed = sealed.map_err(|error| damaged(&error.to_string()))?;
-    let sql = "INSERT INTO move_document (move_id, document_id, request_id, state, message, content, by, time_ms) \
-               VALUES (?1, ?2, ?3, ?4, '', ?5, ?6, ?7)";
-    connection.prepare_cached(sql)?.execute(params![
-        move_id,
-        document.document_id,
-        request_id,
-        MoveState::Begun as i32,
-        sealed,
-        by.to_string(),
-        now_ms()
-    ])?;
-    note(connection, by, "move.booked", &format!("{move_id} {}", document.document_id))?;
-    Ok(Kept { document: document.clone(), request_id, state: MoveState::Begun })
+    let row = columns! {
+        move_id, document_id: document.document_id, request_id, state: MoveState::Begun as i32, message: "",
+        content: sealed, by: by.to_string(), time_ms: now_ms(),
+    };
+    connection.insert("move_document", row)?;
+    audit::record(connection, by, "move.booked", &format!("{move_id} {}", document.document_id))?;
+    Ok(DocumentRow { document: document.clone(), request_id, state: MoveState::Begun })
 }
 
-type Stored = (String, String, i64, Option<Vec<u8>>);
-
-fn stored(row: &Row<'_>) -> rusqlite::Result<Stored> {
-    Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?))
-}
-
-fn kept(keys: &Keys, (document_id, request_id, number, content): Stored) -> Result<Kept, StoreError> {
-    let document = match content {
+fn unsealed(keys: &Keys, row: &Row<'_>) -> Result<DocumentRow, StoreError> {
+    let document_id: String = row.get("document_id")?;
+    let document = match row.get::<Option<Vec<u8>>>("content")? {
         None => MoveDocument { document_id, ..MoveDocument::default() },
         Some(sealed) => {
             let opened = keys.open_sealed(SALT, &document_id, &sealed);
-            let read = opened.and_then(|bytes| MoveDocument::decode(bytes.as_slice()).ok());
-            read.ok_or_else(|| damaged("a document of a move can't be read"))?
+            decode(&opened.ok_or_else(|| damaged("a document of a move can't be read"))?)?
         }
     };
-    Ok(Kept { document, request_id, state: state(number) })
+    Ok(DocumentRow { document, request_id: row.get("request_id")?, state: row.enumeration("state")? })
 }
 
-fn find(connection: &Connection, keys: &Keys, move_id: &str, document_id: &str) -> Result<Option<Kept>, StoreError> {
-    let sql =
-        "SELECT document_id, request_id, state, content FROM move_document WHERE move_id = ?1 AND document_id = ?2";
-    let found = connection.prepare_cached(sql)?.query_row([move_id, document_id], stored).optional()?;
-    found.map(|found| kept(keys, found)).transpose()
+fn find(
+    connection: &Connection,
+    keys: &Keys,
+    move_id: &str,
+    document_id: &str,
+) -> Result<Option<DocumentRow>, StoreError> {
+    let sql = "SELECT * FROM move_document WHERE move_id = ?1 AND document_id = ?2";
+    connection.optional_with(sql, params![move_id, document_id], |row| unsealed(keys, row))
 }
 
 /// Documents in a state, least recently tried first, then earliest first.
@@ -168,25 +151,19 @@ pub fn open(
     move_id: &str,
     state: MoveState,
     size: usize,
-) -> Result<Vec<Kept>, StoreError> {
-    let sql = "SELECT document_id, request_id, state, content FROM move_document \
-               WHERE move_id = ?1 AND state = ?2 ORDER BY time_ms, number LIMIT ?3";
-    let mut statement = connection.prepare_cached(sql)?;
-    let size = i64::try_from(size).unwrap_or(i64::MAX);
-    let rows = statement.query_map(params![move_id, state as i32, size], stored)?;
-    rows.map(|row| kept(keys, row?)).collect()
+) -> Result<Vec<DocumentRow>, StoreError> {
+    let sql = "SELECT * FROM move_document WHERE move_id = ?1 AND state = ?2 ORDER BY time_ms, number LIMIT ?3";
+    connection.all_with(sql, params![move_id, state as i32, size], |row| unsealed(keys, row))
 }
 
 /// The documents' outcomes for people, without their content.
 pub fn outcomes(connection: &Connection, move_id: &str, size: i64) -> Result<Vec<MoveOutcome>, StoreError> {
     let sql = "SELECT document_id, state, message FROM move_document WHERE move_id = ?1 AND state <> ?2 \
                ORDER BY number LIMIT ?3";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map(params![move_id, MoveState::Done as i32, size], |row| {
-        let state = state(row.get(1)?).into();
-        Ok(MoveOutcome { document_id: row.get(0)?, state, message: row.get(2)?, ..MoveOutcome::default() })
-    })?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all_with(sql, params![move_id, MoveState::Done as i32, size], |row| {
+        let (document_id, state) = (row.get("document_id")?, row.enumeration::<MoveState>("state")?.into());
+        Ok(MoveOutcome { document_id, state, message: row.get("message")?, ..MoveOutcome::default() })
+    })
 }
 
 /// Records a document's outcome. The rows of a refused document become free again.
@@ -198,27 +175,15 @@ pub fn settle(
 ) -> Result<(), StoreError> {
     let id = &outcome.document_id;
     if outcome.state() == MoveState::Refused {
+        connection.execute("DELETE FROM move_row WHERE move_id = ?1 AND document_id = ?2", params![move_id, id])?;
         connection
-            .prepare_cached("DELETE FROM move_row WHERE move_id = ?1 AND document_id = ?2")?
-            .execute([move_id, id.as_str()])?;
-        connection
-            .prepare_cached("DELETE FROM move_document WHERE move_id = ?1 AND document_id = ?2")?
-            .execute([move_id, id.as_str()])?;
+            .execute("DELETE FROM move_document WHERE move_id = ?1 AND document_id = ?2", params![move_id, id])?;
         return Ok(());
     }
-    let sql = "UPDATE move_document SET state = ?3, message = ?4, request_id = ?5, \
-               time_ms = ?7, content = iif(?3 = ?6, NULL, content) WHERE move_id = ?1 AND document_id = ?2";
-    let done = MoveState::Done as i32;
-    connection.prepare_cached(sql)?.execute(params![
-        move_id,
-        id,
-        outcome.state,
-        outcome.message,
-        request_id,
-        done,
-        now_ms()
-    ])?;
-    Ok(())
+    let sql = "UPDATE move_document SET state = ?3, message = ?4, request_id = ?5, time_ms = ?7, \
+               content = CASE WHEN ?6 = 1 THEN NULL ELSE content END WHERE move_id = ?1 AND document_id = ?2";
+    let is_done = outcome.state() == MoveState::Done;
+    connection.execute(sql, params![move_id, id, outcome.state, outcome.message, request_id, is_done, now_ms()])
 }
 
 #[cfg(test)]

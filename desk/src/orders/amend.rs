@@ -18,6 +18,7 @@ use super::grpc::Stories;
 use super::standing::known;
 use super::taxes::tax_by_class;
 use crate::payments::money_of;
+use crate::store::Connection;
 use crate::web::asking::{Asking, ask, is_down};
 use crate::web::locale::Locale;
 use crate::web::page::{page, redirect};
@@ -294,8 +295,7 @@ async fn changed(
     if matches!(change, Change::Send(_)) {
         // The coordinator has no address: without one here the parcel would go to the old one.
         let (desk, id, customer) = (std::sync::Arc::clone(&stories.desk), order.order_id.clone(), customer.clone());
-        let look =
-            move |connection: &rusqlite::Connection| customers::check_addressee(connection, &desk.keys, &id, &customer);
+        let look = move |connection: &Connection| customers::check_addressee(connection, &desk.keys, &id, &customer);
         stories.desk.readers.read(look).await?;
     }
     if form.get("sure") != "1" {
@@ -312,9 +312,8 @@ async fn changed(
     ask!(asking, coordinator, AmendmentServiceClient::amend_order, change.message(request, id)).await?;
     if let Change::Send(address) = change {
         let (desk, id) = (std::sync::Arc::clone(&stories.desk), order.order_id.clone());
-        let readdress = move |connection: &rusqlite::Connection| {
-            customers::readdress(connection, &desk.keys, &id, &customer, address)
-        };
+        let readdress =
+            move |connection: &Connection| customers::readdress(connection, &desk.keys, &id, &customer, address);
         stories.desk.writer.run(readdress).await?;
     }
     Ok(None)

@@ -16,9 +16,10 @@ use tonic::{Request, Response, Status};
 
 use super::live::{Names, expect};
 use super::standing::Known;
-use super::tables::{Row, facts, find, story_of, unknown};
+use super::tables::{OrderRow, facts, find, story_of, unknown};
 use crate::capability::Desk;
 use crate::customers;
+use crate::store::Connection;
 use crate::web::kept::Kept;
 use crate::web::locale::Locale;
 
@@ -60,7 +61,7 @@ impl Stories {
     pub async fn story(&self, order_id: &str) -> Result<OrderStory, Reject> {
         let id = OrderId::new(order_id).map_err(|reject| reject.field("order_id"))?;
         let wanted = id.to_string();
-        let read = move |connection: &rusqlite::Connection| {
+        let read = move |connection: &Connection| {
             Ok((facts(connection, &wanted)?, crate::shipping::tracks(connection, &wanted)?))
         };
         let (facts, tracks) = self.desk.readers.read(read).await?;
@@ -80,13 +81,13 @@ impl Stories {
         let size = page_size(size)?;
         let before = decode_token::<String>(LIST, &page_token)?.map(|text| place_of(&text)).transpose()?;
         let desk = Arc::clone(&self.desk);
-        let read = move |connection: &rusqlite::Connection| {
+        let read = move |connection: &Connection| {
             let mut rows = find(connection, &desk.keys, &query, before.as_ref(), size + 1)?;
             let more = rows.len() > size;
             rows.truncate(size);
             let next = rows.last().filter(|_| more).map(|row| format!("{}\t{}", row.placed_ms, row.order_id));
             let mut orders = Vec::with_capacity(rows.len());
-            for Row { order_id, placed_ms, channel, customer } in rows {
+            for OrderRow { order_id, placed_ms, channel, customer } in rows {
                 let (items, day_of) = (BTreeMap::new(), |_| String::new());
                 let told = story_of(connection, &order_id, &Words { items: &items, day_of: &day_of })?;
                 orders.push(FoundOrder {

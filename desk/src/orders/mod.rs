@@ -17,7 +17,6 @@ mod taxes;
 use std::sync::Arc;
 
 use axum::Router;
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_desk_core::about::{Of, about};
 use stockmesh_proto::desk::v1::order_story_service_server::OrderStoryServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -26,7 +25,7 @@ use stockmesh_service::MAX_MESSAGE_BYTES;
 use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk};
-use crate::store::{Arrived, StoreError};
+use crate::store::{Arrived, Connection, StoreError, columns, params};
 
 pub use grpc::{Stories, place_of};
 pub use live::Names;
@@ -43,7 +42,7 @@ pub const FIND: &str = "stockmesh.desk.v1.OrderStoryService/FindOrders";
 /// Anyone who may call this method may see a single order.
 const GET: &str = "stockmesh.desk.v1.OrderStoryService/GetOrderStory";
 
-const TABLES: &[&str] = &["
+const MIGRATIONS: &[&str] = &["
 -- Orders that were placed.
 CREATE TABLE placed_order (
     order_id TEXT PRIMARY KEY,
@@ -94,8 +93,7 @@ pub fn order_of(connection: &Connection, of: Of) -> Result<Option<String>, Store
     match of {
         Of::Order(order_id) => Ok(Some(order_id)),
         Of::Document(document) => {
-            let mut find = connection.prepare_cached("SELECT order_id FROM order_document WHERE document = ?1")?;
-            Ok(find.query_row([document], |row| row.get(0)).optional()?)
+            connection.optional("SELECT order_id FROM order_document WHERE document = ?1", params![document])
         }
     }
 }
@@ -105,44 +103,41 @@ impl Capability for Orders {
         "orders"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        MIGRATIONS
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
         about(participant, fact).is_some()
     }
 
-    fn take(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
         let Some(about) = about(arrived.participant, arrived.fact) else { return Ok(()) };
         // None: it belongs to a transfer, or to a sale at a till.
         let Some(order_id) = order_of(connection, about.of)? else { return Ok(()) };
         if let Some(document) = about.begins {
-            let sql = "INSERT OR REPLACE INTO order_document (document, order_id) VALUES (?1, ?2)";
-            connection.prepare_cached(sql)?.execute([&document, &order_id])?;
+            connection.upsert("order_document", &["document"], columns! { document, order_id })?;
         }
         if about.tells {
-            let sql = "INSERT INTO order_fact (order_id, fact) VALUES (?1, ?2)";
-            connection.prepare_cached(sql)?.execute(params![order_id, arrived.id])?;
+            connection
+                .execute("INSERT INTO order_fact (order_id, fact) VALUES (?1, ?2)", params![order_id, arrived.id])?;
         }
         match arrived.fact {
             Fact::OrderPlaced(OrderPlaced { order: Some(order), adds: false }) => {
-                let sql = "INSERT OR REPLACE INTO placed_order (order_id, placed_ms, channel, customer) \
-                           VALUES (?1, ?2, ?3, ?4)";
                 let customer = order.customer.as_ref().map(|customer| customer.id.as_str()).unwrap_or_default();
-                let row = params![order_id, order.placed_time_ms, order.channel, customer];
-                connection.prepare_cached(sql)?.execute(row)?;
+                let row = columns! { order_id, placed_ms: order.placed_time_ms, channel: order.channel, customer };
+                connection.upsert("placed_order", &["order_id"], row)?;
             }
             Fact::ShipmentDispatched(shipment) if !shipment.tracking.is_empty() => {
-                let sql = "INSERT OR IGNORE INTO order_tracking (tracking, order_id) VALUES (?1, ?2)";
-                connection.prepare_cached(sql)?.execute([&tracking(&shipment.tracking), &order_id])?;
+                let sql = "INSERT INTO order_tracking (tracking, order_id) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
+                connection.execute(sql, params![tracking(&shipment.tracking), order_id])?;
             }
             _ => {}
         }
         Ok(())
     }
 
-    fn has_taken(&self, connection: &Connection, participant: &str, body: &EntryBody) -> Result<bool, StoreError> {
+    fn has_applied(&self, connection: &Connection, participant: &str, body: &EntryBody) -> Result<bool, StoreError> {
         let Some(about) = body.fact.as_ref().and_then(|fact| about(participant, fact)) else { return Ok(false) };
         let Some(order_id) = order_of(connection, about.of)? else { return Ok(false) };
         // A resent entry differs only in `carried_seq`.
@@ -150,10 +145,10 @@ impl Capability for Orders {
         Ok(facts(connection, &order_id)?.into_iter().any(|told| told.participant == participant && is_same(told.body)))
     }
 
-    fn forget(&self, connection: &Connection) -> Result<(), StoreError> {
+    fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
         let sql = "DELETE FROM placed_order; DELETE FROM order_fact; DELETE FROM order_document; \
                    DELETE FROM order_tracking; UPDATE placed_count SET orders = 0;";
-        Ok(connection.execute_batch(sql)?)
+        connection.execute_batch(sql)
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

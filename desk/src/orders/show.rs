@@ -25,6 +25,7 @@ use super::standing::{Known, known};
 use crate::customers;
 use crate::own_order::returns_of;
 use crate::payments::{PAID_ONLY, Trail, awaits_first_payment, money_of, trail};
+use crate::store::Connection;
 use crate::web::asking::{Asking, is_down};
 use crate::web::kept::Shown;
 use crate::web::locale::Locale;
@@ -67,7 +68,7 @@ impl Looked {
         announced.retain(|one| one.state() == ReturnAuthorisationState::Open);
         let known = stories.kept.fresh_or_last(&story.order_id, fresh);
         let (desk, order, customer) = (Arc::clone(&stories.desk), story.order_id.clone(), story.customer_id.clone());
-        let read = move |connection: &rusqlite::Connection| {
+        let read = move |connection: &Connection| {
             Ok((
                 customers::name(connection, &desk.keys, &customer)?,
                 customers::recipient(connection, &desk.keys, &order, &customer)?,

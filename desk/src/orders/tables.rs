@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_desk_core::story::{Told, Words, story, track};
 use stockmesh_proto::desk::v1::OrderStory;
 use stockmesh_types::{OrderId, Reason, Reject};
 
 use super::tracking;
 use crate::keys::Keys;
-use crate::store::{Stop, StoreError, body_of, signed, unsigned};
+use crate::store::{Connection, Stop, StoreError, from_row, params};
 use crate::{customers, shipping};
 
 /// Maximum matching customers whose orders one search looks at.
@@ -17,30 +16,21 @@ const MOST_CUSTOMERS: usize = 100;
 
 /// An order in a list, with its position.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Row {
+pub struct OrderRow {
     pub order_id: String,
     pub placed_ms: i64,
     pub channel: String,
     pub customer: String,
 }
 
+from_row! { OrderRow { order_id, placed_ms, channel, customer } }
+from_row! { |row| Told { participant, epoch, seq, body: row.message("body")? } }
+
 /// Facts of an order, in the order of arrival.
 pub fn facts(connection: &Connection, order_id: &str) -> Result<Vec<Told>, StoreError> {
-    let mut statement = connection.prepare_cached(
-        "SELECT participant, epoch, fact.seq, body FROM order_fact JOIN fact ON fact.id = order_fact.fact \
-         JOIN feed ON feed.id = fact.feed WHERE order_id = ?1 ORDER BY fact.id",
-    )?;
-    let mut rows = statement.query([order_id])?;
-    let mut told = Vec::new();
-    while let Some(row) = rows.next()? {
-        told.push(Told {
-            participant: row.get(0)?,
-            epoch: unsigned(row.get(1)?),
-            seq: unsigned(row.get(2)?),
-            body: body_of(&row.get::<_, Vec<u8>>(3)?)?,
-        });
-    }
-    Ok(told)
+    let sql = "SELECT participant, epoch, fact.seq AS seq, body FROM order_fact JOIN fact ON fact.id = order_fact.fact \
+               JOIN feed ON feed.id = fact.feed WHERE order_id = ?1 ORDER BY fact.id";
+    connection.all(sql, params![order_id])
 }
 
 /// An order's story, from its facts and tracking data; `None`: no fact says that it was placed.
@@ -55,25 +45,6 @@ pub fn story_of(connection: &Connection, order_id: &str, words: &Words<'_>) -> R
     Ok(told)
 }
 
-fn rows(
-    connection: &Connection,
-    condition: &str,
-    value: &str,
-    before: Option<&(i64, String)>,
-    size: usize,
-) -> Result<Vec<Row>, StoreError> {
-    let sql = format!(
-        "SELECT order_id, placed_ms, channel, customer FROM placed_order WHERE {condition} \
-         AND (placed_ms, order_id) < (?2, ?3) ORDER BY placed_ms DESC, order_id DESC LIMIT ?4"
-    );
-    let (time, id) = before.map_or((i64::MAX, ""), |(time, id)| (*time, id.as_str()));
-    let mut statement = connection.prepare_cached(&sql)?;
-    let rows = statement.query_map(params![value, time, id, signed(size as u64)], |row| {
-        Ok(Row { order_id: row.get(0)?, placed_ms: row.get(1)?, channel: row.get(2)?, customer: row.get(3)? })
-    })?;
-    Ok(rows.collect::<Result<_, _>>()?)
-}
-
 /// Orders that match a query and were placed before a list position, the latest first. An empty query matches all.
 pub fn find(
     connection: &Connection,
@@ -81,23 +52,31 @@ pub fn find(
     query: &str,
     before: Option<&(i64, String)>,
     size: usize,
-) -> Result<Vec<Row>, StoreError> {
+) -> Result<Vec<OrderRow>, StoreError> {
+    let (time, id) = before.map_or((i64::MAX, ""), |(time, id)| (*time, id.as_str()));
+    let rows = |condition: &str, value: &str| -> Result<Vec<OrderRow>, StoreError> {
+        let sql = format!(
+            "SELECT * FROM placed_order WHERE {condition} AND (placed_ms, order_id) < (?2, ?3) \
+             ORDER BY placed_ms DESC, order_id DESC LIMIT ?4"
+        );
+        connection.all(&sql, params![value, time, id, size])
+    };
     let query = query.trim();
     if query.is_empty() {
-        return rows(connection, "?1 = ''", "", before, size);
+        return rows("?1 = ''", "");
     }
-    let mut found = rows(connection, "order_id = ?1", query, before, size)?;
+    let mut found = rows("order_id = ?1", query)?;
     let number = tracking(query);
     if !number.is_empty() {
         let of = "order_id IN (SELECT order_id FROM order_tracking WHERE tracking = ?1)";
-        found.extend(rows(connection, of, &number, before, size)?);
+        found.extend(rows(of, &number)?);
         // The node did not know the number yet when the parcel left.
         for order_id in shipping::orders_with(connection, &number)? {
-            found.extend(rows(connection, "order_id = ?1", &order_id, before, size)?);
+            found.extend(rows("order_id = ?1", &order_id)?);
         }
     }
     for customer in customers::references(connection, keys, query)?.iter().take(MOST_CUSTOMERS) {
-        found.extend(rows(connection, "customer = ?1", customer, before, size)?);
+        found.extend(rows("customer = ?1", customer)?);
     }
     found.sort_by(|one, other| (other.placed_ms, &other.order_id).cmp(&(one.placed_ms, &one.order_id)));
     let mut seen = BTreeSet::new();
@@ -111,8 +90,7 @@ pub fn find(
 /// # Errors
 /// See [`StoreError`].
 pub fn customer_of(connection: &Connection, order_id: &str) -> Result<Option<String>, StoreError> {
-    let sql = "SELECT customer FROM placed_order WHERE order_id = ?1";
-    Ok(connection.prepare_cached(sql)?.query_row([order_id], |row| row.get(0)).optional()?)
+    connection.optional("SELECT customer FROM placed_order WHERE order_id = ?1", params![order_id])
 }
 
 /// The refusal for an order unknown to the desk.
@@ -140,7 +118,7 @@ pub fn check_known(connection: &Connection, order_id: &str) -> Result<(), Stop> 
 /// See [`StoreError`].
 pub fn customer_and_channel(connection: &Connection, order_id: &str) -> Result<Option<(String, String)>, StoreError> {
     let sql = "SELECT customer, channel FROM placed_order WHERE order_id = ?1";
-    Ok(connection.prepare_cached(sql)?.query_row([order_id], |row| Ok((row.get(0)?, row.get(1)?))).optional()?)
+    connection.optional_with(sql, params![order_id], |row| Ok((row.get("customer")?, row.get("channel")?)))
 }
 
 /// Whether any order of this customer satisfies a predicate. The latest order is checked first.
@@ -153,14 +131,12 @@ pub fn any_of_customer(
     is_wanted: impl Fn(&str) -> Result<bool, StoreError>,
 ) -> Result<bool, StoreError> {
     let sql = "SELECT order_id FROM placed_order WHERE customer = ?1 ORDER BY placed_ms DESC";
-    let mut statement = connection.prepare_cached(sql)?;
-    let mut rows = statement.query([customer])?;
-    while let Some(row) = rows.next()? {
-        if is_wanted(&row.get::<_, String>(0)?)? {
-            return Ok(true);
-        }
-    }
-    Ok(false)
+    let mut is_found = false;
+    connection.each_while(sql, params![customer], &mut |row| {
+        is_found = is_wanted(&row.get::<String>("order_id")?)?;
+        Ok(!is_found)
+    })?;
+    Ok(is_found)
 }
 
 /// Orders that name a customer by this reference.
@@ -168,9 +144,7 @@ pub fn any_of_customer(
 /// # Errors
 /// See [`StoreError`].
 pub fn of_customer(connection: &Connection, customer: &str) -> Result<Vec<String>, StoreError> {
-    let mut statement = connection.prepare_cached("SELECT order_id FROM placed_order WHERE customer = ?1")?;
-    let rows = statement.query_map([customer], |row| row.get(0))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all("SELECT order_id FROM placed_order WHERE customer = ?1", params![customer])
 }
 
 /// Whether some units of an order are neither shipped nor cancelled; `None`: no fact says that it was placed.
@@ -188,12 +162,9 @@ pub fn is_open(connection: &Connection, order_id: &str) -> Result<Option<bool>, 
 /// # Errors
 /// See [`StoreError`].
 pub fn placed_between(connection: &Connection, from_ms: i64, to_ms: i64) -> Result<Vec<(String, String)>, StoreError> {
-    let mut statement = connection.prepare_cached(
-        "SELECT order_id, customer FROM placed_order WHERE placed_ms BETWEEN ?1 AND ?2 AND customer != '' \
-         ORDER BY placed_ms, order_id",
-    )?;
-    let rows = statement.query_map([from_ms, to_ms], |row| Ok((row.get(0)?, row.get(1)?)))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    let sql = "SELECT order_id, customer FROM placed_order WHERE placed_ms BETWEEN ?1 AND ?2 AND customer != '' \
+               ORDER BY placed_ms, order_id";
+    connection.all_with(sql, params![from_ms, to_ms], |row| Ok((row.get("order_id")?, row.get("customer")?)))
 }
 
 /// Numbers of stored orders and facts.
@@ -201,16 +172,17 @@ pub fn placed_between(connection: &Connection, from_ms: i64, to_ms: i64) -> Resu
 /// # Errors
 /// See [`StoreError`].
 pub fn counts(connection: &Connection) -> Result<(u64, u64), StoreError> {
-    let count = |sql: &str| connection.query_row(sql, [], |row| row.get(0));
+    let orders = connection.one("SELECT orders FROM placed_count", params![])?;
     // The last row: counting a million takes a while.
-    Ok((unsigned(count("SELECT orders FROM placed_count")?), unsigned(count("SELECT coalesce(max(id), 0) FROM fact")?)))
+    Ok((orders, connection.one("SELECT coalesce(max(id), 0) FROM fact", params![])?))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Orders, TABLES};
+    use super::super::{MIGRATIONS, Orders};
     use super::*;
     use crate::capability::Capability;
+    use crate::store::columns;
     use crate::store::history::{History, ROWS};
 
     #[test]
@@ -220,10 +192,12 @@ mod tests {
              INSERT INTO placed_order SELECT 'o-' || n, n, 'web', '' FROM series;
              {}
              INSERT OR REPLACE INTO placed_order VALUES ('o-1', 2, 'web', ''), ('new', 2, 'web', '');",
-            TABLES[1]
+            MIGRATIONS[1]
         ));
+        let again = columns! { order_id: "o-2", placed_ms: 2, channel: "web", customer: "" };
+        history.open().upsert("placed_order", &["order_id"], again).unwrap();
         assert_eq!(history.little(counts).0, ROWS + 1);
-        Orders.forget(&history.open()).unwrap();
+        Orders.reset(&history.open()).unwrap();
         assert_eq!(history.little(counts).0, 0);
     }
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use rusqlite::Connection;
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedEntry;
 use stockmesh_service::link::{FeedSource, LinkError};
@@ -13,6 +12,7 @@ use tokio::sync::watch;
 
 use super::tables::{Sent, confirm, read};
 use crate::capability::Desk;
+use crate::store::Connection;
 
 /// A feed as its links see it.
 pub(super) struct Known {

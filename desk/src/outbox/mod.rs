@@ -31,8 +31,8 @@ impl Capability for Outbox {
         "outbox"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        tables::TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        tables::MIGRATIONS
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

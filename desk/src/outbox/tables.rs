@@ -2,16 +2,15 @@
 
 use bytes::Bytes;
 use prost::Message;
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{ChainHash, FeedId, Reason, Reject};
 
 use crate::copy;
-use crate::store::{Stop, StoreError, damaged, signed, unsigned};
+use crate::store::{Connection, Stop, StoreError, columns, params};
 
-pub const TABLES: &[&str] = &["
+pub const MIGRATIONS: &[&str] = &["
 -- Life of the feeds: a file that goes on from a backup, or on another machine, begins them anew. One row.
 CREATE TABLE sent_life (
     id INTEGER PRIMARY KEY CHECK (id = 1),
@@ -51,9 +50,7 @@ pub struct Sent {
 }
 
 fn life(connection: &Connection) -> Result<Option<u64>, StoreError> {
-    let sql = "SELECT epoch FROM sent_life WHERE file = ?1";
-    let epoch = connection.prepare_cached(sql)?.query_row([copy::life(connection)?], |row| row.get(0)).optional()?;
-    Ok(epoch.map(unsigned))
+    connection.optional("SELECT epoch FROM sent_life WHERE file = ?1", params![copy::life(connection)?])
 }
 
 /// The epoch of this file's feeds. Epochs grow with the clock, so a new incarnation never reuses the epoch of an incarnation unknown to this file.
@@ -61,54 +58,29 @@ fn epoch(connection: &Connection) -> Result<u64, StoreError> {
     if let Some(epoch) = life(connection)? {
         return Ok(epoch);
     }
-    let before: Option<i64> = connection.query_row("SELECT epoch FROM sent_life", [], |row| row.get(0)).optional()?;
-    let epoch = (now_ms() / 1_000).max(before.unwrap_or_default() + 1);
-    let sql = "INSERT OR REPLACE INTO sent_life (id, file, epoch) VALUES (1, ?1, ?2)";
-    connection.execute(sql, params![copy::life(connection)?, epoch])?;
-    Ok(unsigned(epoch))
-}
-
-fn head(seq: i64, hash: &[u8]) -> Result<Head, StoreError> {
-    let hash = ChainHash::from_bytes(hash).ok_or_else(|| damaged("a feed of this desk has no hash"))?;
-    Ok(Head { seq: unsigned(seq), hash })
+    let before: Option<u64> = connection.optional("SELECT epoch FROM sent_life", params![])?;
+    let epoch = u64::try_from(now_ms() / 1_000).unwrap_or(0).max(before.unwrap_or_default() + 1);
+    connection.upsert("sent_life", &["id"], columns! { id: 1, file: copy::life(connection)?, epoch })?;
+    Ok(epoch)
 }
 
 fn find(connection: &Connection, desk: &str, destination: &str) -> Result<Option<Sent>, StoreError> {
-    let sql = "SELECT epoch, seq, hash, had_seq, had_hash FROM sent_feed WHERE destination = ?1";
-    type Row = (i64, i64, Vec<u8>, i64, Vec<u8>);
-    let read = |row: &rusqlite::Row<'_>| -> rusqlite::Result<Row> {
-        Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?, row.get(4)?))
-    };
-    let Some((epoch, seq, hash, had_seq, had_hash)) =
-        connection.prepare_cached(sql)?.query_row([destination], read).optional()?
-    else {
-        return Ok(None);
-    };
-    let feed =
-        FeedId { participant: format!("desk/{desk}"), destination: destination.to_owned(), epoch: unsigned(epoch) };
-    Ok(Some(Sent { feed, head: head(seq, &hash)?, had: head(had_seq, &had_hash)? }))
+    connection.optional_with("SELECT * FROM sent_feed WHERE destination = ?1", params![destination], |row| {
+        let (participant, destination) = (format!("desk/{desk}"), destination.to_owned());
+        let feed = FeedId { participant, destination, epoch: row.get("epoch")? };
+        Ok(Sent { feed, head: row.read()?, had: Head { seq: row.get("had_seq")?, hash: row.get("had_hash")? } })
+    })
 }
 
 fn put(connection: &Connection, sent: &Sent) -> Result<(), StoreError> {
-    let Sent { feed, head, had } = sent;
-    let sql = "INSERT OR REPLACE INTO sent_feed (destination, epoch, seq, hash, had_seq, had_hash) \
-               VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
-    connection.prepare_cached(sql)?.execute(params![
-        feed.destination,
-        signed(feed.epoch),
-        signed(head.seq),
-        head.hash.0,
-        signed(had.seq),
-        had.hash.0
-    ])?;
-    Ok(())
+    let Sent { feed: FeedId { destination, epoch, .. }, head: Head { seq, hash }, had } = sent;
+    let row = columns! { destination, epoch, seq, hash, had_seq: had.seq, had_hash: had.hash };
+    connection.upsert("sent_feed", &["destination"], row)
 }
 
 fn add(connection: &Connection, sent: &mut Sent, body: Bytes) -> Result<(), StoreError> {
     let FeedEntry { seq, body, hash } = sent.head.append_encoded(&sent.feed, body);
-    let sql = "INSERT INTO sent_entry (destination, seq, body, hash) VALUES (?1, ?2, ?3, ?4)";
-    connection.prepare_cached(sql)?.execute(params![sent.feed.destination, signed(seq), body.as_ref(), hash])?;
-    Ok(())
+    connection.insert("sent_entry", columns! { destination: sent.feed.destination, seq, body: &body[..], hash })
 }
 
 /// Destinations that have a feed, filtered by name prefix.
@@ -117,9 +89,7 @@ fn add(connection: &Connection, sent: &mut Sent, body: Bytes) -> Result<(), Stor
 /// See [`StoreError`].
 pub fn destinations(connection: &Connection, beginning: &str) -> Result<Vec<String>, StoreError> {
     let sql = "SELECT destination FROM sent_feed WHERE substr(destination, 1, length(?1)) = ?1 ORDER BY destination";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map([beginning], |row| row.get(0))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all(sql, params![beginning])
 }
 
 /// The feed to a destination, read only; `None`: [`open`] has to begin it.
@@ -142,9 +112,9 @@ pub fn open(connection: &Connection, desk: &str, destination: &str) -> Result<Se
     }
     let feed = FeedId { participant: format!("desk/{desk}"), destination: destination.to_owned(), epoch };
     let mut sent = Sent { feed, head: Head::START, had: Head::START };
-    let mut statement = connection.prepare("SELECT body FROM sent_entry WHERE destination = ?1 ORDER BY seq")?;
-    let bodies = statement.query_map([destination], |row| row.get(0))?.collect::<Result<Vec<Vec<u8>>, _>>()?;
-    connection.execute("DELETE FROM sent_entry WHERE destination = ?1", [destination])?;
+    let sql = "SELECT body FROM sent_entry WHERE destination = ?1 ORDER BY seq";
+    let bodies: Vec<Vec<u8>> = connection.all(sql, params![destination])?;
+    connection.execute("DELETE FROM sent_entry WHERE destination = ?1", params![destination])?;
     for body in bodies {
         add(connection, &mut sent, body.into())?;
     }
@@ -171,20 +141,13 @@ pub(super) fn read(
     max_bytes: usize,
 ) -> Result<Vec<FeedEntry>, StoreError> {
     let sql = "SELECT seq, body, hash FROM sent_entry WHERE destination = ?1 AND seq > ?2 ORDER BY seq";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map(params![destination, signed(after)], |row| {
-        let body: Vec<u8> = row.get(1)?;
-        Ok(FeedEntry { seq: unsigned(row.get(0)?), body: body.into(), hash: row.get(2)? })
-    })?;
     let (mut entries, mut bytes) = (Vec::new(), 0);
-    for entry in rows {
-        let entry = entry?;
-        bytes += entry.body.len();
-        entries.push(entry);
-        if bytes >= max_bytes {
-            break;
-        }
-    }
+    connection.each_while(sql, params![destination, after], &mut |row| {
+        let body: Vec<u8> = row.get("body")?;
+        bytes += body.len();
+        entries.push(FeedEntry { seq: row.get("seq")?, body: body.into(), hash: row.get("hash")? });
+        Ok(bytes < max_bytes)
+    })?;
     Ok(entries)
 }
 
@@ -200,16 +163,15 @@ pub(super) fn confirm(connection: &Connection, desk: &str, feed: &FeedId, cursor
         return Ok(());
     }
     let sql = "SELECT hash FROM sent_entry WHERE destination = ?1 AND seq = ?2";
-    let own: Option<Vec<u8>> =
-        connection.query_row(sql, params![feed.destination, signed(cursor.seq)], |row| row.get(0)).optional()?;
-    if own.is_none_or(|own| own != cursor.hash.0) {
+    let own: Option<ChainHash> = connection.optional(sql, params![feed.destination, cursor.seq])?;
+    if own != Some(cursor.hash) {
         let message = format!("{} has another entry {} of {feed}", feed.destination, cursor.seq);
         return Err(Reject::new(Reason::FeedForked, message).into());
     }
     // Books that go on from a backup take entries again.
     if !feed.destination.starts_with("finance/") {
         let sql = "DELETE FROM sent_entry WHERE destination = ?1 AND seq <= ?2";
-        connection.execute(sql, params![feed.destination, signed(cursor.seq)])?;
+        connection.execute(sql, params![feed.destination, cursor.seq])?;
     }
     Ok(put(connection, &Sent { had: cursor, ..sent })?)
 }

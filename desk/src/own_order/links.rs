@@ -2,13 +2,12 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::keys::Keys;
 use crate::people::sessions::hash_random;
-use crate::store::{StoreError, signed, unsigned};
+use crate::store::{Connection, StoreError, columns, params};
 
-pub const TABLES: &str = "
+pub const MIGRATION: &str = "
 -- Links by which customers see their order.
 CREATE TABLE order_link (
     order_id TEXT PRIMARY KEY,
@@ -27,8 +26,8 @@ fn token(keys: &Keys, order_id: &str, number: u64) -> String {
 }
 
 fn known(connection: &Connection, order_id: &str) -> Result<Option<(u64, i64)>, StoreError> {
-    let mut find = connection.prepare_cached("SELECT number, ends_ms FROM order_link WHERE order_id = ?1")?;
-    Ok(find.query_row([order_id], |row| Ok((unsigned(row.get(0)?), row.get(1)?))).optional()?)
+    let sql = "SELECT number, ends_ms FROM order_link WHERE order_id = ?1";
+    connection.optional_with(sql, params![order_id], |row| Ok((row.get("number")?, row.get("ends_ms")?)))
 }
 
 /// Keeps an order's link valid for some days from now. An expired link is replaced.
@@ -67,10 +66,8 @@ pub fn replace_link(
 }
 
 fn put(connection: &Connection, keys: &Keys, order_id: &str, number: u64, ends_ms: i64) -> Result<(), StoreError> {
-    let sql = "INSERT OR REPLACE INTO order_link (order_id, number, hash, ends_ms) VALUES (?1, ?2, ?3, ?4)";
     let hash = hash_random(&token(keys, order_id, number));
-    connection.prepare_cached(sql)?.execute(params![order_id, signed(number), hash, ends_ms])?;
-    Ok(())
+    connection.upsert("order_link", &["order_id"], columns! { order_id, number, hash, ends_ms })
 }
 
 /// An order's token; `None`: it has no valid token.
@@ -86,8 +83,8 @@ pub fn token_of(
 
 /// The order that a token opens.
 pub fn order_of(connection: &Connection, token: &str, now_ms: i64) -> Result<Option<String>, StoreError> {
-    let mut find = connection.prepare_cached("SELECT order_id FROM order_link WHERE hash = ?1 AND ends_ms > ?2")?;
-    Ok(find.query_row(params![hash_random(token), now_ms], |row| row.get(0)).optional()?)
+    let sql = "SELECT order_id FROM order_link WHERE hash = ?1 AND ends_ms > ?2";
+    connection.optional(sql, params![hash_random(token), now_ms])
 }
 
 #[cfg(test)]
@@ -98,8 +95,7 @@ mod tests {
     fn a_link_opens_its_order_until_it_ends_and_another_takes_its_place() {
         let dir = tempfile::tempdir().unwrap();
         let keys = Keys::open(&dir.path().join("key")).unwrap();
-        let connection = Connection::open_in_memory().unwrap();
-        connection.execute_batch(TABLES).unwrap();
+        let connection = Connection::in_memory(&[MIGRATION]);
         let token_of = |order_id: &str, day: i64| token_of(&connection, &keys, order_id, day * DAY_MS).unwrap();
         assert_eq!(token_of("O-1", 0), None);
         open_link(&connection, &keys, "O-1", 10, 0).unwrap();
@@ -121,7 +117,7 @@ mod tests {
         assert_eq!((opens(&next, 21), opens(&token, 21)), (None, None));
         let next = token_of("O-1", 21).unwrap();
         assert_eq!(opens(&next, 21).as_deref(), Some("O-1"));
-        let kept: Vec<u8> = connection.query_row("SELECT hash FROM order_link", [], |row| row.get(0)).unwrap();
+        let kept: Vec<u8> = connection.one("SELECT hash FROM order_link", params![]).unwrap();
         assert!(!kept.windows(8).any(|part| next.as_bytes().windows(8).any(|of| of == part)));
     }
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use maud::{Markup, html};
-use rusqlite::Connection;
 use stockmesh_desk_core::own_order::returnable;
 use stockmesh_desk_core::payments::unpaid_minor;
 use stockmesh_proto::coordinator::v1::{ReturnAuthorisation, ReturnAuthorisationState};
@@ -17,6 +16,7 @@ use super::returns::{announced, of_order};
 use crate::messages::{Mail, pickups};
 use crate::orders::{Stories, facts};
 use crate::payments::money_of;
+use crate::store::Connection;
 use crate::web::words::messages::units;
 use crate::web::words::own_order as say;
 

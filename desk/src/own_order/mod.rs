@@ -13,13 +13,12 @@ mod returns;
 use std::sync::Arc;
 
 use axum::Router;
-use rusqlite::Connection;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
 use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk};
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 
 pub use links::{open_link, replace_link};
 pub use returns::{number as return_number, of_order as returns_of};
@@ -60,8 +59,8 @@ impl Capability for OwnOrder {
         "own_order"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        &[links::TABLES, returns::TABLES]
+    fn migrations(&self) -> &'static [&'static str] {
+        &[links::MIGRATION, returns::MIGRATION]
     }
 
     fn methods(&self, _: &Arc<Desk>, _: &mut RoutesBuilder) {}

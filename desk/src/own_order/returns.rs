@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use rusqlite::{Connection, params};
 use stockmesh_proto::common::v1::ReturnReason;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::{
@@ -14,10 +13,10 @@ use stockmesh_types::Reject;
 
 use crate::capability::Desk;
 use crate::people::sessions::hash_random;
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError, columns, params};
 use crate::web::asking::{refusal, soon};
 
-pub const TABLES: &str = "
+pub const MIGRATION: &str = "
 -- Reasons that customers gave for a return.
 CREATE TABLE customer_return (
     authorisation_id TEXT NOT NULL,
@@ -114,10 +113,9 @@ pub async fn start(
     soon(async { desk.coordinator.call(ask).await.map_err(|status| refusal(&status)) }).await?;
     let id = authorisation_id.clone();
     let keep = move |connection: &Connection| {
-        let sql = "INSERT OR REPLACE INTO customer_return (authorisation_id, line, reason) VALUES (?1, ?2, ?3)";
-        let mut insert = connection.prepare_cached(sql)?;
         for (line, (_, reason)) in &wanted {
-            insert.execute(params![id, line, reason])?;
+            let row = columns! { authorisation_id: id, line, reason };
+            connection.upsert("customer_return", &["authorisation_id", "line"], row)?;
         }
         Ok(())
     };
@@ -132,9 +130,9 @@ pub fn valid_until_ms() -> i64 {
 
 /// Reasons of a return, by line.
 pub fn reasons_of(connection: &Connection, authorisation_id: &str) -> Result<BTreeMap<u32, String>, StoreError> {
-    let mut find = connection.prepare_cached("SELECT line, reason FROM customer_return WHERE authorisation_id = ?1")?;
-    let rows = find.query_map([authorisation_id], |row| Ok((row.get(0)?, row.get(1)?)))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    let sql = "SELECT line, reason FROM customer_return WHERE authorisation_id = ?1";
+    let reasons = connection.all_with(sql, params![authorisation_id], |row| Ok((row.get("line")?, row.get("reason")?)));
+    reasons.map(BTreeMap::from_iter)
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::partners::stock::{differences, ours};
 use stockmesh_desk_core::partners::work::allocation;
 use stockmesh_proto::desk::v1::CountStockDifferenceResponse;
@@ -15,6 +14,7 @@ use stockmesh_types::{Reason, Reject};
 use super::Partner;
 use super::site::Site;
 use super::tables::{orders, stock};
+use crate::store::Connection;
 use crate::web::asking::Asking;
 
 impl Partner {

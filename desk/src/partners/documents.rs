@@ -17,6 +17,7 @@ use super::Partner;
 use super::booked::{Booked, keep_lines};
 use super::settings::Kind;
 use super::tables::files::{Fate, File, Line, State};
+use crate::store::Connection;
 use crate::web::asking::refusal;
 use crate::{customers, files};
 
@@ -87,7 +88,7 @@ async fn place(
         let handling = handlings.remove(&order.id).unwrap_or_default();
         if let Some(why) = files::placed::called_off(&order.state) {
             let order_id = order.id.clone();
-            let read = move |connection: &rusqlite::Connection| Ok(crate::orders::is_open(connection, &order_id)?);
+            let read = move |connection: &Connection| Ok(crate::orders::is_open(connection, &order_id)?);
             match partner.desk.readers.read(read).await? {
                 Some(true) => lines.push(line(Fate::Waiting, why)),
                 Some(false) => lines.push(line(Fate::There, String::new())),

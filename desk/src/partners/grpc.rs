@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rusqlite::{Connection, params};
 use stockmesh_proto::desk::v1::partner_service_server::PartnerService;
 use stockmesh_proto::desk::v1::{
     BookPartnerFileRequest, BookPartnerFileResponse, CountStockDifferenceRequest, CountStockDifferenceResponse,
@@ -26,7 +25,7 @@ use super::tables::{standing, steps, stock};
 use crate::capability::Desk;
 use crate::orders::{check_known, place_of};
 use crate::people::words;
-use crate::store::{Stop, note, signed};
+use crate::store::{Connection, Stop, audit, params};
 
 /// Kinds of the lists' page tokens.
 const FILES: &str = "partner-files";
@@ -91,7 +90,7 @@ impl Handlers {
         let end = tokio::time::Instant::now() + PATIENCE;
         loop {
             let read = move |connection: &Connection| {
-                Ok(files::files(connection, "number = ?1 AND due = 1", [signed(number)])?.is_empty())
+                Ok(!connection.exists("SELECT 1 FROM partner_file WHERE number = ?1 AND due = 1", params![number])?)
             };
             if self.0.readers.read(read).await.map_err(refused)? || tokio::time::Instant::now() >= end {
                 return self.view(number).await;
@@ -132,10 +131,12 @@ impl PartnerService for Handlers {
         let name = partner.clone();
         let read = move |connection: &Connection| {
             let open = if open_only { "open = 1 AND" } else { "" };
-            let condition = format!("{open} ?1 IN ('', partner) AND number < ?2 ORDER BY number DESC LIMIT ?3");
-            let found = files::files(connection, &condition, params![partner, before, signed(size as u64)])?;
-            let next =
-                found.last().filter(|_| found.len() == size).map(|last| encode_token(FILES, signed(last.number)));
+            let sql = format!(
+                "SELECT * FROM partner_file WHERE {open} ?1 IN ('', partner) AND number < ?2 \
+                 ORDER BY number DESC LIMIT ?3"
+            );
+            let found: Vec<files::File> = connection.all(&sql, params![partner, before, size])?;
+            let next = found.last().filter(|_| found.len() == size).map(|last| encode_token(FILES, last.number));
             let files = found.into_iter().map(|file| files::view(connection, file)).collect::<Result<_, _>>()?;
             Ok(ListPartnerFilesResponse { files, next_page_token: next.unwrap_or_default() })
         };
@@ -160,7 +161,7 @@ impl PartnerService for Handlers {
             files::forget_open(connection, number)?;
             let file = File { state: State::Taken, open: false, why: String::new(), asked_by, roles, attempt, ..file };
             files::update(connection, &file, true)?;
-            Ok(note(connection, by, "partner.file_booked", &number.to_string())?)
+            Ok(audit::record(connection, by, "partner.file_booked", &number.to_string())?)
         };
         self.0.writer.run(work).await.map_err(refused)?;
         Ok(Response::new(BookPartnerFileResponse { file: Some(self.done(number).await?) }))
@@ -183,7 +184,7 @@ impl PartnerService for Handlers {
             let told = if text.is_empty() { String::new() } else { format!(": {text}") };
             let why = format!("settled by {}{told}. Before: {}", by.id, file.why);
             files::update(connection, &File { state, why, open: false, ..file }, true)?;
-            Ok(note(connection, by, "partner.file_settled", &number.to_string())?)
+            Ok(audit::record(connection, by, "partner.file_settled", &number.to_string())?)
         };
         self.0.writer.run(work).await.map_err(refused)?;
         Ok(Response::new(SettlePartnerFileResponse { file: Some(self.view(number).await?) }))
@@ -229,7 +230,7 @@ impl PartnerService for Handlers {
             }
             let purpose = order.purpose;
             let order = orders::write_again(connection, order, purpose, now_ms())?;
-            note(connection, credentials.caller.principal(), "partner.order_resent", &number)?;
+            audit::record(connection, credentials.caller.principal(), "partner.order_resent", &number)?;
             Ok(order)
         };
         let order = self.0.writer.run(work).await.map_err(refused)?;
@@ -262,7 +263,8 @@ impl PartnerService for Handlers {
         let counted = self.partner(&partner)?.count(Credentials::clone(&credentials), &item).await.map_err(refused)?;
         let by = credentials.caller.principal().clone();
         let subject = format!("{partner} {item}");
-        let noted = move |connection: &Connection| Ok(note(connection, &by, "partner.difference_counted", &subject)?);
+        let noted =
+            move |connection: &Connection| Ok(audit::record(connection, &by, "partner.difference_counted", &subject)?);
         self.0.writer.run(noted).await.map_err(refused)?;
         Ok(Response::new(counted))
     }

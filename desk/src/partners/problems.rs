@@ -1,13 +1,12 @@
 //! Partner problems that need a person: unreachable folders, waiting files, unanswered shipping orders and stock differences.
 
-use rusqlite::Connection;
 use stockmesh_proto::coordinator::v1::NetworkException;
 use stockmesh_types::ExceptionCode;
 
 use super::settings::Partners;
 use super::tables::orders::{self, Order, State};
 use super::tables::{files, standing, stock};
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 
 /// How long a folder must stay unreachable, or an order unwritten, to raise an exception, milliseconds.
 const LONG_MS: i64 = 15 * 60_000;

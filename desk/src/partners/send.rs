@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rusqlite::Connection;
 use stockmesh_desk_core::partners::work::{Told, allocation, change, number, parts, untold};
 use stockmesh_formats::orders::Person;
 use stockmesh_formats::x12::{Envelope, Goods, Interchange, Purpose, ShippingOrder, acknowledgements, written};
@@ -22,6 +21,7 @@ use super::tables::draw_control;
 use super::tables::orders::{self, Order, State};
 use crate::customers;
 use crate::orders::customer_of;
+use crate::store::Connection;
 
 /// Maximum shipping orders written per poll.
 const MOST: usize = 200;

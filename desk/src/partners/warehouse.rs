@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rusqlite::Connection;
 use stockmesh_desk_core::partners::stock::Theirs;
 use stockmesh_desk_core::partners::work::allocation;
 use stockmesh_desk_core::partners::{self as core, Command, Context, Plan};
@@ -20,8 +19,9 @@ use super::settings::{Kind, Warehouse};
 use super::site::{Site, is_later};
 use super::tables::files::{BESIDE, Fate, File, Line, State, booked, put_line};
 use super::tables::orders::{self, State as OrderState};
-use super::tables::steps::{self, Kept, Outcome, renewed};
+use super::tables::steps::{self, Outcome, StepRow, renewed};
 use super::tables::stock;
+use crate::store::Connection;
 use crate::web::asking::Asking;
 
 /// One document with its context.
@@ -251,7 +251,7 @@ impl Part<'_> {
 
     /// Sends one command, and returns the task if its units were short. A request that the node has forgotten may have taken effect; if so, its
     /// document exists.
-    async fn send(&self, kept: &mut Kept) -> Result<Option<Task>, Reject> {
+    async fn send(&self, kept: &mut StepRow) -> Result<Option<Task>, Reject> {
         loop {
             let reject = match self.site.send(kept.step.command.clone()).await {
                 Ok(missed) => {
@@ -280,7 +280,7 @@ impl Part<'_> {
         }
     }
 
-    async fn finish(&self, all: Vec<Kept>) -> Result<(), Reject> {
+    async fn finish(&self, all: Vec<StepRow>) -> Result<(), Reject> {
         let mut lines: BTreeMap<u64, Line> = BTreeMap::new();
         for kept in &all {
             for place in &kept.step.lines {
@@ -317,8 +317,8 @@ impl Part<'_> {
     }
 
     /// State of the shipping order after a shipment.
-    async fn order_after(&self, all: &[Kept]) -> Result<Option<(String, OrderState)>, Reject> {
-        let is_shipment = |kept: &Kept| matches!(kept.step.command, Command::Ship(_) | Command::Short(_));
+    async fn order_after(&self, all: &[StepRow]) -> Result<Option<(String, OrderState)>, Reject> {
+        let is_shipment = |kept: &StepRow| matches!(kept.step.command, Command::Ship(_) | Command::Short(_));
         if !all.iter().any(|kept| kept.outcome == Outcome::Done && is_shipment(kept)) {
             return Ok(None);
         }

@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ring::digest::{SHA256, digest};
-use rusqlite::Connection;
 use stockmesh_desk_core::partners::files::{Mark, complete, taken_name};
 use stockmesh_formats::x12::{self, Interchange};
 use stockmesh_service::clock::now_ms;
@@ -27,6 +26,7 @@ use super::tables::files::{self, File, Found, State};
 use super::tables::looked;
 use super::{Partner, documents, silent, warehouse};
 use crate::keys::hex;
+use crate::store::Connection;
 
 /// Maximum files booked per poll.
 const MOST: usize = 100;

@@ -3,7 +3,6 @@
 //!
 //! Must not know: how the person collects.
 
-use rusqlite::{Connection, params};
 use stockmesh_proto::common::v1::{OrderLine, PrincipalKind};
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -13,7 +12,7 @@ use stockmesh_types::{Charge, ExceptionCode, Terms};
 use super::look::{claims_of, currency_of};
 use super::outside::{is_replayed, is_unpaid};
 use super::tables;
-use crate::store::{Arrived, StoreError};
+use crate::store::{Arrived, Connection, StoreError, columns, params};
 use crate::{orders, shops};
 
 /// Begins the warning in the task of a refund whose order has goods that nobody collected.
@@ -58,15 +57,15 @@ pub(super) fn take_addition(
     let Some(claims) = claims.filter(|claims| claims.terms == Terms::Prepaid && !is_unpaid(claims)) else {
         return Ok(());
     };
-    let sql = "INSERT OR IGNORE INTO payment_problem (order_id, code, about, description, raised_ms, closed) \
-               VALUES (?1, ?2, ?3, ?4, ?5, 0)";
+    let sql = "INSERT INTO payment_problem (order_id, code, about, description, raised_ms, closed) \
+               VALUES (?1, ?2, ?3, ?4, ?5, 0) ON CONFLICT DO NOTHING";
     let code = ExceptionCode::PaymentMissing.code();
     for line in &order.lines {
         let minor = price_minor(line, line.quantity);
         if minor > 0 {
             let description = task(order_id, line.line, &money_text(minor, &claims.currency_code));
             let row = params![order_id, code, about(line.line), description, arrived.body.time_ms];
-            connection.prepare_cached(sql)?.execute(row)?;
+            connection.execute(sql, row)?;
         }
     }
     Ok(())
@@ -89,7 +88,7 @@ pub(super) fn take_cancellation(
     let (order_id, number) = (cancelled.order_id.as_str(), cancelled.line);
     let (code, about) = (ExceptionCode::PaymentMissing.code(), about(number));
     let sql = "SELECT 1 FROM payment_problem WHERE order_id = ?1 AND code = ?2 AND about = ?3 AND closed = 0";
-    if !connection.prepare_cached(sql)?.exists(params![order_id, code, about])? {
+    if !connection.exists(sql, params![order_id, code, about])? {
         return Ok(());
     }
     let Some(line) = line_of(connection, order_id, number)? else { return Ok(()) };
@@ -98,27 +97,23 @@ pub(super) fn take_cancellation(
     let left_minor = price_minor(&line, line.quantity) - cancelled_minor;
     let description = task(order_id, number, &money_text(left_minor, &currency_code));
     let sql = "UPDATE payment_problem SET description = ?4 WHERE order_id = ?1 AND code = ?2 AND about = ?3";
-    connection.prepare_cached(sql)?.execute(params![order_id, code, about, description])?;
+    connection.execute(sql, params![order_id, code, about, description])?;
     if left_minor <= 0 {
         let sql = "DELETE FROM payment_problem WHERE order_id = ?1 AND code = ?2 AND about = ?3";
-        connection.prepare_cached(sql)?.execute(params![order_id, code, about])?;
+        connection.execute(sql, params![order_id, code, about])?;
     }
     let amount = money_text(cancelled_minor, &currency_code);
     let description = format!("{amount} for added line {number} were cancelled, and not recorded as collected");
-    let sql = "INSERT OR REPLACE INTO payment_problem (order_id, code, about, description, raised_ms, closed) \
-               VALUES (?1, ?2, ?3, ?4, ?5, 1)";
-    let row = params![order_id, code, format!("cancelled-{about}"), description, arrived.body.time_ms];
-    connection.prepare_cached(sql)?.execute(row)?;
-    Ok(())
+    let (about, raised_ms) = (format!("cancelled-{about}"), arrived.body.time_ms);
+    let row = columns! { order_id, code, about, description, raised_ms, closed: true };
+    connection.upsert("payment_problem", &["order_id", "code", "about"], row)
 }
 
 /// A sentence to append to the task of a refund; empty: the order has no goods that nobody collected.
 pub(super) fn refund_warning(connection: &Connection, order_id: &str) -> Result<String, StoreError> {
     let sql = "SELECT description FROM payment_problem WHERE order_id = ?1 AND code = ?2 \
                AND (closed = 0 OR about LIKE 'cancelled-%') ORDER BY about";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map([order_id, ExceptionCode::PaymentMissing.code()], |row| row.get(0))?;
-    let descriptions: Vec<String> = rows.collect::<Result<_, _>>()?;
+    let descriptions: Vec<String> = connection.all(sql, params![order_id, ExceptionCode::PaymentMissing.code()])?;
     let amounts: Vec<&str> = descriptions.iter().filter_map(|text| text.split(':').next()).collect();
     Ok(if amounts.is_empty() { String::new() } else { format!(". {PAID_ONLY}: {}", amounts.join("; ")) })
 }

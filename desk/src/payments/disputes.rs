@@ -4,7 +4,6 @@
 
 use std::time::Duration;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::payments::{Payment, Refund, SETTLED_BY_DISPUTE, Step};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
@@ -14,7 +13,7 @@ use super::moves;
 use super::provider::News;
 use super::tables::{self, New};
 use crate::capability::Desk;
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError, params};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(3_600);
 
@@ -42,7 +41,7 @@ pub fn is_open(connection: &Connection, order_id: &str) -> Result<bool, StoreErr
 
 /// Payments with an inquiry or an open dispute.
 pub fn undecided(connection: &Connection) -> Result<Vec<Payment>, StoreError> {
-    tables::payments(connection, "inquiry_minor + open_dispute_minor > 0 ORDER BY number", [])
+    connection.all("SELECT * FROM payment WHERE inquiry_minor + open_dispute_minor > 0 ORDER BY number", params![])
 }
 
 /// Asks the provider about undecided disputes, at the start and then at intervals. Never returns.

@@ -3,7 +3,6 @@
 //! The message is stored in the transaction that changes the payment, and travels in the desk's feed to the node.
 //! Must not know: which drawers a site has.
 
-use rusqlite::Connection;
 use stockmesh_desk_core::payments::{Amounts, Payment, drawer_cash};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::site_decision::About;
@@ -11,7 +10,7 @@ use stockmesh_proto::feed::v1::{EntryBody, SiteDecision, SiteDecisionMade};
 use stockmesh_service::clock::now_ms;
 
 use crate::outbox::{self, Sent};
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError, params};
 
 /// How long the message waits for a site that is offline. Cash that arrives after a count offsets that count's gain at the next one.
 const LASTS_MS: i64 = 30 * 24 * 3_600_000;
@@ -27,7 +26,7 @@ pub(super) fn tell(connection: &Connection, before: &Amounts, payment: &Payment)
         ..SiteDecisionMade::default()
     };
     let body = EntryBody { time_ms, fact: Some(Fact::SiteDecisionMade(made)), ..EntryBody::default() };
-    let desk: String = connection.query_row("SELECT desk_id FROM meta", [], |row| row.get(0))?;
+    let desk: String = connection.one("SELECT desk_id FROM meta", params![])?;
     outbox::append(connection, &desk, &format!("node/{}", payment.site), &body).map(drop)
 }
 

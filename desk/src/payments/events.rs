@@ -1,13 +1,12 @@
 //! Events of the payment provider. An event only signals a change; the desk then asks the provider for the state of its commands.
 
-use rusqlite::Connection;
-use stockmesh_desk_core::payments::{Refund, Step, Verb};
+use stockmesh_desk_core::payments::{Command, Refund, Step, Verb};
 
 use super::moves;
 use super::provider::News;
 use super::send::hurry;
-use super::tables::{New, add_command, by_reference, commands, find, note_news, update_command};
-use crate::store::StoreError;
+use super::tables::{New, add_command, by_reference, find, note_news, update_command, waiting_commands};
+use crate::store::{Connection, StoreError, params};
 
 /// Applies an event. A duplicate or late event changes nothing.
 pub fn hear(connection: &Connection, provider: &str, news: &News, now_ms: i64) -> Result<(), StoreError> {
@@ -22,7 +21,7 @@ pub fn hear(connection: &Connection, provider: &str, news: &News, now_ms: i64) -
     }
     let (payment_id, order_id) = (payment.payment_id.as_str(), payment.order_id.as_str());
     hurry(connection, payment_id, now_ms)?;
-    let is_idle = commands(connection, "payment_id = ?1 AND step = 'waiting'", [payment_id])?.is_empty();
+    let is_idle = waiting_commands(connection, payment_id)?.is_empty();
     let amounts = &payment.amounts;
     // A customer may pay after a refusal: with another card, or a day later.
     let was_refused = amounts.failed_minor > 0 && amounts.authorised_minor == 0;
@@ -51,8 +50,9 @@ pub fn hear(connection: &Connection, provider: &str, news: &News, now_ms: i64) -
 
 /// Asks the provider again about a confirmed refund that failed after all.
 fn doubt_refund(connection: &Connection, reference: &str, now_ms: i64) -> Result<(), StoreError> {
-    let confirmed = "reference = ?1 AND reference != '' AND verb = 'refund' AND step = 'done'";
-    for mut command in commands(connection, confirmed, [reference])? {
+    let sql =
+        "SELECT * FROM payment_command WHERE reference = ?1 AND reference != '' AND verb = 'refund' AND step = 'done'";
+    for mut command in connection.all::<Command, _>(sql, params![reference])? {
         if let Some(mut payment) = find(connection, &command.payment_id)? {
             payment.refund_failed(&command);
             moves::put(connection, &payment, Refund { reference, cause: &command.cause })?;
@@ -75,7 +75,8 @@ mod tests {
              FROM series;",
         );
         history.little(|file| doubt_refund(file, "re_7", 5));
-        let waiting = history.little(|file| commands(file, "step = 'waiting'", []));
+        let waiting: Vec<Command> =
+            history.little(|file| file.all("SELECT * FROM payment_command WHERE step = 'waiting'", params![]));
         assert!(waiting.iter().map(|command| command.order_id.as_str()).eq(["o-7"]));
     }
 }

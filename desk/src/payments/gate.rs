@@ -3,7 +3,6 @@
 //! The coordinator keeps the sums that limits apply to, so the desk has it count each amount first, in the person's name. Amounts are totals
 //! under an id: a repeat counts nothing twice. An amount above a limit stays where it waits, until somebody with a higher limit acts.
 
-use rusqlite::Connection;
 use stockmesh_desk_core::payments::{Command, OVERPAID, Step, Verb, Wanted};
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
@@ -15,7 +14,7 @@ use stockmesh_types::{NodeId, Reason, Reject};
 use super::look::{claims_of, plan_pay_back};
 use super::tables;
 use crate::sites;
-use crate::store::{Stop, StoreError};
+use crate::store::{Connection, Stop, StoreError, params};
 use crate::web::asking::{Asking, ask, is_down, soon};
 
 /// Money or credit that reaches a customer without a refund of its own.
@@ -99,9 +98,8 @@ async fn is_registered(asking: &Asking, site: &NodeId) -> Result<bool, Reject> {
 }
 
 /// Whether a site's till has taken a payment before. Scans the table.
-fn has_payments(connection: &Connection, site: &str) -> Result<bool, StoreError> {
-    let sql = "SELECT EXISTS (SELECT 1 FROM payment WHERE site = ?1)";
-    Ok(connection.prepare_cached(sql)?.query_row([site], |row| row.get(0))?)
+fn has_payments(connection: &Connection, site: &NodeId) -> Result<bool, StoreError> {
+    connection.exists("SELECT 1 FROM payment WHERE site = ?1", params![site])
 }
 
 /// Refuses a till's payment at a site that is not the caller's, or that does not exist.
@@ -114,7 +112,7 @@ pub(super) async fn check_till(asking: &Asking, site: &str, reach: &Site) -> Res
         // Tills go on while the coordinator is down, at sites that the desk has heard of.
         Err(down) if is_down(&down) => {
             let is_known = asking.desk.readers.read(move |connection| {
-                Ok(sites::has_orders(connection, site.as_str())? || has_payments(connection, site.as_str())?)
+                Ok(sites::has_orders(connection, site.as_str())? || has_payments(connection, &site)?)
             });
             if is_known.await? { Ok(()) } else { Err(down) }
         }

@@ -3,19 +3,17 @@
 //! A card's number is as good as money, so a payment stores only the number's keyed hash and last characters. Pages, finance and backups never have
 //! the full number.
 
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_desk_core::payments::{Kind, Payment, Problem};
 use stockmesh_proto::convert::money_text;
 use stockmesh_types::{ExceptionCode, Principal, Reason, Reject};
 
 use super::{grpc, tables};
 use crate::gift_cards;
-use crate::store::{Stop, StoreError};
+use crate::store::{Connection, Stop, StoreError, params};
 
 /// The hash of a payment's gift card; `None`: the payment named no card.
 fn card_of(connection: &Connection, payment_id: &str) -> Result<Option<Vec<u8>>, StoreError> {
-    let mut statement = connection.prepare_cached("SELECT card FROM payment_gift_card WHERE payment_id = ?1")?;
-    Ok(statement.query_row([payment_id], |row| row.get(0)).optional()?)
+    connection.optional("SELECT card FROM payment_gift_card WHERE payment_id = ?1", params![payment_id])
 }
 
 /// Adds a payment whose reference is a gift card's number; `card` is that number's hash. A repeat does not debit the card again.
@@ -26,7 +24,7 @@ pub(super) fn add(connection: &Connection, payment: Payment, card: &[u8], by: &P
     if is_new {
         gift_cards::spend(connection, card, &payment.currency_code, payment.amounts.asked_minor)?;
         let sql = "INSERT INTO payment_gift_card (payment_id, card) VALUES (?1, ?2)";
-        connection.prepare_cached(sql)?.execute(params![payment.payment_id, card])?;
+        connection.execute(sql, params![payment.payment_id, card])?;
     } else if card_of(connection, &payment.payment_id)?.is_some_and(|known| known != card) {
         let message = format!("payment {} exists, with another gift card", payment.payment_id);
         return Err(Reject::new(Reason::PaymentExists, message).field("reference").into());

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use rusqlite::{Connection, params};
 use stockmesh_desk_core::payments::{
     Amounts, Claims, Command, Kind, Outcome, Payment, Refund, Step, Verb, command_view, payment_view, unpaid_minor,
 };
@@ -29,7 +28,7 @@ use super::look::{MOST_WAITING, authorise, claims_of, currency_of, forward, prob
 use super::reuse::follow;
 use super::{money_of, moves, pay_back, tables};
 use crate::capability::Desk;
-use crate::store::{Stop, StoreError, note, signed};
+use crate::store::{Connection, Stop, StoreError, audit, params};
 use crate::web::asking::Asking;
 use crate::{gift_cards, own_order};
 
@@ -169,7 +168,7 @@ pub(super) fn add(connection: &Connection, payment: Payment, by: &Principal) -> 
     if payment.kind == Kind::Card {
         authorise(connection, &payment)?;
     }
-    note(connection, by, "payment.added", &payment.payment_id)?;
+    audit::record(connection, by, "payment.added", &payment.payment_id)?;
     Ok(payment)
 }
 
@@ -197,7 +196,7 @@ fn repeat(connection: &Connection, number: u64, by: &Principal) -> Result<Paymen
     command.next_ms = command.next_ms.min(now_ms());
     tables::update_command(connection, &command)?;
     tables::note_news(connection, &command.order_id)?;
-    note(connection, by, "payment.repeated", &number.to_string())?;
+    audit::record(connection, by, "payment.repeated", &number.to_string())?;
     Ok(shown(connection, &command)?)
 }
 
@@ -228,7 +227,7 @@ pub(super) fn confirm(
     }
     super::outside::confirmed(connection, &command)?;
     tables::note_news(connection, &command.order_id)?;
-    note(connection, by, "payment.refunded_by_hand", &number.to_string())?;
+    audit::record(connection, by, "payment.refunded_by_hand", &number.to_string())?;
     Ok(shown(connection, &command)?)
 }
 
@@ -281,9 +280,9 @@ impl PaymentService for Handlers {
         let before = decode_token::<i64>(PAYMENTS, &page_token).map_err(refused)?;
         let answer = self.read(move |connection| {
             // One more than a page tells whether another one follows.
-            let condition = "number <= ?1 ORDER BY number DESC LIMIT ?2";
+            let sql = "SELECT * FROM payment WHERE number <= ?1 ORDER BY number DESC LIMIT ?2";
             let from = before.unwrap_or(i64::MAX);
-            let mut found = tables::payments(connection, condition, params![from, signed(size as u64 + 1)])?;
+            let mut found: Vec<Payment> = connection.all(sql, params![from, size + 1])?;
             let next = if found.len() > size { found.pop() } else { None };
             let next = next.map(|payment| tables::number_of(connection, &payment.payment_id)).transpose()?;
             Ok(ListPaymentsResponse {
@@ -302,9 +301,9 @@ impl PaymentService for Handlers {
         let size = page_size(size).map_err(refused)?;
         let after = decode_token::<i64>(COMMANDS, &page_token).map_err(refused)?;
         let answer = self.read(move |connection| {
-            let condition = "step IN ('waiting', 'by-hand') AND number > ?1 ORDER BY number LIMIT ?2";
-            let values = params![after.unwrap_or(0), signed(size as u64)];
-            let found = tables::commands(connection, condition, values)?;
+            let sql = "SELECT * FROM payment_command WHERE step IN ('waiting', 'by-hand') AND number > ?1 \
+                       ORDER BY number LIMIT ?2";
+            let found: Vec<Command> = connection.all(sql, params![after.unwrap_or(0), size])?;
             let next = found.last().filter(|_| found.len() == size).map(|last| encode_token(COMMANDS, last.number));
             Ok(ListPaymentCommandsResponse {
                 commands: found.iter().map(|command| shown(connection, command)).collect::<Result<_, _>>()?,
@@ -427,11 +426,11 @@ impl PaymentService for Handlers {
         let close = move |connection: &Connection| {
             let sql =
                 "UPDATE payment_problem SET closed = 1 WHERE order_id = ?1 AND code = ?2 AND about = ?3 AND closed = 0";
-            if connection.prepare_cached(sql)?.execute([&order_id, &code, &about])? == 0 {
+            if connection.execute_count(sql, params![order_id, code, about])? == 0 {
                 let message = format!("order {order_id} has no such open exception");
                 return Err(Reject::new(Reason::UnknownException, message).field("code").into());
             }
-            Ok(note(connection, &by, "payment.exception_closed", &format!("{order_id} {code} {about}"))?)
+            Ok(audit::record(connection, &by, "payment.exception_closed", &format!("{order_id} {code} {about}"))?)
         };
         self.write(close).await?;
         Ok(Response::new(ClosePaymentProblemResponse {}))

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use rusqlite::{Connection, params};
 use stockmesh_desk_core::payments::{
     Amounts, Claims, Command, Kind, Payment, Plan, Problem, Refund, Step, Verb, Wanted, claims as claims_from,
     forwarded, money, pay_back, plan,
@@ -15,7 +14,7 @@ use super::tables::{
 };
 use super::{disputes, gift_card, moves, outside};
 use crate::orders;
-use crate::store::{StoreError, signed};
+use crate::store::{Connection, StoreError, from_row, params};
 
 /// Maximum pending commands. Above this number, orders are processed later.
 pub const MOST_WAITING: u64 = 10_000;
@@ -43,8 +42,7 @@ pub fn claims_of(connection: &Connection, order_id: &str) -> Result<Option<Claim
 
 /// Whether any order is due for processing.
 pub fn is_due(connection: &Connection, now_ms: i64) -> Result<bool, StoreError> {
-    let sql = "SELECT EXISTS (SELECT 1 FROM payment_order WHERE look_ms <= ?1)";
-    Ok(connection.prepare_cached(sql)?.query_row([now_ms], |row| row.get(0))?)
+    connection.exists("SELECT 1 FROM payment_order WHERE look_ms <= ?1", params![now_ms])
 }
 
 /// Processes a batch of due orders.
@@ -53,9 +51,7 @@ pub fn look(connection: &Connection, now_ms: i64) -> Result<(), StoreError> {
         return Ok(());
     }
     let sql = "SELECT order_id FROM payment_order WHERE look_ms <= ?1 ORDER BY look_ms, order_id LIMIT ?2";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map(params![now_ms, signed(AT_ONCE as u64)], |row| row.get(0))?;
-    let due: Vec<String> = rows.collect::<Result<_, _>>()?;
+    let due: Vec<String> = connection.all(sql, params![now_ms, AT_ONCE])?;
     due.iter().try_for_each(|order_id| look_at(connection, order_id, now_ms))
 }
 
@@ -102,9 +98,7 @@ fn look_at(connection: &Connection, order_id: &str, now_ms: i64) -> Result<(), S
         )
     };
     let next_ms = if wanted.iter().any(is_news) { 0 } else { look_ms };
-    let sql = "UPDATE payment_order SET look_ms = ?2 WHERE order_id = ?1";
-    connection.prepare_cached(sql)?.execute(params![order_id, next_ms])?;
-    Ok(())
+    connection.execute("UPDATE payment_order SET look_ms = ?2 WHERE order_id = ?1", params![order_id, next_ms])
 }
 
 /// Stores a planned command.
@@ -242,36 +236,31 @@ pub fn authorise(connection: &Connection, payment: &Payment) -> Result<(), Store
 fn keep_problems(connection: &Connection, order_id: &str, problems: &[Problem], now_ms: i64) -> Result<(), StoreError> {
     let stands: BTreeSet<(&str, &str)> =
         problems.iter().map(|problem| (problem.code.code(), problem.about.as_str())).collect();
-    let mut statement = connection.prepare_cached("SELECT code, about FROM payment_problem WHERE order_id = ?1")?;
-    let rows = statement.query_map([order_id], |row| Ok((row.get(0)?, row.get(1)?)))?;
-    let known: Vec<(String, String)> = rows.collect::<Result<_, _>>()?;
+    let sql = "SELECT code, about FROM payment_problem WHERE order_id = ?1";
+    let known: Vec<(String, String)> =
+        connection.all_with(sql, params![order_id], |row| Ok((row.get("code")?, row.get("about")?)))?;
     for (code, about) in known.iter().filter(|(code, about)| !stands.contains(&(code.as_str(), about.as_str()))) {
         let sql = "DELETE FROM payment_problem WHERE order_id = ?1 AND code = ?2 AND about = ?3";
-        connection.prepare_cached(sql)?.execute([order_id, code, about])?;
+        connection.execute(sql, params![order_id, code, about])?;
     }
     for Problem { code, about, description } in problems {
         let sql = "INSERT INTO payment_problem (order_id, code, about, description, raised_ms, closed) \
                    VALUES (?1, ?2, ?3, ?4, ?5, 0) ON CONFLICT (order_id, code, about) \
                    DO UPDATE SET description = excluded.description";
-        connection.prepare_cached(sql)?.execute(params![order_id, code.code(), about, description, now_ms])?;
+        connection.execute(sql, params![order_id, code.code(), about, description, now_ms])?;
     }
     Ok(())
 }
 
-fn problem(row: &rusqlite::Row<'_>) -> rusqlite::Result<PaymentProblem> {
-    let code: String = row.get(1)?;
+fn owner_role(code: &str) -> String {
     let known = ExceptionCode::ALL.iter().find(|known| known.code() == code);
-    Ok(PaymentProblem {
-        order_id: row.get(0)?,
-        owner_role: known.map(|known| known.owner_role().to_owned()).unwrap_or_default(),
-        code,
-        about: row.get(2)?,
-        description: row.get(3)?,
-        raised_time_ms: row.get(4)?,
-    })
+    known.map(|known| known.owner_role().to_owned()).unwrap_or_default()
 }
 
-const PROBLEM: &str = "SELECT order_id, code, about, description, raised_ms FROM payment_problem WHERE closed = 0";
+from_row! { |row| PaymentProblem {
+    order_id, code, about, description, raised_time_ms: row.get("raised_ms")?,
+    owner_role: owner_role(&row.get::<String>("code")?),
+} }
 
 /// Open exceptions after a place in their list, by order.
 pub fn problems(
@@ -279,10 +268,9 @@ pub fn problems(
     after: &(String, String, String),
     size: usize,
 ) -> Result<Vec<PaymentProblem>, StoreError> {
-    let sql = format!("{PROBLEM} AND (order_id, code, about) > (?1, ?2, ?3) ORDER BY order_id, code, about LIMIT ?4");
-    let mut statement = connection.prepare_cached(&sql)?;
-    let rows = statement.query_map(params![after.0, after.1, after.2, signed(size as u64)], problem)?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    let sql = "SELECT * FROM payment_problem WHERE closed = 0 AND (order_id, code, about) > (?1, ?2, ?3) \
+               ORDER BY order_id, code, about LIMIT ?4";
+    connection.all(sql, params![after.0, after.1, after.2, size])
 }
 
 /// The money of an order; `None`: neither the order nor a payment of it is known.
@@ -292,7 +280,7 @@ pub fn money_of(connection: &Connection, order_id: &str) -> Result<Option<OrderM
         return Ok(None);
     }
     let mut money = money(order_id, claims.as_ref(), &payments, &commands_of(connection, order_id)?);
-    let mut statement = connection.prepare_cached(&format!("{PROBLEM} AND order_id = ?1 ORDER BY code, about"))?;
-    money.problems = statement.query_map([order_id], problem)?.collect::<Result<_, _>>()?;
+    let sql = "SELECT * FROM payment_problem WHERE closed = 0 AND order_id = ?1 ORDER BY code, about";
+    money.problems = connection.all(sql, params![order_id])?;
     Ok(Some(money))
 }

@@ -39,7 +39,6 @@ mod work;
 use std::sync::Arc;
 
 use axum::Router;
-use rusqlite::{Connection, params};
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::payments::{Kind, Payment, Step, Verb, forwarded_cause, refund_cause};
 use stockmesh_proto::convert::WAIVER_PREFIX;
@@ -56,7 +55,7 @@ use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk, Work};
 use crate::gift_cards;
-use crate::store::{Arrived, StoreError, note};
+use crate::store::{Arrived, Connection, StoreError, audit, columns, params};
 use crate::web::asking::Asking;
 
 pub use added::PAID_ONLY;
@@ -110,7 +109,7 @@ pub async fn pay_back(asking: &Asking, order: &str) -> Result<i64, Reject> {
         }
         let minor = look::pay_back_overpaid(connection, &counted.order_id, now_ms())?;
         if minor > 0 {
-            note(connection, &by, "payment.paid_back", &counted.order_id)?;
+            audit::record(connection, &by, "payment.paid_back", &counted.order_id)?;
         }
         Ok(minor)
     };
@@ -197,7 +196,7 @@ pub async fn release(desk: &Desk, payment_id: String, by: Principal) -> Result<P
         let payment = Payment { unwanted: true, ..tables::find(connection, &payment_id)?.ok_or_else(unknown)? };
         tables::put(connection, &payment)?;
         tables::note_news(connection, &payment.order_id)?;
-        note(connection, &by, "payment.released", &payment_id)?;
+        audit::record(connection, &by, "payment.released", &payment_id)?;
         Ok(payment)
     };
     desk.writer.run(work).await
@@ -209,12 +208,15 @@ pub async fn release(desk: &Desk, payment_id: String, by: Principal) -> Result<P
 /// # Errors
 /// See [`StoreError`].
 pub fn troubles(connection: &Connection) -> Result<Vec<(String, String, i64)>, StoreError> {
-    let sql = "SELECT provider, payment_command.trouble, min(payment_command.created_ms) FROM payment_command \
-               JOIN payment USING (payment_id) WHERE step = 'waiting' AND verb != 'authorise' AND provider != '' \
-               AND payment_command.trouble != '' AND payment_command.reference = '' GROUP BY provider";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map([], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    let sql = "SELECT provider, payment_command.trouble AS trouble, min(payment_command.created_ms) AS since_ms \
+               FROM payment_command JOIN payment USING (payment_id) \
+               WHERE step = 'waiting' AND verb != 'authorise' AND provider != '' AND payment_command.trouble != '' \
+               AND payment_command.reference = '' GROUP BY provider, payment_command.trouble \
+               ORDER BY provider, since_ms";
+    let mut troubles: Vec<(String, String, i64)> = connection
+        .all_with(sql, params![], |row| Ok((row.get("provider")?, row.get("trouble")?, row.get("since_ms")?)))?;
+    troubles.dedup_by(|later, earliest| later.0 == earliest.0);
+    Ok(troubles)
 }
 
 /// Number of commands that wait for the provider or for a person.
@@ -276,15 +278,13 @@ fn order_of(fact: &Fact) -> Option<&str> {
 }
 
 fn note_credit(connection: &Connection, fact: i64, refund: &RefundCommitted) -> Result<(), StoreError> {
-    let sql = "INSERT OR REPLACE INTO payment_credit (fact, order_id, paid_order, cause, amount_minor) \
-               VALUES (?1, ?2, ?3, ?4, ?5)";
-    let minor = refund.amount.as_ref().map_or(0, |amount| amount.minor);
-    let row = params![fact, refund.order_id, refund.pays_order_id, refund_cause(refund), minor];
-    connection.prepare_cached(sql)?.execute(row)?;
+    let amount_minor = refund.amount.as_ref().map_or(0, |amount| amount.minor);
+    let (order_id, paid_order, cause) = (&refund.order_id, &refund.pays_order_id, refund_cause(refund));
+    connection.upsert("payment_credit", &["fact"], columns! { fact, order_id, paid_order, cause, amount_minor })?;
     // The order that it pays for may need no payment of its own.
-    let sql =
-        "INSERT OR IGNORE INTO payment_order (order_id, look_ms) SELECT ?2, 0 FROM payment_order WHERE order_id = ?1";
-    connection.prepare_cached(sql)?.execute([&refund.order_id, &refund.pays_order_id])?;
+    let sql = "INSERT INTO payment_order (order_id, look_ms) SELECT ?2, 0 FROM payment_order WHERE order_id = ?1 \
+               ON CONFLICT DO NOTHING";
+    connection.execute(sql, params![order_id, paid_order])?;
     tables::note_news(connection, &refund.pays_order_id)
 }
 
@@ -293,8 +293,8 @@ impl Capability for Payments {
         "payments"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        tables::TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        tables::MIGRATIONS
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
@@ -302,7 +302,7 @@ impl Capability for Payments {
         order_of(fact).is_some() && about(participant, fact).is_some()
     }
 
-    fn take(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
         if let Fact::RefundCommitted(refund) = arrived.fact
             && !refund.pays_order_id.is_empty()
         {
@@ -326,8 +326,8 @@ impl Capability for Payments {
     }
 
     /// Payments and commands are not derived from facts, so they stay. Every order with payments is processed again.
-    fn forget(&self, connection: &Connection) -> Result<(), StoreError> {
-        Ok(connection.execute_batch("DELETE FROM payment_credit; UPDATE payment_order SET look_ms = 0;")?)
+    fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
+        connection.execute_batch("DELETE FROM payment_credit; UPDATE payment_order SET look_ms = 0;")
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

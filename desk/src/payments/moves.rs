@@ -5,7 +5,6 @@
 //! unknown to the desk are not reported, because customers pay for some orders that are never placed.
 
 use prost::Message;
-use rusqlite::{Connection, params};
 use stockmesh_desk_core::payments::{Amounts, Command, Outcome, Payment, Refund, followed, moves, restated};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, PaymentMoved, PaymentTender};
@@ -16,7 +15,7 @@ use stockmesh_types::{LogTime, Reject};
 use super::{drawers, statements, tables};
 use crate::capability::Desk;
 use crate::outbox::{self, Sent};
-use crate::store::{StoreError, damaged, signed};
+use crate::store::{Connection, StoreError, params};
 
 /// Movements that are handed over in one transaction.
 const AT_ONCE: usize = 500;
@@ -27,15 +26,12 @@ pub fn keep(connection: &Connection, moved: PaymentMoved) -> Result<(), StoreErr
     let fact = Fact::PaymentMoved(PaymentMoved { move_id: new_request_id(), ..moved });
     let business_date = LogTime(time_ms).date().to_string();
     let body = EntryBody { time_ms, business_date, fact: Some(fact), ..EntryBody::default() };
-    let sql = "INSERT INTO payment_move (body) VALUES (?1)";
-    connection.prepare_cached(sql)?.execute([body.encode_to_vec()])?;
-    Ok(())
+    connection.execute("INSERT INTO payment_move (body) VALUES (?1)", params![body.encode_to_vec()])
 }
 
 /// Whether an order's payments are reported to finance.
 fn is_told(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
-    let sql = "SELECT EXISTS (SELECT 1 FROM payment_order WHERE order_id = ?1 AND told = 1)";
-    Ok(connection.prepare_cached(sql)?.query_row([order_id], |row| row.get(0))?)
+    connection.exists("SELECT 1 FROM payment_order WHERE order_id = ?1 AND told = 1", params![order_id])
 }
 
 /// Writes a payment, with its money movements since the last write. `refund`: the refund that changed it.
@@ -67,7 +63,7 @@ pub fn put_answered(
 /// Records that the desk tracks the payments of a newly known order, and reports the payments that it already has.
 pub fn begin(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
     let sql = "UPDATE payment_order SET told = 1 WHERE order_id = ?1 AND told = 0";
-    if connection.prepare_cached(sql)?.execute([order_id])? == 0 {
+    if connection.execute_count(sql, params![order_id])? == 0 {
         return Ok(());
     }
     keep(connection, followed(order_id))?;
@@ -82,37 +78,33 @@ pub fn hand_over(connection: &Connection, desk: &str) -> Result<Vec<Sent>, Store
     if destinations.is_empty() {
         return Ok(Vec::new());
     }
-    let mut statement = connection.prepare_cached("SELECT number, body FROM payment_move ORDER BY number LIMIT ?1")?;
-    let rows = statement.query_map([signed(AT_ONCE as u64)], |row| Ok((row.get(0)?, row.get(1)?)))?;
-    let rows: Vec<(i64, Vec<u8>)> = rows.collect::<Result<_, _>>()?;
-    let Some((last, _)) = rows.last() else { return Ok(Vec::new()) };
-    let mut bodies = Vec::with_capacity(rows.len());
-    for (_, body) in &rows {
-        let mut body = EntryBody::decode(body.as_slice()).map_err(|_| damaged("a movement of a payment is none"))?;
+    let sql = "SELECT number, body FROM payment_move ORDER BY number LIMIT ?1";
+    let mut rows: Vec<(i64, EntryBody)> =
+        connection.all_with(sql, params![AT_ONCE], |row| Ok((row.get("number")?, row.message("body")?)))?;
+    let Some(&(last, _)) = rows.last() else { return Ok(Vec::new()) };
+    for (_, body) in &mut rows {
         // Not when the movement is stored: a payment is written before its card.
         if let Some(Fact::PaymentMoved(moved)) = &mut body.fact
             && moved.tender() == PaymentTender::GiftCard
         {
             statements::name_program(connection, moved)?;
         }
-        bodies.push(body);
     }
     let mut moved = Vec::new();
     for destination in destinations {
         let mut sent = None;
-        for body in &bodies {
+        for (_, body) in &rows {
             sent = Some(outbox::append(connection, desk, &destination, body)?);
         }
         moved.extend(sent);
     }
-    connection.prepare_cached("DELETE FROM payment_move WHERE number <= ?1")?.execute(params![last])?;
+    connection.execute("DELETE FROM payment_move WHERE number <= ?1", params![last])?;
     Ok(moved)
 }
 
 /// Whether movements are waiting for a subscribed finance service.
 pub fn is_due(connection: &Connection) -> Result<bool, StoreError> {
-    let sql = "SELECT EXISTS (SELECT 1 FROM payment_move)";
-    let waits: bool = connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?;
+    let waits = connection.exists("SELECT 1 FROM payment_move", params![])?;
     Ok(waits && !outbox::destinations(connection, "finance/")?.is_empty())
 }
 

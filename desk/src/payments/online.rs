@@ -1,6 +1,5 @@
 //! Online payment: customers pay the amount owed by card, on a page hosted by the payment provider.
 
-use rusqlite::Connection;
 use stockmesh_desk_core::payments::{Amounts, Payment, unpaid_minor};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
@@ -11,7 +10,7 @@ use super::provider::PaymentPage;
 use super::reuse::follow;
 use super::tables;
 use crate::capability::Desk;
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 
 /// Ids of such payments begin with this.
 const ONLINE: &str = "online-";

@@ -3,7 +3,6 @@
 //!
 //! Must not know: how the person pays.
 
-use rusqlite::{Connection, params};
 use stockmesh_desk_core::payments::{Claims, Command, Step, Verb, refund_cause};
 use stockmesh_proto::common::v1::PrincipalKind;
 use stockmesh_proto::convert::money_text;
@@ -15,7 +14,7 @@ use super::look::claims_of;
 use super::reuse::follow;
 use super::tables::{self, New};
 use crate::shops;
-use crate::store::{Arrived, StoreError};
+use crate::store::{Arrived, Connection, StoreError, params};
 
 /// Whether a command is a refund that no payment of the desk pays.
 pub(super) fn is_outside(command: &Command) -> bool {
@@ -35,7 +34,7 @@ fn has_payer(connection: &Connection, arrived: &Arrived<'_>, refund: &RefundComm
 
 /// Whether a rebuild replays a fact that an earlier release showed as settled.
 pub(super) fn is_replayed(connection: &Connection, arrived: &Arrived<'_>) -> Result<bool, StoreError> {
-    let first: i64 = connection.query_row("SELECT fact FROM payment_first_task", [], |row| row.get(0))?;
+    let first: i64 = connection.one("SELECT fact FROM payment_first_task", params![])?;
     Ok(arrived.id < first)
 }
 
@@ -72,26 +71,23 @@ pub(super) fn take_refund(
         money_text(amount_minor, &claims.currency_code),
         refund_warning(connection, order_id)?
     );
-    let sql = "INSERT OR IGNORE INTO payment_problem (order_id, code, about, description, raised_ms, closed) \
-               VALUES (?1, ?2, ?3, ?4, ?5, 0)";
+    let sql = "INSERT INTO payment_problem (order_id, code, about, description, raised_ms, closed) \
+               VALUES (?1, ?2, ?3, ?4, ?5, 0) ON CONFLICT DO NOTHING";
     let row = params![order_id, ExceptionCode::RefundNotPaid.code(), about(number), description, now_ms];
-    connection.prepare_cached(sql)?.execute(row)?;
-    Ok(())
+    connection.execute(sql, row)
 }
 
 /// Ends the exception of a refund that a person confirmed.
 pub(super) fn confirmed(connection: &Connection, command: &Command) -> Result<(), StoreError> {
     let sql = "DELETE FROM payment_problem WHERE order_id = ?1 AND about = ?2";
-    connection.prepare_cached(sql)?.execute([&command.order_id, &about(command.number)])?;
-    Ok(())
+    connection.execute(sql, params![command.order_id, about(command.number)])
 }
 
 /// Withdraws the open commands for people once the desk tracks an order's payments: those payments pay its refunds.
 pub(super) fn withdraw(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
     let sql = "UPDATE payment_command SET step = 'done', amount_minor = 0 \
                WHERE order_id = ?1 AND verb = 'refund' AND payment_id = '' AND step = 'by-hand'";
-    connection.prepare_cached(sql)?.execute([order_id])?;
-    Ok(())
+    connection.execute(sql, params![order_id])
 }
 
 /// Whether a prepaid order is still under the payment hold that it was placed with. Nothing was paid then, whatever its terms say.

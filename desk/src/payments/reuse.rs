@@ -1,13 +1,12 @@
 //! Lets an order's card pay for the new order of an exchange, when the new goods cost more than the old goods.
 
-use rusqlite::{Connection, params};
 use stockmesh_desk_core::payments::{Amounts, Kind, Payment};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Principal;
 
 use super::grpc::add;
 use super::tables::{note_news, of_order};
-use crate::store::{Stop, StoreError};
+use crate::store::{Connection, Stop, StoreError, params};
 
 /// An order's latest card that the provider can charge again without the customer.
 fn card(connection: &Connection, order_id: &str) -> Result<Option<Payment>, StoreError> {
@@ -56,8 +55,8 @@ pub fn take_over(
 /// # Errors
 /// See [`StoreError`].
 pub fn follow(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
-    let sql = "INSERT OR IGNORE INTO payment_order (order_id, look_ms) VALUES (?1, 0)";
-    connection.prepare_cached(sql)?.execute([order_id])?;
+    let sql = "INSERT INTO payment_order (order_id, look_ms) VALUES (?1, 0) ON CONFLICT DO NOTHING";
+    connection.execute(sql, params![order_id])?;
     note_news(connection, order_id)
 }
 
@@ -67,7 +66,5 @@ pub fn follow(connection: &Connection, order_id: &str) -> Result<(), StoreError>
 /// See [`StoreError`].
 pub fn expect_credit(connection: &Connection, order_id: &str, minor: i64) -> Result<(), StoreError> {
     follow(connection, order_id)?;
-    let sql = "UPDATE payment_order SET credit_minor = ?2 WHERE order_id = ?1";
-    connection.prepare_cached(sql)?.execute(params![order_id, minor])?;
-    Ok(())
+    connection.execute("UPDATE payment_order SET credit_minor = ?2 WHERE order_id = ?1", params![order_id, minor])
 }

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use rusqlite::{Connection, params};
 use stockmesh_desk_core::payments::{Command, Outcome, Refund, Step, Verb};
 
 use super::moves;
 use super::provider::Task;
-use super::tables::{command_numbered, commands, commands_of, find, note_news, update_command};
-use crate::store::{StoreError, signed};
+use super::tables::{command_numbered, commands_of, find, note_news, update_command, waiting_commands};
+use crate::store::{Connection, StoreError, params};
 
 /// How long a command in flight is not resent, milliseconds. This is longer than an attempt takes.
 const UNDER_WAY_MS: i64 = 60_000;
@@ -26,15 +25,13 @@ pub enum Receiver {
 
 /// Whether a command waits to be sent.
 pub fn is_due(connection: &Connection, now_ms: i64) -> Result<bool, StoreError> {
-    let sql = "SELECT EXISTS (SELECT 1 FROM payment_command WHERE step = 'waiting' AND next_ms <= ?1)";
-    Ok(connection.prepare_cached(sql)?.query_row([now_ms], |row| row.get(0))?)
+    connection.exists("SELECT 1 FROM payment_command WHERE step = 'waiting' AND next_ms <= ?1", params![now_ms])
 }
 
 /// Makes commands from before a restart due at once, since nothing waits for their answers any more.
 pub fn resume(connection: &Connection, now_ms: i64) -> Result<(), StoreError> {
     let sql = "UPDATE payment_command SET next_ms = ?1 WHERE step = 'waiting' AND next_ms > ?1";
-    connection.execute(sql, [now_ms])?;
-    Ok(())
+    connection.execute(sql, params![now_ms])
 }
 
 /// Takes due commands, at most one per payment, and counts the attempt.
@@ -45,14 +42,14 @@ pub fn begin(connection: &Connection, to: Receiver, room: usize, now_ms: i64) ->
         Receiver::Coordinator => "(payment_id = '' OR verb = 'allow')",
     };
     // Captures of a payment follow each other: the provider tells their sum.
-    let condition = format!(
-        "step = 'waiting' AND next_ms <= ?1 AND {of_receiver} AND NOT EXISTS (SELECT 1 \
-         FROM payment_command AS earlier WHERE earlier.order_id = payment_command.order_id \
+    let sql = format!(
+        "SELECT * FROM payment_command WHERE step = 'waiting' AND next_ms <= ?1 AND {of_receiver} AND NOT EXISTS \
+         (SELECT 1 FROM payment_command AS earlier WHERE earlier.order_id = payment_command.order_id \
          AND earlier.payment_id = payment_command.payment_id AND earlier.number < payment_command.number \
          AND earlier.step = 'waiting' AND earlier.verb = 'capture' AND payment_command.verb = 'capture') \
          ORDER BY next_ms, number LIMIT ?2"
     );
-    let due = commands(connection, &condition, params![now_ms, signed(room as u64)])?;
+    let due: Vec<Command> = connection.all(&sql, params![now_ms, room])?;
     let (mut taken, mut tasks) = (BTreeSet::new(), Vec::new());
     for mut command in due {
         if !taken.insert((command.order_id.clone(), command.payment_id.clone())) {
@@ -114,7 +111,7 @@ pub fn note_fee(connection: &Connection, payment_id: &str, fee_minor: i64) -> Re
 
 /// Sends waiting commands of a payment at once.
 pub fn hurry(connection: &Connection, payment_id: &str, now_ms: i64) -> Result<(), StoreError> {
-    for mut command in commands(connection, "payment_id = ?1 AND step = 'waiting'", [payment_id])? {
+    for mut command in waiting_commands(connection, payment_id)? {
         command.next_ms = command.next_ms.min(now_ms);
         update_command(connection, &command)?;
     }

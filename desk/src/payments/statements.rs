@@ -4,12 +4,11 @@
 //! Both begin when finance says that it understands them.
 //! Must not know: accounts.
 
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_desk_core::payments::{cards_totalled, restatement};
 use stockmesh_proto::feed::v1::PaymentMoved;
 
 use super::{moves, tables};
-use crate::store::{StoreError, signed};
+use crate::store::{Connection, StoreError, params};
 
 /// Orders that are restated in one transaction.
 const AT_ONCE: usize = 200;
@@ -19,43 +18,37 @@ pub(super) type Totals = Vec<(String, String, i64)>;
 
 /// Notes that finance understands these reports.
 pub(super) fn begin(connection: &Connection) -> Result<(), StoreError> {
-    connection.execute("INSERT OR IGNORE INTO payment_restatement (id, after) VALUES (1, '')", [])?;
-    Ok(())
+    connection.execute("INSERT INTO payment_restatement (id, after) VALUES (1, '') ON CONFLICT DO NOTHING", params![])
 }
 
 /// The last order that was restated; `None`: the restatement has not begun, or is complete.
 pub(super) fn restated_to(connection: &Connection) -> Result<Option<String>, StoreError> {
-    let mut statement = connection.prepare_cached("SELECT after FROM payment_restatement WHERE after IS NOT NULL")?;
-    Ok(statement.query_row([], |row| row.get(0)).optional()?)
+    connection.optional("SELECT after FROM payment_restatement WHERE after IS NOT NULL", params![])
 }
 
 /// Restates the next orders.
 pub(super) fn restate(connection: &Connection) -> Result<(), StoreError> {
     let Some(after) = restated_to(connection)? else { return Ok(()) };
     let sql = "SELECT order_id FROM payment_order WHERE order_id > ?1 AND told = 1 ORDER BY order_id LIMIT ?2";
-    let mut statement = connection.prepare_cached(sql)?;
-    let orders = statement.query_map(params![after, signed(AT_ONCE as u64)], |row| row.get(0))?;
-    let orders: Vec<String> = orders.collect::<Result<_, _>>()?;
+    let orders: Vec<String> = connection.all(sql, params![after, AT_ONCE])?;
     for order_id in &orders {
         let restated = restatement(order_id, &tables::of_order(connection, order_id)?);
         restated.into_iter().try_for_each(|moved| moves::keep(connection, moved))?;
     }
     let last = orders.last().filter(|_| orders.len() == AT_ONCE);
-    connection.execute("UPDATE payment_restatement SET after = ?1", [last])?;
-    Ok(())
+    connection.execute("UPDATE payment_restatement SET after = ?1", params![last])
 }
 
 /// Totals of the gift cards; none before the restatement is complete. Amounts that paid for orders which are not placed yet count as unspent, because
 /// finance has not heard of them.
 pub(super) fn totals(connection: &Connection) -> Result<Totals, StoreError> {
-    let sql = "SELECT program, currency, sum(minor) FROM (SELECT program, currency, balance_minor AS minor FROM gift_card \
+    let sql = "SELECT program, currency, sum(minor) AS minor \
+               FROM (SELECT program, currency, balance_minor AS minor FROM gift_card \
                UNION ALL SELECT program, currency, captured_minor - refunded_minor FROM payment_gift_card \
                CROSS JOIN payment USING (payment_id) CROSS JOIN payment_order USING (order_id) \
-               CROSS JOIN gift_card ON gift_card.number = card WHERE told = 0) \
+               CROSS JOIN gift_card ON gift_card.number = card WHERE told = 0) AS amounts \
                WHERE EXISTS (SELECT 1 FROM payment_restatement WHERE after IS NULL) GROUP BY 1, 2 ORDER BY 1, 2";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map([], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all_with(sql, params![], |row| Ok((row.get("program")?, row.get("currency")?, row.get("minor")?)))
 }
 
 /// Reports the present totals, and returns them.
@@ -71,8 +64,7 @@ pub(super) fn report_totals(connection: &Connection) -> Result<Totals, StoreErro
 pub(super) fn name_program(connection: &Connection, moved: &mut PaymentMoved) -> Result<(), StoreError> {
     let sql = "SELECT program FROM payment_gift_card JOIN gift_card ON gift_card.number = card \
                WHERE payment_id = ?1 AND currency = ?2";
-    let mut statement = connection.prepare_cached(sql)?;
-    let program = statement.query_row([&moved.payment_id, &moved.currency_code], |row| row.get(0)).optional()?;
+    let program = connection.optional(sql, params![moved.payment_id, moved.currency_code])?;
     moved.gift_card_program = program.unwrap_or_default();
     Ok(())
 }

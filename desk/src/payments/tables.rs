@@ -1,15 +1,14 @@
 //! Rows of payments, their commands and their exceptions.
 
 use ring::digest::{SHA256, digest};
-use rusqlite::{Connection, OptionalExtension, Row, params};
 use stockmesh_desk_core::payments::{
     Amounts, Command, Credit, Disputes, Kind, Payment, Step, Verb, credits as credits_of,
 };
 
 use crate::keys::{hex, random};
-use crate::store::{StoreError, damaged, signed, unsigned};
+use crate::store::{Connection, StoreError, columns, damaged, from_row, params};
 
-pub(super) const TABLES: &[&str] = &[
+pub(super) const MIGRATIONS: &[&str] = &[
     "
 -- Orders with payments.
 CREATE TABLE payment_order (
@@ -139,117 +138,45 @@ CREATE INDEX payment_undecided ON payment (number) WHERE inquiry_minor + open_di
 ",
 ];
 
-const PAYMENT: &str = "payment_id, order_id, kind, currency_code, asked_minor, authorised_minor, captured_minor, \
-    voided_minor, refunded_minor, failed_minor, disputed_minor, provider, reference, method, customer, trouble, \
-    created_ms, expires_ms, several_captures, renews, unwanted, site, reason, asked_by, approved_by, roles, \
-    fee_minor, inquiry_minor, open_dispute_minor, lost_dispute_minor, settled_minor, rejected_minor";
+from_row! { Credit { order_id, cause, amount_minor } }
+from_row! { |row| Disputes {
+    inquiry_minor, open_minor: row.get("open_dispute_minor")?, lost_minor: row.get("lost_dispute_minor")?,
+} }
+from_row! { |row| Amounts {
+    asked_minor, authorised_minor, captured_minor, voided_minor, refunded_minor, failed_minor, disputed_minor,
+    fee_minor, settled_minor, rejected_minor, disputes: row.read()?,
+} }
+from_row! { |row| Payment {
+    payment_id, order_id, kind: row.parse("kind", Kind::from_word)?, currency_code, amounts: row.read()?, provider,
+    reference, method, customer, trouble, created_ms, expires_ms, several_captures, renews, unwanted, site, reason,
+    asked_by, approved_by, roles,
+} }
+from_row! { |row| Command {
+    number, order_id, payment_id, amount_minor, last, cause, key, reference, attempts, next_ms, trouble, created_ms,
+    verb: row.parse("verb", Verb::from_word)?, step: row.parse("step", Step::from_word)?,
+} }
 
-const COMMAND: &str = "number, order_id, payment_id, verb, amount_minor, last, cause, step, key, reference, attempts, \
-    next_ms, trouble, created_ms";
-
-fn payment(row: &Row<'_>) -> Result<Payment, StoreError> {
-    let kind: String = row.get(2)?;
-    Ok(Payment {
-        payment_id: row.get(0)?,
-        order_id: row.get(1)?,
-        kind: Kind::from_word(&kind).ok_or_else(|| damaged("a payment is of no known kind"))?,
-        currency_code: row.get(3)?,
-        amounts: Amounts {
-            asked_minor: row.get(4)?,
-            authorised_minor: row.get(5)?,
-            captured_minor: row.get(6)?,
-            voided_minor: row.get(7)?,
-            refunded_minor: row.get(8)?,
-            failed_minor: row.get(9)?,
-            disputed_minor: row.get(10)?,
-            fee_minor: row.get(26)?,
-            disputes: Disputes { inquiry_minor: row.get(27)?, open_minor: row.get(28)?, lost_minor: row.get(29)? },
-            settled_minor: row.get(30)?,
-            rejected_minor: row.get(31)?,
-        },
-        provider: row.get(11)?,
-        reference: row.get(12)?,
-        method: row.get(13)?,
-        customer: row.get(14)?,
-        trouble: row.get(15)?,
-        created_ms: row.get(16)?,
-        expires_ms: row.get(17)?,
-        several_captures: row.get(18)?,
-        renews: row.get(19)?,
-        unwanted: row.get(20)?,
-        site: row.get(21)?,
-        reason: row.get(22)?,
-        asked_by: row.get(23)?,
-        approved_by: row.get(24)?,
-        roles: row.get(25)?,
-    })
-}
-
-fn command(row: &Row<'_>) -> Result<Command, StoreError> {
-    let (verb, step): (String, String) = (row.get(3)?, row.get(7)?);
-    Ok(Command {
-        number: unsigned(row.get(0)?),
-        order_id: row.get(1)?,
-        payment_id: row.get(2)?,
-        verb: Verb::from_word(&verb).ok_or_else(|| damaged("a command to the payment provider has no known verb"))?,
-        amount_minor: row.get(4)?,
-        last: row.get(5)?,
-        cause: row.get(6)?,
-        step: Step::from_word(&step).ok_or_else(|| damaged("a command to the payment provider has no known step"))?,
-        key: row.get(8)?,
-        reference: row.get(9)?,
-        attempts: row.get(10)?,
-        next_ms: row.get(11)?,
-        trouble: row.get(12)?,
-        created_ms: row.get(13)?,
-    })
-}
-
-/// Payments that a condition picks, by their order.
-pub fn payments(
-    connection: &Connection,
-    condition: &str,
-    values: impl rusqlite::Params,
-) -> Result<Vec<Payment>, StoreError> {
-    let mut statement = connection.prepare_cached(&format!("SELECT {PAYMENT} FROM payment WHERE {condition}"))?;
-    let (mut rows, mut found) = (statement.query(values)?, Vec::new());
-    while let Some(row) = rows.next()? {
-        found.push(payment(row)?);
-    }
-    Ok(found)
-}
-
-/// Commands that a condition picks.
-pub fn commands(
-    connection: &Connection,
-    condition: &str,
-    values: impl rusqlite::Params,
-) -> Result<Vec<Command>, StoreError> {
-    let sql = format!("SELECT {COMMAND} FROM payment_command WHERE {condition}");
-    let mut statement = connection.prepare_cached(&sql)?;
-    let (mut rows, mut found) = (statement.query(values)?, Vec::new());
-    while let Some(row) = rows.next()? {
-        found.push(command(row)?);
-    }
-    Ok(found)
+/// Commands of a payment that wait for an answer.
+pub fn waiting_commands(connection: &Connection, payment_id: &str) -> Result<Vec<Command>, StoreError> {
+    connection.all("SELECT * FROM payment_command WHERE payment_id = ?1 AND step = 'waiting'", params![payment_id])
 }
 
 /// Payments of an order, the earliest first.
 pub fn of_order(connection: &Connection, order_id: &str) -> Result<Vec<Payment>, StoreError> {
-    payments(connection, "order_id = ?1 ORDER BY number", [order_id])
+    connection.all("SELECT * FROM payment WHERE order_id = ?1 ORDER BY number", params![order_id])
 }
 
 /// Commands of an order, the earliest first.
 pub fn commands_of(connection: &Connection, order_id: &str) -> Result<Vec<Command>, StoreError> {
-    commands(connection, "order_id = ?1 ORDER BY number", [order_id])
+    connection.all("SELECT * FROM payment_command WHERE order_id = ?1 ORDER BY number", params![order_id])
 }
 
 /// A payment.
 pub fn find(connection: &Connection, payment_id: &str) -> Result<Option<Payment>, StoreError> {
-    Ok(payments(connection, "payment_id = ?1", [payment_id])?.pop())
+    connection.optional("SELECT * FROM payment WHERE payment_id = ?1", params![payment_id])
 }
 
-/// Writes a payment, replacing any row with its id. [`super::moves::put`] also reports the money that moved.
+/// Adds a payment, or writes the fields that change in its life. [`super::moves::put`] also reports the money that moved.
 pub fn put(connection: &Connection, payment: &Payment) -> Result<(), StoreError> {
     let Payment {
         payment_id,
@@ -286,57 +213,24 @@ pub fn put(connection: &Connection, payment: &Payment) -> Result<(), StoreError>
         disputes: Disputes { inquiry_minor, open_minor, lost_minor },
         fee_minor,
     } = amounts;
-    let sql = format!(
-        "INSERT INTO payment ({PAYMENT}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, \
-         ?16, ?17, ?18, ?19, ?20, ?21, ?22, ?23, ?24, ?25, ?26, ?27, ?28, ?29, ?30, ?31, ?32) \
-         ON CONFLICT (payment_id) DO UPDATE SET \
-         authorised_minor = ?6, captured_minor = ?7, voided_minor = ?8, refunded_minor = ?9, failed_minor = ?10, \
-         disputed_minor = ?11, reference = ?13, method = ?14, customer = ?15, trouble = ?16, expires_ms = ?18, \
-         several_captures = ?19, unwanted = ?21, approved_by = ?25, roles = ?26, fee_minor = ?27, \
-         inquiry_minor = ?28, open_dispute_minor = ?29, lost_dispute_minor = ?30, settled_minor = ?31, \
-         rejected_minor = ?32"
-    );
-    connection.prepare_cached(&sql)?.execute(params![
-        payment_id,
-        order_id,
-        kind.word(),
-        currency_code,
-        asked_minor,
-        authorised_minor,
-        captured_minor,
-        voided_minor,
-        refunded_minor,
-        failed_minor,
-        disputed_minor,
-        provider,
-        reference,
-        method,
-        customer,
-        trouble,
-        created_ms,
-        expires_ms,
-        several_captures,
-        renews,
-        unwanted,
-        site,
-        reason,
-        asked_by,
-        approved_by,
-        roles,
-        fee_minor,
-        inquiry_minor,
-        open_minor,
-        lost_minor,
-        settled_minor,
-        rejected_minor,
-    ])?;
-    Ok(())
+    let fixed = columns! {
+        order_id, kind: kind.word(), currency_code, asked_minor, provider, created_ms, renews, site, reason, asked_by,
+    };
+    let changing = columns! {
+        payment_id, authorised_minor, captured_minor, voided_minor, refunded_minor, failed_minor, disputed_minor,
+        reference, method, customer, trouble, expires_ms, several_captures, unwanted, approved_by, roles, fee_minor,
+        inquiry_minor, open_dispute_minor: open_minor, lost_dispute_minor: lost_minor, settled_minor, rejected_minor,
+    };
+    if exists(connection, payment_id)? {
+        connection.update("payment", &["payment_id"], changing)
+    } else {
+        connection.insert("payment", &[fixed, changing].concat())
+    }
 }
 
 /// For an order whose payments the desk tracks: the refund expected to pay for it, minor units. `None`: the order is not tracked.
 pub fn followed(connection: &Connection, order_id: &str) -> Result<Option<i64>, StoreError> {
-    let sql = "SELECT credit_minor FROM payment_order WHERE order_id = ?1";
-    Ok(connection.prepare_cached(sql)?.query_row([order_id], |row| row.get(0)).optional()?)
+    connection.optional("SELECT credit_minor FROM payment_order WHERE order_id = ?1", params![order_id])
 }
 
 /// A command that is new.
@@ -377,82 +271,64 @@ pub fn add_command(connection: &Connection, new: &New<'_>) -> Result<(), StoreEr
 /// Stores a command under a given key, which the provider may already know.
 pub fn add_under(connection: &Connection, new: &New<'_>, key: &str) -> Result<(), StoreError> {
     let New { order_id, payment_id, verb, amount_minor, last, cause, step, now_ms } = new;
-    let sql = "INSERT INTO payment_command (order_id, payment_id, verb, amount_minor, last, cause, step, key, reference, \
-               attempts, next_ms, trouble, created_ms) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, '', 0, ?9, '', ?9)";
-    let row = params![order_id, payment_id, verb.word(), amount_minor, last, cause, step.word(), key, now_ms];
-    connection.prepare_cached(sql)?.execute(row)?;
-    Ok(())
+    let row = columns! {
+        order_id, payment_id, verb: verb.word(), amount_minor, last, cause, step: step.word(), key, reference: "",
+        attempts: 0, next_ms: now_ms, trouble: "", created_ms: now_ms,
+    };
+    connection.insert("payment_command", row)
 }
 
 /// Writes the progress of a command.
 pub fn update_command(connection: &Connection, command: &Command) -> Result<(), StoreError> {
-    let sql = "UPDATE payment_command SET step = ?2, key = ?3, reference = ?4, attempts = ?5, next_ms = ?6, trouble = ?7, \
-               amount_minor = ?8 WHERE number = ?1";
     let Command { number, step, key, reference, attempts, next_ms, trouble, amount_minor, .. } = command;
-    let row = params![signed(*number), step.word(), key, reference, attempts, next_ms, trouble, amount_minor];
-    connection.prepare_cached(sql)?.execute(row)?;
-    Ok(())
+    let row = columns! { number, step: step.word(), key, reference, attempts, next_ms, trouble, amount_minor };
+    connection.update("payment_command", &["number"], row)
 }
 
 /// A command by its number.
 pub fn command_numbered(connection: &Connection, number: u64) -> Result<Option<Command>, StoreError> {
-    Ok(commands(connection, "number = ?1", [signed(number)])?.pop())
+    connection.optional("SELECT * FROM payment_command WHERE number = ?1", params![number])
 }
 
 /// Number of commands that wait for the provider or for a person.
 pub fn waiting(connection: &Connection) -> Result<u64, StoreError> {
-    let sql = "SELECT count(*) FROM payment_command WHERE step IN ('waiting', 'by-hand')";
-    Ok(unsigned(connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?))
+    connection.one("SELECT count(*) FROM payment_command WHERE step IN ('waiting', 'by-hand')", params![])
 }
 
 /// Number of commands that wait for an answer. Commands that wait for a person are excluded: they may wait for long, and must not block other orders'
 /// payments.
 pub fn unanswered(connection: &Connection) -> Result<u64, StoreError> {
-    let sql = "SELECT count(*) FROM payment_command WHERE step = 'waiting'";
-    Ok(unsigned(connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?))
+    connection.one("SELECT count(*) FROM payment_command WHERE step = 'waiting'", params![])
 }
 
 /// Schedules a changed order for payment processing.
 pub fn note_news(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
-    connection
-        .prepare_cached("UPDATE payment_order SET look_ms = 0 WHERE order_id = ?1 AND look_ms != 0")?
-        .execute([order_id])?;
-    Ok(())
+    connection.execute("UPDATE payment_order SET look_ms = 0 WHERE order_id = ?1 AND look_ms != 0", params![order_id])
 }
 
 /// The payment that a provider knows under a reference.
 pub fn by_reference(connection: &Connection, provider: &str, reference: &str) -> Result<Option<Payment>, StoreError> {
-    let condition = "provider = ?1 AND reference = ?2 AND provider != '' AND reference != ''";
-    Ok(payments(connection, condition, [provider, reference])?.pop())
+    let sql = "SELECT * FROM payment WHERE provider = ?1 AND reference = ?2 AND provider != '' AND reference != ''";
+    connection.optional(sql, params![provider, reference])
 }
 
 /// The parts of an order's price that other orders' refunds pay, in refund order.
 pub fn credits(connection: &Connection, paid_order: &str, price_minor: i64) -> Result<Vec<Credit>, StoreError> {
     let sql = "SELECT order_id, cause, amount_minor FROM payment_credit WHERE paid_order = ?1 ORDER BY fact";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map([paid_order], |row| {
-        Ok(Credit { order_id: row.get(0)?, cause: row.get(1)?, amount_minor: row.get(2)? })
-    })?;
-    Ok(credits_of(price_minor, rows.collect::<Result<Vec<_>, _>>()?))
+    Ok(credits_of(price_minor, connection.all::<Credit, _>(sql, params![paid_order])?))
 }
 
 /// Orders that refunds of an order pay for.
 pub fn paid_orders(connection: &Connection, order_id: &str) -> Result<Vec<String>, StoreError> {
-    let mut statement =
-        connection.prepare_cached("SELECT DISTINCT paid_order FROM payment_credit WHERE order_id = ?1 ORDER BY 1")?;
-    let rows = statement.query_map([order_id], |row| row.get(0))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all("SELECT DISTINCT paid_order FROM payment_credit WHERE order_id = ?1 ORDER BY 1", params![order_id])
 }
 
 /// Whether a payment has this id already.
 pub fn exists(connection: &Connection, payment_id: &str) -> Result<bool, StoreError> {
-    let sql = "SELECT 1 FROM payment WHERE payment_id = ?1";
-    let found: Option<i64> = connection.prepare_cached(sql)?.query_row([payment_id], |row| row.get(0)).optional()?;
-    Ok(found.is_some())
+    connection.exists("SELECT 1 FROM payment WHERE payment_id = ?1", params![payment_id])
 }
 
 /// Number of a payment in the list of all.
 pub fn number_of(connection: &Connection, payment_id: &str) -> Result<i64, StoreError> {
-    let sql = "SELECT number FROM payment WHERE payment_id = ?1";
-    Ok(connection.prepare_cached(sql)?.query_row([payment_id], |row| row.get(0))?)
+    connection.one("SELECT number FROM payment WHERE payment_id = ?1", params![payment_id])
 }

@@ -25,7 +25,7 @@ use super::{expect_credit, gift_card, grpc, waive};
 use crate::config::config_of;
 use crate::gift_cards;
 use crate::keys::Keys;
-use crate::store::{Stop, Store, rebuild, take_entries};
+use crate::store::{Connection, Stop, Store, params, rebuild, take_entries};
 
 mod books;
 mod disputes;
@@ -82,7 +82,7 @@ impl Shop {
         Self { dir, store, head: Head::START, now_ms: stockmesh_service::clock::now_ms() }
     }
 
-    fn connection(&self) -> &rusqlite::Connection {
+    fn connection(&self) -> &Connection {
         self.store.as_ref().unwrap().connection()
     }
 
@@ -113,7 +113,7 @@ impl Shop {
         }
         tables::put(self.connection(), &payment).unwrap();
         let sql = "INSERT OR REPLACE INTO payment_order (order_id, look_ms) VALUES (?1, 0)";
-        self.connection().execute(sql, [order_id]).unwrap();
+        self.connection().execute(sql, params![order_id]).unwrap();
     }
 
     /// Works as the desk does, until nothing is due any more.
@@ -405,7 +405,7 @@ async fn money_of_another_currency_is_released() {
     let (mut shop, gateway) = (Shop::new(), simulated());
     let provider = gateway.provider().unwrap();
     shop.pay("p-1", "o-1", Kind::Card, "fine", "simulated", 5_000);
-    shop.connection().execute("UPDATE payment SET currency_code = 'EUR'", []).unwrap();
+    shop.connection().execute("UPDATE payment SET currency_code = 'EUR'", params![]).unwrap();
     shop.work(&*provider).await;
     shop.tell(placed("o-1", PaymentTerms::Prepaid));
     shop.work(&*provider).await;

@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rusqlite::Connection;
 use stockmesh_desk_core::payments::{Command, Payment, Source, Step, Verb, forwarded_cause, forwarded_from};
 
 use super::disputes;
 use super::look::claims_of;
 use super::outside::is_outside;
 use super::tables::{commands_of, find};
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 
 /// Destination of a refund.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,7 +1,6 @@
 //! Waivers: amounts that a customer need not pay. One person requests a waiver, and a second person decides. The amount then counts as
 //! paid, and lowers the price of the goods once they have shipped.
 
-use rusqlite::Connection;
 use stockmesh_desk_core::payments::{Amounts, Kind, Payment, Refund, unpaid_minor};
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::desk::v1::{OrderMoney, WaivePaymentRequest};
@@ -13,7 +12,7 @@ use super::look::money_of;
 use super::reuse::follow;
 use super::{moves, tables};
 use crate::people::words;
-use crate::store::{Stop, note};
+use crate::store::{Connection, Stop, audit};
 
 /// Longest reason.
 const MAX_REASON: usize = 200;
@@ -76,7 +75,7 @@ pub fn ask(connection: &Connection, request: &WaivePaymentRequest, by: &Principa
     };
     tables::put(connection, &payment)?;
     follow(connection, &payment.order_id)?;
-    note(connection, by, "payment.waiver_asked", &payment.payment_id)?;
+    audit::record(connection, by, "payment.waiver_asked", &payment.payment_id)?;
     Ok(payment)
 }
 
@@ -115,6 +114,6 @@ pub fn approve(connection: &Connection, payment_id: &str, credentials: &Credenti
     (payment.approved_by, payment.roles) = (by.to_string(), words(credentials));
     moves::put(connection, &payment, Refund::default())?;
     tables::note_news(connection, &payment.order_id)?;
-    note(connection, by, "payment.waived", payment_id)?;
+    audit::record(connection, by, "payment.waived", payment_id)?;
     Ok(payment)
 }

@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};
-use rusqlite::Connection;
 use stockmesh_desk_core::payments::{Outcome, Verb};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
@@ -20,6 +19,7 @@ use super::send::{self, Receiver, begin, finish, note_fee, resume};
 use super::statements::{self, Totals};
 use super::{coordinator, disputes, drawers, moves};
 use crate::capability::Desk;
+use crate::store::Connection;
 
 /// Interval for polling changed orders.
 const INTERVAL: Duration = Duration::from_millis(250);

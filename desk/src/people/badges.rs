@@ -5,16 +5,15 @@
 
 use std::collections::BTreeSet;
 
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_proto::desk::v1::{FetchBadgesResponse, SiteBadge};
 use stockmesh_service::access::secret::Costs;
 use stockmesh_types::{NodeId, Reason, Reject, RoleGrant};
 
 use super::tables;
-use crate::keys::{KeyError, Keys, random};
-use crate::store::{Stop, StoreError};
+use crate::keys::{KeyError, Keys, hex, random};
+use crate::store::{Connection, Stop, StoreError, columns, damaged, from_row, params};
 
-pub const TABLES: &str = "
+pub const MIGRATION: &str = "
 -- Badges of people.
 CREATE TABLE badge (
     name TEXT PRIMARY KEY,             -- of the account
@@ -57,21 +56,18 @@ pub struct HashedPin {
 
 /// Makes nodes fetch their badges again.
 pub fn changed(connection: &Connection) -> Result<(), StoreError> {
-    connection.execute("UPDATE badge_version SET version = lower(hex(randomblob(8)))", [])?;
-    Ok(())
+    let version = hex(&random::<8>().map_err(|error| damaged(&error.to_string()))?);
+    connection.execute("UPDATE badge_version SET version = ?1", params![version])
 }
 
 /// Whether somebody has a badge.
 pub fn has(connection: &Connection, name: &str) -> Result<bool, StoreError> {
-    let sql = "SELECT EXISTS (SELECT 1 FROM badge WHERE name = ?1)";
-    Ok(connection.prepare_cached(sql)?.query_row([name], |row| row.get(0))?)
+    connection.exists("SELECT 1 FROM badge WHERE name = ?1", params![name])
 }
 
 /// Names of all people with a badge.
 pub fn holders(connection: &Connection) -> Result<BTreeSet<String>, StoreError> {
-    let mut statement = connection.prepare_cached("SELECT name FROM badge")?;
-    let names = statement.query_map([], |row| row.get(0))?;
-    Ok(names.collect::<Result<_, _>>()?)
+    connection.all("SELECT name FROM badge", params![]).map(BTreeSet::from_iter)
 }
 
 /// Gives a person a badge, replacing any earlier badge. `code`: the keyed hash of its code.
@@ -80,32 +76,26 @@ pub fn holders(connection: &Connection) -> Result<BTreeSet<String>, StoreError> 
 /// [`Reason::BadgeTaken`].
 pub fn give(connection: &Connection, name: &str, code: &[u8], hashed: &HashedPin) -> Result<(), Stop> {
     let sql = "SELECT name FROM badge WHERE code = ?1 AND name <> ?2";
-    let other: Option<String> = connection.query_row(sql, params![code, name], |row| row.get(0)).optional()?;
+    let other: Option<String> = connection.optional(sql, params![code, name])?;
     if let Some(other) = other {
         let message = format!("{other} has this badge: take it back first (`account badge {other} --take`)");
         return Err(Reject::new(Reason::BadgeTaken, message).field("code").into());
     }
     let HashedPin { pin, salt, costs: Costs { memory_kib, passes } } = hashed;
-    connection.execute(
-        "INSERT OR REPLACE INTO badge (name, code, pin, salt, memory_kib, passes) VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
-        params![name, code, pin, salt, memory_kib, passes],
-    )?;
+    connection.upsert("badge", &["name"], columns! { name, code, pin, salt, memory_kib, passes })?;
     Ok(changed(connection)?)
 }
 
 /// Gives a new PIN to the badge that a person has.
 pub fn set_pin(connection: &Connection, name: &str, hashed: &HashedPin) -> Result<(), StoreError> {
     let HashedPin { pin, salt, costs: Costs { memory_kib, passes } } = hashed;
-    connection.execute(
-        "UPDATE badge SET pin = ?2, salt = ?3, memory_kib = ?4, passes = ?5 WHERE name = ?1",
-        params![name, pin, salt, memory_kib, passes],
-    )?;
+    connection.update("badge", &["name"], columns! { name, pin, salt, memory_kib, passes })?;
     changed(connection)
 }
 
 /// Takes a badge back; `false`: there was none.
 pub fn take_back(connection: &Connection, name: &str) -> Result<bool, StoreError> {
-    let taken = connection.execute("DELETE FROM badge WHERE name = ?1", [name])? > 0;
+    let taken = connection.execute_count("DELETE FROM badge WHERE name = ?1", params![name])? > 0;
     if taken {
         changed(connection)?;
     }
@@ -124,6 +114,8 @@ fn roles_at(node: &NodeId, grants: Vec<RoleGrant>) -> Vec<String> {
     roles
 }
 
+from_row! { |row| SiteBadge { name, code, pin, salt, memory_kib, passes, roles: Vec::new() } }
+
 /// Answers a node that has the badges of `version`.
 ///
 /// # Errors
@@ -134,26 +126,12 @@ pub fn of_node(
     node: &NodeId,
     known: &str,
 ) -> Result<FetchBadgesResponse, StoreError> {
-    let version: String = connection.query_row("SELECT version FROM badge_version", [], |row| row.get(0))?;
+    let version: String = connection.one("SELECT version FROM badge_version", params![])?;
     if version == known {
         return Ok(FetchBadgesResponse { version, unchanged: true, ..FetchBadgesResponse::default() });
     }
-    let mut statement =
-        connection.prepare_cached("SELECT name, code, pin, salt, memory_kib, passes FROM badge ORDER BY name")?;
-    let rows = statement.query_map([], |row| {
-        Ok(SiteBadge {
-            name: row.get(0)?,
-            code: row.get(1)?,
-            pin: row.get(2)?,
-            salt: row.get(3)?,
-            memory_kib: row.get(4)?,
-            passes: row.get(5)?,
-            roles: Vec::new(),
-        })
-    })?;
     let mut badges = Vec::new();
-    for badge in rows {
-        let badge = badge?;
+    for badge in connection.all::<SiteBadge, _>("SELECT * FROM badge ORDER BY name", params![])? {
         let Some(account) = tables::account(connection, &badge.name)?.filter(|account| !account.closed) else {
             continue;
         };
@@ -168,11 +146,11 @@ pub fn of_node(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::people::tables::{Kept, put};
+    use crate::people::tables::{AccountRow, put};
     use crate::store::Store;
 
-    fn account(name: &str, roles: &[&str], closed: bool) -> Kept {
-        Kept {
+    fn account(name: &str, roles: &[&str], closed: bool) -> AccountRow {
+        AccountRow {
             name: name.to_owned(),
             system: false,
             roles: roles.iter().map(|role| RoleGrant::parse(role).unwrap()).collect(),

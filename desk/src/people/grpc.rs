@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::accounts::{check_badge_code, check_name, check_password, check_pin, roles};
 use stockmesh_proto::desk::v1::account_service_server::AccountService;
 use stockmesh_proto::desk::v1::{
@@ -21,10 +20,10 @@ use tonic::{Request, Response, Status};
 use super::badges::{self, HashedPin};
 use super::revoked::{Revocation, record};
 use super::sessions::hash_random;
-use super::tables::{self, Kept};
+use super::tables::{self, AccountRow};
 use crate::capability::Desk;
 use crate::keys::{hex, random};
-use crate::store::{Action, actions, note};
+use crate::store::{Connection, audit};
 
 /// Kind of the list's page tokens.
 const ACTIONS: &str = "desk-actions";
@@ -36,8 +35,8 @@ fn refused(reject: Reject) -> Status {
     to_status(&reject)
 }
 
-fn message(kept: Kept, has_badge: bool) -> Account {
-    let Kept { name, system, roles, salt: _, secret, closed, created_ms } = kept;
+fn message(kept: AccountRow, has_badge: bool) -> Account {
+    let AccountRow { name, system, roles, salt: _, secret, closed, created_ms } = kept;
     let roles = roles.iter().map(ToString::to_string).collect();
     let has_password = !system && !secret.is_empty();
     Account { name, system, roles, closed, created_time_ms: created_ms, has_badge, has_password }
@@ -87,14 +86,14 @@ impl AccountService for Accounts {
             check_password(&name, &password).map_err(refused)?;
             (String::new(), hashed(password).await?)
         };
-        let kept = Kept { name, system, roles, salt, secret, closed: false, created_ms: now_ms() };
+        let kept = AccountRow { name, system, roles, salt, secret, closed: false, created_ms: now_ms() };
         let work = move |connection: &Connection| {
             if tables::account(connection, &kept.name)?.is_some() {
                 let message = format!("there is an account {}: change it, or take another name", kept.name);
                 return Err(Reject::new(Reason::AccountExists, message).field("name").into());
             }
             tables::put(connection, &kept)?;
-            note(connection, &by, "account.created", &kept.name)?;
+            audit::record(connection, &by, "account.created", &kept.name)?;
             Ok(message(kept, false))
         };
         let account = self.0.writer.run(work).await.map_err(refused)?;
@@ -132,7 +131,7 @@ impl AccountService for Accounts {
             }
             kept.closed = closed || (kept.closed && !reopens);
             tables::put(connection, &kept)?;
-            note(connection, &by, "account.changed", &name)?;
+            audit::record(connection, &by, "account.changed", &name)?;
             let has_badge = badges::has(connection, &name)?;
             if has_badge {
                 badges::changed(connection)?;
@@ -147,7 +146,7 @@ impl AccountService for Accounts {
     async fn list_accounts(&self, _: Request<ListAccountsRequest>) -> Result<Response<ListAccountsResponse>, Status> {
         let read = |connection: &Connection| Ok((tables::accounts(connection)?, badges::holders(connection)?));
         let (accounts, holders) = self.0.readers.read(read).await.map_err(refused)?;
-        let shown = |kept: Kept| {
+        let shown = |kept: AccountRow| {
             let has_badge = holders.contains(&kept.name);
             message(kept, has_badge)
         };
@@ -170,7 +169,7 @@ impl AccountService for Accounts {
                 let message = format!("{name} is a system, or closed: badges are for people");
                 return Err(Reject::new(Reason::InvalidValue, message).field("name").into());
             }
-            note(connection, &by, "badge.given", &name)?;
+            audit::record(connection, &by, "badge.given", &name)?;
             let had_badge = badges::has(connection, &name)?;
             let code = if code.is_empty() && !had_badge { drawn } else { code };
             if code.is_empty() {
@@ -193,7 +192,7 @@ impl AccountService for Accounts {
         let work = move |connection: &Connection| {
             tables::account(connection, &name)?.ok_or_else(|| unknown(&name))?;
             if badges::take_back(connection, &name)? {
-                note(connection, &by, "badge.taken", &name)?;
+                audit::record(connection, &by, "badge.taken", &name)?;
                 record(connection, &list, &by, &name, &[Revocation::Badge])?;
             }
             Ok(())
@@ -209,13 +208,13 @@ impl AccountService for Accounts {
         let ListActionsRequest { page_size: size, page_token } = request.into_inner();
         let size = page_size(size).map_err(refused)?;
         let before = decode_token::<u64>(ACTIONS, &page_token).map_err(refused)?;
-        let read = move |connection: &Connection| Ok(actions(connection, before, size + 1)?);
+        let read = move |connection: &Connection| Ok(audit::actions(connection, before, size + 1)?);
         let mut found = self.0.readers.read(read).await.map_err(refused)?;
         let more = found.len() > size;
         found.truncate(size);
         let next = found.last().filter(|_| more).map(|last| encode_token(ACTIONS, last.number));
-        let logged = |action: Action| {
-            let Action { number, time_ms, by, action, subject } = action;
+        let logged = |action: audit::Action| {
+            let audit::Action { number, time_ms, by, action, subject } = action;
             LoggedAction { number, time_ms, by, action, subject }
         };
         let actions = found.into_iter().map(logged).collect();

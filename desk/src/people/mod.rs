@@ -27,7 +27,7 @@ pub use present::{present, words};
 /// The capability.
 pub struct People;
 
-const TABLES: &[&str] = &[
+const MIGRATIONS: &[&str] = &[
     "
 -- People and systems that may sign in.
 CREATE TABLE account (
@@ -53,7 +53,7 @@ CREATE INDEX session_of ON session (name);
 -- With blanks between them, of a person whom the identity provider vouches for; null: those of the account.
 ALTER TABLE session ADD COLUMN roles TEXT;
 ",
-    badges::TABLES,
+    badges::MIGRATION,
     "
 -- Signed token of the identity provider, encrypted with the token that the browser has; null: none goes along with calls.
 ALTER TABLE session ADD COLUMN vouched BLOB;
@@ -65,8 +65,8 @@ impl Capability for People {
         "people"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        MIGRATIONS
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

@@ -3,14 +3,13 @@
 
 use std::sync::Arc;
 
-use rusqlite::Connection;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::{Caller, Credentials};
 use stockmesh_types::{Principal, PrincipalKind, Reject, RoleGrant};
 
 use super::tables;
 use crate::capability::Desk;
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 
 /// Roles in the form that deferred work stores.
 #[must_use]
@@ -51,7 +50,7 @@ fn present_roles(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::people::tables::{Kept, Session, begin_session, put};
+    use crate::people::tables::{AccountRow, Session, begin_session, put};
     use crate::store::Store;
 
     #[test]
@@ -76,7 +75,7 @@ mod tests {
         assert_eq!(roles("user/dana"), "customer-service", "that session is over");
         begin_session(connection, &session("associate@store-1", 5_000), 0).unwrap();
         assert_eq!(roles("user/dana"), "associate@store-1");
-        let account = Kept {
+        let account = AccountRow {
             name: "dana".to_owned(),
             system: false,
             roles: grants("planner"),
@@ -87,7 +86,7 @@ mod tests {
         };
         put(connection, &account).unwrap();
         assert_eq!((roles("user/dana"), roles("system/dana")), ("planner".into(), "customer-service".into()));
-        put(connection, &Kept { closed: true, ..account }).unwrap();
+        put(connection, &AccountRow { closed: true, ..account }).unwrap();
         assert_eq!(roles("user/dana"), "");
     }
 }

@@ -6,14 +6,13 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use rusqlite::Connection;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Principal, RoleGrant};
 
 use super::badges;
-use super::tables::{self, Kept};
+use super::tables::{self, AccountRow};
 use crate::store::lists::{ListError, append, read};
-use crate::store::{StoreError, note_again, note_at, subjects};
+use crate::store::{Connection, StoreError, audit};
 
 /// Action that logs a revocation.
 const ACTION: &str = "access.revoked";
@@ -31,7 +30,7 @@ pub(super) enum Revocation {
 
 impl Revocation {
     /// The access that a change of an account revokes.
-    pub(super) fn between(before: &Kept, after: &Kept) -> Vec<Self> {
+    pub(super) fn between(before: &AccountRow, after: &AccountRow) -> Vec<Self> {
         // Also for an account that is closed already: an earlier release may have closed it, without a list.
         let closed = after.closed.then_some(Self::Account);
         let password = (!before.secret.is_empty() && before.secret != after.secret).then_some(Self::Password);
@@ -62,7 +61,7 @@ impl Revocation {
 
     fn apply(&self, connection: &Connection, name: &str, time_ms: i64) -> Result<(), StoreError> {
         // A closed account also blocks its name at the identity provider, so one that the backup lacks is created.
-        let blocked = || Kept {
+        let blocked = || AccountRow {
             name: name.to_owned(),
             system: false,
             roles: Vec::new(),
@@ -97,7 +96,7 @@ pub(super) fn record(
     }
     let time_ms = now_ms();
     let subjects: Vec<String> = revocations.iter().map(|revocation| revocation.subject(name)).collect();
-    subjects.iter().try_for_each(|subject| note_at(connection, time_ms, by, ACTION, subject))?;
+    subjects.iter().try_for_each(|subject| audit::record_at(connection, time_ms, by, ACTION, subject))?;
     append(list, &subjects, time_ms)
 }
 
@@ -108,8 +107,8 @@ pub(super) fn record(
 /// See [`ListError`].
 pub fn apply_revoked(connection: &Connection, list: &Path) -> Result<Vec<String>, ListError> {
     let listed: BTreeSet<(i64, String)> = read(list)?.into_iter().collect();
-    let transaction = connection.unchecked_transaction().map_err(StoreError::from)?;
-    let logged: BTreeSet<(i64, String)> = subjects(&transaction, ACTION)?.into_iter().collect();
+    let transaction = connection.transaction()?;
+    let logged: BTreeSet<(i64, String)> = audit::subjects(&transaction, ACTION)?.into_iter().collect();
     for (time_ms, subject) in logged.difference(&listed) {
         append(list, std::slice::from_ref(subject), *time_ms)?;
     }
@@ -118,10 +117,10 @@ pub fn apply_revoked(connection: &Connection, list: &Path) -> Result<Vec<String>
         // A line that a crash cut short was never answered.
         let Some((name, revocation)) = Revocation::parse(subject) else { continue };
         revocation.apply(&transaction, name, *time_ms)?;
-        note_again(&transaction, *time_ms, ACTION, subject)?;
+        audit::record_again(&transaction, *time_ms, ACTION, subject)?;
         applied.push(subject.clone());
     }
-    transaction.commit().map_err(StoreError::from)?;
+    transaction.commit()?;
     Ok(applied)
 }
 
@@ -130,8 +129,8 @@ mod tests {
     use super::*;
     use crate::store::Store;
 
-    fn person(secret: &[u8]) -> Kept {
-        Kept {
+    fn person(secret: &[u8]) -> AccountRow {
+        AccountRow {
             name: "ann".to_owned(),
             system: false,
             roles: vec![RoleGrant::parse("buyer").unwrap()],

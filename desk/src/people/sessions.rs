@@ -19,7 +19,7 @@ use super::provider::{Provider, Vouched};
 use super::tables::{self, Proven, Session};
 use crate::capability::Desk;
 use crate::keys::{KeyError, hex, random};
-use crate::store::note;
+use crate::store::{Connection, audit};
 
 /// How long a session lasts: a working day.
 pub const SESSION_MS: i64 = 12 * 3_600_000;
@@ -124,9 +124,9 @@ async fn begin(
     }
     let how = if roles.is_some() { "by the identity provider" } else { "" };
     let session = Session { token: hash_random(&token), name, roles, vouched: sealed, until_ms };
-    let begin = move |connection: &rusqlite::Connection| {
+    let begin = move |connection: &Connection| {
         tables::begin_session(connection, &session, now_ms())?;
-        Ok(note(connection, &Principal { kind: PrincipalKind::User, id: session.name }, "signed_in", how)?)
+        Ok(audit::record(connection, &Principal { kind: PrincipalKind::User, id: session.name }, "signed_in", how)?)
     };
     desk.writer.run(begin).await?;
     Ok(token)
@@ -207,7 +207,7 @@ pub async fn sign_out(desk: &Desk, token: &str) -> Result<(), Reject> {
 /// `SHUTTING_DOWN`.
 pub async fn of_session(desk: &Desk, token: &str) -> Result<Option<Credentials>, Reject> {
     let hashed = hash_random(token);
-    let read = move |connection: &rusqlite::Connection| {
+    let read = move |connection: &Connection| {
         let Some(proven) = tables::signed_in(connection, &hashed, now_ms())? else { return Ok(None) };
         Ok(Some((proven, tables::vouched(connection, &hashed)?)))
     };

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::prices::{ApprovedPrices, Changed, MOST, Wanted, change as put_into, needs_second};
 use stockmesh_proto::desk::v1::{ChangePricesRequest, ChangePricesResponse, PriceChange, PriceChangeState, PriceFault};
 use stockmesh_service::clock::now_ms;
@@ -11,7 +10,7 @@ use stockmesh_types::{BusinessDate, Principal, Reason, Reject, RequestId, is_sec
 
 use super::{catalog, holds, tables, today};
 use crate::capability::Desk;
-use crate::store::{Stop, StoreError, note};
+use crate::store::{Connection, Stop, StoreError, audit, decode};
 
 /// Maximum differences in a response.
 pub const SHOWN: usize = 200;
@@ -122,7 +121,7 @@ pub(super) fn take(
         tables::approve(connection, changed.iter().filter(|one| limit_ppm.is_none() || is_first(one)))?;
         holds::look_again(connection)?;
     }
-    note(connection, by, if waits { "prices.proposed" } else { "prices.changed" }, &request.request_id)?;
+    audit::record(connection, by, if waits { "prices.proposed" } else { "prices.changed" }, &request.request_id)?;
     Ok(change)
 }
 
@@ -181,7 +180,7 @@ pub async fn change(
 /// # Errors
 /// [`Reason::PriceChangeOutdated`]: a part of it would be lost.
 fn read_again(connection: &Connection, kept: &[u8], today: BusinessDate) -> Result<Wanted, Stop> {
-    let request: ChangePricesRequest = tables::read(kept)?;
+    let request: ChangePricesRequest = decode(kept)?;
     let outdated = |at: usize, why: &str| {
         let message = format!("{}: {why}. Reject the change, and ask for it anew", field(&request, at));
         Reject::new(Reason::PriceChangeOutdated, message).field("change_id")
@@ -227,7 +226,7 @@ pub(super) fn decide(
     if !approve {
         change.state = PriceChangeState::Rejected.into();
         tables::decide(connection, &change)?;
-        note(connection, by, "prices.rejected", change_id)?;
+        audit::record(connection, by, "prices.rejected", change_id)?;
         return Ok(change);
     }
     // The list may have changed meanwhile.
@@ -239,6 +238,6 @@ pub(super) fn decide(
     change.differences.clear();
     tables::decide(connection, &change)?;
     holds::look_again(connection)?;
-    note(connection, by, "prices.approved", change_id)?;
+    audit::record(connection, by, "prices.approved", change_id)?;
     Ok(whole(connection, known.number, change)?)
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::prices::counting;
 use stockmesh_pricing::price::check_channel;
 use stockmesh_proto::desk::v1::price_service_server::PriceService;
@@ -21,7 +20,7 @@ use tonic::{Request, Response, Status};
 
 use super::{catalog, change, quote, sites, tables, today};
 use crate::capability::Desk;
-use crate::store::Stop;
+use crate::store::{Connection, Stop};
 use crate::web::asking::soon;
 
 /// Kinds of the lists' page tokens.

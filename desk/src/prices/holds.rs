@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use rusqlite::{Connection, params};
 use stockmesh_desk_core::prices::orders::{HeldOrder, Verdict};
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
@@ -24,7 +23,7 @@ use tokio::sync::watch;
 use super::{day_of, tables};
 use crate::capability::Desk;
 use crate::orders;
-use crate::store::{StoreError, signed};
+use crate::store::{Connection, StoreError, params};
 
 /// Interval for polling orders.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -45,7 +44,7 @@ pub fn uses(fact: &Fact) -> bool {
     }
 }
 
-pub fn take(connection: &Connection, fact: &Fact) -> Result<(), StoreError> {
+pub fn apply(connection: &Connection, fact: &Fact) -> Result<(), StoreError> {
     match fact {
         Fact::OrderHeld(held) => {
             let hold = held.hold.clone().unwrap_or_default();
@@ -56,9 +55,9 @@ pub fn take(connection: &Connection, fact: &Fact) -> Result<(), StoreError> {
             // A hold without a note is new, or the order has new lines. One with a note has the desk's own word.
             let look_ms = if hold.note.is_empty() { 0 } else { NOT_YET };
             let sql = "INSERT INTO price_hold (order_id, look_ms, note) VALUES (?1, ?2, ?3) \
-                       ON CONFLICT (order_id) DO UPDATE SET look_ms = min(look_ms, excluded.look_ms), note = excluded.note";
-            connection.prepare_cached(sql)?.execute(params![held.order_id, look_ms, hold.note])?;
-            Ok(())
+                       ON CONFLICT (order_id) DO UPDATE SET note = ?3, \
+                       look_ms = CASE WHEN ?2 < price_hold.look_ms THEN ?2 ELSE price_hold.look_ms END";
+            connection.execute(sql, params![held.order_id, look_ms, hold.note])
         }
         Fact::OrderHoldLifted(lifted) => forget_one(connection, &lifted.order_id),
         _ => Ok(()),
@@ -66,18 +65,16 @@ pub fn take(connection: &Connection, fact: &Fact) -> Result<(), StoreError> {
 }
 
 fn forget_one(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
-    connection.prepare_cached("DELETE FROM price_hold WHERE order_id = ?1")?.execute([order_id])?;
-    Ok(())
+    connection.execute("DELETE FROM price_hold WHERE order_id = ?1", params![order_id])
 }
 
-pub fn forget(connection: &Connection) -> Result<(), StoreError> {
-    Ok(connection.execute_batch("DELETE FROM price_hold")?)
+pub fn reset(connection: &Connection) -> Result<(), StoreError> {
+    connection.execute_batch("DELETE FROM price_hold")
 }
 
 /// Rechecks the orders that wait for a person, since the changed list may now release them.
 pub fn look_again(connection: &Connection) -> Result<(), StoreError> {
-    connection.execute("UPDATE price_hold SET look_ms = 0", [])?;
-    Ok(())
+    connection.execute("UPDATE price_hold SET look_ms = 0", params![])
 }
 
 /// An order to be compared.
@@ -91,22 +88,19 @@ pub struct Due {
 }
 
 fn is_due(connection: &Connection, now_ms: i64) -> Result<bool, StoreError> {
-    let sql = "SELECT EXISTS (SELECT 1 FROM price_hold WHERE look_ms <= ?1)";
-    Ok(connection.prepare_cached(sql)?.query_row([now_ms], |row| row.get(0))?)
+    connection.exists("SELECT 1 FROM price_hold WHERE look_ms <= ?1", params![now_ms])
 }
 
 /// Takes the orders that are due.
 pub fn begin(connection: &Connection, now_ms: i64) -> Result<Vec<Due>, StoreError> {
     let until_ms = now_ms + AGAIN_MS;
     let sql = "SELECT order_id, note FROM price_hold WHERE look_ms <= ?1 ORDER BY look_ms, order_id LIMIT ?2";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map(params![now_ms, signed(AT_ONCE as u64)], |row| {
-        Ok(Due { order_id: row.get(0)?, note: row.get(1)?, until_ms })
+    let due = connection.all_with(sql, params![now_ms, AT_ONCE], |row| {
+        Ok(Due { order_id: row.get("order_id")?, note: row.get("note")?, until_ms })
     })?;
-    let due: Vec<Due> = rows.collect::<Result<_, _>>()?;
-    let mut take = connection.prepare_cached("UPDATE price_hold SET look_ms = ?2 WHERE order_id = ?1")?;
     for one in &due {
-        take.execute(params![one.order_id, until_ms])?;
+        connection
+            .execute("UPDATE price_hold SET look_ms = ?2 WHERE order_id = ?1", params![one.order_id, until_ms])?;
     }
     Ok(due)
 }
@@ -138,11 +132,11 @@ pub fn finish(connection: &Connection, due: &Due, told: &Told) -> Result<(), Sto
     match told {
         Told::Gone => {
             let sql = "DELETE FROM price_hold WHERE order_id = ?1 AND look_ms = ?2";
-            connection.prepare_cached(sql)?.execute(params![order_id, until_ms])?;
+            connection.execute(sql, params![order_id, until_ms])?;
         }
         Told::Left(note) => {
             let sql = "UPDATE price_hold SET look_ms = ?3, note = ?4 WHERE order_id = ?1 AND look_ms = ?2";
-            connection.prepare_cached(sql)?.execute(params![order_id, until_ms, NOT_YET, note])?;
+            connection.execute(sql, params![order_id, until_ms, NOT_YET, note])?;
         }
         Told::Later => {}
     }

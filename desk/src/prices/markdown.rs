@@ -1,6 +1,5 @@
 //! Counts a named price below the regular one against the person's refund limit. Otherwise an exchange at a penny would give goods away unchecked.
 
-use rusqlite::Connection;
 use stockmesh_desk_core::prices::markdown::{Replaced, markdown_minor};
 use stockmesh_pricing::Market;
 use stockmesh_proto::common::v1::{Order, OrderLine};
@@ -9,6 +8,7 @@ use stockmesh_types::{Currency, Reason, Reject};
 
 use super::{tables, today};
 use crate::payments::Disbursement;
+use crate::store::Connection;
 use crate::web::asking::Asking;
 
 /// Counts the markdown of goods that join `order`, or replace some of its goods. `id` names the goods, so that a repeat counts nothing twice.

@@ -30,7 +30,6 @@ mod words;
 use std::sync::Arc;
 
 use axum::Router;
-use rusqlite::Connection;
 use stockmesh_pricing::Market;
 use stockmesh_proto::desk::v1::price_service_server::PriceServiceServer;
 use stockmesh_proto::desk::v1::site_price_service_server::SitePriceServiceServer;
@@ -42,7 +41,7 @@ use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk, Work};
-use crate::store::{Arrived, StoreError};
+use crate::store::{Arrived, Connection, StoreError};
 use crate::web::locale::Locale;
 
 pub use markdown::count_markdown;
@@ -91,20 +90,20 @@ impl Capability for Prices {
         "prices"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        tables::TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        tables::MIGRATIONS
     }
 
     fn uses(&self, _: &str, fact: &Fact) -> bool {
         holds::uses(fact)
     }
 
-    fn take(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
-        holds::take(connection, arrived.fact)
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+        holds::apply(connection, arrived.fact)
     }
 
-    fn forget(&self, connection: &Connection) -> Result<(), StoreError> {
-        holds::forget(connection)
+    fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
+        holds::reset(connection)
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

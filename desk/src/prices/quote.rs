@@ -5,7 +5,6 @@
 use std::collections::BTreeSet;
 
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
-use rusqlite::Connection;
 use stockmesh_pricing::price::check_channel;
 use stockmesh_pricing::{Market, Priced, Signature, Wanted, price_basket, signature};
 use stockmesh_proto::common::v1::{OrderLine, StockKey};
@@ -16,6 +15,7 @@ use stockmesh_types::{Currency, Reason, Reject};
 use super::{tables, today};
 use crate::capability::Desk;
 use crate::keys::{Keys, hex};
+use crate::store::Connection;
 
 /// Maximum lines of a basket, the same as for an order.
 const MAX_LINES: usize = 2_000;

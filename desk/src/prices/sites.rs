@@ -6,7 +6,6 @@
 use std::sync::Arc;
 
 use prost::Message;
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_pricing::price::check_channel;
 use stockmesh_proto::desk::v1::site_price_service_server::SitePriceService;
 use stockmesh_proto::desk::v1::{FetchPricesRequest, FetchPricesResponse, Price, PriceOverride, ReportedOverride};
@@ -15,9 +14,8 @@ use stockmesh_service::status::to_status;
 use stockmesh_types::{NodeId, PrincipalKind, Reason, Reject};
 use tonic::{Request, Response, Status};
 
-use super::tables;
 use crate::capability::Desk;
-use crate::store::{StoreError, signed};
+use crate::store::{Connection, StoreError, params};
 
 /// Prices in one answer.
 const AT_ONCE: usize = 2_000;
@@ -32,14 +30,14 @@ fn place(connection: &Connection, position: &str) -> Result<Option<i64>, StoreEr
     let Ok(number) = number.parse::<i64>() else { return Ok(None) };
     let sql = "SELECT change_id FROM price_history JOIN price_change ON price_change.number = change \
                WHERE price_history.number = ?1";
-    let known: Option<String> = connection.prepare_cached(sql)?.query_row([number], |row| row.get(0)).optional()?;
+    let known: Option<String> = connection.optional(sql, params![number])?;
     Ok(known.filter(|known| known == change_id).map(|_| number))
 }
 
 fn position(connection: &Connection, number: i64) -> Result<String, StoreError> {
     let sql = "SELECT change_id FROM price_history JOIN price_change ON price_change.number = change \
                WHERE price_history.number = ?1";
-    let change_id: Option<String> = connection.prepare_cached(sql)?.query_row([number], |row| row.get(0)).optional()?;
+    let change_id: Option<String> = connection.optional(sql, params![number])?;
     Ok(change_id.map(|change_id| format!("{number} {change_id}")).unwrap_or_default())
 }
 
@@ -48,14 +46,13 @@ pub fn changed(connection: &Connection, channel: &str, after: &str) -> Result<Fe
     let from = place(connection, after)?;
     let sql = "SELECT details, withdrawn, history FROM price WHERE history > ?1 AND channel IN ('', ?2) \
                ORDER BY history LIMIT ?3";
-    let mut statement = connection.prepare_cached(sql)?;
-    let mut rows = statement.query(params![from.unwrap_or(0), channel, signed(AT_ONCE as u64)])?;
     let (mut prices, mut withdrawn, mut last) = (Vec::new(), Vec::new(), from.unwrap_or(0));
-    while let Some(row) = rows.next()? {
-        let price: Price = tables::read(&row.get::<_, Vec<u8>>(0)?)?;
-        last = row.get(2)?;
-        if row.get(1)? { withdrawn.push(price) } else { prices.push(price) }
-    }
+    connection.each(sql, params![from.unwrap_or(0), channel, AT_ONCE], |row| {
+        let list: &mut Vec<Price> = if row.get("withdrawn")? { &mut withdrawn } else { &mut prices };
+        list.push(row.message("details")?);
+        last = row.get("history")?;
+        Ok(())
+    })?;
     let more = prices.len() + withdrawn.len() == AT_ONCE;
     let position = if last > 0 { position(connection, last)? } else { String::new() };
     Ok(FetchPricesResponse { prices, withdrawn, start_over: from.is_none(), position, more, needs_reason: false })
@@ -63,8 +60,7 @@ pub fn changed(connection: &Connection, channel: &str, after: &str) -> Result<Fe
 
 /// Keeps overrides that a node reports, each once.
 pub fn keep(connection: &Connection, site: &NodeId, overrides: &[PriceOverride]) -> Result<(), StoreError> {
-    let sql = "INSERT OR IGNORE INTO price_override (override_id, details) VALUES (?1, ?2)";
-    let mut statement = connection.prepare_cached(sql)?;
+    let sql = "INSERT INTO price_override (override_id, details) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
     for one in overrides {
         let PriceOverride {
             override_id,
@@ -92,7 +88,7 @@ pub fn keep(connection: &Connection, site: &NodeId, overrides: &[PriceOverride])
             time_ms,
             agreed_by,
         };
-        statement.execute(params![format!("{site} {override_id}"), reported.encode_to_vec()])?;
+        connection.execute(sql, params![format!("{site} {override_id}"), reported.encode_to_vec()])?;
     }
     Ok(())
 }
@@ -104,12 +100,7 @@ pub fn overrides(
     size: usize,
 ) -> Result<Vec<(i64, ReportedOverride)>, StoreError> {
     let sql = "SELECT number, details FROM price_override WHERE number < ?1 ORDER BY number DESC LIMIT ?2";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map(params![before, signed(size as u64)], |row| {
-        Ok((row.get::<_, i64>(0)?, row.get::<_, Vec<u8>>(1)?))
-    })?;
-    rows.map(|row| row.map_err(StoreError::from).and_then(|(number, details)| Ok((number, tables::read(&details)?))))
-        .collect()
+    connection.all_with(sql, params![before, size], |row| Ok((row.get("number")?, row.message("details")?)))
 }
 
 /// The service for nodes.

@@ -7,15 +7,14 @@ use std::collections::BTreeSet;
 
 use prost::Message;
 use ring::digest::{SHA256, digest};
-use rusqlite::{Connection, OptionalExtension, Row, params};
 use stockmesh_desk_core::prices::{ApprovedPrices, Changed};
 use stockmesh_pricing::{Price, PriceList};
 use stockmesh_proto::desk::v1 as wire;
 use stockmesh_types::BusinessDate;
 
-use crate::store::{StoreError, damaged, signed};
+use crate::store::{Connection, Row, StoreError, columns, containing, damaged, from_row, params};
 
-pub const TABLES: &[&str] = &[
+pub const MIGRATIONS: &[&str] = &[
     "
 -- The price list.
 CREATE TABLE price (
@@ -85,24 +84,19 @@ INSERT INTO price_approved SELECT item, channel, currency, first_day, last_day, 
 /// End day stored for an open-ended price.
 const NO_END: i64 = i64::MAX;
 
-pub fn read<M: Message + Default>(bytes: &[u8]) -> Result<M, StoreError> {
-    M::decode(bytes).map_err(|_| damaged("the price list can't be read"))
-}
-
 /// A price as it was stored.
-fn price_of(details: &[u8]) -> Result<Price, StoreError> {
-    let told: wire::Price = read(details)?;
+fn price_of(row: &Row<'_>) -> Result<Price, StoreError> {
+    let told: wire::Price = row.message("details")?;
     Price::read(&told, BusinessDate::from_days(0)).map_err(|reject| damaged(&format!("a price of the list: {reject}")))
 }
 
 /// Prices of these items.
 pub fn list_of<'a>(connection: &Connection, items: impl IntoIterator<Item = &'a str>) -> Result<PriceList, StoreError> {
-    let mut statement = connection.prepare_cached("SELECT details FROM price WHERE item = ?1 AND withdrawn = 0")?;
+    let sql = "SELECT details FROM price WHERE item = ?1 AND withdrawn = 0";
     let mut list = PriceList::default();
     for item in items {
-        let mut rows = statement.query([item])?;
-        while let Some(row) = rows.next()? {
-            list.set(price_of(&row.get::<_, Vec<u8>>(0)?)?);
+        for price in connection.all_with(sql, params![item], price_of)? {
+            list.set(price);
         }
     }
     Ok(list)
@@ -113,111 +107,86 @@ pub fn approved_of<'a>(
     connection: &Connection,
     items: impl IntoIterator<Item = &'a str>,
 ) -> Result<ApprovedPrices, StoreError> {
-    let mut statement = connection.prepare_cached("SELECT details, withdrawn FROM price_approved WHERE item = ?1")?;
     let mut approved = ApprovedPrices::default();
     for item in items {
-        let mut rows = statement.query([item])?;
-        while let Some(row) = rows.next()? {
-            let list = if row.get(1)? { &mut approved.withdrawn } else { &mut approved.list };
-            list.set(price_of(&row.get::<_, Vec<u8>>(0)?)?);
-        }
+        connection.each("SELECT details, withdrawn FROM price_approved WHERE item = ?1", params![item], |row| {
+            let list = if row.get("withdrawn")? { &mut approved.withdrawn } else { &mut approved.list };
+            list.set(price_of(row)?);
+            Ok(())
+        })?;
     }
     Ok(approved)
 }
 
 /// Makes changed prices those that later changes are measured against. Call it after [`put`].
 pub fn approve<'a>(connection: &Connection, changed: impl IntoIterator<Item = &'a Changed>) -> Result<(), StoreError> {
-    let mut set = connection.prepare_cached(
-        "INSERT OR REPLACE INTO price_approved (item, channel, currency, first_day, last_day, details, withdrawn) \
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, 0)",
-    )?;
     let mut goods = BTreeSet::new();
     for one in changed {
         goods.extend(one.after.iter().chain(&one.before).map(|price| (&price.item, price.currency.code())));
         let Some(price) = &one.after else { continue };
-        let (first, last) = (price.period.from.days(), price.period.until.map_or(NO_END, BusinessDate::days));
-        let details = wire::Price::from(price).encode_to_vec();
-        set.execute(params![price.item, price.channel, price.currency.code(), first, last, details])?;
+        let row = columns! {
+            item: price.item, channel: price.channel, currency: price.currency.code(),
+            first_day: price.period.from.days(), last_day: price.period.until.map_or(NO_END, BusinessDate::days),
+            details: wire::Price::from(price).encode_to_vec(), withdrawn: false,
+        };
+        connection.upsert("price_approved", &["item", "channel", "currency", "first_day", "last_day"], row)?;
     }
     // Earlier withdrawals by one person count too: such a price would otherwise hide the approved one. Its amounts stay those that were approved.
-    let mut withdraw = connection.prepare_cached(
-        "UPDATE price_approved SET withdrawn = 1 WHERE item = ?1 AND currency = ?2 AND (channel, first_day, last_day) IN \
-         (SELECT channel, first_day, last_day FROM price WHERE item = ?1 AND currency = ?2 AND withdrawn = 1)",
-    )?;
+    let sql = "UPDATE price_approved SET withdrawn = 1 WHERE item = ?1 AND currency = ?2 \
+               AND (channel, first_day, last_day) IN \
+               (SELECT channel, first_day, last_day FROM price WHERE item = ?1 AND currency = ?2 AND withdrawn = 1)";
     for (item, currency) in goods {
-        withdraw.execute(params![item, currency])?;
+        connection.execute(sql, params![item, currency])?;
     }
     Ok(())
 }
 
 /// Items after `after` whose number contains a text.
 pub fn items(connection: &Connection, query: &str, after: &str, size: usize) -> Result<Vec<String>, StoreError> {
-    let sql = "SELECT DISTINCT item FROM price WHERE item > ?1 AND withdrawn = 0 AND instr(lower(item), lower(?2)) > 0 \
+    let sql = "SELECT DISTINCT item FROM price WHERE item > ?1 AND withdrawn = 0 AND lower(item) LIKE ?2 ESCAPE '!' \
                ORDER BY item LIMIT ?3";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map(params![after, query.trim(), signed(size as u64)], |row| row.get(0))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all(sql, params![after, containing(query.trim()), size])
 }
 
 /// Currency of the price that changed last; `None`: the list is empty.
 pub fn last_currency(connection: &Connection) -> Result<Option<String>, StoreError> {
-    let sql = "SELECT currency FROM price ORDER BY history DESC LIMIT 1";
-    Ok(connection.prepare_cached(sql)?.query_row([], |row| row.get(0)).optional()?)
+    connection.optional("SELECT currency FROM price ORDER BY history DESC LIMIT 1", params![])
 }
 
 /// Puts changed prices into the list, under the change that they belong to.
 pub fn put(connection: &Connection, change: i64, changed: &[Changed]) -> Result<(), StoreError> {
-    let mut note =
-        connection.prepare_cached("INSERT INTO price_history (change, item, difference) VALUES (?1, ?2, ?3)")?;
-    let mut set = connection.prepare_cached(
-        "INSERT OR REPLACE INTO price (item, channel, currency, first_day, last_day, details, history, withdrawn) \
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
-    )?;
     for one in changed {
         let Some(price) = one.after.as_ref().or(one.before.as_ref()) else { continue };
-        note.execute(params![change, price.item, wire::PriceDifference::from(one).encode_to_vec()])?;
-        let history = connection.last_insert_rowid();
-        set.execute(params![
-            price.item,
-            price.channel,
-            price.currency.code(),
-            price.period.from.days(),
-            price.period.until.map_or(NO_END, BusinessDate::days),
-            wire::Price::from(price).encode_to_vec(),
-            history,
-            one.after.is_none(),
-        ])?;
+        let sql = "INSERT INTO price_history (change, item, difference) VALUES (?1, ?2, ?3) RETURNING number";
+        let difference = wire::PriceDifference::from(one).encode_to_vec();
+        let history: i64 = connection.one(sql, params![change, price.item, difference])?;
+        let row = columns! {
+            item: price.item, channel: price.channel, currency: price.currency.code(),
+            first_day: price.period.from.days(), last_day: price.period.until.map_or(NO_END, BusinessDate::days),
+            details: wire::Price::from(price).encode_to_vec(), history, withdrawn: one.after.is_none(),
+        };
+        connection.upsert("price", &["item", "channel", "currency", "first_day", "last_day"], row)?;
     }
     Ok(())
 }
 
 /// A change with its number, and the request that it came from.
-pub struct Kept {
+pub struct PriceChangeRow {
     pub number: i64,
     pub change: wire::PriceChange,
     pub request: Vec<u8>,
     pub digest: Vec<u8>,
 }
 
-/// Place, details, request and digest of a change.
-type Columns = (i64, Vec<u8>, Vec<u8>, Vec<u8>);
-
-fn kept(row: &Row<'_>) -> rusqlite::Result<Columns> {
-    Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?))
-}
-
-fn known((number, details, request, digest): Columns) -> Result<Kept, StoreError> {
-    Ok(Kept { number, change: read(&details)?, request, digest })
-}
+from_row! { |row| PriceChangeRow { number, change: row.message("details")?, request, digest } }
 
 /// Digest of a request's content.
 pub fn digest_of(request: &wire::ChangePricesRequest) -> Vec<u8> {
     digest(&SHA256, &request.encode_to_vec()).as_ref().to_vec()
 }
 
-pub fn find(connection: &Connection, change_id: &str) -> Result<Option<Kept>, StoreError> {
-    let sql = "SELECT number, details, request, digest FROM price_change WHERE change_id = ?1";
-    connection.prepare_cached(sql)?.query_row([change_id], kept).optional()?.map(known).transpose()
+pub fn find(connection: &Connection, change_id: &str) -> Result<Option<PriceChangeRow>, StoreError> {
+    connection.optional("SELECT * FROM price_change WHERE change_id = ?1", params![change_id])
 }
 
 /// Adds a change with its request's digest, and returns the change's number. `waiting`: the request, while a second person has to decide.
@@ -228,22 +197,16 @@ pub fn add(
     waiting: Option<&wire::ChangePricesRequest>,
 ) -> Result<i64, StoreError> {
     let kept = waiting.map(Message::encode_to_vec).unwrap_or_default();
-    let sql = "INSERT INTO price_change (change_id, state, details, request, digest) VALUES (?1, ?2, ?3, ?4, ?5)";
-    connection.prepare_cached(sql)?.execute(params![
-        change.change_id,
-        change.state,
-        change.encode_to_vec(),
-        kept,
-        digest
-    ])?;
-    Ok(connection.last_insert_rowid())
+    let sql = "INSERT INTO price_change (change_id, state, details, request, digest) VALUES (?1, ?2, ?3, ?4, ?5) \
+               RETURNING number";
+    connection.one(sql, params![change.change_id, change.state, change.encode_to_vec(), kept, digest])
 }
 
 /// Notes the decision about a change.
 pub fn decide(connection: &Connection, change: &wire::PriceChange) -> Result<(), StoreError> {
-    let sql = "UPDATE price_change SET state = ?2, details = ?3, request = x'' WHERE change_id = ?1";
-    connection.prepare_cached(sql)?.execute(params![change.change_id, change.state, change.encode_to_vec()])?;
-    Ok(())
+    let (details, request) = (change.encode_to_vec(), Vec::<u8>::new());
+    let row = columns! { change_id: change.change_id, state: change.state, details, request };
+    connection.update("price_change", &["change_id"], row)
 }
 
 /// Changes before a number, the latest first, each with its number; state 0: any.
@@ -255,11 +218,7 @@ pub fn changes(
 ) -> Result<Vec<(i64, wire::PriceChange)>, StoreError> {
     let sql = "SELECT number, details FROM price_change WHERE number < ?1 AND (?2 = 0 OR state = ?2) \
                ORDER BY number DESC LIMIT ?3";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map(params![before, state, signed(size as u64)], |row| {
-        Ok((row.get::<_, i64>(0)?, row.get::<_, Vec<u8>>(1)?))
-    })?;
-    rows.map(|row| row.map_err(StoreError::from).and_then(|(number, details)| Ok((number, read(&details)?)))).collect()
+    connection.all_with(sql, params![before, state, size], |row| Ok((row.get("number")?, row.message("details")?)))
 }
 
 /// Prices that a change changed.
@@ -269,27 +228,16 @@ pub fn differences(
     size: usize,
 ) -> Result<Vec<wire::PriceDifference>, StoreError> {
     let sql = "SELECT difference FROM price_history WHERE change = ?1 ORDER BY number LIMIT ?2";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map(params![change, signed(size as u64)], |row| row.get::<_, Vec<u8>>(0))?;
-    rows.map(|row| read(&row?)).collect()
+    connection.all_with(sql, params![change, size], |row| row.message("difference"))
 }
 
 /// The last changes of an item's prices, the latest first.
 pub fn history(connection: &Connection, item: &str, size: usize) -> Result<Vec<wire::PriceEvent>, StoreError> {
     let sql = "SELECT difference, details FROM price_history JOIN price_change ON price_change.number = change \
                WHERE item = ?1 ORDER BY price_history.number DESC LIMIT ?2";
-    let mut statement = connection.prepare_cached(sql)?;
-    let mut rows = statement.query(params![item, signed(size as u64)])?;
-    let mut events = Vec::new();
-    while let Some(row) = rows.next()? {
-        let change: wire::PriceChange = read(&row.get::<_, Vec<u8>>(1)?)?;
-        events.push(wire::PriceEvent {
-            difference: Some(read(&row.get::<_, Vec<u8>>(0)?)?),
-            time_ms: change.decided_time_ms.max(change.time_ms),
-            by: change.by,
-            reason: change.reason,
-            decided_by: change.decided_by,
-        });
-    }
-    Ok(events)
+    connection.all_with(sql, params![item, size], |row| {
+        let wire::PriceChange { time_ms, decided_time_ms, by, reason, decided_by, .. } = row.message("details")?;
+        let difference = Some(row.message("difference")?);
+        Ok(wire::PriceEvent { difference, time_ms: decided_time_ms.max(time_ms), by, reason, decided_by })
+    })
 }

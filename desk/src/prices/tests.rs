@@ -1,6 +1,5 @@
 //! Tests of the price list against its tables: changes, second-person approval, order holds and sites.
 
-use rusqlite::Connection;
 use stockmesh_proto::common::v1::{HoldReason, LinePrice, Order, OrderHold, OrderLine, StockKey};
 use stockmesh_proto::desk::v1 as wire;
 use stockmesh_proto::entry::Head;
@@ -13,7 +12,7 @@ use tempfile::TempDir;
 use super::change::{decide, take};
 use super::holds::{Due, Told, begin, finish};
 use super::{sites, tables};
-use crate::store::{Stop, Store, rebuild, take_entries};
+use crate::store::{Connection, Stop, Store, rebuild, take_entries};
 
 struct Shop {
     dir: TempDir,
@@ -275,7 +274,7 @@ fn a_limit_that_is_set_later_starts_from_the_list_of_that_day() {
 
     // So does the file of a release that kept no approved prices.
     shop.connection().execute_batch("DROP TABLE price_approved").unwrap();
-    shop.connection().execute_batch(tables::TABLES[1]).unwrap();
+    shop.connection().execute_batch(tables::MIGRATIONS[1]).unwrap();
     assert!(!waits(&shop, price("MUG", "", 380), "2026-12-04"));
     assert!(waits(&shop, price("MUG", "", 350), "2026-12-05"));
 }

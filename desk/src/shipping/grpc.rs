@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use rusqlite::{Connection, params};
 use stockmesh_proto::desk::v1::parcel_service_server::ParcelService;
 use stockmesh_proto::desk::v1::{
     CloseParcelProblemRequest, CloseParcelProblemResponse, ListParcelsRequest, ListParcelsResponse, Parcel,
@@ -18,7 +17,7 @@ use super::tables::{self, State};
 use super::track;
 use crate::capability::Desk;
 use crate::orders;
-use crate::store::{Stop, note, signed};
+use crate::store::{Connection, Stop, audit, params};
 
 /// Kind of the list's page tokens.
 const PARCELS: &str = "parcels";
@@ -32,7 +31,7 @@ fn refused(reject: Reject) -> Status {
 
 fn find(connection: &Connection, number: u64) -> Result<tables::Parcel, Stop> {
     let unknown = || Reject::new(Reason::UnknownParcel, format!("no parcel has number {number}")).field("number");
-    Ok(tables::numbered(connection, signed(number))?.ok_or_else(unknown)?)
+    Ok(tables::numbered(connection, i64::try_from(number).unwrap_or(i64::MAX))?.ok_or_else(unknown)?)
 }
 
 fn list(connection: &Connection, request: &ListParcelsRequest, size: usize) -> Result<ListParcelsResponse, Stop> {
@@ -41,8 +40,8 @@ fn list(connection: &Connection, request: &ListParcelsRequest, size: usize) -> R
         tables::in_trouble(connection, &request.order_id, before, size)?
     } else {
         let of = if request.order_id.is_empty() { "?1 = ''" } else { "order_id = ?1" };
-        let condition = format!("{of} AND number < ?2 ORDER BY number DESC LIMIT ?3");
-        tables::parcels(connection, &condition, params![request.order_id, before, signed(size as u64)])?
+        let sql = format!("SELECT * FROM parcel WHERE {of} AND number < ?2 ORDER BY number DESC LIMIT ?3");
+        connection.all(&sql, params![request.order_id, before, size])?
     };
     if found.is_empty() {
         orders::check_known(connection, &request.order_id)?;
@@ -61,7 +60,7 @@ impl Handlers {
     /// Logs an action on a parcel, and returns the updated parcel.
     async fn done(&self, by: Principal, action: &'static str, number: u64) -> Result<Parcel, Status> {
         let work = move |connection: &Connection| {
-            note(connection, &by, action, &number.to_string())?;
+            audit::record(connection, &by, action, &number.to_string())?;
             Ok(tables::view(connection, find(connection, number)?)?)
         };
         self.0.writer.run(work).await.map_err(refused)

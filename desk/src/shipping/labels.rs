@@ -7,7 +7,6 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::shipping::{promised_day, sscc};
 use stockmesh_desk_core::story::Told;
 use stockmesh_proto::desk::v1::{CustomerDetails, ParcelLabel, RequestLabelRequest, RequestLabelResponse};
@@ -16,7 +15,7 @@ use stockmesh_types::{BusinessDate, OrderId, Reason, Reject};
 use super::carrier::{Bought, Carrier, Consignment, Files, Gateway, Trouble};
 use super::tables::{self, Parcel, State};
 use crate::keys::random;
-use crate::store::{Stop, StoreError, damaged};
+use crate::store::{Connection, Stop, StoreError, damaged};
 use crate::writer::Writer;
 
 /// A node's label request, with the desk's data about the order.

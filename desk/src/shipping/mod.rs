@@ -26,7 +26,6 @@ mod track;
 use std::sync::Arc;
 
 use axum::Router;
-use rusqlite::Connection;
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::story::Track;
 use stockmesh_proto::coordinator::v1::NetworkException;
@@ -40,7 +39,7 @@ use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk, Work};
-use crate::store::{Arrived, StoreError};
+use crate::store::{Arrived, Connection, StoreError};
 use crate::web::locale::Locale;
 use crate::{customers, orders};
 use labels::{Question, answer, days_left};
@@ -110,15 +109,15 @@ impl Capability for Shipping {
         "shipping"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        tables::TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        tables::MIGRATIONS
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
         matches!(fact, Fact::ReturnReceived(_)) && about(participant, fact).is_some()
     }
 
-    fn take(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
         match arrived.fact {
             Fact::ReturnReceived(back) => tables::came_back(connection, &back.order_id, arrived.body.time_ms),
             _ => Ok(()),
@@ -126,8 +125,8 @@ impl Capability for Shipping {
     }
 
     /// Parcels and tracking data are not derived from facts, so they stay.
-    fn forget(&self, connection: &Connection) -> Result<(), StoreError> {
-        Ok(connection.execute_batch("DELETE FROM parcel_back")?)
+    fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
+        connection.execute_batch("DELETE FROM parcel_back")
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

@@ -13,6 +13,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::{tables, track};
 use crate::capability::Desk;
+use crate::store::Connection;
 use crate::web::problem::{Wants, refuse};
 
 /// Maximum size of an event, bytes.
@@ -37,7 +38,7 @@ async fn take_event(desk: &Desk, request: Request) -> Result<(), Reject> {
     let body = body.map_err(|_| Reject::new(Reason::TextTooLong, "the event is too long, or broke off"))?;
     let Some((reference, told)) = carrier.news(&signature, &body)? else { return Ok(()) };
     let (name, look_ms) = (carrier.name(), now_ms() + carrier.interval_ms(told.delivery));
-    let work = move |connection: &rusqlite::Connection| {
+    let work = move |connection: &Connection| {
         // A parcel that another system sent by the same account.
         let Some(parcel) = tables::by_reference(connection, name, &reference)? else { return Ok(()) };
         Ok(track::hear(connection, &parcel, &told, look_ms)?)

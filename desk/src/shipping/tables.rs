@@ -1,14 +1,13 @@
 //! Rows of parcels and of their scans. Nothing in them is personal: names and addresses go to the carrier, and stay out of here.
 
-use rusqlite::{Connection, Row, params};
 use stockmesh_desk_core::shipping::{Delivery, Scan};
 use stockmesh_desk_core::story::Track;
 use stockmesh_proto::desk::v1 as api;
 use stockmesh_types::ExceptionCode;
 
-use crate::store::{StoreError, damaged, signed, unsigned};
+use crate::store::{Connection, StoreError, columns, from_row, params};
 
-pub(super) const TABLES: &[&str] = &["
+pub(super) const MIGRATIONS: &[&str] = &["
 -- Parcels for which nodes asked for a carrier's label.
 CREATE TABLE parcel (
     number INTEGER PRIMARY KEY,
@@ -116,9 +115,6 @@ pub struct Parcel {
     pub created_ms: i64,
 }
 
-const COLUMNS: &str = "number, node, shipment_id, order_id, weight_grams, state, provider, reference, carrier, service, \
-    tracking, url, coalesce(sscc, ''), delivery, delivery_ms, expected_date, updated_ms, trouble, closed, look_ms, created_ms";
-
 /// SQL condition for parcels that wait for a person. A returned parcel is settled once goods have come back, and a refused parcel is packed again
 /// under another number.
 const IN_TROUBLE: &str = "closed = 0 AND (state = 'refused' OR delivery IN ('returning', 'lost')) AND NOT (delivery = 'returning' \
@@ -131,56 +127,23 @@ pub fn tracking_key(text: &str) -> String {
     text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase).collect()
 }
 
-fn parcel(row: &Row<'_>) -> Result<Parcel, StoreError> {
-    let (state, delivery): (String, String) = (row.get(5)?, row.get(13)?);
-    let state = State::ALL.into_iter().find(|known| known.word() == state);
-    Ok(Parcel {
-        number: row.get(0)?,
-        node: row.get(1)?,
-        shipment_id: row.get(2)?,
-        order_id: row.get(3)?,
-        weight_grams: row.get(4)?,
-        state: state.ok_or_else(|| damaged("a parcel has no known state"))?,
-        provider: row.get(6)?,
-        reference: row.get(7)?,
-        carrier: row.get(8)?,
-        service: row.get(9)?,
-        tracking: row.get(10)?,
-        url: row.get(11)?,
-        sscc: row.get(12)?,
-        delivery: Delivery::from_word(&delivery).ok_or_else(|| damaged("a parcel is at no known place"))?,
-        delivery_ms: row.get(14)?,
-        expected_date: row.get(15)?,
-        updated_ms: row.get(16)?,
-        trouble: row.get(17)?,
-        closed: row.get(18)?,
-        look_ms: row.get(19)?,
-        created_ms: row.get(20)?,
-    })
-}
-
-/// Parcels that a condition picks.
-pub fn parcels(
-    connection: &Connection,
-    condition: &str,
-    values: impl rusqlite::Params,
-) -> Result<Vec<Parcel>, StoreError> {
-    let mut statement = connection.prepare_cached(&format!("SELECT {COLUMNS} FROM parcel WHERE {condition}"))?;
-    let (mut rows, mut found) = (statement.query(values)?, Vec::new());
-    while let Some(row) = rows.next()? {
-        found.push(parcel(row)?);
-    }
-    Ok(found)
-}
+from_row! { |row| Scan { time_ms, delivery: row.parse("delivery", Delivery::from_word)?, text } }
+from_row! { |row| Parcel {
+    number, node, shipment_id, order_id, weight_grams, provider, reference, carrier, service, tracking, url,
+    delivery_ms, expected_date, updated_ms, trouble, closed, look_ms, created_ms,
+    state: row.parse("state", |word| State::ALL.into_iter().find(|state| state.word() == word))?,
+    sscc: row.get::<Option<String>>("sscc")?.unwrap_or_default(),
+    delivery: row.parse("delivery", Delivery::from_word)?,
+} }
 
 /// The parcel with a number.
 pub fn numbered(connection: &Connection, number: i64) -> Result<Option<Parcel>, StoreError> {
-    Ok(parcels(connection, "number = ?1", [number])?.pop())
+    connection.optional("SELECT * FROM parcel WHERE number = ?1", params![number])
 }
 
 /// The parcel of a node's shipment.
 pub fn of_shipment(connection: &Connection, node: &str, shipment_id: &str) -> Result<Option<Parcel>, StoreError> {
-    Ok(parcels(connection, "node = ?1 AND shipment_id = ?2", [node, shipment_id])?.pop())
+    connection.optional("SELECT * FROM parcel WHERE node = ?1 AND shipment_id = ?2", params![node, shipment_id])
 }
 
 /// Whether a carrier refused a parcel of an order that was not packed again since.
@@ -188,26 +151,25 @@ pub fn of_shipment(connection: &Connection, node: &str, shipment_id: &str) -> Re
 /// # Errors
 /// See [`StoreError`].
 pub fn is_refused(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
-    let condition = format!("order_id = ?1 AND state = 'refused' AND {IN_TROUBLE}");
-    Ok(!parcels(connection, &condition, [order_id])?.is_empty())
+    let sql = format!("SELECT 1 FROM parcel WHERE order_id = ?1 AND state = 'refused' AND {IN_TROUBLE}");
+    connection.exists(&sql, params![order_id])
 }
 
 /// Adds a parcel, and gives its number.
 pub fn add(connection: &Connection, parcel: &Parcel) -> Result<i64, StoreError> {
-    let sql = "INSERT INTO parcel (node, shipment_id, order_id, weight_grams, state, provider, reference, carrier, service, tracking, \
-               tracking_key, url, sscc, delivery, delivery_ms, expected_date, updated_ms, trouble, closed, created_ms) \
-               VALUES (?1, ?2, ?3, ?4, 'waiting', ?5, '', '', '', '', '', '', ?6, 'announced', 0, '', 0, '', 0, ?7)";
+    let sql = "INSERT INTO parcel (node, shipment_id, order_id, weight_grams, state, provider, reference, carrier, \
+               service, tracking, tracking_key, url, sscc, delivery, delivery_ms, expected_date, updated_ms, trouble, \
+               closed, created_ms) \
+               VALUES (?1, ?2, ?3, ?4, 'waiting', ?5, '', '', '', '', '', '', ?6, 'announced', 0, '', 0, '', 0, ?7) \
+               RETURNING number";
     let Parcel { node, shipment_id, order_id, weight_grams, provider, sscc, created_ms, .. } = parcel;
     let sscc = Some(sscc).filter(|sscc| !sscc.is_empty());
-    let row = params![node, shipment_id, order_id, weight_grams, provider, sscc, created_ms];
-    connection.prepare_cached(sql)?.execute(row)?;
-    Ok(connection.last_insert_rowid())
+    connection.one(sql, params![node, shipment_id, order_id, weight_grams, provider, sscc, created_ms])
 }
 
 /// Whether a parcel has this SSCC.
 pub fn has_sscc(connection: &Connection, sscc: &str) -> Result<bool, StoreError> {
-    let sql = "SELECT EXISTS (SELECT 1 FROM parcel WHERE sscc = ?1)";
-    Ok(connection.prepare_cached(sql)?.query_row([sscc], |row| row.get(0))?)
+    connection.exists("SELECT 1 FROM parcel WHERE sscc = ?1", params![sscc])
 }
 
 /// Writes a parcel's mutable fields.
@@ -235,52 +197,25 @@ pub fn update(connection: &Connection, parcel: &Parcel) -> Result<(), StoreError
         look_ms,
         created_ms: _,
     } = parcel;
-    let sql = "UPDATE parcel SET weight_grams = ?2, state = ?3, provider = ?4, reference = ?5, carrier = ?6, service = ?7, tracking = ?8, \
-               tracking_key = ?9, url = ?10, delivery = ?11, delivery_ms = ?12, expected_date = ?13, updated_ms = ?14, trouble = ?15, \
-               closed = ?16, look_ms = ?17 WHERE number = ?1";
-    connection.prepare_cached(sql)?.execute(params![
-        number,
-        weight_grams,
-        state.word(),
-        provider,
-        reference,
-        carrier,
-        service,
-        tracking,
-        tracking_key(tracking),
-        url,
-        delivery.word(),
-        delivery_ms,
-        expected_date,
-        updated_ms,
-        trouble,
-        closed,
-        look_ms,
-    ])?;
-    Ok(())
+    let row = columns! {
+        number, weight_grams, state: state.word(), provider, reference, carrier, service, tracking,
+        tracking_key: tracking_key(tracking), url, delivery: delivery.word(), delivery_ms, expected_date, updated_ms,
+        trouble, closed, look_ms,
+    };
+    connection.update("parcel", &["number"], row)
 }
 
 /// A parcel's scans, in the order in which they were reported.
 pub fn scans(connection: &Connection, number: i64) -> Result<Vec<Scan>, StoreError> {
-    let sql = "SELECT time_ms, delivery, text FROM parcel_scan WHERE parcel = ?1 ORDER BY place";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map([number], |row| Ok((row.get(0)?, row.get::<_, String>(1)?, row.get(2)?)))?;
-    let mut scans = Vec::new();
-    for row in rows {
-        let (time_ms, delivery, text) = row?;
-        let delivery = Delivery::from_word(&delivery).ok_or_else(|| damaged("a scan is of no known kind"))?;
-        scans.push(Scan { time_ms, delivery, text });
-    }
-    Ok(scans)
+    connection.all("SELECT * FROM parcel_scan WHERE parcel = ?1 ORDER BY place", params![number])
 }
 
 /// Replaces a parcel's scans, since carriers report all scans each time.
 pub fn set_scans(connection: &Connection, number: i64, scans: &[Scan]) -> Result<(), StoreError> {
-    connection.prepare_cached("DELETE FROM parcel_scan WHERE parcel = ?1")?.execute([number])?;
-    let sql = "INSERT INTO parcel_scan (parcel, place, time_ms, delivery, text) VALUES (?1, ?2, ?3, ?4, ?5)";
-    let mut insert = connection.prepare_cached(sql)?;
+    connection.execute("DELETE FROM parcel_scan WHERE parcel = ?1", params![number])?;
     for (place, Scan { time_ms, delivery, text }) in (0_i64..).zip(scans) {
-        insert.execute(params![number, place, time_ms, delivery.word(), text])?;
+        connection
+            .insert("parcel_scan", columns! { parcel: number, place, time_ms, delivery: delivery.word(), text })?;
     }
     Ok(())
 }
@@ -288,9 +223,8 @@ pub fn set_scans(connection: &Connection, number: i64, scans: &[Scan]) -> Result
 /// Records that goods of an order came back to a site.
 pub fn came_back(connection: &Connection, order_id: &str, time_ms: i64) -> Result<(), StoreError> {
     let sql = "INSERT INTO parcel_back (order_id, time_ms) VALUES (?1, ?2) \
-               ON CONFLICT (order_id) DO UPDATE SET time_ms = max(time_ms, excluded.time_ms)";
-    connection.prepare_cached(sql)?.execute(params![order_id, time_ms])?;
-    Ok(())
+               ON CONFLICT (order_id) DO UPDATE SET time_ms = ?2 WHERE parcel_back.time_ms < ?2";
+    connection.execute(sql, params![order_id, time_ms])
 }
 
 /// Code and description of a parcel's exception, even if a person closed it.
@@ -316,20 +250,22 @@ pub fn in_trouble(
     before: i64,
     size: usize,
 ) -> Result<Vec<Parcel>, StoreError> {
-    let condition = format!("{IN_TROUBLE} AND ?1 IN ('', order_id) AND number < ?2 ORDER BY number DESC LIMIT ?3");
-    parcels(connection, &condition, params![order_id, before, signed(size as u64)])
+    let sql = format!(
+        "SELECT * FROM parcel WHERE {IN_TROUBLE} AND ?1 IN ('', order_id) AND number < ?2 ORDER BY number DESC LIMIT ?3"
+    );
+    connection.all(&sql, params![order_id, before, size])
 }
 
 /// Whether the exception of a parcel is open.
 fn is_in_trouble(connection: &Connection, number: i64) -> Result<bool, StoreError> {
-    let sql = format!("SELECT EXISTS (SELECT 1 FROM parcel WHERE number = ?1 AND {IN_TROUBLE})");
-    Ok(connection.prepare_cached(&sql)?.query_row([number], |row| row.get(0))?)
+    connection.exists(&format!("SELECT 1 FROM parcel WHERE number = ?1 AND {IN_TROUBLE}"), params![number])
 }
 
 /// Tracking data of an order's parcels, for its story.
 pub fn tracks(connection: &Connection, order_id: &str) -> Result<Vec<Track>, StoreError> {
     let mut tracks = Vec::new();
-    for parcel in parcels(connection, "order_id = ?1 AND state != 'voided' ORDER BY number", [order_id])? {
+    let sql = "SELECT * FROM parcel WHERE order_id = ?1 AND state != 'voided' ORDER BY number";
+    for parcel in connection.all::<Parcel, _>(sql, params![order_id])? {
         let is_open = is_in_trouble(connection, parcel.number)?;
         let problem = problem(&parcel).filter(|_| is_open).map(|(_, text)| text).unwrap_or_default();
         let scans = scans(connection, parcel.number)?;
@@ -353,15 +289,12 @@ pub fn tracks(connection: &Connection, order_id: &str) -> Result<Vec<Track>, Sto
 /// Orders with a parcel of this tracking number.
 pub fn orders_with(connection: &Connection, tracking: &str) -> Result<Vec<String>, StoreError> {
     let sql = "SELECT DISTINCT order_id FROM parcel WHERE tracking_key = ?1 AND tracking_key != ''";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map([tracking_key(tracking)], |row| row.get(0))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all(sql, params![tracking_key(tracking)])
 }
 
 /// Number of parcels whose label request the carrier has not answered.
 pub fn waiting(connection: &Connection) -> Result<u64, StoreError> {
-    let sql = "SELECT count(*) FROM parcel WHERE state = 'waiting'";
-    Ok(unsigned(connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?))
+    connection.one("SELECT count(*) FROM parcel WHERE state = 'waiting'", params![])
 }
 
 /// The API view of a parcel.
@@ -370,7 +303,7 @@ pub fn view(connection: &Connection, parcel: Parcel) -> Result<api::Parcel, Stor
     let is_open = code.is_some() && is_in_trouble(connection, parcel.number)?;
     let has_label = !parcel.tracking.is_empty();
     Ok(api::Parcel {
-        number: unsigned(parcel.number),
+        number: parcel.number.unsigned_abs(),
         node: parcel.node,
         shipment_id: parcel.shipment_id,
         order_id: parcel.order_id,
@@ -391,11 +324,11 @@ pub fn view(connection: &Connection, parcel: Parcel) -> Result<api::Parcel, Stor
 
 /// The latest parcel that a carrier knows by a reference.
 pub fn by_reference(connection: &Connection, provider: &str, reference: &str) -> Result<Option<Parcel>, StoreError> {
-    let condition = "reference = ?2 AND reference != '' AND provider = ?1 ORDER BY number";
-    Ok(parcels(connection, condition, [provider, reference])?.pop())
+    let sql = "SELECT * FROM parcel WHERE reference = ?2 AND reference != '' AND provider = ?1 ORDER BY number";
+    Ok(connection.all(sql, params![provider, reference])?.pop())
 }
 
 /// Parcels that are due for a tracking poll.
 pub fn due(connection: &Connection, now_ms: i64, size: usize) -> Result<Vec<Parcel>, StoreError> {
-    parcels(connection, "look_ms <= ?1 ORDER BY look_ms LIMIT ?2", params![now_ms, signed(size as u64)])
+    connection.all("SELECT * FROM parcel WHERE look_ms <= ?1 ORDER BY look_ms LIMIT ?2", params![now_ms, size])
 }

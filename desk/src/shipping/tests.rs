@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rusqlite::Connection;
 use stockmesh_desk_core::shipping::{Delivery, Tracked};
 use stockmesh_proto::desk::v1::{Event, ParcelLabel, RequestLabelRequest, RequestLabelResponse};
 use stockmesh_types::{ExceptionCode, Reason, Reject};
@@ -17,7 +16,7 @@ use super::labels::{Question, answer};
 use super::tables::{self, State};
 use super::{problems, track};
 use crate::readers::Readers;
-use crate::store::{FILE_NAME, Store};
+use crate::store::{Connection, FILE_NAME, Row, Store, params};
 use crate::writer::{self, Writer};
 
 const MINUTE: i64 = 60_000;
@@ -216,9 +215,8 @@ async fn events_that_come_twice_and_late_change_nothing() {
     assert_eq!((parcel.delivery, parcel.look_ms, parcel.state), (Delivery::Delivered, None, State::Labelled));
     let log = desk.read(|connection| {
         let sql = "SELECT type, subject, data FROM event ORDER BY number";
-        let mut statement = connection.prepare(sql).unwrap();
-        let rows = statement.query_map([], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?))).unwrap();
-        rows.collect::<Result<Vec<(String, String, Vec<u8>)>, _>>().unwrap()
+        let read = |row: &Row<'_>| Ok((row.get("type")?, row.get("subject")?, row.get("data")?));
+        connection.all_with::<(String, String, Vec<u8>)>(sql, params![], read).unwrap()
     });
     let log = log.await;
     let kinds: Vec<_> = log.iter().map(|(kind, subject, _)| (kind.as_str(), subject.as_str())).collect();
@@ -250,10 +248,7 @@ async fn a_parcel_that_is_delivered_to_its_sender_stays_returned() {
     assert_eq!((parcel.delivery, parcel.look_ms), (Delivery::Returning, None));
     assert_eq!(desk.read(|connection| problems(connection, 10).unwrap()).await.len(), 1);
     let sql = "SELECT count(*) FROM event WHERE type = 'shipment.delivered'";
-    assert_eq!(
-        desk.read(move |connection| connection.query_row(sql, [], |row| row.get::<_, i64>(0))).await.unwrap(),
-        0
-    );
+    assert_eq!(desk.read(move |connection| connection.one::<u64, _>(sql, params![])).await.unwrap(), 0);
 }
 
 #[tokio::test]

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use rusqlite::Connection;
 use stockmesh_desk_core::shipping::{Delivery, Tracked, turns};
 use stockmesh_proto::desk::v1::DeliveryData;
 use stockmesh_proto::desk::v1::event::Data;
@@ -19,7 +18,7 @@ use super::carrier::{Carrier, Trouble};
 use super::tables::{self, Parcel, State, due, set_scans, update};
 use crate::capability::Desk;
 use crate::orders;
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 use crate::webhooks;
 
 /// Interval for finding parcels that are due.

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use rusqlite::Connection;
 use stockmesh_proto::desk::v1::shop_service_server::ShopService;
 use stockmesh_proto::desk::v1::{
     CloseShopProblemRequest, CloseShopProblemResponse, ListShopOrdersRequest, ListShopOrdersResponse, ListShopsRequest,
@@ -16,9 +15,9 @@ use stockmesh_types::{Principal, Reason, Reject};
 use tonic::{Request, Response, Status};
 
 use super::Door;
-use super::tables::{self, Kept, NEVER};
+use super::tables::{self, NEVER, ShopOrderRow};
 use crate::capability::Desk;
-use crate::store::{Stop, note};
+use crate::store::{Connection, Stop, audit};
 
 /// Kind of the list's page tokens.
 const ORDERS: &str = "shop-orders";
@@ -30,7 +29,7 @@ fn refused(reject: Reject) -> Status {
     to_status(&reject)
 }
 
-fn view(order: &Kept) -> ShopOrder {
+fn view(order: &ShopOrderRow) -> ShopOrder {
     ShopOrder {
         shop: order.shop.clone(),
         id: order.id.clone(),
@@ -42,7 +41,7 @@ fn view(order: &Kept) -> ShopOrder {
     }
 }
 
-fn find(connection: &Connection, shop: &str, id: &str) -> Result<Kept, Stop> {
+fn find(connection: &Connection, shop: &str, id: &str) -> Result<ShopOrderRow, Stop> {
     let unknown = || {
         let message = format!("shop {shop:?} has no order {id:?} that the desk knows");
         Reject::new(Reason::UnknownOrder, message).field("order_id")
@@ -70,13 +69,13 @@ impl Handlers {
         by: Principal,
         action: &'static str,
         (name, id): (String, String),
-        change: impl FnOnce(&mut Kept) + Send + 'static,
+        change: impl FnOnce(&mut ShopOrderRow) + Send + 'static,
     ) -> Result<ShopOrder, Status> {
         let work = move |connection: &Connection| {
             let mut order = find(connection, &name, &id)?;
             change(&mut order);
             tables::update(connection, &order)?;
-            note(connection, &by, action, &format!("{name} {id}"))?;
+            audit::record(connection, &by, action, &format!("{name} {id}"))?;
             Ok(view(&order))
         };
         self.0.writer.run(work).await.map_err(refused)
@@ -120,7 +119,7 @@ impl ShopService for Handlers {
     ) -> Result<Response<RetryShopOrderResponse>, Status> {
         let by = self.by(&request)?;
         let RetryShopOrderRequest { shop, order_id } = request.into_inner();
-        let retry = |order: &mut Kept| order.due_ms = 0;
+        let retry = |order: &mut ShopOrderRow| order.due_ms = 0;
         let order = self.change(by, "shop_order.retried", (shop, order_id), retry).await?;
         Ok(Response::new(RetryShopOrderResponse { order: Some(order) }))
     }
@@ -132,7 +131,7 @@ impl ShopService for Handlers {
         let by = self.by(&request)?;
         let CloseShopProblemRequest { shop, order_id } = request.into_inner();
         // It opens again when something else goes wrong.
-        let close = |order: &mut Kept| {
+        let close = |order: &mut ShopOrderRow| {
             if !order.trouble.is_empty() {
                 (order.closed, order.due_ms) = (true, NEVER);
             }

@@ -25,7 +25,6 @@ pub use tables::has_order;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use rusqlite::Connection;
 use stockmesh_proto::desk::v1::shop_service_server::ShopServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::Caller;
@@ -36,7 +35,7 @@ use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk, Work};
-use crate::store::{Arrived, StoreError};
+use crate::store::{Arrived, Connection, StoreError};
 use port::{Settings, Shop, ShopError};
 
 /// How long a shop must be unreachable to raise an exception, milliseconds.
@@ -123,15 +122,15 @@ impl Capability for Shops {
         "shops"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        tables::TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        tables::MIGRATIONS
     }
 
     fn uses(&self, _: &str, fact: &Fact) -> bool {
         matches!(fact, Fact::OrderLineCancelled(_) | Fact::ShipmentDispatched(_) | Fact::RefundCommitted(_))
     }
 
-    fn take(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
         match arrived.fact {
             Fact::OrderLineCancelled(of) => tables::note_news(connection, &of.order_id),
             Fact::ShipmentDispatched(of) => tables::note_news(connection, &of.order_id),
@@ -141,7 +140,7 @@ impl Capability for Shops {
     }
 
     /// Shops' orders are not derived from facts, so they stay and are checked again.
-    fn forget(&self, connection: &Connection) -> Result<(), StoreError> {
+    fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
         tables::look_at_all(connection)
     }
 

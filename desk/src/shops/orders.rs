@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::stream::{self, StreamExt};
-use rusqlite::Connection;
 use stockmesh_desk_core::shops::{InShop, Next, ShopCancelled, Sold, next};
 use stockmesh_desk_core::story::Words;
 use stockmesh_formats::orders::Person;
@@ -27,13 +26,13 @@ use stockmesh_types::{Reason, Reject, Terms};
 use tonic::Status;
 
 use super::port::{Changed, Placed, State, Trouble};
-use super::tables::{self, Cancelling, Kept, NEVER};
+use super::tables::{self, Cancelling, NEVER, ShopOrderRow};
 use super::{Door, sold};
 use crate::capability::Desk;
 use crate::keys::Keys;
 use crate::orders::story_of;
 use crate::payments::claims_of;
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 
 /// Interval at which a shop is asked for changes.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -205,7 +204,7 @@ pub(super) fn onward((since_ms, skip): (i64, usize), changed: &[Changed]) -> (i6
 }
 
 /// Checks an order, and schedules its next check. Returns whether the shop answered.
-async fn look(desk: &Arc<Desk>, door: &Door, mut order: Kept) -> Result<bool, Failure> {
+async fn look(desk: &Arc<Desk>, door: &Door, mut order: ShopOrderRow) -> Result<bool, Failure> {
     let looked = steps(desk, door, &mut order).await;
     let (now, answers) = (now_ms(), !matches!(looked, Err(Failure::Shop(_))));
     match looked {
@@ -249,13 +248,13 @@ pub(super) fn recheck_ms(tries: u32, due_ms: i64, now_ms: i64) -> i64 {
     if tries == 0 { due_ms } else { due_ms.min(now_ms + PROVIDER_MS) }
 }
 
-async fn keep(desk: &Desk, order: &Kept) -> Result<(), Reject> {
+async fn keep(desk: &Desk, order: &ShopOrderRow) -> Result<(), Reject> {
     let order = order.clone();
     desk.writer.run(move |connection| Ok(tables::update(connection, &order)?)).await
 }
 
 /// Takes steps until the shop and the network agree. Returns the time of the next check; `None`: the shop has no such order.
-async fn steps(desk: &Arc<Desk>, door: &Door, order: &mut Kept) -> Result<Option<i64>, Failure> {
+async fn steps(desk: &Arc<Desk>, door: &Door, order: &mut ShopOrderRow) -> Result<Option<i64>, Failure> {
     for _ in 0..STEPS {
         if order.state == tables::State::Taken && !is_told(desk, order).await? {
             return Ok(Some(now_ms() + SOON_MS));
@@ -277,13 +276,13 @@ async fn steps(desk: &Arc<Desk>, door: &Door, order: &mut Kept) -> Result<Option
 }
 
 /// Whether the facts of an order have arrived.
-async fn is_told(desk: &Desk, order: &Kept) -> Result<bool, Reject> {
+async fn is_told(desk: &Desk, order: &ShopOrderRow) -> Result<bool, Reject> {
     let id = order.order_id.clone();
     desk.readers.read(move |connection| Ok(crate::orders::customer_of(connection, &id)?.is_some())).await
 }
 
 /// Places an order that the network lacks, if the network should ship it. Returns the time of the next check.
-async fn begin(desk: &Arc<Desk>, door: &Door, order: &mut Kept, placed: &Placed) -> Result<i64, Failure> {
+async fn begin(desk: &Arc<Desk>, door: &Door, order: &mut ShopOrderRow, placed: &Placed) -> Result<i64, Failure> {
     order.state = tables::State::New;
     match &placed.state {
         State::Over => {
@@ -311,7 +310,7 @@ async fn begin(desk: &Arc<Desk>, door: &Door, order: &mut Kept, placed: &Placed)
     }
 }
 
-async fn place(desk: &Arc<Desk>, door: &Door, order: &mut Kept, placed: &Placed) -> Result<(), Failure> {
+async fn place(desk: &Arc<Desk>, door: &Door, order: &mut ShopOrderRow, placed: &Placed) -> Result<(), Failure> {
     let request = sold::request(placed, &door.name, &door.settings).map_err(Failure::Order)?;
     // An attempt without an answer may have placed it. Since then the shop may have changed it, or taken its money.
     if !order.lines.is_empty() && is_placed(desk, door, order, placed).await? {
@@ -338,7 +337,7 @@ fn is_about_reservation(status: &Status) -> bool {
     known_reason(status).is_some_and(|reason| reasons.contains(&reason))
 }
 
-async fn is_placed(desk: &Desk, door: &Door, order: &Kept, placed: &Placed) -> Result<bool, Failure> {
+async fn is_placed(desk: &Desk, door: &Door, order: &ShopOrderRow, placed: &Placed) -> Result<bool, Failure> {
     let request = GetOrderRequest { order_id: order.order_id.clone() };
     match ask!(desk, door, OrderServiceClient, get_order, request) {
         Ok(answer) => {
@@ -354,7 +353,7 @@ async fn is_placed(desk: &Desk, door: &Door, order: &Kept, placed: &Placed) -> R
 async fn step(
     desk: &Arc<Desk>,
     door: &Door,
-    order: &mut Kept,
+    order: &mut ShopOrderRow,
     placed: &Placed,
     shop: &InShop,
 ) -> Result<Option<i64>, Failure> {
@@ -393,7 +392,7 @@ async fn step(
 pub(super) fn next_of(
     connection: &Connection,
     keys: &Keys,
-    known: &Kept,
+    known: &ShopOrderRow,
     shop: &InShop,
     recipient: &Person,
 ) -> Result<Next, StoreError> {
@@ -419,7 +418,7 @@ fn is_open(story: &OrderStory) -> bool {
 }
 
 /// Cancels units in the network. If that is refused for good, the goods ship, and a person is told then.
-async fn cancel(desk: &Desk, door: &Door, order: &mut Kept, cancelling: Cancelling) -> Result<(), Failure> {
+async fn cancel(desk: &Desk, door: &Door, order: &mut ShopOrderRow, cancelling: Cancelling) -> Result<(), Failure> {
     let Cancelling { request_id, units, in_all } = cancelling;
     let lines = units.into_iter().map(|(line, quantity)| CancelLine { line, quantity }).collect();
     let request = CancelOrderRequest { request_id, order_id: order.order_id.clone(), lines };

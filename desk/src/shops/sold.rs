@@ -2,18 +2,17 @@
 //! taxes are the shop's.
 
 use prost::Message;
-use rusqlite::Connection;
 use stockmesh_formats::orders::{Paid, Person};
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::desk::v1::PlaceOrderForCustomerRequest;
 use stockmesh_types::{ItemId, OrderId};
 
 use super::port::{Amount, Goods, Placed, Settings};
-use super::tables::Kept;
+use super::tables::ShopOrderRow;
 use crate::customers;
 use crate::files::order::{details, price_of};
 use crate::keys::{Keys, hex};
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 
 /// Longest postal code.
 const MAX_POSTAL_CODE: usize = 16;
@@ -105,7 +104,7 @@ pub fn checksum(recipient: &Person, keys: &Keys) -> String {
 pub fn goes_elsewhere(
     connection: &Connection,
     keys: &Keys,
-    order: &Kept,
+    order: &ShopOrderRow,
     recipient: &Person,
 ) -> Result<bool, StoreError> {
     if order.recipient == checksum(recipient, keys) {

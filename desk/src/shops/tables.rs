@@ -2,15 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use rusqlite::{Connection, OptionalExtension, Row, params};
-
 use super::port::Changed;
-use crate::store::{StoreError, damaged, signed, unsigned};
+use crate::store::{Connection, StoreError, columns, from_row, params, to_json};
 
 /// Due time that means "not until the order changes".
 pub const NEVER: i64 = i64::MAX;
 
-pub const TABLES: &[&str] = &[
+pub const MIGRATIONS: &[&str] = &[
     "
 -- Shops, as far as their orders were read.
 CREATE TABLE shop (
@@ -87,7 +85,7 @@ pub struct Cancelling {
 
 /// An order of a shop.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Kept {
+pub struct ShopOrderRow {
     pub shop: String,
     pub id: String,
     pub order_id: String,
@@ -104,63 +102,26 @@ pub struct Kept {
     pub closed: bool,
 }
 
-const COLUMNS: &str =
-    "shop, id, order_id, state, lines, recipient, asked, request, news, due_ms, tries, failed_ms, trouble, closed";
-
-fn json<T: serde::de::DeserializeOwned>(text: &str) -> Result<T, StoreError> {
-    serde_json::from_str(text).map_err(|error| damaged(&format!("an order of a shop can't be read: {error}")))
-}
-
-fn text(value: &impl serde::Serialize) -> Result<String, StoreError> {
-    serde_json::to_string(value).map_err(|error| damaged(&error.to_string()))
-}
-
-fn kept(row: &Row<'_>) -> Result<Kept, StoreError> {
-    let (state, request): (String, String) = (row.get(3)?, row.get(7)?);
-    Ok(Kept {
-        shop: row.get(0)?,
-        id: row.get(1)?,
-        order_id: row.get(2)?,
-        state: State::from_word(&state).ok_or_else(|| damaged("an order of a shop is in no known state"))?,
-        lines: json(&row.get::<_, String>(4)?)?,
-        recipient: row.get(5)?,
-        asked: json(&row.get::<_, String>(6)?)?,
-        request: if request.is_empty() { None } else { Some(json(&request)?) },
-        news: row.get(8)?,
-        due_ms: row.get(9)?,
-        tries: row.get(10)?,
-        failed_ms: row.get(11)?,
-        trouble: row.get(12)?,
-        closed: row.get(13)?,
-    })
-}
-
-fn orders(connection: &Connection, rest: &str, values: impl rusqlite::Params) -> Result<Vec<Kept>, StoreError> {
-    let sql = format!("SELECT {COLUMNS} FROM shop_order {rest}");
-    let mut statement = connection.prepare_cached(&sql)?;
-    let (mut rows, mut found) = (statement.query(values)?, Vec::new());
-    while let Some(row) = rows.next()? {
-        found.push(kept(row)?);
-    }
-    Ok(found)
-}
+from_row! { |row| ShopOrderRow {
+    shop, id, order_id, recipient, news, due_ms, tries, failed_ms, trouble, closed,
+    state: row.parse("state", State::from_word)?, lines: row.json("lines")?, asked: row.json("asked")?,
+    request: if row.get::<String>("request")?.is_empty() { None } else { row.json("request")? },
+} }
 
 /// Orders that are due, the earliest first.
-pub fn due(connection: &Connection, shop: &str, now_ms: i64, size: usize) -> Result<Vec<Kept>, StoreError> {
-    orders(
-        connection,
-        "WHERE shop = ?1 AND due_ms <= ?2 ORDER BY due_ms LIMIT ?3",
-        params![shop, now_ms, signed(size as u64)],
-    )
+pub fn due(connection: &Connection, shop: &str, now_ms: i64, size: usize) -> Result<Vec<ShopOrderRow>, StoreError> {
+    let sql = "SELECT * FROM shop_order WHERE shop = ?1 AND due_ms <= ?2 ORDER BY due_ms LIMIT ?3";
+    connection.all(sql, params![shop, now_ms, size])
 }
 
 /// An order of a shop, by its id there or in the network.
-pub fn find(connection: &Connection, shop: &str, id: &str) -> Result<Option<Kept>, StoreError> {
-    if let Some(order) = orders(connection, "WHERE shop = ?1 AND id = ?2", [shop, id])?.pop() {
+pub fn find(connection: &Connection, shop: &str, id: &str) -> Result<Option<ShopOrderRow>, StoreError> {
+    let sql = "SELECT * FROM shop_order WHERE shop = ?1 AND id = ?2";
+    if let Some(order) = connection.optional(sql, params![shop, id])? {
         return Ok(Some(order));
     }
-    let in_network = "INDEXED BY shop_order_of WHERE order_id = ?2 AND order_id != '' AND shop = ?1";
-    Ok(orders(connection, in_network, [shop, id])?.pop())
+    let sql = "SELECT * FROM shop_order INDEXED BY shop_order_of WHERE order_id = ?2 AND order_id != '' AND shop = ?1";
+    Ok(connection.all(sql, params![shop, id])?.pop())
 }
 
 /// A page of a shop's orders, after a given order. `problems`: only orders that a person has to look at.
@@ -170,10 +131,10 @@ pub fn list(
     after: &str,
     problems: bool,
     size: usize,
-) -> Result<Vec<Kept>, StoreError> {
+) -> Result<Vec<ShopOrderRow>, StoreError> {
     let which = if problems { PROBLEMS } else { "WHERE true" };
-    let rest = format!("{which} AND shop = ?1 AND id > ?2 ORDER BY id LIMIT ?3");
-    orders(connection, &rest, params![shop, after, signed(size as u64)])
+    let sql = format!("SELECT * FROM shop_order {which} AND shop = ?1 AND id > ?2 ORDER BY id LIMIT ?3");
+    connection.all(&sql, params![shop, after, size])
 }
 
 /// Notes orders that changed in a shop, and how far its changes were read.
@@ -187,24 +148,19 @@ pub fn note_changes(
                (shop, id, order_id, state, mark, lines, recipient, asked, request, news, due_ms, tries, failed_ms, \
                trouble, closed) \
                VALUES (?1, ?2, '', 'new', ?3, '[]', '', '{}', '', 1, 0, 0, 0, '', 0) ON CONFLICT (shop, id) \
-               DO UPDATE SET mark = excluded.mark, news = news + 1, due_ms = 0 WHERE mark != excluded.mark";
-    let mut insert = connection.prepare_cached(sql)?;
+               DO UPDATE SET mark = ?3, news = shop_order.news + 1, due_ms = 0 WHERE shop_order.mark != ?3";
     for Changed { id, mark, .. } in changed {
-        insert.execute([shop, id, mark])?;
+        connection.execute(sql, params![shop, id, mark])?;
     }
-    let sql = "UPDATE shop SET cursor_ms = max(cursor_ms, ?2) WHERE name = ?1";
-    connection.prepare_cached(sql)?.execute(params![shop, cursor_ms])?;
-    Ok(())
+    connection.execute("UPDATE shop SET cursor_ms = ?2 WHERE name = ?1 AND cursor_ms < ?2", params![shop, cursor_ms])
 }
 
 /// Changes that are not noted yet.
 pub fn unknown(connection: &Connection, shop: &str, changed: Vec<Changed>) -> Result<Vec<Changed>, StoreError> {
-    let sql = "SELECT count(*) FROM shop_order WHERE shop = ?1 AND id = ?2 AND mark = ?3";
-    let mut find = connection.prepare_cached(sql)?;
+    let sql = "SELECT 1 FROM shop_order WHERE shop = ?1 AND id = ?2 AND mark = ?3";
     let mut unknown = Vec::new();
     for one in changed {
-        let known: i64 = find.query_row([shop, &one.id, &one.mark], |row| row.get(0))?;
-        if known == 0 {
+        if !connection.exists(sql, params![shop, one.id, one.mark])? {
             unknown.push(one);
         }
     }
@@ -216,25 +172,23 @@ pub fn unknown(connection: &Connection, shop: &str, changed: Vec<Changed>) -> Re
 /// # Errors
 /// See [`StoreError`].
 pub fn has_order(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
-    let sql = "SELECT EXISTS (SELECT 1 FROM shop_order WHERE order_id = ?1 AND order_id != '')";
-    Ok(connection.prepare_cached(sql)?.query_row([order_id], |row| row.get(0))?)
+    connection.exists("SELECT 1 FROM shop_order WHERE order_id = ?1 AND order_id != ''", params![order_id])
 }
 
 /// Records that an order changed in the network.
 pub fn note_news(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
     let sql = "UPDATE shop_order SET news = news + 1, due_ms = 0 WHERE order_id = ?1 AND order_id != ''";
-    connection.prepare_cached(sql)?.execute([order_id])?;
-    Ok(())
+    connection.execute(sql, params![order_id])
 }
 
 /// Schedules every order for another check.
 pub fn look_at_all(connection: &Connection) -> Result<(), StoreError> {
-    Ok(connection.execute_batch("UPDATE shop_order SET news = news + 1, due_ms = 0")?)
+    connection.execute_batch("UPDATE shop_order SET news = news + 1, due_ms = 0")
 }
 
 /// Writes an order back after a check. A change since then triggers another check.
-pub fn update(connection: &Connection, order: &Kept) -> Result<(), StoreError> {
-    let Kept {
+pub fn update(connection: &Connection, order: &ShopOrderRow) -> Result<(), StoreError> {
+    let ShopOrderRow {
         shop,
         id,
         order_id,
@@ -250,40 +204,25 @@ pub fn update(connection: &Connection, order: &Kept) -> Result<(), StoreError> {
         trouble,
         closed,
     } = order;
-    let request = request.as_ref().map(text).transpose()?.unwrap_or_default();
-    let sql = "UPDATE shop_order SET order_id = ?3, state = ?4, lines = ?5, asked = ?6, request = ?7, \
-               due_ms = CASE news WHEN ?8 THEN ?9 ELSE 0 END, tries = ?10, failed_ms = ?11, trouble = ?12, closed = ?13, \
-               recipient = ?14 \
-               WHERE shop = ?1 AND id = ?2";
-    connection.prepare_cached(sql)?.execute(params![
-        shop,
-        id,
-        order_id,
-        state.word(),
-        text(lines)?,
-        text(asked)?,
-        request,
-        news,
-        due_ms,
-        tries,
-        failed_ms,
-        trouble,
-        closed,
-        recipient
-    ])?;
-    Ok(())
+    let request = request.as_ref().map(to_json).transpose()?.unwrap_or_default();
+    let is_changed = "SELECT 1 FROM shop_order WHERE shop = ?1 AND id = ?2 AND news != ?3";
+    let due_ms = if connection.exists(is_changed, params![shop, id, news])? { 0 } else { *due_ms };
+    let row = columns! {
+        shop, id, order_id, state: state.word(), lines: to_json(lines)?, recipient, asked: to_json(asked)?, request,
+        due_ms, tries, failed_ms, trouble, closed,
+    };
+    connection.update("shop_order", &["shop", "id"], row)
 }
 
 /// Forgets an order that the shop does not have any more.
-pub fn delete(connection: &Connection, order: &Kept) -> Result<(), StoreError> {
+pub fn delete(connection: &Connection, order: &ShopOrderRow) -> Result<(), StoreError> {
     let sql = "DELETE FROM shop_order WHERE shop = ?1 AND id = ?2 AND state != 'taken'";
-    connection.prepare_cached(sql)?.execute([&order.shop, &order.id])?;
-    Ok(())
+    connection.execute(sql, params![order.shop, order.id])
 }
 
 /// A shop's status.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Standing {
+pub struct ShopRow {
     pub cursor_ms: i64,
     pub heard_ms: i64,
     pub trouble: String,
@@ -291,61 +230,48 @@ pub struct Standing {
     pub stock_trouble: String,
 }
 
+from_row! { ShopRow { cursor_ms, heard_ms, trouble, stock_ms, stock_trouble } }
+
 /// Names of the shops that are followed.
 pub fn names(connection: &Connection) -> Result<Vec<String>, StoreError> {
-    let mut statement = connection.prepare_cached("SELECT name FROM shop ORDER BY name")?;
-    let rows = statement.query_map([], |row| row.get(0))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all("SELECT name FROM shop ORDER BY name", params![])
 }
 
 /// Starts following newly configured shops from `now_ms`, and drops the cursors of shops that are no longer configured.
 pub fn follow(connection: &Connection, names: &[String], now_ms: i64) -> Result<(), StoreError> {
     let sql = "DELETE FROM shop WHERE name NOT IN (SELECT value FROM json_each(?1))";
-    connection.prepare_cached(sql)?.execute([text(&names)?])?;
-    let sql = "INSERT OR IGNORE INTO shop (name, cursor_ms, heard_ms, trouble, stock_ms, stock_trouble) \
-               VALUES (?1, ?2, ?2, '', ?2, '')";
-    let mut begin = connection.prepare_cached(sql)?;
-    names.iter().try_for_each(|name| begin.execute(params![name, now_ms]).map(drop))?;
-    Ok(())
+    connection.execute(sql, params![to_json(&names)?])?;
+    let sql = "INSERT INTO shop (name, cursor_ms, heard_ms, trouble, stock_ms, stock_trouble) \
+               VALUES (?1, ?2, ?2, '', ?2, '') ON CONFLICT DO NOTHING";
+    names.iter().try_for_each(|name| connection.execute(sql, params![name, now_ms]))
 }
 
 /// A shop's status; `None`: the shop is new.
-pub fn standing(connection: &Connection, shop: &str) -> Result<Option<Standing>, StoreError> {
-    let sql = "SELECT cursor_ms, heard_ms, trouble, stock_ms, stock_trouble FROM shop WHERE name = ?1";
-    let read = |row: &Row<'_>| {
-        Ok(Standing {
-            cursor_ms: row.get(0)?,
-            heard_ms: row.get(1)?,
-            trouble: row.get(2)?,
-            stock_ms: row.get(3)?,
-            stock_trouble: row.get(4)?,
-        })
-    };
-    Ok(connection.prepare_cached(sql)?.query_row([shop], read).optional()?)
+pub fn standing(connection: &Connection, shop: &str) -> Result<Option<ShopRow>, StoreError> {
+    connection.optional("SELECT * FROM shop WHERE name = ?1", params![shop])
 }
 
 /// Records that a shop answered, or why it did not.
 pub fn hear(connection: &Connection, shop: &str, trouble: &str, now_ms: i64) -> Result<(), StoreError> {
     let sql = "UPDATE shop SET trouble = ?2, heard_ms = CASE ?2 WHEN '' THEN ?3 ELSE heard_ms END WHERE name = ?1";
-    connection.prepare_cached(sql)?.execute(params![shop, trouble, now_ms])?;
-    Ok(())
+    connection.execute(sql, params![shop, trouble, now_ms])
 }
 
 /// Like `hear`, for the shop's stock.
 pub fn hear_stock(connection: &Connection, shop: &str, trouble: &str, now_ms: i64) -> Result<(), StoreError> {
     let sql =
         "UPDATE shop SET stock_trouble = ?2, stock_ms = CASE ?2 WHEN '' THEN ?3 ELSE stock_ms END WHERE name = ?1";
-    connection.prepare_cached(sql)?.execute(params![shop, trouble, now_ms])?;
-    Ok(())
+    connection.execute(sql, params![shop, trouble, now_ms])
 }
 
 /// Counts a shop's orders that are in the network, that await a check, and that need a person.
 pub fn counts(connection: &Connection, shop: &str, now_ms: i64) -> Result<[u64; 3], StoreError> {
-    let count = |which: &str| -> Result<u64, StoreError> {
-        let sql = format!("SELECT count(*) FROM shop_order {which} AND shop = ?1 AND ?2 = ?2");
-        Ok(unsigned(connection.prepare_cached(&sql)?.query_row(params![shop, now_ms], |row| row.get(0))?))
-    };
-    Ok([count("INDEXED BY shop_order_taken WHERE state = 'taken'")?, count("WHERE due_ms <= ?2")?, count(PROBLEMS)?])
+    let taken = "SELECT count(*) FROM shop_order INDEXED BY shop_order_taken WHERE state = 'taken' AND shop = ?1";
+    Ok([
+        connection.one(taken, params![shop])?,
+        connection.one("SELECT count(*) FROM shop_order WHERE due_ms <= ?2 AND shop = ?1", params![shop, now_ms])?,
+        connection.one(&format!("SELECT count(*) FROM shop_order {PROBLEMS} AND shop = ?1"), params![shop])?,
+    ])
 }
 
 #[cfg(test)]

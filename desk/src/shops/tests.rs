@@ -16,7 +16,7 @@ use super::orders::{delay_ms, next_of, onward, recheck_ms};
 use super::port::Changed;
 use super::port::small::order;
 use super::port::tests::{read, settings};
-use super::tables::{self, Kept, NEVER, State};
+use super::tables::{self, NEVER, ShopOrderRow, State};
 use super::{sold, troubles};
 use crate::customers;
 use crate::files::order::details;
@@ -112,7 +112,7 @@ fn an_address_that_the_shop_changed_is_told_until_it_is_changed_here() {
     tables::note_changes(connection, SHOP, &changed("o-1", "a"), 5_000).unwrap();
     let recipient = sold::checksum(&read(&shop).recipient, &keys);
     let known = tables::due(connection, SHOP, 9_000, 10).unwrap().remove(0);
-    let known = Kept { order_id: "WEB-3".to_owned(), recipient, ..known };
+    let known = ShopOrderRow { order_id: "WEB-3".to_owned(), recipient, ..known };
     let goes_elsewhere = |shop: &Value| sold::goes_elsewhere(connection, &keys, &known, &read(shop).recipient).unwrap();
     assert!(!goes_elsewhere(&shop));
     shop["shipping_address"]["city"] = json!("York");
@@ -153,7 +153,7 @@ fn the_shop_hears_of_no_refund_that_pays_for_another_order() {
     };
     tables::follow(connection, &[SHOP.to_owned()], 1_000).unwrap();
     tables::note_changes(connection, SHOP, &changed("o-1", "a"), 5_000).unwrap();
-    let known = Kept {
+    let known = ShopOrderRow {
         order_id: "WEB-3".to_owned(),
         lines: vec!["line LAMP".to_owned()],
         recipient: sold::checksum(&shop.recipient, &keys),
@@ -193,7 +193,7 @@ fn news_during_a_look_bring_about_another_one() {
     assert!(tables::unknown(connection, SHOP, changed("o-1", "a")).unwrap().is_empty());
     let due = || tables::due(connection, SHOP, 9_000, 10).unwrap();
     let order = due().remove(0);
-    let taken = Kept {
+    let taken = ShopOrderRow {
         order_id: "WEB-1".to_owned(),
         state: State::Taken,
         lines: vec!["l-1".to_owned()],
@@ -211,9 +211,9 @@ fn news_during_a_look_bring_about_another_one() {
             tables::note_changes(connection, SHOP, &changed("o-1", "b"), 6_000).unwrap();
         }
         // The look that is under way knows nothing of it.
-        tables::update(connection, &Kept { news: due()[0].news - 1, ..taken.clone() }).unwrap();
+        tables::update(connection, &ShopOrderRow { news: due()[0].news - 1, ..taken.clone() }).unwrap();
         let again = due().remove(0);
-        tables::update(connection, &Kept { due_ms: NEVER, ..again }).unwrap();
+        tables::update(connection, &ShopOrderRow { due_ms: NEVER, ..again }).unwrap();
         assert!(due().is_empty());
     }
     assert_eq!(tables::standing(connection, SHOP).unwrap().unwrap().cursor_ms, 6_000);
@@ -230,11 +230,11 @@ fn an_order_that_fails_twice_and_a_silent_shop_are_exceptions() {
         |now_ms| -> Vec<String> { troubles(connection, now_ms).unwrap().into_iter().map(|(name, ..)| name).collect() };
     let order = tables::due(connection, SHOP, 9_000, 10).unwrap().remove(0);
     for (tries, expected) in [(1, 0), (2, 1)] {
-        let failed = Kept { tries, failed_ms: 7_000, trouble: "no SKU".to_owned(), ..order.clone() };
+        let failed = ShopOrderRow { tries, failed_ms: 7_000, trouble: "no SKU".to_owned(), ..order.clone() };
         tables::update(connection, &failed).unwrap();
         assert_eq!(names(9_000).len(), expected);
     }
-    let closed = Kept { closed: true, tries: 3, trouble: "no SKU".to_owned(), ..order };
+    let closed = ShopOrderRow { closed: true, tries: 3, trouble: "no SKU".to_owned(), ..order };
     tables::update(connection, &closed).unwrap();
     assert!(names(9_000).is_empty());
     tables::hear(connection, SHOP, "no answer", 9_000).unwrap();

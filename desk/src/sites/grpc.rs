@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use rusqlite::Connection;
 use stockmesh_proto::desk::v1::site_service_server::SiteService;
 use stockmesh_proto::desk::v1::{
     FetchBadgesRequest, FetchBadgesResponse, FetchRecipientsRequest, FetchRecipientsResponse, OrderRecipient,
@@ -19,7 +18,7 @@ use crate::customers::{self, Changes};
 use crate::keys::Keys;
 use crate::messages::{Mail, pickups, tells_codes};
 use crate::people::badges;
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 use crate::{decisions, orders, shipping};
 
 /// Maximum orders per request, and changes per response.

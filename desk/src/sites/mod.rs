@@ -9,7 +9,6 @@ mod grpc;
 
 use std::sync::Arc;
 
-use rusqlite::{Connection, params};
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::desk::v1::site_service_server::SiteServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -17,12 +16,12 @@ use stockmesh_service::MAX_MESSAGE_BYTES;
 use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk};
-use crate::store::{Arrived, StoreError};
+use crate::store::{Arrived, Connection, StoreError, params};
 
 /// The capability.
 pub struct Sites;
 
-const TABLES: &[&str] = &["
+const MIGRATIONS: &[&str] = &["
 -- Orders that concern a node.
 CREATE TABLE site_order (
     order_id TEXT NOT NULL,
@@ -33,8 +32,7 @@ CREATE TABLE site_order (
 
 /// Whether an order concerns a node.
 fn concerns(connection: &Connection, order_id: &str, node: &str) -> Result<bool, StoreError> {
-    let sql = "SELECT EXISTS (SELECT 1 FROM site_order WHERE order_id = ?1 AND node = ?2)";
-    Ok(connection.prepare_cached(sql)?.query_row([order_id, node], |row| row.get(0))?)
+    connection.exists("SELECT 1 FROM site_order WHERE order_id = ?1 AND node = ?2", params![order_id, node])
 }
 
 /// Whether any order concerns a node. Scans the table.
@@ -42,8 +40,7 @@ fn concerns(connection: &Connection, order_id: &str, node: &str) -> Result<bool,
 /// # Errors
 /// See [`StoreError`].
 pub fn has_orders(connection: &Connection, node: &str) -> Result<bool, StoreError> {
-    let sql = "SELECT EXISTS (SELECT 1 FROM site_order WHERE node = ?1)";
-    Ok(connection.prepare_cached(sql)?.query_row([node], |row| row.get(0))?)
+    connection.exists("SELECT 1 FROM site_order WHERE node = ?1", params![node])
 }
 
 impl Capability for Sites {
@@ -51,8 +48,8 @@ impl Capability for Sites {
         "sites"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        MIGRATIONS
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
@@ -60,11 +57,10 @@ impl Capability for Sites {
         matches!(fact, Fact::OrderPromised(_) | Fact::AllocationAccepted(_)) && about(participant, fact).is_some()
     }
 
-    fn take(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
         let note = |order_id: &str, node: &str| -> Result<(), StoreError> {
-            let sql = "INSERT OR IGNORE INTO site_order (order_id, node) VALUES (?1, ?2)";
-            connection.prepare_cached(sql)?.execute(params![order_id, node])?;
-            Ok(())
+            let sql = "INSERT INTO site_order (order_id, node) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
+            connection.execute(sql, params![order_id, node])
         };
         match arrived.fact {
             Fact::OrderPromised(promised) => {
@@ -79,8 +75,8 @@ impl Capability for Sites {
         }
     }
 
-    fn forget(&self, connection: &Connection) -> Result<(), StoreError> {
-        Ok(connection.execute_batch("DELETE FROM site_order")?)
+    fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
+        connection.execute_batch("DELETE FROM site_order")
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use prost::Message;
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_proto::entry::{ChainError, Head};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
 use stockmesh_types::{ChainHash, FeedId, Reason, Reject};
 
-use super::{Stop, StoreError, damaged, signed, unsigned};
+use super::{Connection, Stop, StoreError, damaged, from_row, params};
 use crate::capability::CAPABILITIES;
 
 /// Limit for a feed that is read to its end.
@@ -27,23 +25,16 @@ pub struct Arrived<'a> {
     pub fact: &'a Fact,
 }
 
-fn head_of(seq: i64, hash: &[u8]) -> Result<Head, StoreError> {
-    let hash = ChainHash::from_bytes(hash).ok_or_else(|| damaged("a cursor's hash does not have 32 bytes"))?;
-    Ok(Head { seq: unsigned(seq), hash })
-}
+from_row! { FeedId { participant, destination, epoch } }
+from_row! { Head { seq, hash } }
 
 /// The last applied entry of a feed.
 ///
 /// # Errors
 /// See [`StoreError`].
 pub fn cursor(connection: &Connection, feed: &FeedId) -> Result<Head, StoreError> {
-    let mut statement = connection
-        .prepare_cached("SELECT seq, hash FROM feed WHERE participant = ?1 AND destination = ?2 AND epoch = ?3")?;
-    let FeedId { participant, destination, epoch } = feed;
-    let found: Option<(i64, Vec<u8>)> = statement
-        .query_row(params![participant, destination, signed(*epoch)], |row| Ok((row.get(0)?, row.get(1)?)))
-        .optional()?;
-    found.map_or(Ok(Head::START), |(seq, hash)| head_of(seq, &hash))
+    let sql = "SELECT seq, hash FROM feed WHERE participant = ?1 AND destination = ?2 AND epoch = ?3";
+    Ok(connection.optional(sql, params![feed.participant, feed.destination, feed.epoch])?.unwrap_or(Head::START))
 }
 
 /// Every feed, with its cursor.
@@ -51,31 +42,19 @@ pub fn cursor(connection: &Connection, feed: &FeedId) -> Result<Head, StoreError
 /// # Errors
 /// See [`StoreError`].
 pub fn cursors(connection: &Connection) -> Result<BTreeMap<FeedId, Head>, StoreError> {
-    let mut statement = connection.prepare_cached("SELECT participant, destination, epoch, seq, hash FROM feed")?;
-    let mut rows = statement.query([])?;
-    let mut all = BTreeMap::new();
-    while let Some(row) = rows.next()? {
-        let feed = FeedId { participant: row.get(0)?, destination: row.get(1)?, epoch: unsigned(row.get(2)?) };
-        all.insert(feed, head_of(row.get(3)?, &row.get::<_, Vec<u8>>(4)?)?);
-    }
-    Ok(all)
+    connection.all_with("SELECT * FROM feed", params![], |row| Ok((row.read()?, row.read()?))).map(BTreeMap::from_iter)
 }
 
 fn feed_row(connection: &Connection, feed: &FeedId) -> Result<i64, StoreError> {
     let FeedId { participant, destination, epoch } = feed;
-    let mut insert = connection.prepare_cached(
-        "INSERT OR IGNORE INTO feed (participant, destination, epoch, seq, hash) VALUES (?1, ?2, ?3, 0, ?4)",
-    )?;
-    insert.execute(params![participant, destination, signed(*epoch), ChainHash::START.0.as_slice()])?;
-    let mut find =
-        connection.prepare_cached("SELECT id FROM feed WHERE participant = ?1 AND destination = ?2 AND epoch = ?3")?;
-    Ok(find.query_row(params![participant, destination, signed(*epoch)], |row| row.get(0))?)
+    let sql = "INSERT INTO feed (participant, destination, epoch, seq, hash) VALUES (?1, ?2, ?3, 0, ?4) ON CONFLICT DO NOTHING";
+    connection.execute(sql, params![participant, destination, epoch, ChainHash::START])?;
+    let sql = "SELECT id FROM feed WHERE participant = ?1 AND destination = ?2 AND epoch = ?3";
+    connection.one(sql, params![participant, destination, epoch])
 }
 
 fn move_cursor(connection: &Connection, feed: i64, head: Head) -> Result<(), StoreError> {
-    let mut statement = connection.prepare_cached("UPDATE feed SET seq = ?2, hash = ?3 WHERE id = ?1")?;
-    statement.execute(params![feed, signed(head.seq), head.hash.0.as_slice()])?;
-    Ok(())
+    connection.execute("UPDATE feed SET seq = ?2, hash = ?3 WHERE id = ?1", params![feed, head.seq, head.hash])
 }
 
 /// Applies a feed's entries in order, skipping entries already applied. Returns the cursor.
@@ -93,7 +72,7 @@ pub fn take_entries(connection: &Connection, feed: &FeedId, entries: &[FeedEntry
             return Err(Reject::new(Reason::UnknownFact, message).into());
         };
         if !is_known_already(connection, feed, &body)? {
-            take(connection, (row, entry), feed, &body, fact)?;
+            apply(connection, (row, entry), feed, &body, fact)?;
         }
     }
     if head != before {
@@ -128,9 +107,8 @@ pub fn last_fact_ms(connection: &Connection, feed: &FeedId) -> Result<Option<i64
         return Ok(None);
     }
     let sql = "SELECT body FROM fact WHERE feed = ?1 ORDER BY id DESC LIMIT 1";
-    let body: Option<Vec<u8>> =
-        connection.query_row(sql, [feed_row(connection, feed)?], |row| row.get(0)).optional()?;
-    body.map(|body| Ok(body_of(&body)?.time_ms)).transpose()
+    connection
+        .optional_with(sql, params![feed_row(connection, feed)?], |row| Ok(row.message::<EntryBody>("body")?.time_ms))
 }
 
 /// Detects a duplicate. A group restored from a backup resends entries that its consumers may lack, under the numbers of the previous epoch.
@@ -142,7 +120,7 @@ fn is_known_already(connection: &Connection, feed: &FeedId, body: &EntryBody) ->
     Ok(cursor(connection, &before)?.seq >= body.carried_seq)
 }
 
-fn take(
+fn apply(
     connection: &Connection,
     (row, entry): (i64, &FeedEntry),
     feed: &FeedId,
@@ -164,22 +142,24 @@ fn take(
     }
     if body.carried_seq > 0 || feed.destination.starts_with("finance/") {
         for capability in &users {
-            if capability.has_taken(connection, participant, body)? {
+            if capability.has_applied(connection, participant, body)? {
                 return Ok(());
             }
         }
     }
-    let mut insert = connection.prepare_cached("INSERT INTO fact (feed, seq, body) VALUES (?1, ?2, ?3)")?;
-    insert.execute(params![row, signed(entry.seq), &entry.body[..]])?;
-    let arrived = Arrived { id: connection.last_insert_rowid(), participant, body, fact };
-    users.iter().try_for_each(|capability| capability.take(connection, &arrived))
+    // `RETURNING` would double the cost of this insert.
+    let id: i64 = connection.one("SELECT coalesce(max(id), 0) + 1 FROM fact", params![])?;
+    let sql = "INSERT INTO fact (id, feed, seq, body) VALUES (?1, ?2, ?3, ?4)";
+    connection.execute(sql, params![id, row, entry.seq, &entry.body[..]])?;
+    let arrived = Arrived { id, participant, body, fact };
+    users.iter().try_for_each(|capability| capability.apply(connection, &arrived))
 }
 
 /// Limits a feed to the entries up to `until`; with 0, no entry is read.
 fn limit_feed(connection: &Connection, feed: &FeedId, until: u64) -> Result<(), StoreError> {
     let row = feed_row(connection, feed)?;
     // -1 where nothing of it is read: 0 stands for all.
-    let until = if until == 0 { -1 } else { signed(until) };
+    let until = if until == 0 { -1 } else { i64::try_from(until).unwrap_or(i64::MAX) };
     connection.execute("UPDATE feed SET until = ?2 WHERE id = ?1", params![row, until])?;
     Ok(())
 }
@@ -189,13 +169,7 @@ fn limit_feed(connection: &Connection, feed: &FeedId, until: u64) -> Result<(), 
 /// # Errors
 /// See [`StoreError`].
 pub fn open_feeds(connection: &Connection) -> Result<Vec<(FeedId, u64)>, StoreError> {
-    let mut statement =
-        connection.prepare_cached("SELECT participant, destination, epoch, until FROM feed WHERE until > seq")?;
-    let rows = statement.query_map([], |row| {
-        let feed = FeedId { participant: row.get(0)?, destination: row.get(1)?, epoch: unsigned(row.get(2)?) };
-        Ok((feed, unsigned(row.get(3)?)))
-    })?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all_with("SELECT * FROM feed WHERE until > seq", params![], |row| Ok((row.read()?, row.get("until")?)))
 }
 
 /// Passes the stored facts after a row to `each`, in order of arrival. Returns the last row, or `None` at the end.
@@ -208,28 +182,16 @@ pub fn facts_after(
     size: usize,
     mut each: impl FnMut(&Arrived<'_>) -> Result<(), StoreError>,
 ) -> Result<Option<i64>, StoreError> {
-    let mut statement = connection.prepare_cached(
-        "SELECT fact.id, participant, body FROM fact JOIN feed ON feed.id = fact.feed WHERE fact.id > ?1 \
-         ORDER BY fact.id LIMIT ?2",
-    )?;
-    let mut rows = statement.query(params![after, signed(size as u64)])?;
+    let sql = "SELECT fact.id AS id, participant, body FROM fact JOIN feed ON feed.id = fact.feed WHERE fact.id > ?1 ORDER BY fact.id LIMIT ?2";
     let mut last = None;
-    while let Some(row) = rows.next()? {
-        let (id, participant): (i64, String) = (row.get(0)?, row.get(1)?);
-        let body = body_of(&row.get::<_, Vec<u8>>(2)?)?;
+    connection.each(sql, params![after, size], |row| {
+        let (id, participant): (i64, String) = (row.get("id")?, row.get("participant")?);
+        let body: EntryBody = row.message("body")?;
         let fact = body.fact.as_ref().ok_or_else(|| damaged("a kept entry holds no fact"))?;
-        each(&Arrived { id, participant: &participant, body: &body, fact })?;
         last = Some(id);
-    }
+        each(&Arrived { id, participant: &participant, body: &body, fact })
+    })?;
     Ok(last)
-}
-
-/// Decodes a stored entry.
-///
-/// # Errors
-/// [`StoreError::Damaged`].
-pub fn body_of(bytes: &[u8]) -> Result<EntryBody, StoreError> {
-    EntryBody::decode(bytes).map_err(|error| StoreError::Damaged(format!("a kept entry can't be read: {error}")))
 }
 
 fn refusal(error: &ChainError) -> Reject {

@@ -1,9 +1,8 @@
-//! For tests: a desk's file with a long history, to check that a query reads little of it.
+//! For tests: a database in memory, and a desk's file with a long history, to check that a query reads little of it.
 
-use rusqlite::Connection;
 use tempfile::TempDir;
 
-use super::{FILE_NAME, Store, StoreError, keep_statements};
+use super::{Connection, FILE_NAME, Store, StoreError, with_statement_cache};
 
 /// Rows of the table `series`.
 pub const ROWS: u64 = 50_000;
@@ -26,10 +25,9 @@ impl History {
 
     /// A connection that has cached only the schema.
     pub fn open(&self) -> Connection {
-        let connection = Connection::open(self.0.path().join(FILE_NAME)).unwrap();
-        keep_statements(&connection, 8).unwrap();
+        let connection = rusqlite::Connection::open(self.0.path().join(FILE_NAME)).unwrap();
         connection.prepare("SELECT 1 FROM meta").unwrap();
-        connection
+        with_statement_cache(connection).unwrap()
     }
 
     /// Runs a query, and asserts that it reads little of the file.
@@ -40,6 +38,15 @@ impl History {
         let kib = (bytes_read() - before) >> 10;
         assert!(kib < MOST_KIB, "{kib} KiB were read");
         found
+    }
+}
+
+impl Connection {
+    /// A database in memory that has only the tables of these migrations.
+    pub fn in_memory(migrations: &[&str]) -> Self {
+        let connection = Self(rusqlite::Connection::open_in_memory().unwrap());
+        migrations.iter().for_each(|sql| connection.execute_batch(sql).unwrap());
+        connection
     }
 }
 

@@ -3,10 +3,9 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use rusqlite::Connection;
 use stockmesh_service::new_file::{NewFile, NewFileError};
 
-use super::{FILE_NAME, Store, StoreError, facts_after, lock, open_reader};
+use super::{Connection, FILE_NAME, Store, StoreError, facts_after, lock, open_reader, params};
 use crate::capability::{CAPABILITIES, Capability};
 use crate::copy::{is_copy, name_anew};
 
@@ -44,10 +43,7 @@ fn io(path: &Path) -> impl FnOnce(std::io::Error) -> LocalError + use<> {
 }
 
 fn check_whole(path: &Path) -> Result<(), LocalError> {
-    let connection = open_reader(path)?;
-    let found: String = connection
-        .query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))
-        .map_err(|error| LocalError::Store(error.into()))?;
+    let found: String = open_reader(path)?.one("PRAGMA integrity_check(1)", params![])?;
     let path = path.to_owned();
     if found == "ok" { Ok(()) } else { Err(LocalError::NotWhole { path, what: found }) }
 }
@@ -68,8 +64,7 @@ pub fn backup(data: &Path, file: &Path) -> Result<u64, LocalError> {
     }
     let new = NewFile::create(file)?;
     let partial = new.partial();
-    let reader = open_reader(data)?;
-    reader.execute("VACUUM INTO ?1", [partial.to_string_lossy()]).map_err(|error| LocalError::Store(error.into()))?;
+    open_reader(data)?.execute("VACUUM INTO ?1", params![&*partial.to_string_lossy()])?;
     check_whole(partial)?;
     new.finish()?;
     Ok(std::fs::metadata(file).map_err(io(file))?.len())
@@ -77,9 +72,9 @@ pub fn backup(data: &Path, file: &Path) -> Result<u64, LocalError> {
 
 /// Gives a restored file a new identity, leaving no side files.
 fn name(path: &Path) -> Result<(), StoreError> {
-    let connection = Connection::open(path)?;
+    let connection = rusqlite::Connection::open(path)?;
     connection.pragma_update(None, "journal_mode", "DELETE")?;
-    name_anew(&connection)
+    name_anew(&Connection(connection))
 }
 
 /// Restores a backup into a folder that has no desk file. The network's later facts are fetched again; data that people entered later is lost.
@@ -124,20 +119,20 @@ pub fn rebuild(dir: &Path) -> Result<u64, LocalError> {
         return Err(StoreError::Format { path: dir.join(FILE_NAME), what }.into());
     }
     let store = Store::open_any(dir, None)?;
-    let transaction = store.connection().unchecked_transaction().map_err(StoreError::from)?;
-    let facts = take_all(&transaction, CAPABILITIES)?;
-    transaction.commit().map_err(StoreError::from)?;
+    let transaction = store.connection().transaction()?;
+    let facts = replay(&transaction, CAPABILITIES)?;
+    transaction.commit()?;
     Ok(facts)
 }
 
 /// Replays all stored facts to the given capabilities, and returns the number of facts.
-pub(super) fn take_all(connection: &Connection, capabilities: &[&dyn Capability]) -> Result<u64, StoreError> {
-    capabilities.iter().try_for_each(|capability| capability.forget(connection))?;
+pub(super) fn replay(connection: &Connection, capabilities: &[&dyn Capability]) -> Result<u64, StoreError> {
+    capabilities.iter().try_for_each(|capability| capability.reset(connection))?;
     let (mut after, mut facts) = (0, 0);
     while let Some(last) = facts_after(connection, after, PAGE, |arrived| {
         facts += 1;
         let mut users = capabilities.iter().filter(|capability| capability.uses(arrived.participant, arrived.fact));
-        users.try_for_each(|capability| capability.take(connection, arrived))
+        users.try_for_each(|capability| capability.apply(connection, arrived))
     })? {
         after = last;
     }
@@ -154,7 +149,7 @@ mod tests {
         let (first, second, backup) = (dir.path().join("a"), dir.path().join("b"), dir.path().join("a.backup"));
         let name = |dir: &Path| -> String {
             let store = Store::open(dir, "main").unwrap();
-            store.connection().query_row("SELECT name FROM file_name", [], |row| row.get(0)).unwrap()
+            store.connection().one("SELECT name FROM file_name", params![]).unwrap()
         };
         let named = name(&first);
         assert_eq!(name(&first), named, "it stays over a start");

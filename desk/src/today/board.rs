@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use rusqlite::Connection;
 use stockmesh_desk_core::cases::{Case, Subject, cases, urgency};
 use stockmesh_desk_core::story::Words;
 use stockmesh_proto::common::v1 as common;
@@ -26,7 +25,7 @@ use crate::alerts::{Failing, OF_BOOKS, failing, of_books, silent as silent_ways}
 use crate::files::order::waits_for_day;
 use crate::orders::story_of;
 use crate::payments::problems;
-use crate::store::StoreError;
+use crate::store::{Connection, StoreError};
 use crate::web::asking::{Asking, ask, soon};
 
 /// Maximum orders examined per silent site.
@@ -297,7 +296,7 @@ pub async fn look(asking: &Asking) -> Result<Board, Reject> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::Store;
+    use crate::store::{Store, params};
 
     #[test]
     fn an_order_that_must_not_ship_yet_is_no_case_until_its_day() {
@@ -316,7 +315,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path(), "main").unwrap();
         let sql = "INSERT INTO payment_problem VALUES ('o-1', 'REFUND_NOT_PAID', 'r-1', '5.00 GBP are owed', 1, 0)";
-        store.connection().execute(sql, []).unwrap();
+        store.connection().execute(sql, params![]).unwrap();
         let seen = |with_payments| own(store.connection(), Vec::new(), &[], with_payments).unwrap().here.len();
         assert_eq!((seen(true), seen(false)), (1, 0));
     }

@@ -1,14 +1,11 @@
 //! Parts of orders that sites still have to ship, and units that wait for stock. Both are derived from facts, so they are known even when a site is
 //! silent.
 
-use std::collections::BTreeMap;
-
-use rusqlite::{Connection, params};
 use stockmesh_proto::feed::v1::{OrderPromised, ShipmentDispatched};
 
-use crate::store::{StoreError, signed};
+use crate::store::{Connection, StoreError, from_row, params};
 
-pub const TABLES: &[&str] = &["
+pub const MIGRATIONS: &[&str] = &["
 -- Units of an order at a site: open are those that were promised and have not left. Both feeds may come first.
 CREATE TABLE due_part (
     order_id TEXT NOT NULL,
@@ -24,18 +21,16 @@ CREATE INDEX due_part_open ON due_part (node, ship_date, order_id) WHERE promise
 /// Applies a new promise of how an order ships.
 pub fn promised(connection: &Connection, promised: &OrderPromised) -> Result<(), StoreError> {
     let order_id = &promised.order_id;
-    connection.prepare_cached("UPDATE due_part SET promised = 0 WHERE order_id = ?1")?.execute([order_id])?;
-    let mut put = connection.prepare_cached(
-        "INSERT INTO due_part (order_id, node, promised, gone, ship_date) VALUES (?1, ?2, ?3, 0, ?4) \
-         ON CONFLICT DO UPDATE SET promised = ?3, ship_date = ?4",
-    )?;
+    connection.execute("UPDATE due_part SET promised = 0 WHERE order_id = ?1", params![order_id])?;
+    let sql = "INSERT INTO due_part (order_id, node, promised, gone, ship_date) VALUES (?1, ?2, ?3, 0, ?4) \
+               ON CONFLICT (order_id, node) DO UPDATE SET promised = ?3, ship_date = ?4";
     for part in &promised.parts {
         let units: i64 = part.units.iter().map(|of| of.quantity).sum();
-        put.execute(params![order_id, part.node, units, part.ship_date])?;
+        connection.execute(sql, params![order_id, part.node, units, part.ship_date])?;
     }
     let waiting: i64 = promised.waits.iter().map(|of| of.quantity).sum();
     if waiting > 0 {
-        put.execute(params![order_id, "", waiting, ""])?;
+        connection.execute(sql, params![order_id, "", waiting, ""])?;
     }
     Ok(())
 }
@@ -43,21 +38,15 @@ pub fn promised(connection: &Connection, promised: &OrderPromised) -> Result<(),
 /// Records that units shipped from a site.
 pub fn left(connection: &Connection, node: &str, shipment: &ShipmentDispatched) -> Result<(), StoreError> {
     let units: i64 = shipment.lines.iter().map(|line| line.quantity).sum();
-    let mut put = connection.prepare_cached(
-        "INSERT INTO due_part (order_id, node, promised, gone, ship_date) VALUES (?1, ?2, 0, ?3, '') \
-         ON CONFLICT DO UPDATE SET gone = gone + ?3",
-    )?;
-    put.execute(params![shipment.order_id, node, units])?;
-    Ok(())
+    let sql = "INSERT INTO due_part (order_id, node, promised, gone, ship_date) VALUES (?1, ?2, 0, ?3, '') \
+               ON CONFLICT (order_id, node) DO UPDATE SET gone = due_part.gone + ?3";
+    connection.execute(sql, params![shipment.order_id, node, units])
 }
 
 /// Orders with open work at a site, earliest departure first. With an empty site: the orders that wait for stock.
 pub fn orders_at(connection: &Connection, node: &str, most: usize) -> Result<Vec<String>, StoreError> {
-    let mut statement = connection.prepare_cached(
-        "SELECT order_id FROM due_part WHERE node = ?1 AND promised > gone ORDER BY ship_date, order_id LIMIT ?2",
-    )?;
-    let rows = statement.query_map(params![node, signed(most as u64)], |row| row.get(0))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    let sql = "SELECT order_id FROM due_part WHERE node = ?1 AND promised > gone ORDER BY ship_date, order_id LIMIT ?2";
+    connection.all(sql, params![node, most])
 }
 
 /// Orders that leave a site on a day.
@@ -69,15 +58,16 @@ pub struct Departure {
     pub orders: i64,
 }
 
+from_row! { Departure { day, node, orders } }
+
 /// The next departures with their open work, by day.
 pub fn departures(connection: &Connection, most: usize) -> Result<Vec<Departure>, StoreError> {
-    let mut statement = connection.prepare_cached(
-        "SELECT ship_date, node, count(*) FROM due_part WHERE promised > gone AND node <> '' AND ship_date <> '' \
-         GROUP BY node, ship_date",
-    )?;
-    let rows = statement.query_map([], |row| Ok(((row.get(0)?, row.get(1)?), row.get(2)?)))?;
-    let by_day: BTreeMap<(String, String), i64> = rows.collect::<Result<_, _>>()?;
-    Ok(by_day.into_iter().take(most).map(|((day, node), orders)| Departure { day, node, orders }).collect())
+    let sql = "SELECT ship_date AS day, node, count(*) AS orders FROM due_part \
+               WHERE promised > gone AND node <> '' AND ship_date <> '' GROUP BY node, ship_date";
+    let mut departures: Vec<Departure> = connection.all(sql, params![])?;
+    departures.sort_by(|one, other| (&one.day, &one.node).cmp(&(&other.day, &other.node)));
+    departures.truncate(most);
+    Ok(departures)
 }
 
 #[cfg(test)]
@@ -99,8 +89,7 @@ mod tests {
 
     #[test]
     fn open_is_what_was_promised_and_has_not_left_whichever_is_heard_first() {
-        let connection = Connection::open_in_memory().unwrap();
-        connection.execute_batch(TABLES[0]).unwrap();
+        let connection = Connection::in_memory(MIGRATIONS);
         let lines = vec![ShipmentLine { line: 1, quantity: 2, ..ShipmentLine::default() }];
         let shipment = |order: &str| ShipmentDispatched {
             order_id: order.into(),

@@ -16,13 +16,12 @@ mod ways;
 use std::sync::Arc;
 
 use axum::Router;
-use rusqlite::Connection;
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk};
-use crate::store::{Arrived, StoreError};
+use crate::store::{Arrived, Connection, StoreError};
 
 /// The capability.
 pub struct Today;
@@ -35,8 +34,8 @@ impl Capability for Today {
         "today"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        due::TABLES
+    fn migrations(&self) -> &'static [&'static str] {
+        due::MIGRATIONS
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
@@ -44,7 +43,7 @@ impl Capability for Today {
         matches!(fact, Fact::OrderPromised(_) | Fact::ShipmentDispatched(_)) && about(participant, fact).is_some()
     }
 
-    fn take(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
         match arrived.fact {
             Fact::OrderPromised(promised) => due::promised(connection, promised),
             Fact::ShipmentDispatched(shipment) => match arrived.participant.strip_prefix("node/") {
@@ -55,8 +54,8 @@ impl Capability for Today {
         }
     }
 
-    fn forget(&self, connection: &Connection) -> Result<(), StoreError> {
-        Ok(connection.execute_batch("DELETE FROM due_part")?)
+    fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
+        connection.execute_batch("DELETE FROM due_part")
     }
 
     fn methods(&self, _: &Arc<Desk>, _: &mut RoutesBuilder) {}

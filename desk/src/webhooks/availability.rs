@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_proto::common::v1::{Grade, StockKey};
 use stockmesh_proto::coordinator::v1::availability_stream_service_client::AvailabilityStreamServiceClient;
 use stockmesh_proto::coordinator::v1::{
@@ -19,10 +18,10 @@ use tonic::Status;
 
 use super::log;
 use crate::capability::Desk;
-use crate::store::{StoreError, signed, unsigned};
+use crate::store::{Connection, StoreError, columns, from_row, params};
 
 /// Tables of the follower.
-pub const TABLES: &str = "
+pub const MIGRATION: &str = "
 -- Totals as they were told last.
 CREATE TABLE availability (
     subject TEXT PRIMARY KEY,
@@ -86,25 +85,22 @@ async fn watch_totals(desk: &Arc<Desk>) -> Result<(), Status> {
     Ok(())
 }
 
+from_row! { |row| WatchCursor { incarnation, index: row.get("log_index")?, network_version } }
+
 fn cursor(connection: &Connection) -> Result<Option<WatchCursor>, StoreError> {
-    let sql = "SELECT incarnation, log_index, network_version FROM availability_cursor";
-    let read = connection.prepare_cached(sql)?.query_row([], |row| {
-        let (index, network_version) = (unsigned(row.get(1)?), unsigned(row.get(2)?));
-        Ok(WatchCursor { incarnation: row.get(0)?, index, network_version })
-    });
-    Ok(read.optional()?)
+    connection.optional("SELECT * FROM availability_cursor", params![])
 }
 
 fn forget(connection: &Connection) -> Result<(), StoreError> {
-    Ok(connection.execute_batch("DELETE FROM availability_cursor; DELETE FROM availability")?)
+    connection.execute_batch("DELETE FROM availability_cursor; DELETE FROM availability")
 }
 
 /// Stores a total, and returns whether it changed.
 fn put(connection: &Connection, subject: &str, available: i64, backordered: i64) -> Result<bool, StoreError> {
-    let sql = "INSERT INTO availability (subject, available, backordered) VALUES (?1, ?2, ?3) \
-               ON CONFLICT (subject) DO UPDATE SET available = excluded.available, backordered = excluded.backordered \
-               WHERE (available, backordered) <> (excluded.available, excluded.backordered)";
-    Ok(connection.prepare_cached(sql)?.execute(params![subject, available, backordered])? > 0)
+    let sql = "INSERT INTO availability (subject, available, backordered) VALUES (?1, ?2, ?3) ON CONFLICT (subject) \
+               DO UPDATE SET available = ?2, backordered = ?3 \
+               WHERE (availability.available, availability.backordered) <> (?2, ?3)";
+    Ok(connection.execute_count(sql, params![subject, available, backordered])? > 0)
 }
 
 fn grade(key: &StockKey) -> &'static str {
@@ -136,10 +132,8 @@ fn note(connection: &Connection, message: WatchAvailabilityResponse) -> Result<(
         log::replace(connection, &subject, as_of_time_ms, Data::AvailabilityChanged(data))?;
     }
     if let Some(WatchCursor { incarnation, index, network_version }) = end {
-        let sql = "INSERT OR REPLACE INTO availability_cursor (id, incarnation, log_index, network_version) \
-                   VALUES (1, ?1, ?2, ?3)";
-        let values = params![incarnation, signed(index), signed(network_version)];
-        connection.prepare_cached(sql)?.execute(values)?;
+        let row = columns! { id: 1, incarnation, log_index: index, network_version };
+        connection.upsert("availability_cursor", &["id"], row)?;
     }
     Ok(())
 }
@@ -150,8 +144,7 @@ mod tests {
 
     #[test]
     fn of_each_item_the_latest_total_stays_and_its_number_grows() {
-        let connection = Connection::open_in_memory().unwrap();
-        [log::TABLES, TABLES].iter().for_each(|step| connection.execute_batch(step).unwrap());
+        let connection = Connection::in_memory(&[log::MIGRATION, MIGRATION]);
         let told = |item: &str, available, index| {
             let stock_key = Some(StockKey { item: item.to_owned(), ..StockKey::default() });
             let total = AvailabilityTotal { stock_key, available_to_fulfill: available, backordered: 0 };

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use rusqlite::{Connection, OptionalExtension, Row, params};
 use stockmesh_desk_core::webhooks::{Lane, Line};
 
-use crate::store::{StoreError, signed, unsigned};
+use crate::store::{Connection, StoreError, columns, from_row, params};
 
 /// Tables of endpoints.
-pub const TABLES: &str = "
+pub const MIGRATION: &str = "
 -- Endpoints of other systems.
 CREATE TABLE webhook (
     id TEXT PRIMARY KEY,
@@ -67,94 +66,52 @@ impl Endpoint {
     }
 }
 
-const COLUMNS: &str = "id, url, types, state, trouble, secret, old_secret, old_until_ms, cursor, delivered_ms, \
-                       created_ms, revision";
-
-fn endpoint(row: &Row<'_>) -> rusqlite::Result<Endpoint> {
-    let types: String = row.get(2)?;
-    Ok(Endpoint {
-        id: row.get(0)?,
-        url: row.get(1)?,
-        types: types.split_whitespace().map(str::to_owned).collect(),
-        state: row.get(3)?,
-        trouble: row.get(4)?,
-        secret: row.get(5)?,
-        old_secret: row.get(6)?,
-        old_until_ms: row.get(7)?,
-        cursor: unsigned(row.get(8)?),
-        delivered_ms: row.get(9)?,
-        created_ms: row.get(10)?,
-        revision: unsigned(row.get(11)?),
-    })
-}
+from_row! { Lane { event, tries, due_ms, failed_ms, more } }
+from_row! { |row| Endpoint {
+    id, url, state, trouble, secret, old_secret, old_until_ms, cursor, delivered_ms, created_ms, revision,
+    types: row.get::<String>("types")?.split_whitespace().map(str::to_owned).collect(),
+} }
 
 pub fn all(connection: &Connection) -> Result<Vec<Endpoint>, StoreError> {
-    let mut statement = connection.prepare_cached(&format!("SELECT {COLUMNS} FROM webhook ORDER BY id"))?;
-    let rows = statement.query_map([], endpoint)?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all("SELECT * FROM webhook ORDER BY id", params![])
 }
 
 pub fn get(connection: &Connection, id: &str) -> Result<Option<Endpoint>, StoreError> {
-    let sql = format!("SELECT {COLUMNS} FROM webhook WHERE id = ?1");
-    Ok(connection.prepare_cached(&sql)?.query_row([id], endpoint).optional()?)
+    connection.optional("SELECT * FROM webhook WHERE id = ?1", params![id])
 }
 
 /// Writes an endpoint that people changed, which restarts its sender.
 pub fn put(connection: &Connection, endpoint: &Endpoint) -> Result<(), StoreError> {
     let Endpoint { id, url, types, state, trouble, secret, old_secret, .. } = endpoint;
     let Endpoint { old_until_ms, cursor, delivered_ms, created_ms, revision, .. } = endpoint;
-    let sql = format!(
-        "INSERT OR REPLACE INTO webhook ({COLUMNS}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)"
-    );
-    let (types, cursor, revision) = (types.join(" "), signed(*cursor), signed(revision + 1));
-    connection.prepare_cached(&sql)?.execute(params![
-        id,
-        url,
-        types,
-        state,
-        trouble,
-        secret,
-        old_secret,
-        old_until_ms,
-        cursor,
-        delivered_ms,
-        created_ms,
-        revision
-    ])?;
-    Ok(())
+    let row = columns! {
+        id, url, types: types.join(" "), state, trouble, secret, old_secret, old_until_ms, cursor, delivered_ms,
+        created_ms, revision: revision + 1,
+    };
+    connection.upsert("webhook", &["id"], row)
 }
 
 /// Replaces an endpoint's secret. The old secret also signs until the given time. The sender keeps running, since it reads the secrets for each
 /// event.
 pub fn put_secret(connection: &Connection, id: &str, secret: &[u8], old_until_ms: i64) -> Result<(), StoreError> {
     let sql = "UPDATE webhook SET old_secret = secret, secret = ?2, old_until_ms = ?3 WHERE id = ?1";
-    connection.prepare_cached(sql)?.execute(params![id, secret, old_until_ms])?;
-    Ok(())
+    connection.execute(sql, params![id, secret, old_until_ms])
 }
 
 pub fn delete(connection: &Connection, id: &str) -> Result<bool, StoreError> {
     put_lanes(connection, id, &BTreeMap::new())?;
-    Ok(connection.execute("DELETE FROM webhook WHERE id = ?1", [id])? > 0)
+    Ok(connection.execute_count("DELETE FROM webhook WHERE id = ?1", params![id])? > 0)
 }
 
 pub fn lanes(connection: &Connection, id: &str) -> Result<BTreeMap<String, Lane>, StoreError> {
-    let mut statement = connection
-        .prepare_cached("SELECT subject, event, tries, due_ms, failed_ms, more FROM webhook_lane WHERE webhook = ?1")?;
-    let rows = statement.query_map([id], |row| {
-        let (event, tries, due_ms) = (unsigned(row.get(1)?), row.get(2)?, row.get(3)?);
-        Ok((row.get(0)?, Lane { event, tries, due_ms, failed_ms: row.get(4)?, more: row.get(5)? }))
-    })?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    let sql = "SELECT * FROM webhook_lane WHERE webhook = ?1";
+    connection.all_with(sql, params![id], |row| Ok((row.get("subject")?, row.read()?))).map(BTreeMap::from_iter)
 }
 
 pub fn put_lanes(connection: &Connection, id: &str, lanes: &BTreeMap<String, Lane>) -> Result<(), StoreError> {
-    connection.prepare_cached("DELETE FROM webhook_lane WHERE webhook = ?1")?.execute([id])?;
-    let mut insert = connection.prepare_cached(
-        "INSERT INTO webhook_lane (webhook, subject, event, tries, due_ms, failed_ms, more) \
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
-    )?;
+    connection.execute("DELETE FROM webhook_lane WHERE webhook = ?1", params![id])?;
     for (subject, Lane { event, tries, due_ms, failed_ms, more }) in lanes {
-        insert.execute(params![id, subject, signed(*event), tries, due_ms, failed_ms, more])?;
+        connection.insert("webhook_lane", columns! { webhook: id, subject, event, tries, due_ms, failed_ms, more })?;
     }
     Ok(())
 }
@@ -168,9 +125,8 @@ pub fn keep(
 ) -> Result<bool, StoreError> {
     let sql =
         "UPDATE webhook SET cursor = ?3, delivered_ms = ?4, state = ?5, trouble = ?6 WHERE id = ?1 AND revision = ?2";
-    let (revision, cursor) = (signed(endpoint.revision), signed(line.cursor()));
-    let values = params![endpoint.id, revision, cursor, line.delivered_ms(), state, trouble];
-    if connection.prepare_cached(sql)?.execute(values)? == 0 {
+    let values = params![endpoint.id, endpoint.revision, line.cursor(), line.delivered_ms(), state, trouble];
+    if connection.execute_count(sql, values)? == 0 {
         return Ok(false);
     }
     put_lanes(connection, &endpoint.id, line.lanes())?;

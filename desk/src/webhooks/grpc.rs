@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::http::Uri;
-use rusqlite::Connection;
 use stockmesh_desk_core::webhooks::{Line, TYPES};
 use stockmesh_proto::desk::v1::event_service_server::EventService;
 use stockmesh_proto::desk::v1::webhook_service_server::WebhookService;
@@ -27,7 +26,7 @@ use super::send::{Sender, reach};
 use super::sign;
 use crate::capability::Desk;
 use crate::orders;
-use crate::store::{Stop, StoreError, note};
+use crate::store::{Connection, Stop, StoreError, audit};
 
 /// Maximum number of endpoints.
 const MOST: usize = 100;
@@ -169,7 +168,7 @@ impl Endpoints {
     ) -> Result<T, Status> {
         let work = move |connection: &Connection| {
             let endpoint = known(connection, &id)?;
-            note(connection, &by, action, &id)?;
+            audit::record(connection, &by, action, &id)?;
             change(connection, endpoint)
         };
         self.desk.writer.run(work).await.map_err(refused)
@@ -221,7 +220,7 @@ impl WebhookService for Endpoints {
                 revision: now_ms().unsigned_abs(),
             };
             endpoints::put(connection, &endpoint)?;
-            note(connection, &by, "webhook.created", &id)?;
+            audit::record(connection, &by, "webhook.created", &id)?;
             Ok(message(connection, endpoint)?)
         };
         let webhook = self.desk.writer.run(work).await.map_err(refused)?;

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_proto::coordinator::v1::catalog_service_client::CatalogServiceClient;
 use stockmesh_proto::coordinator::v1::{Item, ListItemsRequest, ListItemsResponse};
 use stockmesh_proto::desk::v1::ItemData;
@@ -16,10 +15,10 @@ use tonic::Status;
 
 use super::log;
 use crate::capability::Desk;
-use crate::store::{StoreError, signed, unsigned};
+use crate::store::{Connection, StoreError, columns, params};
 
 /// Tables of the follower.
-pub const TABLES: &str = "
+pub const MIGRATION: &str = "
 -- Versions of items as they were told last.
 CREATE TABLE item_version (
     item TEXT PRIMARY KEY,
@@ -86,27 +85,23 @@ async fn look(desk: &Desk) -> Result<(), Status> {
 }
 
 fn changes(connection: &Connection) -> Result<Option<u64>, StoreError> {
-    let mut read = connection.prepare_cached("SELECT changes FROM item_changes")?;
-    Ok(read.query_row([], |row| row.get(0)).optional()?.map(unsigned))
+    connection.optional("SELECT changes FROM item_changes", params![])
 }
 
 fn keep(connection: &Connection, changes: u64) -> Result<(), StoreError> {
-    let sql = "INSERT OR REPLACE INTO item_changes (id, changes) VALUES (1, ?1)";
-    connection.prepare_cached(sql)?.execute([signed(changes)])?;
-    Ok(())
+    connection.upsert("item_changes", &["id"], columns! { id: 1, changes })
 }
 
 fn forget(connection: &Connection) -> Result<(), StoreError> {
-    Ok(connection.execute_batch("DELETE FROM item_changes; DELETE FROM item_version")?)
+    connection.execute_batch("DELETE FROM item_changes; DELETE FROM item_version")
 }
 
 /// Records versions. A version that differs from the recorded version produces an event.
 fn note(connection: &Connection, items: Vec<Item>, tell: bool, now_ms: i64) -> Result<(), StoreError> {
     let sql = "INSERT INTO item_version (item, version) VALUES (?1, ?2) \
-               ON CONFLICT (item) DO UPDATE SET version = excluded.version WHERE version <> excluded.version";
-    let mut put = connection.prepare_cached(sql)?;
+               ON CONFLICT (item) DO UPDATE SET version = ?2 WHERE item_version.version <> ?2";
     for Item { item, version, .. } in items {
-        if put.execute(params![item, signed(version)])? > 0 && tell {
+        if connection.execute_count(sql, params![item, version])? > 0 && tell {
             // With a blank in it, so that it is no order.
             let subject = format!("item {item}");
             log::replace(connection, &subject, now_ms, Data::ItemChanged(ItemData { item, version }))?;
@@ -121,8 +116,7 @@ mod tests {
 
     #[test]
     fn new_items_and_new_versions_are_events_and_the_first_ones_are_not() {
-        let connection = Connection::open_in_memory().unwrap();
-        [log::TABLES, TABLES].iter().for_each(|step| connection.execute_batch(step).unwrap());
+        let connection = Connection::in_memory(&[log::MIGRATION, MIGRATION]);
         let told = |items: &[(&str, u64)]| {
             let item =
                 |(item, version): &(&str, u64)| Item { item: (*item).to_owned(), version: *version, ..Item::default() };

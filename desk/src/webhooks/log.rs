@@ -1,19 +1,19 @@
 //! The log of events: each event's fact, its subject, and when the desk received it.
 
 use prost::Message;
-use rusqlite::{Connection, OptionalExtension, Row, params};
 use stockmesh_desk_core::webhooks::{TellsPromise, data_of, name_items, type_of};
 use stockmesh_proto::desk::v1::Event;
 use stockmesh_proto::desk::v1::event::Data;
-use stockmesh_proto::feed::v1::OrderPromised;
 use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_proto::feed::v1::{EntryBody, OrderPromised};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::moment;
+use stockmesh_types::FeedId;
 
-use crate::store::{Arrived, StoreError, body_of, damaged, signed, unsigned};
+use crate::store::{Arrived, Connection, Row, StoreError, damaged, decode, from_row, params, to_json};
 
 /// Tables of the log.
-pub const TABLES: &str = "
+pub const MIGRATION: &str = "
 -- Events, in the order in which the desk heard of them.
 CREATE TABLE event (
     number INTEGER PRIMARY KEY,
@@ -82,23 +82,12 @@ pub struct Entry {
     data: Option<Vec<u8>>,
 }
 
-const COLUMNS: &str = "number, subject, type, heard_ms, fact, data";
-
-fn entry(row: &Row<'_>) -> rusqlite::Result<Entry> {
-    Ok(Entry {
-        number: unsigned(row.get(0)?),
-        subject: row.get(1)?,
-        kind: row.get(2)?,
-        heard_ms: row.get(3)?,
-        fact: row.get(4)?,
-        data: row.get(5)?,
-    })
-}
+from_row! { Head { number, heard_ms, fact } }
+from_row! { Cursor { heard_ms, number } }
+from_row! { |row| Entry { number, subject, kind: row.get("type")?, heard_ms, fact, data } }
 
 pub fn head(connection: &Connection) -> Result<Head, StoreError> {
-    let mut statement = connection.prepare_cached("SELECT number, heard_ms, fact FROM event_head")?;
-    let read = |row: &Row<'_>| Ok(Head { number: unsigned(row.get(0)?), heard_ms: row.get(1)?, fact: row.get(2)? });
-    Ok(statement.query_row([], read)?)
+    connection.one("SELECT * FROM event_head", params![])
 }
 
 /// Adds an event.
@@ -109,13 +98,12 @@ fn add(
     subject: &str,
     content: (Option<i64>, Option<Vec<u8>>),
 ) -> Result<(), StoreError> {
-    let (number, heard_ms) = (signed(head.number + 1), now_ms().max(head.heard_ms));
+    let (number, heard_ms) = (head.number + 1, now_ms().max(head.heard_ms));
     let (fact, data) = content;
     let sql = "INSERT INTO event (number, fact, type, subject, heard_ms, data) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
-    connection.prepare_cached(sql)?.execute(params![number, fact, kind, subject, heard_ms, data])?;
+    connection.execute(sql, params![number, fact, kind, subject, heard_ms, data])?;
     let sql = "UPDATE event_head SET number = ?1, heard_ms = ?2, fact = ?3";
-    connection.prepare_cached(sql)?.execute(params![number, heard_ms, fact.unwrap_or(head.fact)])?;
-    Ok(())
+    connection.execute(sql, params![number, heard_ms, fact.unwrap_or(head.fact)])
 }
 
 /// Adds a fact's event, if it yields one. `order_id`: the fact's order.
@@ -148,12 +136,10 @@ fn order_of(subject: &str) -> &str {
 
 /// An order's last promise that yielded an event.
 fn last_promise(connection: &Connection, order_id: &str) -> Result<Option<OrderPromised>, StoreError> {
-    let mut find = connection.prepare_cached(
-        "SELECT body FROM event JOIN fact ON fact.id = event.fact \
-         WHERE subject = ?1 AND type IN ('order.promised', 'order.promise_changed') ORDER BY number DESC LIMIT 1",
-    )?;
-    let body: Option<Vec<u8>> = find.query_row([order_id], |row| row.get(0)).optional()?;
-    Ok(match body.map(|body| body_of(&body)).transpose()?.and_then(|body| body.fact) {
+    let sql = "SELECT body FROM event JOIN fact ON fact.id = event.fact \
+               WHERE subject = ?1 AND type IN ('order.promised', 'order.promise_changed') ORDER BY number DESC LIMIT 1";
+    let body = connection.optional_with(sql, params![order_id], |row| row.message::<EntryBody>("body"))?;
+    Ok(match body.and_then(|body| body.fact) {
         Some(Fact::OrderPromised(promised)) => Some(promised),
         _ => None,
     })
@@ -162,13 +148,12 @@ fn last_promise(connection: &Connection, order_id: &str) -> Result<Option<OrderP
 /// Adds an event that has no fact, replacing the subject's previous event. Only the latest event counts.
 pub fn replace(connection: &Connection, subject: &str, time_ms: i64, data: Data) -> Result<(), StoreError> {
     let sql = "SELECT number, data FROM event WHERE subject = ?1 ORDER BY number DESC LIMIT 1";
-    let read = |row: &Row<'_>| Ok((row.get(0)?, row.get(1)?));
-    let before: Option<(i64, Vec<u8>)> = connection.prepare_cached(sql)?.query_row([subject], read).optional()?;
+    let before: Option<(u64, Event)> =
+        connection.optional_with(sql, params![subject], |row| Ok((row.get("number")?, row.message("data")?)))?;
     let mut sequence = 1;
     if let Some((number, before)) = before {
-        let before = Event::decode(before.as_slice()).map_err(|_| damaged("a kept event can't be read"))?;
         sequence = before.sequence + 1;
-        connection.prepare_cached("DELETE FROM event WHERE number = ?1")?.execute([number])?;
+        connection.execute("DELETE FROM event WHERE number = ?1", params![number])?;
     }
     let (head, kind) = (head(connection)?, type_of(&data));
     let event = Event {
@@ -202,14 +187,7 @@ pub fn tell(connection: &Connection, subject: &str, id: &str, time_ms: i64, data
 fn sequence(connection: &Connection, entry: &Entry, types: &[String]) -> Result<u64, StoreError> {
     let sql = "SELECT count(*) FROM event WHERE subject = ?1 AND number <= ?2 \
                AND (?3 = '[]' OR type IN (SELECT value FROM json_each(?3)))";
-    let counted = params![entry.subject, signed(entry.number), wanted(types)];
-    Ok(unsigned(connection.prepare_cached(sql)?.query_row(counted, |row| row.get(0))?))
-}
-
-/// Types as SQL takes them; `[]`: all.
-fn wanted(types: &[String]) -> String {
-    // Texts are always JSON.
-    serde_json::to_string(types).unwrap_or_default()
+    connection.one(sql, params![entry.subject, entry.number, to_json(&types)?])
 }
 
 /// The last number that [`after`] examines. A rare type must not make one read walk the whole log.
@@ -225,40 +203,34 @@ pub fn after(
     subject: Option<&str>,
     size: usize,
 ) -> Result<Vec<Entry>, StoreError> {
-    let of = if subject.is_some() { "subject = ?4" } else { "?4 IS NULL" };
+    let of = if subject.is_some() { "subject = ?4 AND" } else { "" };
     let sql = format!(
-        "SELECT {COLUMNS} FROM event WHERE {of} AND number > ?1 AND number <= ?5 \
+        "SELECT * FROM event WHERE {of} number > ?1 AND number <= ?5 \
          AND (?2 = '[]' OR type IN (SELECT value FROM json_each(?2))) ORDER BY number LIMIT ?3"
     );
-    let mut statement = connection.prepare_cached(&sql)?;
-    let values = params![signed(number), wanted(types), signed(size as u64), subject, signed(horizon(number, subject))];
-    let rows = statement.query_map(values, entry)?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all(&sql, params![number, to_json(&types)?, size, subject, horizon(number, subject)])
 }
 
 /// One event; `None`: a later event of its subject replaced it.
 pub fn find(connection: &Connection, number: u64) -> Result<Option<Entry>, StoreError> {
-    let sql = format!("SELECT {COLUMNS} FROM event WHERE number = ?1");
-    Ok(connection.prepare_cached(&sql)?.query_row([signed(number)], entry).optional()?)
+    connection.optional("SELECT * FROM event WHERE number = ?1", params![number])
 }
 
 /// The cursor of an event, even if the event no longer exists.
 pub fn cursor_at(connection: &Connection, number: u64) -> Result<Cursor, StoreError> {
     let sql = "SELECT heard_ms FROM event WHERE number <= ?1 ORDER BY number DESC LIMIT 1";
-    let heard_ms = connection.prepare_cached(sql)?.query_row([signed(number)], |row| row.get(0)).optional()?;
+    let heard_ms = connection.optional(sql, params![number])?;
     Ok(Cursor { heard_ms: heard_ms.unwrap_or(0), number })
 }
 
 /// Number of the last event that the holder of this cursor has seen.
 pub fn position(connection: &Connection, cursor: Cursor) -> Result<u64, StoreError> {
-    let mut last = connection
-        .prepare_cached("SELECT number, heard_ms FROM event WHERE number <= ?1 ORDER BY number DESC LIMIT 1")?;
+    let sql = "SELECT number, heard_ms FROM event WHERE number <= ?1 ORDER BY number DESC LIMIT 1";
     // Events up to `known` are known, and those from `unknown` on are not. Times grow with numbers.
     let (mut known, mut unknown) = (0, head(connection)?.number + 1);
     while unknown - known > 1 {
         let middle = known + (unknown - known) / 2;
-        let read = |row: &Row<'_>| Ok(Cursor { number: unsigned(row.get(0)?), heard_ms: row.get(1)? });
-        match last.query_row([signed(middle)], read).optional()? {
+        match connection.optional::<Cursor, _>(sql, params![middle])? {
             Some(found) if found > cursor => unknown = found.number.max(known + 1),
             _ => known = middle,
         }
@@ -267,7 +239,7 @@ pub fn position(connection: &Connection, cursor: Cursor) -> Result<u64, StoreErr
 }
 
 /// Derives an event's id from its fact's feed position, which a restored desk finds again. A coordinator has a feed for each destination.
-fn event_id(participant: &str, destination: &str, epoch: i64, seq: i64) -> String {
+fn event_id(participant: &str, destination: &str, epoch: u64, seq: u64) -> String {
     let feed = [participant, destination].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("_");
     format!("evt_{}_{epoch}_{seq}", feed.replace('/', "-"))
 }
@@ -276,19 +248,16 @@ fn event_id(participant: &str, destination: &str, epoch: i64, seq: i64) -> Strin
 pub fn event(connection: &Connection, entry: &Entry, types: &[String]) -> Result<Event, StoreError> {
     let cursor = Cursor { heard_ms: entry.heard_ms, number: entry.number }.to_string();
     if let Some(data) = &entry.data {
-        let event = Event::decode(data.as_slice()).map_err(|_| damaged("a kept event can't be read"))?;
+        let event: Event = decode(data)?;
         // Of an item only the latest event is kept, with its number.
         let sequence = if event.sequence == 0 { sequence(connection, entry, types)? } else { event.sequence };
         return Ok(Event { cursor, sequence, ..event });
     }
-    let mut find = connection.prepare_cached(
-        "SELECT participant, destination, epoch, fact.seq, body FROM fact JOIN feed ON feed.id = fact.feed \
-         WHERE fact.id = ?1",
-    )?;
-    let read = |row: &Row<'_>| Ok((row.get(0)?, row.get(1)?, (row.get(2)?, row.get(3)?), row.get(4)?));
-    let (participant, destination, (epoch, seq), body): (String, String, (i64, i64), Vec<u8>) =
-        find.query_row([entry.fact], read)?;
-    let body = body_of(&body)?;
+    let sql = "SELECT participant, destination, epoch, fact.seq AS seq, body FROM fact \
+               JOIN feed ON feed.id = fact.feed WHERE fact.id = ?1";
+    let read = |row: &Row<'_>| Ok((row.read()?, row.get("seq")?, row.message::<EntryBody>("body")?));
+    let (FeedId { participant, destination, epoch }, seq, body) =
+        connection.optional_with(sql, params![entry.fact], read)?.ok_or_else(|| damaged("an event has no fact"))?;
     let promise = if entry.kind == "order.promised" { TellsPromise::First } else { TellsPromise::Change };
     let order_id = order_of(&entry.subject);
     let mut data = body.fact.as_ref().and_then(|fact| data_of(&participant, fact, order_id, promise));
@@ -308,17 +277,15 @@ pub fn event(connection: &Connection, entry: &Entry, types: &[String]) -> Result
 /// Events that wait after a number, counted up to a limit.
 pub fn waiting(connection: &Connection, number: u64, types: &[String], limit: usize) -> Result<u32, StoreError> {
     let sql = "SELECT count(*) FROM (SELECT 1 FROM event WHERE number > ?1 \
-               AND (?2 = '[]' OR type IN (SELECT value FROM json_each(?2))) LIMIT ?3)";
-    let counted = params![signed(number), wanted(types), signed(limit as u64)];
-    Ok(connection.prepare_cached(sql)?.query_row(counted, |row| row.get(0))?)
+               AND (?2 = '[]' OR type IN (SELECT value FROM json_each(?2))) LIMIT ?3) AS counted";
+    connection.one(sql, params![number, to_json(&types)?, limit])
 }
 
 #[cfg(test)]
 mod tests {
     use stockmesh_proto::common::v1::{Order, OrderHold, OrderLine, StockKey};
     use stockmesh_proto::entry::Head as FeedHead;
-    use stockmesh_proto::feed::v1::{EntryBody, OrderHeld, OrderPlaced, PromisedPart, PromisedUnits, WaitingUnits};
-    use stockmesh_types::FeedId;
+    use stockmesh_proto::feed::v1::{OrderHeld, OrderPlaced, PromisedPart, PromisedUnits, WaitingUnits};
 
     use super::*;
     use crate::store::{Store, take_entries};

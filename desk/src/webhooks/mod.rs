@@ -23,7 +23,6 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use rusqlite::Connection;
 use serde::Deserialize;
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::webhooks::may_tell;
@@ -37,7 +36,7 @@ use tonic::service::RoutesBuilder;
 use crate::capability::{Capability, Desk, Work};
 use crate::http::Proxy;
 use crate::orders::order_of;
-use crate::store::{Arrived, StoreError};
+use crate::store::{Arrived, Connection, StoreError};
 
 pub use log::tell;
 
@@ -81,8 +80,8 @@ impl Capability for Webhooks {
         "webhooks"
     }
 
-    fn tables(&self) -> &'static [&'static str] {
-        &[log::TABLES, endpoints::TABLES, availability::TABLES, items::TABLES]
+    fn migrations(&self) -> &'static [&'static str] {
+        &[log::MIGRATION, endpoints::MIGRATION, availability::MIGRATION, items::MIGRATION]
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
@@ -90,7 +89,7 @@ impl Capability for Webhooks {
     }
 
     /// Replayed facts produce no new events, and earlier events stay in the log.
-    fn take(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
         let Some(about) = about(arrived.participant, arrived.fact).filter(|_| may_tell(arrived.fact)) else {
             return Ok(());
         };

@@ -8,7 +8,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use axum::http::{HeaderMap, StatusCode, header};
-use rusqlite::Connection;
 use stockmesh_desk_core::webhooks::Line;
 use stockmesh_proto::desk::v1::event::Data;
 use stockmesh_proto::desk::v1::{Event, TestData, TestWebhookResponse};
@@ -24,6 +23,7 @@ use crate::api::json_of;
 use crate::capability::Desk;
 use crate::http::{Client, Reach};
 use crate::keys::random;
+use crate::store::Connection;
 
 /// Longest wait for the answer of an endpoint.
 const PATIENCE: Duration = Duration::from_secs(15);

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use rusqlite::Connection;
 use stockmesh_desk::orders::story_of;
+use stockmesh_desk::store::Connection;
 use stockmesh_desk_core::story::Words;
 use stockmesh_proto::common::v1::{AllocationId, ExceptionCode, LinePrice, Order, OrderLine, PartyRef, StockKey};
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -149,13 +149,12 @@ pub fn life(n: u64) -> Vec<(FeedId, EntryBody)> {
 
 /// Every order's story in a desk's file, as bytes.
 pub fn stories(connection: &Connection) -> BTreeMap<String, Vec<u8>> {
-    let mut statement = connection.prepare("SELECT order_id FROM placed_order").unwrap();
-    let orders = statement.query_map([], |row| row.get::<_, String>(0)).unwrap();
+    let orders: Vec<String> = connection.all("SELECT order_id FROM placed_order", &[]).unwrap();
     let (items, day_of) = (BTreeMap::new(), |time_ms| LogTime(time_ms).date().to_string());
     let words = Words { items: &items, day_of: &day_of };
     let told = |order_id: String| {
         let story = story_of(connection, &order_id, &words).unwrap().expect("it was placed");
         (order_id, prost::Message::encode_to_vec(&story))
     };
-    orders.map(|order_id| told(order_id.unwrap())).collect()
+    orders.into_iter().map(told).collect()
 }

@@ -42,7 +42,7 @@ async fn stories_have_the_same_bytes_however_often_the_desk_is_killed() {
     // Feeds one after the other, and not as they came.
     let undisturbed = dir.path().join("undisturbed");
     let store = Store::open(&undisturbed, "main").unwrap();
-    let transaction = store.connection().unchecked_transaction().unwrap();
+    let transaction = store.connection().transaction().unwrap();
     for (feed, entries) in network.followed().into_iter().rev() {
         take_entries(&transaction, &feed, &entries).map_err(|stop| format!("{stop:?}")).unwrap();
     }

@@ -54,7 +54,7 @@ fn fill(machine: &Machine, orders: u64) {
             let entry = heads.entry(feed.clone()).or_insert(Head::START).append(&feed, &body);
             feeds.entry(feed).or_default().push(entry);
         }
-        let transaction = store.connection().unchecked_transaction().unwrap();
+        let transaction = store.connection().transaction().unwrap();
         for (feed, entries) in feeds {
             take_entries(&transaction, &feed, &entries).map_err(|stop| format!("{stop:?}")).unwrap();
         }

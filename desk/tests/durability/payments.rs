@@ -216,7 +216,7 @@ impl Pair {
     /// A column of the copy's command with this verb.
     fn copied(&self, column: &str, verb: &str) -> String {
         let sql = format!("SELECT {column} FROM payment_command WHERE verb = ?1");
-        open_reader(&self.second.data()).unwrap().query_row(&sql, [verb], |row| row.get(0)).unwrap()
+        open_reader(&self.second.data()).unwrap().one(&sql, &[&verb]).unwrap()
     }
 }
 

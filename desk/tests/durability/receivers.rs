@@ -66,8 +66,7 @@ async fn deliver(name: &str, others: &[Habit]) {
     network.order(orders());
     network.settled(&desk).await;
     let reader = open_reader(&machine.data()).unwrap();
-    let events: i64 = reader.query_row("SELECT count(*) FROM event", [], |row| row.get(0)).unwrap();
-    let events = u64::try_from(events).unwrap();
+    let events: u64 = reader.one("SELECT count(*) FROM event", &[]).unwrap();
     let before = memory_kib(desk.child.id(), "VmRSS:");
 
     let mut receivers = Vec::new();

@@ -1,13 +1,14 @@
 //! Files received from partners. Each file is taken once: its content and its control numbers identify it.
 
-use rusqlite::{Connection, OptionalExtension, Row, params};
+use std::collections::BTreeSet;
+
 use stockmesh_proto::desk::v1 as api;
 use stockmesh_service::moment;
 
 use crate::partners::place::{REFUSED, TAKEN};
-use crate::store::{StoreError, damaged, signed, unsigned};
+use crate::store::{Connection, Row, StoreError, columns, from_row, params};
 
-pub const TABLES: &str = "
+pub const MIGRATION: &str = "
 -- Files that partners brought.
 CREATE TABLE partner_file (
     number INTEGER PRIMARY KEY,
@@ -162,61 +163,31 @@ pub struct Line {
     pub why: String,
 }
 
-const COLUMNS: &str =
-    "number, partner, name, hash, path, target, format, state, why, controls, found_ms, asked_by, roles, attempt, open";
-
-fn file(row: &Row<'_>) -> rusqlite::Result<(File, String)> {
-    let (controls, word): (String, String) = (row.get(9)?, row.get(7)?);
-    let file = File {
-        number: unsigned(row.get(0)?),
-        partner: row.get(1)?,
-        name: row.get(2)?,
-        hash: row.get(3)?,
-        path: row.get(4)?,
-        target: row.get(5)?,
-        format: row.get(6)?,
-        state: State::Taken,
-        why: row.get(8)?,
-        controls: controls.lines().map(str::to_owned).collect(),
-        found_ms: row.get(10)?,
-        asked_by: row.get(11)?,
-        roles: row.get(12)?,
-        attempt: row.get(13)?,
-        open: row.get(14)?,
-    };
-    Ok((file, word))
-}
-
-/// Files that match an SQL condition.
-pub fn files(connection: &Connection, condition: &str, with: impl rusqlite::Params) -> Result<Vec<File>, StoreError> {
-    let mut statement = connection.prepare_cached(&format!("SELECT {COLUMNS} FROM partner_file WHERE {condition}"))?;
-    let rows = statement.query_map(with, file)?;
-    let known = |row: rusqlite::Result<(File, String)>| {
-        let (file, word) = row?;
-        let state = State::ALL.into_iter().find(|state| state.word() == word);
-        Ok(File { state: state.ok_or_else(|| damaged("a partner's file has an unknown state"))?, ..file })
-    };
-    rows.map(known).collect()
-}
+from_row! { api::PartnerFileLine { about, state, why } }
+from_row! { |row| File {
+    number, partner, name, hash, path, target, format, why, found_ms, asked_by, roles, attempt, open,
+    state: row.parse("state", |word| State::ALL.into_iter().find(|state| state.word() == word))?,
+    controls: row.lines("controls")?,
+} }
 
 pub fn numbered(connection: &Connection, number: u64) -> Result<Option<File>, StoreError> {
-    Ok(files(connection, "number = ?1", [signed(number)])?.pop())
+    connection.optional("SELECT * FROM partner_file WHERE number = ?1", params![number])
 }
 
-fn insert(connection: &Connection, found: &Found, state: State, why: &str) -> Result<u64, StoreError> {
+fn insert(connection: &Connection, found: &Found, state: State, why: &str) -> Result<File, StoreError> {
     let Found { partner, name, hash, target, controls, found_ms } = found;
-    let sql = "INSERT INTO partner_file (partner, name, hash, path, target, format, state, why, controls, found_ms, asked_by, \
-               roles, attempt, open, due) VALUES (?1, ?2, ?3, ?2, ?4, '', ?5, ?6, ?7, ?8, '', '', 1, ?9, 1)";
+    let sql = "INSERT INTO partner_file (partner, name, hash, path, target, format, state, why, controls, found_ms, \
+               asked_by, roles, attempt, open, due) \
+               VALUES (?1, ?2, ?3, ?2, ?4, '', ?5, ?6, ?7, ?8, '', '', 1, ?9, 1) RETURNING *";
     let open = state == State::Refused;
-    let values = params![partner, name, hash, target, state.word(), why, controls.join("\n"), found_ms, open];
-    connection.prepare_cached(sql)?.execute(values)?;
-    Ok(unsigned(connection.last_insert_rowid()))
+    connection.one(sql, params![partner, name, hash, target, state.word(), why, controls.join("\n"), found_ms, open])
 }
 
 /// Registers a file that was found. Its content or control numbers may duplicate an earlier file's, and after a crash the same file is found again.
 pub fn register(connection: &Connection, found: &Found) -> Result<File, StoreError> {
     let Found { partner, name, hash, controls, found_ms, .. } = found;
-    let here = files(connection, "partner = ?1 AND due = 1 AND path = ?2", params![partner, name])?;
+    let sql = "SELECT * FROM partner_file WHERE partner = ?1 AND due = 1 AND path = ?2";
+    let here: Vec<File> = connection.all(sql, params![partner, name])?;
     for file in here {
         if file.hash == *hash {
             return Ok(file);
@@ -228,26 +199,26 @@ pub fn register(connection: &Connection, found: &Found) -> Result<File, StoreErr
             false,
         )?;
     }
-    let taken = "partner = ?1 AND hash = ?2 AND state NOT IN ('refused', 'repeated') ORDER BY number LIMIT 1";
-    let number = if let Some(before) = files(connection, taken, params![partner, hash])?.first() {
+    let sql = "SELECT * FROM partner_file WHERE partner = ?1 AND hash = ?2 AND state NOT IN ('refused', 'repeated') \
+               ORDER BY number LIMIT 1";
+    if let Some(before) = connection.optional::<File, _>(sql, params![partner, hash])? {
         let why = format!("its content was taken as {} on {}", before.name, moment::text(before.found_ms));
-        insert(connection, found, State::Repeated, &why)?
+        insert(connection, found, State::Repeated, &why)
     } else if let Some((control, before)) = same_control(connection, partner, controls, *found_ms)? {
         let why = format!(
             "interchange {control} was taken as {} on {}, and {name} has the same number with other content",
             before.name,
             moment::text(before.found_ms)
         );
-        insert(connection, found, State::Refused, &why)?
+        insert(connection, found, State::Refused, &why)
     } else {
-        let number = insert(connection, found, State::Taken, "")?;
+        let file = insert(connection, found, State::Taken, "")?;
         for control in controls {
-            let sql = "INSERT OR IGNORE INTO partner_control (partner, control, file) VALUES (?1, ?2, ?3)";
-            connection.prepare_cached(sql)?.execute(params![partner, control, signed(number)])?;
+            let sql = "INSERT INTO partner_control (partner, control, file) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
+            connection.execute(sql, params![partner, control, file.number])?;
         }
-        number
-    };
-    numbered(connection, number)?.ok_or_else(|| damaged("a partner's file is gone at once"))
+        Ok(file)
+    }
 }
 
 /// Finds a control number that an ingested file already used.
@@ -258,10 +229,9 @@ fn same_control(
     now_ms: i64,
 ) -> Result<Option<(String, File)>, StoreError> {
     for control in controls {
-        let condition = "state != 'refused' AND found_ms > ?3 AND number IN \
+        let sql = "SELECT * FROM partner_file WHERE state != 'refused' AND found_ms > ?3 AND number IN \
                          (SELECT file FROM partner_control WHERE partner = ?1 AND control = ?2) LIMIT 1";
-        let known = files(connection, condition, params![partner, control, now_ms - KNOWN_MS])?;
-        if let Some(before) = known.into_iter().next() {
+        if let Some(before) = connection.optional(sql, params![partner, control, now_ms - KNOWN_MS])? {
             return Ok(Some((control.clone(), before)));
         }
     }
@@ -271,69 +241,66 @@ fn same_control(
 /// Stores a file's current state. `due`: more work remains.
 pub fn update(connection: &Connection, file: &File, due: bool) -> Result<(), StoreError> {
     let File { number, path, format, state, why, asked_by, roles, attempt, open, .. } = file;
-    let sql = "UPDATE partner_file SET path = ?2, format = ?3, state = ?4, why = ?5, asked_by = ?6, roles = ?7, attempt = ?8, open = ?9, \
-               due = ?10 WHERE number = ?1";
-    let values = params![signed(*number), path, format, state.word(), why, asked_by, roles, attempt, open, due];
-    connection.prepare_cached(sql)?.execute(values)?;
-    Ok(())
+    let row = columns! { number, path, format, state: state.word(), why, asked_by, roles, attempt, open, due };
+    connection.update("partner_file", &["number"], row)
 }
 
 /// Files of a partner with something to do, the earliest first.
 pub fn due(connection: &Connection, partner: &str, most: usize) -> Result<Vec<File>, StoreError> {
-    files(connection, "partner = ?1 AND due = 1 ORDER BY number LIMIT ?2", params![partner, signed(most as u64)])
+    let sql = "SELECT * FROM partner_file WHERE partner = ?1 AND due = 1 ORDER BY number LIMIT ?2";
+    connection.all(sql, params![partner, most])
 }
 
 /// A partner's files that have not been moved yet.
 pub fn unmoved(connection: &Connection, partner: &str) -> Result<Vec<File>, StoreError> {
-    files(connection, "partner = ?1 AND due = 1 AND path = name ORDER BY number", [partner])
+    let sql = "SELECT * FROM partner_file WHERE partner = ?1 AND due = 1 AND path = name ORDER BY number";
+    connection.all(sql, params![partner])
 }
 
 /// Whether a person asked to book one of a partner's files, and that file is due with no cause recorded against it.
 pub fn is_asked_for(connection: &Connection, partner: &str) -> Result<bool, StoreError> {
     let sql = "SELECT 1 FROM partner_file WHERE partner = ?1 AND due = 1 AND asked_by != '' AND why = '' LIMIT 1";
-    Ok(connection.prepare_cached(sql)?.exists([partner])?)
+    connection.exists(sql, params![partner])
 }
 
 /// Stores a document, replacing its earlier record. A booked document stays booked.
 pub fn put_line(connection: &Connection, file: u64, line: &Line) -> Result<(), StoreError> {
     let Line { place, about, fate, why } = line;
     let sql = "INSERT INTO partner_line (file, place, about, state, why) VALUES (?1, ?2, ?3, ?4, ?5) \
-               ON CONFLICT (file, place) DO UPDATE SET about = ?3, state = ?4, why = ?5 WHERE state != 'booked'";
-    connection.prepare_cached(sql)?.execute(params![signed(file), signed(*place), about, fate.word(), why])?;
-    Ok(())
+               ON CONFLICT (file, place) DO UPDATE SET about = ?3, state = ?4, why = ?5 \
+               WHERE partner_line.state != 'booked'";
+    connection.execute(sql, params![file, place, about, fate.word(), why])
 }
 
 /// Positions of the booked documents.
-pub fn booked(connection: &Connection, file: u64) -> Result<std::collections::BTreeSet<u64>, StoreError> {
-    let mut statement =
-        connection.prepare_cached("SELECT place FROM partner_line WHERE file = ?1 AND state = 'booked'")?;
-    let rows = statement.query_map([signed(file)], |row| Ok(unsigned(row.get(0)?)))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+pub fn booked(connection: &Connection, file: u64) -> Result<BTreeSet<u64>, StoreError> {
+    let sql = "SELECT place FROM partner_line WHERE file = ?1 AND state = 'booked'";
+    connection.all(sql, params![file]).map(BTreeSet::from_iter)
 }
 
 /// Deletes a file's unbooked documents before the file is booked again. The remainder of a booked line is kept, because the line's goods are booked.
 pub fn forget_open(connection: &Connection, file: u64) -> Result<(), StoreError> {
     let sql = "DELETE FROM partner_line WHERE file = ?1 AND state != 'booked' AND place < ?2";
-    connection.execute(sql, params![signed(file), signed(BESIDE)])?;
-    Ok(())
+    connection.execute(sql, params![file, BESIDE])
 }
 
 /// Whether anything of a file is in our records.
 pub fn has_any(connection: &Connection, file: u64) -> Result<bool, StoreError> {
     let sql = "SELECT 1 FROM partner_line WHERE file = ?1 AND state IN ('booked', 'there') LIMIT 1";
-    Ok(connection.prepare_cached(sql)?.exists([signed(file)])?)
+    connection.exists(sql, params![file])
 }
 
 /// A file's state, derived from its documents, with the cause if a person must look.
 pub fn verdict(connection: &Connection, file: u64) -> Result<(State, String), StoreError> {
-    let sql = "SELECT count(*), count(*) FILTER (WHERE state IN ('waiting', 'refused')), count(*) FILTER (WHERE state = 'refused') \
-               FROM partner_line WHERE file = ?1";
-    let (all, open, refused): (i64, i64, i64) =
-        connection.prepare_cached(sql)?.query_row([signed(file)], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
-    let told = lines(connection, file)?.into_iter().take(usize::try_from(open).unwrap_or(0)).take(TOLD);
+    let sql = "SELECT count(*) AS total, count(*) FILTER (WHERE state IN ('waiting', 'refused')) AS open, \
+               count(*) FILTER (WHERE state = 'refused') AS refused FROM partner_line WHERE file = ?1";
+    let read = |row: &Row<'_>| Ok((row.get("total")?, row.get("open")?, row.get("refused")?));
+    let (all, open, refused): (usize, usize, usize) =
+        connection.optional_with(sql, params![file], read)?.unwrap_or_default();
+    let told = lines(connection, file)?.into_iter().take(open.min(TOLD));
     let mut whys: Vec<String> = told.map(|line| format!("{}: {}", line.about, line.why)).collect();
-    if open > signed(TOLD as u64) {
-        whys.push(format!("and {} more", open - signed(TOLD as u64)));
+    if open > TOLD {
+        whys.push(format!("and {} more", open - TOLD));
     }
     let state = match (all, open) {
         (1.., _) if refused == all => State::Refused,
@@ -347,10 +314,7 @@ pub fn verdict(connection: &Connection, file: u64) -> Result<(State, String), St
 pub fn lines(connection: &Connection, file: u64) -> Result<Vec<api::PartnerFileLine>, StoreError> {
     let sql = "SELECT about, state, why FROM partner_line WHERE file = ?1 \
                ORDER BY state NOT IN ('waiting', 'refused'), place LIMIT ?2";
-    let mut statement = connection.prepare_cached(sql)?;
-    let line = |row: &Row<'_>| Ok(api::PartnerFileLine { about: row.get(0)?, state: row.get(1)?, why: row.get(2)? });
-    let rows = statement.query_map(params![signed(file), signed(SHOWN as u64)], line)?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all(sql, params![file, SHOWN])
 }
 
 /// The API view of a file.
@@ -375,15 +339,15 @@ pub fn view(connection: &Connection, file: File) -> Result<api::PartnerFile, Sto
 
 /// A partner's files that wait for a person, the earliest first.
 pub fn open(connection: &Connection, partner: &str, most: usize) -> Result<Vec<File>, StoreError> {
-    // The plus keeps SQLite from the index of all the partner's files.
-    files(connection, "+partner = ?1 AND open = 1 ORDER BY number LIMIT ?2", params![partner, signed(most as u64)])
+    let sql = "SELECT * FROM partner_file INDEXED BY partner_file_open WHERE partner = ?1 AND open = 1 \
+               ORDER BY number LIMIT ?2";
+    connection.all(sql, params![partner, most])
 }
 
 /// Files that wait for a person, by partner.
 pub fn waiting(connection: &Connection, partner: &str) -> Result<u32, StoreError> {
     let sql = "SELECT count(*) FROM partner_file INDEXED BY partner_file_open WHERE open = 1 AND partner = ?1";
-    let count = connection.prepare_cached(sql)?.query_row([partner], |row| row.get(0)).optional()?;
-    Ok(count.unwrap_or(0))
+    connection.one(sql, params![partner])
 }
 
 #[cfg(test)]

@@ -5,12 +5,17 @@ pub mod orders;
 pub mod steps;
 pub mod stock;
 
-use rusqlite::{Connection, OptionalExtension, params};
+use crate::store::{Connection, StoreError, from_row, params};
 
-use crate::store::StoreError;
-
-pub const TABLES: &[&str] =
-    &[files::TABLES, steps::TABLES, orders::TABLES, stock::TABLES, PARTNERS, orders::EARLIER, orders::LATEST];
+pub const MIGRATIONS: &[&str] = &[
+    files::MIGRATION,
+    steps::MIGRATION,
+    orders::MIGRATION,
+    stock::MIGRATION,
+    PARTNERS,
+    orders::EARLIER,
+    orders::LATEST,
+];
 
 const PARTNERS: &str = "
 -- Partners, as far as their folders were reached.
@@ -25,41 +30,39 @@ CREATE TABLE partner (
 
 /// State of a partner's folder.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Standing {
+pub struct FolderStatus {
     pub looked_ms: i64,
     /// Empty: there is none.
     pub trouble: String,
     pub since_ms: i64,
 }
 
-pub fn standing(connection: &Connection, partner: &str) -> Result<Standing, StoreError> {
-    let sql = "SELECT looked_ms, trouble, since_ms FROM partner WHERE name = ?1";
-    let found = connection
-        .prepare_cached(sql)?
-        .query_row([partner], |row| {
-            Ok(Standing { looked_ms: row.get(0)?, trouble: row.get(1)?, since_ms: row.get(2)? })
-        })
-        .optional()?;
-    Ok(found.unwrap_or_default())
+from_row! { FolderStatus { looked_ms, trouble, since_ms } }
+
+pub fn standing(connection: &Connection, partner: &str) -> Result<FolderStatus, StoreError> {
+    Ok(connection.optional("SELECT * FROM partner WHERE name = ?1", params![partner])?.unwrap_or_default())
 }
 
 /// Records a poll. Ongoing trouble keeps its start time.
 pub fn looked(connection: &Connection, partner: &str, now_ms: i64, trouble: &str) -> Result<(), StoreError> {
-    let sql = "INSERT INTO partner (name, looked_ms, trouble, since_ms, control) VALUES (?1, iif(?3 = '', ?2, 0), ?3, iif(?3 = '', 0, ?2), 0) \
-               ON CONFLICT (name) DO UPDATE SET looked_ms = iif(?3 = '', ?2, looked_ms), trouble = ?3, \
-               since_ms = CASE WHEN ?3 = '' THEN 0 WHEN since_ms > 0 THEN since_ms ELSE ?2 END";
-    connection.prepare_cached(sql)?.execute(params![partner, now_ms, trouble])?;
-    Ok(())
+    let before = standing(connection, partner)?;
+    let (looked_ms, since_ms) = match (trouble, before.since_ms) {
+        ("", _) => (now_ms, 0),
+        (_, since_ms @ 1..) => (before.looked_ms, since_ms),
+        _ => (before.looked_ms, now_ms),
+    };
+    let sql = "INSERT INTO partner (name, looked_ms, trouble, since_ms, control) VALUES (?1, ?2, ?3, ?4, 0) \
+               ON CONFLICT (name) DO UPDATE SET looked_ms = ?2, trouble = ?3, since_ms = ?4";
+    connection.execute(sql, params![partner, looked_ms, trouble, since_ms])
 }
 
 /// Allocates the control number of the next file to a partner.
 pub fn draw_control(connection: &Connection, partner: &str, now_ms: i64) -> Result<u32, StoreError> {
-    let sql = "SELECT control FROM partner WHERE name = ?1";
-    let last: Option<u32> = connection.prepare_cached(sql)?.query_row([partner], |row| row.get(0)).optional()?;
+    let last: Option<u32> = connection.optional("SELECT control FROM partner WHERE name = ?1", params![partner])?;
     let next = stockmesh_desk_core::partners::files::next_control(last.unwrap_or(0), now_ms);
     let sql = "INSERT INTO partner (name, looked_ms, trouble, since_ms, control) VALUES (?1, 0, '', 0, ?2) \
                ON CONFLICT (name) DO UPDATE SET control = ?2";
-    connection.prepare_cached(sql)?.execute(params![partner, next])?;
+    connection.execute(sql, params![partner, next])?;
     Ok(next)
 }
 
@@ -79,7 +82,7 @@ mod tests {
         for (now_ms, trouble) in [(5, ""), (9, "down"), (12, "still down")] {
             looked(connection, "np", now_ms, trouble).unwrap();
         }
-        let of = |looked_ms, trouble: &str, since_ms| Standing { looked_ms, trouble: trouble.into(), since_ms };
+        let of = |looked_ms, trouble: &str, since_ms| FolderStatus { looked_ms, trouble: trouble.into(), since_ms };
         assert_eq!(standing(connection, "np").unwrap(), of(5, "still down", 9));
         looked(connection, "np", 20, "").unwrap();
         assert_eq!(standing(connection, "np").unwrap(), of(20, "", 0));

@@ -1,16 +1,17 @@
 //! Shipping orders to warehouses, and acknowledgements that are on their way to partners.
+//!
+//! Queries must name their index: SQLite takes a partner for a few rows, and would read all of them.
 
 use std::collections::BTreeSet;
 
-use rusqlite::{Connection, Row, params};
 use stockmesh_desk_core::partners::work::Told;
 use stockmesh_formats::x12::Purpose;
 use stockmesh_proto::desk::v1 as api;
 
 use super::draw_control;
-use crate::store::{StoreError, damaged, signed};
+use crate::store::{Connection, StoreError, columns, damaged, from_row, params};
 
-pub const TABLES: &str = "
+pub const MIGRATION: &str = "
 -- Shipping orders to partners' warehouses.
 CREATE TABLE partner_order (
     partner TEXT NOT NULL,
@@ -111,51 +112,32 @@ pub struct Order {
     pub sent_ms: i64,
 }
 
+/// Purposes by their stored number.
 const PURPOSES: [Purpose; 3] = [Purpose::New, Purpose::Change, Purpose::Cancel];
-const COLUMNS: &str = "partner, number, order_id, control, purpose, state, why, made_ms, sent_ms";
 
-/// Shipping orders that match the `rest` of a query. It must name its index: SQLite takes a partner for a few rows, and would read all of them.
-fn orders(connection: &Connection, rest: &str, with: impl rusqlite::Params) -> Result<Vec<Order>, StoreError> {
-    let mut statement = connection.prepare_cached(&format!("SELECT {COLUMNS} FROM partner_order {rest}"))?;
-    let order = |row: &Row<'_>| -> rusqlite::Result<Option<Order>> {
-        let (purpose, word): (u32, String) = (row.get(4)?, row.get(5)?);
-        let purpose = PURPOSES.into_iter().find(|known| *known as u32 == purpose);
-        let state = State::ALL.into_iter().find(|state| state.word() == word);
-        let (Some(purpose), Some(state)) = (purpose, state) else { return Ok(None) };
-        Ok(Some(Order {
-            partner: row.get(0)?,
-            number: row.get(1)?,
-            order_id: row.get(2)?,
-            control: row.get(3)?,
-            purpose,
-            state,
-            why: row.get(6)?,
-            made_ms: row.get(7)?,
-            sent_ms: row.get(8)?,
-        }))
-    };
-    let rows = statement.query_map(with, order)?;
-    rows.map(|row| row?.ok_or_else(|| damaged("a shipping order has an unknown state"))).collect()
-}
+from_row! { Told { allocation, item, units } }
+from_row! { |row| Order {
+    partner, number, order_id, control, why, made_ms, sent_ms,
+    purpose: *PURPOSES.get(row.get::<usize>("purpose")?).ok_or_else(|| damaged("a shipping order has no purpose"))?,
+    state: row.parse("state", |word| State::ALL.into_iter().find(|state| state.word() == word))?,
+} }
 
 pub fn get(connection: &Connection, partner: &str, number: &str) -> Result<Option<Order>, StoreError> {
-    Ok(orders(connection, "WHERE partner = ?1 AND number = ?2", [partner, number])?.pop())
+    connection.optional("SELECT * FROM partner_order WHERE partner = ?1 AND number = ?2", params![partner, number])
 }
 
 /// Stores a shipping order's current state.
 pub fn put(connection: &Connection, order: &Order) -> Result<(), StoreError> {
     let Order { partner, number, order_id, control, purpose, state, why, made_ms, sent_ms } = order;
-    let sql = "INSERT OR REPLACE INTO partner_order (partner, number, order_id, control, purpose, state, why, made_ms, sent_ms) \
-               VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)";
-    let values = params![partner, number, order_id, control, *purpose as u32, state.word(), why, made_ms, sent_ms];
-    connection.prepare_cached(sql)?.execute(values)?;
-    Ok(())
+    let (purpose, state) = (*purpose as u32, state.word());
+    let row = columns! { partner, number, order_id, control, purpose, state, why, made_ms, sent_ms };
+    connection.upsert("partner_order", &["partner", "number"], row)
 }
 
 /// Queues a shipping order for rewriting, in its own file. If the warehouse never read it, it is still sent as new.
 pub fn write_again(connection: &Connection, order: Order, purpose: Purpose, now_ms: i64) -> Result<Order, StoreError> {
-    let sql = "INSERT OR IGNORE INTO partner_order_before (partner, control) VALUES (?1, ?2)";
-    connection.prepare_cached(sql)?.execute(params![order.partner, order.control])?;
+    let sql = "INSERT INTO partner_order_before (partner, control) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
+    connection.execute(sql, params![order.partner, order.control])?;
     let is_unread = order.purpose == Purpose::New && (order.state == State::Rejected || order.sent_ms == 0);
     let purpose = if is_unread && purpose == Purpose::Change { Purpose::New } else { purpose };
     let control = draw_control(connection, &order.partner, now_ms)?;
@@ -166,49 +148,45 @@ pub fn write_again(connection: &Connection, order: Order, purpose: Purpose, now_
 
 /// Keeps the goods of a shipping order.
 pub fn put_parts(connection: &Connection, partner: &str, number: &str, parts: &[Told]) -> Result<(), StoreError> {
-    let sql = "INSERT OR REPLACE INTO partner_order_part (partner, allocation, number, item, units) VALUES (?1, ?2, ?3, ?4, ?5)";
-    let mut statement = connection.prepare_cached(sql)?;
-    for Told { allocation, item, units } in parts {
-        statement.execute(params![partner, allocation, number, item, units])?;
-    }
-    Ok(())
+    parts.iter().try_for_each(|Told { allocation, item, units }| {
+        let row = columns! { partner, allocation, number, item, units };
+        connection.upsert("partner_order_part", &["partner", "allocation"], row)
+    })
 }
 
 /// Lowers the units that the warehouse is known to have been told, because it reported the rest missing itself.
 pub fn lower(connection: &Connection, partner: &str, allocation: &str, units: i64) -> Result<(), StoreError> {
-    let sql = "UPDATE partner_order_part SET units = min(units, ?3) WHERE partner = ?1 AND allocation = ?2";
-    connection.prepare_cached(sql)?.execute(params![partner, allocation, units])?;
-    Ok(())
+    let sql = "UPDATE partner_order_part SET units = ?3 WHERE partner = ?1 AND allocation = ?2 AND units > ?3";
+    connection.execute(sql, params![partner, allocation, units])
 }
 
 /// Goods of a shipping order.
 pub fn parts(connection: &Connection, partner: &str, number: &str) -> Result<Vec<Told>, StoreError> {
     let sql = "SELECT allocation, item, units FROM partner_order_part INDEXED BY partner_order_part_of \
                WHERE partner = ?1 AND number = ?2 ORDER BY allocation";
-    let mut statement = connection.prepare_cached(sql)?;
-    let part = |row: &Row<'_>| Ok(Told { allocation: row.get(0)?, item: row.get(1)?, units: row.get(2)? });
-    let rows = statement.query_map([partner, number], part)?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all(sql, params![partner, number])
 }
 
 /// Shipping orders whose work may change: the warehouse has them, or never got them. The others already have a change on its way.
 pub fn live(connection: &Connection, partner: &str) -> Result<Vec<Order>, StoreError> {
-    let rest = "INDEXED BY partner_order_open WHERE partner = ?1 AND state IN ('writing', 'sent', 'acknowledged', 'rejected') \
-                AND (state != 'writing' OR (purpose = 0 AND sent_ms = 0)) ORDER BY number";
-    orders(connection, rest, [partner])
+    let sql = "SELECT * FROM partner_order INDEXED BY partner_order_open \
+               WHERE partner = ?1 AND state IN ('writing', 'sent', 'acknowledged', 'rejected') \
+               AND (state != 'writing' OR (purpose = 0 AND sent_ms = 0)) ORDER BY number";
+    connection.all(sql, params![partner])
 }
 
 /// Shipping orders whose files are to be written, the earliest first.
 pub fn unwritten(connection: &Connection, partner: &str, most: usize) -> Result<Vec<Order>, StoreError> {
-    let rest = "INDEXED BY partner_order_open WHERE partner = ?1 AND state = 'writing' ORDER BY control LIMIT ?2";
-    orders(connection, rest, params![partner, signed(most as u64)])
+    let sql = "SELECT * FROM partner_order INDEXED BY partner_order_open WHERE partner = ?1 AND state = 'writing' \
+               ORDER BY control LIMIT ?2";
+    connection.all(sql, params![partner, most])
 }
 
 /// Shipping orders that the warehouse has not accepted, the earliest first.
 pub fn unaccepted(connection: &Connection, partner: &str, most: usize) -> Result<Vec<Order>, StoreError> {
-    let rest = "INDEXED BY partner_order_open WHERE partner = ?1 AND state IN ('writing', 'sent', 'rejected') \
-                ORDER BY control LIMIT ?2";
-    orders(connection, rest, params![partner, signed(most as u64)])
+    let sql = "SELECT * FROM partner_order INDEXED BY partner_order_open \
+               WHERE partner = ?1 AND state IN ('writing', 'sent', 'rejected') ORDER BY control LIMIT ?2";
+    connection.all(sql, params![partner, most])
 }
 
 /// A page of shipping orders before a control number and partner, the latest first. An empty partner or order matches all.
@@ -219,25 +197,24 @@ pub fn list(
     before: (i64, &str),
     size: usize,
 ) -> Result<Vec<Order>, StoreError> {
-    let which = match (partner, order_id) {
-        ("", "") => "partner_order_latest WHERE",
-        (_, "") => "partner_order_by_control WHERE partner = ?1 AND",
-        _ => "partner_order_of WHERE order_id = ?2 AND ?1 IN ('', partner) AND",
+    let which = match (partner.is_empty(), order_id.is_empty()) {
+        (true, true) => "partner_order_latest WHERE",
+        (false, true) => "partner_order_by_control WHERE partner = ?1 AND",
+        (_, false) => "partner_order_of WHERE order_id = ?2 AND ?1 IN ('', partner) AND",
     };
-    let rest = format!(
-        "INDEXED BY {which} control <= ?3 AND (control < ?3 OR partner < ?5) \
+    let sql = format!(
+        "SELECT * FROM partner_order INDEXED BY {which} control <= ?3 AND (control < ?3 OR partner < ?5) \
          ORDER BY control DESC, partner DESC LIMIT ?4"
     );
-    orders(connection, &rest, params![partner, order_id, before.0, signed(size as u64), before.1])
+    connection.all(&sql, params![partner, order_id, before.0, size, before.1])
 }
 
 /// The given allocations that are in one of the partner's shipping orders.
 pub fn told(connection: &Connection, partner: &str, allocations: &[String]) -> Result<BTreeSet<String>, StoreError> {
-    let mut statement =
-        connection.prepare_cached("SELECT 1 FROM partner_order_part WHERE partner = ?1 AND allocation = ?2")?;
+    let sql = "SELECT 1 FROM partner_order_part WHERE partner = ?1 AND allocation = ?2";
     let mut told = BTreeSet::new();
     for allocation in allocations {
-        if statement.exists([partner, allocation.as_str()])? {
+        if connection.exists(sql, params![partner, allocation])? {
             told.insert(allocation.clone());
         }
     }
@@ -246,8 +223,8 @@ pub fn told(connection: &Connection, partner: &str, allocations: &[String]) -> R
 
 /// Number of an order's earlier shipping orders to the partner.
 pub fn count(connection: &Connection, partner: &str, order_id: &str) -> Result<usize, StoreError> {
-    Ok(orders(connection, "INDEXED BY partner_order_of WHERE partner = ?1 AND order_id = ?2", [partner, order_id])?
-        .len())
+    let sql = "SELECT count(*) FROM partner_order INDEXED BY partner_order_of WHERE partner = ?1 AND order_id = ?2";
+    connection.one(sql, params![partner, order_id])
 }
 
 /// Records a shipping order's state after a shipment. A pending change is still written, unless the order is finished.
@@ -268,8 +245,8 @@ pub fn acknowledge(
     control: u32,
     refusal: Option<&str>,
 ) -> Result<bool, StoreError> {
-    let rest = "INDEXED BY partner_order_by_control WHERE partner = ?1 AND control = ?2";
-    let known = orders(connection, rest, params![partner, control])?;
+    let sql = "SELECT * FROM partner_order INDEXED BY partner_order_by_control WHERE partner = ?1 AND control = ?2";
+    let known: Vec<Order> = connection.all(sql, params![partner, control])?;
     for order in &known {
         let state = match (order.state, refusal) {
             (State::Sent, None) => State::Acknowledged,
@@ -281,7 +258,7 @@ pub fn acknowledge(
         put(connection, &Order { state, why, ..order.clone() })?;
     }
     let sql = "SELECT 1 FROM partner_order_before WHERE partner = ?1 AND control = ?2";
-    let is_earlier = refusal.is_none() && connection.prepare_cached(sql)?.exists(params![partner, control])?;
+    let is_earlier = refusal.is_none() && connection.exists(sql, params![partner, control])?;
     Ok(is_earlier || !known.is_empty())
 }
 
@@ -294,31 +271,28 @@ pub fn answer(
     control: u32,
     text: &str,
 ) -> Result<(), StoreError> {
-    let sql = "INSERT OR IGNORE INTO partner_answer (partner, file, place, control, text) VALUES (?1, ?2, ?3, ?4, ?5)";
-    connection.prepare_cached(sql)?.execute(params![partner, signed(file), place, control, text])?;
-    Ok(())
+    let sql = "INSERT INTO partner_answer (partner, file, place, control, text) VALUES (?1, ?2, ?3, ?4, ?5) \
+               ON CONFLICT DO NOTHING";
+    connection.execute(sql, params![partner, file, place, control, text])
 }
 
 /// Whether an interchange of a file was answered.
 pub fn is_answered(connection: &Connection, partner: &str, file: u64, place: u32) -> Result<bool, StoreError> {
     let sql = "SELECT 1 FROM partner_answer WHERE partner = ?1 AND file = ?2 AND place = ?3";
-    Ok(connection.prepare_cached(sql)?.exists(params![partner, signed(file), place])?)
+    connection.exists(sql, params![partner, file, place])
 }
 
 /// Answers that are to be written: control number and text.
 pub fn answers(connection: &Connection, partner: &str) -> Result<Vec<(u32, String)>, StoreError> {
     let sql = "SELECT control, text FROM partner_answer INDEXED BY partner_answer_open \
                WHERE partner = ?1 AND text != '' ORDER BY control LIMIT 1000";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map([partner], |row| Ok((row.get(0)?, row.get(1)?)))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    connection.all_with(sql, params![partner], |row| Ok((row.get("control")?, row.get("text")?)))
 }
 
 pub fn answered(connection: &Connection, partner: &str, control: u32) -> Result<(), StoreError> {
     let sql = "UPDATE partner_answer INDEXED BY partner_answer_open SET text = '' \
                WHERE partner = ?1 AND control = ?2 AND text != ''";
-    connection.prepare_cached(sql)?.execute(params![partner, control])?;
-    Ok(())
+    connection.execute(sql, params![partner, control])
 }
 
 /// The API view of a shipping order.

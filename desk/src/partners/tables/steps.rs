@@ -1,16 +1,14 @@
 //! Commands to a warehouse's node. They are stored before they are sent, so each takes effect once even if the desk is killed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use prost::Message;
-use rusqlite::{Connection, OptionalExtension, Row, params};
 use stockmesh_desk_core::partners::{Command, Step};
-use stockmesh_proto::node::v1 as node;
 use stockmesh_service::request::new_request_id;
 
-use crate::store::{StoreError, damaged, signed};
+use crate::store::{Connection, StoreError, columns, damaged, decode, params};
 
-pub const TABLES: &str = "
+pub const MIGRATION: &str = "
 -- Documents of warehouses' files, as they are booked. The order in a file counts.
 CREATE TABLE partner_part (
     file INTEGER NOT NULL,
@@ -46,12 +44,13 @@ pub enum Outcome {
 }
 
 impl Outcome {
+    /// Outcomes by their stored number.
     const ALL: [Self; 4] = [Self::Open, Self::Done, Self::Refused, Self::LeftOut];
 }
 
 /// A stored command.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Kept {
+pub struct StepRow {
     pub place: u32,
     pub step: Step,
     pub outcome: Outcome,
@@ -71,15 +70,14 @@ fn encoded(command: &Command) -> (&'static str, Vec<u8>) {
 }
 
 fn decoded(name: &str, bytes: &[u8]) -> Result<Command, StoreError> {
-    let command = match name {
-        "ship" => node::ShipItemsRequest::decode(bytes).map(Command::Ship),
-        "short" => node::ReportShortPickRequest::decode(bytes).map(Command::Short),
-        "receive" => node::ReceiveStockRequest::decode(bytes).map(Command::Receive),
-        "receive-transfer" => node::ReceiveTransferRequest::decode(bytes).map(Command::ReceiveTransfer),
-        "close" => node::CloseInboundRequest::decode(bytes).map(Command::Close),
-        _ => return Err(damaged("a partner's file has an unknown command")),
-    };
-    command.map_err(|error| damaged(&format!("a command of a partner's file: {error}")))
+    match name {
+        "ship" => decode(bytes).map(Command::Ship),
+        "short" => decode(bytes).map(Command::Short),
+        "receive" => decode(bytes).map(Command::Receive),
+        "receive-transfer" => decode(bytes).map(Command::ReceiveTransfer),
+        "close" => decode(bytes).map(Command::Close),
+        _ => Err(damaged("a partner's file has an unknown command")),
+    }
 }
 
 /// The command as a new request.
@@ -101,78 +99,63 @@ fn lines_text(lines: &BTreeSet<u64>) -> String {
 
 /// Keeps the commands of a document.
 pub fn plan(connection: &Connection, file: u64, part: u32, steps: &[Step]) -> Result<(), StoreError> {
-    let sql = "INSERT INTO partner_part (file, part, done) VALUES (?1, ?2, 0)";
-    connection.prepare_cached(sql)?.execute(params![signed(file), part])?;
+    connection.insert("partner_part", columns! { file, part, done: false })?;
     for (step, place) in steps.iter().zip(1_u32..) {
         let (name, request) = encoded(&renewed(step.command.clone()));
         let moved: Vec<String> = step.moved.iter().map(|(item, units)| format!("{units} {item}")).collect();
-        let sql = "INSERT INTO partner_step (file, part, place, command, request, lines, moved, state, late, why) \
-                   VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, 0, 0, '')";
-        let values = params![signed(file), part, place, name, request, lines_text(&step.lines), moved.join("\n")];
-        connection.prepare_cached(sql)?.execute(values)?;
+        let (lines, moved) = (lines_text(&step.lines), moved.join("\n"));
+        let row = columns! { file, part, place, command: name, request, lines, moved, state: 0, late: false, why: "" };
+        connection.insert("partner_step", row)?;
     }
     Ok(())
 }
 
 /// Whether a document is done; `None`: it has no commands yet.
 pub fn is_done(connection: &Connection, file: u64, part: u32) -> Result<Option<bool>, StoreError> {
-    let sql = "SELECT done FROM partner_part WHERE file = ?1 AND part = ?2";
-    Ok(connection.prepare_cached(sql)?.query_row(params![signed(file), part], |row| row.get(0)).optional()?)
+    connection.optional("SELECT done FROM partner_part WHERE file = ?1 AND part = ?2", params![file, part])
 }
 
 pub fn finish(connection: &Connection, file: u64, part: u32) -> Result<(), StoreError> {
-    let sql = "INSERT INTO partner_part (file, part, done) VALUES (?1, ?2, 1) ON CONFLICT (file, part) DO UPDATE SET done = 1";
-    connection.prepare_cached(sql)?.execute(params![signed(file), part])?;
-    Ok(())
+    connection.upsert("partner_part", &["file", "part"], columns! { file, part, done: true })
 }
 
 /// Commands of a document, in their order.
-pub fn steps(connection: &Connection, file: u64, part: u32) -> Result<Vec<Kept>, StoreError> {
-    let sql = "SELECT place, command, request, lines, moved, state, late, why FROM partner_step \
-               WHERE file = ?1 AND part = ?2 ORDER BY place";
-    let mut statement = connection.prepare_cached(sql)?;
-    type Raw = (u32, String, Vec<u8>, String, String, u32, bool, String);
-    let raw = |row: &Row<'_>| -> rusqlite::Result<Raw> {
-        let (place, command, request, lines) = (row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?);
-        Ok((place, command, request, lines, row.get(4)?, row.get(5)?, row.get(6)?, row.get(7)?))
-    };
-    let rows = statement.query_map(params![signed(file), part], raw)?;
-    let kept = |row: rusqlite::Result<Raw>| {
-        let (place, command, request, lines, moved, state, late, why) = row?;
-        let units =
-            |line: &str| line.split_once(' ').and_then(|(units, item)| Some((item.to_owned(), units.parse().ok()?)));
+pub fn steps(connection: &Connection, file: u64, part: u32) -> Result<Vec<StepRow>, StoreError> {
+    let sql = "SELECT * FROM partner_step WHERE file = ?1 AND part = ?2 ORDER BY place";
+    let units =
+        |line: &str| line.split_once(' ').and_then(|(units, item)| Some((item.to_owned(), units.parse().ok()?)));
+    connection.all_with(sql, params![file, part], |row| {
         let step = Step {
-            command: decoded(&command, &request)?,
-            lines: lines.split_whitespace().filter_map(|line| line.parse().ok()).collect(),
-            moved: moved.lines().filter_map(units).collect::<BTreeMap<String, i64>>(),
+            command: decoded(&row.get::<String>("command")?, &row.get::<Vec<u8>>("request")?)?,
+            lines: row.get::<String>("lines")?.split_whitespace().filter_map(|line| line.parse().ok()).collect(),
+            moved: row.get::<String>("moved")?.lines().filter_map(units).collect(),
         };
-        let outcome = Outcome::ALL.into_iter().find(|outcome| *outcome as u32 == state);
-        let outcome = outcome.ok_or_else(|| damaged("a command has an unknown state"))?;
-        Ok(Kept { place, step, outcome, late, why })
-    };
-    rows.map(kept).collect()
+        let outcome = Outcome::ALL.get(row.get::<usize>("state")?);
+        let outcome = *outcome.ok_or_else(|| damaged("a command has an unknown state"))?;
+        Ok(StepRow { place: row.get("place")?, step, outcome, late: row.get("late")?, why: row.get("why")? })
+    })
 }
 
 /// Stores a command's outcome, or the new request that replaces it.
-pub fn keep(connection: &Connection, file: u64, part: u32, kept: &Kept) -> Result<(), StoreError> {
-    let Kept { place, step, outcome, late, why } = kept;
+pub fn keep(connection: &Connection, file: u64, part: u32, kept: &StepRow) -> Result<(), StoreError> {
+    let StepRow { place, step, outcome, late, why } = kept;
     let (_, request) = encoded(&step.command);
-    let sql = "UPDATE partner_step SET request = ?4, state = ?5, late = ?6, why = ?7 WHERE file = ?1 AND part = ?2 AND place = ?3";
-    let values = params![signed(file), part, place, request, *outcome as u32, late, why];
-    connection.prepare_cached(sql)?.execute(values)?;
-    Ok(())
+    let row = columns! { file, part, place, request, state: *outcome as u32, late, why };
+    connection.update("partner_step", &["file", "part", "place"], row)
 }
 
 /// Deletes a file's commands before the file is booked again.
 pub fn forget(connection: &Connection, file: u64) -> Result<(), StoreError> {
-    for table in ["partner_part", "partner_step"] {
-        connection.execute(&format!("DELETE FROM {table} WHERE file = ?1"), [signed(file)])?;
-    }
-    Ok(())
+    connection.execute("DELETE FROM partner_part WHERE file = ?1", params![file])?;
+    connection.execute("DELETE FROM partner_step WHERE file = ?1", params![file])
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
+    use stockmesh_proto::node::v1 as node;
+
     use super::*;
     use crate::store::Store;
 
@@ -196,7 +179,7 @@ mod tests {
         let Command::Ship(ship) = &kept[0].step.command else { panic!("{kept:?}") };
         assert_eq!((ship.shipment_id.as_str(), ship.request_id.len()), ("S-1", 36));
         assert_eq!((&kept[4].step.lines, &kept[4].step.moved), (&lines, &moved));
-        let refused = Kept { outcome: Outcome::Refused, why: "no".into(), ..kept[1].clone() };
+        let refused = StepRow { outcome: Outcome::Refused, why: "no".into(), ..kept[1].clone() };
         keep(connection, 3, 0, &refused).unwrap();
         assert_eq!(steps(connection, 3, 0).unwrap()[1], refused, "a repeat has the same request");
         finish(connection, 3, 0).unwrap();

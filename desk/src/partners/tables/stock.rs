@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use rusqlite::{Connection, OptionalExtension, Row, params};
 use stockmesh_desk_core::partners::stock::{Difference, Theirs};
 use stockmesh_proto::desk::v1 as api;
 
-use crate::store::{StoreError, signed};
+use crate::store::{Connection, StoreError, columns, from_row, params};
 
-pub const TABLES: &str = "
+pub const MIGRATION: &str = "
 -- Last stock report of a warehouse.
 CREATE TABLE partner_report (
     partner TEXT PRIMARY KEY,
@@ -46,6 +45,12 @@ CREATE TABLE partner_difference (
 /// Differences that are listed.
 const SHOWN: usize = 1_000;
 
+from_row! { Theirs { on_hand, available } }
+from_row! { |row| api::StockDifference {
+    partner, node: String::new(), item, ours, theirs, since_time_ms: row.get("since_ms")?,
+    reported: moment(&row.get::<String>("stamp")?),
+} }
+
 /// Stores a report, replacing the previous report; `false`: the new report is older. `is_whole`: items that it omits have no stock.
 pub fn report(
     connection: &Connection,
@@ -57,33 +62,26 @@ pub fn report(
     if last_report(connection, partner)?.is_some_and(|last| last.as_str() > stamp) {
         return Ok(false);
     }
-    let sql = "INSERT OR REPLACE INTO partner_report (partner, stamp) VALUES (?1, ?2)";
-    connection.prepare_cached(sql)?.execute([partner, stamp])?;
+    connection.upsert("partner_report", &["partner"], columns! { partner, stamp })?;
     if is_whole {
-        connection.execute("DELETE FROM partner_stock WHERE partner = ?1", [partner])?;
+        connection.execute("DELETE FROM partner_stock WHERE partner = ?1", params![partner])?;
     }
-    let sql = "INSERT OR REPLACE INTO partner_stock (partner, item, on_hand, available) VALUES (?1, ?2, ?3, ?4)";
-    let mut statement = connection.prepare_cached(sql)?;
     for (item, Theirs { on_hand, available }) in items {
-        statement.execute(params![partner, item, on_hand, available])?;
+        connection.upsert("partner_stock", &["partner", "item"], columns! { partner, item, on_hand, available })?;
     }
     // A report has in it what was moved before.
-    connection.execute("DELETE FROM partner_moved WHERE partner = ?1 AND stamp <= ?2", [partner, stamp])?;
+    connection.execute("DELETE FROM partner_moved WHERE partner = ?1 AND stamp <= ?2", params![partner, stamp])?;
     Ok(true)
 }
 
 /// The as-of time of the last report; `None`: there is no report.
 pub fn last_report(connection: &Connection, partner: &str) -> Result<Option<String>, StoreError> {
-    let sql = "SELECT stamp FROM partner_report WHERE partner = ?1";
-    Ok(connection.prepare_cached(sql)?.query_row([partner], |row| row.get(0)).optional()?)
+    connection.optional("SELECT stamp FROM partner_report WHERE partner = ?1", params![partner])
 }
 
 pub fn reported(connection: &Connection, partner: &str) -> Result<BTreeMap<String, Theirs>, StoreError> {
-    let sql = "SELECT item, on_hand, available FROM partner_stock WHERE partner = ?1";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement
-        .query_map([partner], |row| Ok((row.get(0)?, Theirs { on_hand: row.get(1)?, available: row.get(2)? })))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    let sql = "SELECT * FROM partner_stock WHERE partner = ?1";
+    connection.all_with(sql, params![partner], |row| Ok((row.get("item")?, row.read()?))).map(BTreeMap::from_iter)
 }
 
 /// Notes units that a file moved.
@@ -97,32 +95,27 @@ pub fn moved(
         return Ok(());
     }
     let sql = "INSERT INTO partner_moved (partner, stamp, item, units) VALUES (?1, ?2, ?3, ?4) \
-               ON CONFLICT (partner, stamp, item) DO UPDATE SET units = units + ?4";
-    let mut statement = connection.prepare_cached(sql)?;
+               ON CONFLICT (partner, stamp, item) DO UPDATE SET units = partner_moved.units + ?4";
     for (item, units) in units {
-        statement.execute(params![partner, stamp, item, units])?;
+        connection.execute(sql, params![partner, stamp, item, units])?;
     }
     Ok(())
 }
 
 /// Units moved by files that were written after the last report.
 pub fn moved_since(connection: &Connection, partner: &str) -> Result<BTreeMap<String, i64>, StoreError> {
-    let sql = "SELECT item, sum(units) FROM partner_moved WHERE partner = ?1 GROUP BY item";
-    let mut statement = connection.prepare_cached(sql)?;
-    let rows = statement.query_map([partner], |row| Ok((row.get(0)?, row.get(1)?)))?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    let sql = "SELECT item, sum(units) AS units FROM partner_moved WHERE partner = ?1 GROUP BY item";
+    connection.all_with(sql, params![partner], |row| Ok((row.get("item")?, row.get("units")?))).map(BTreeMap::from_iter)
 }
 
 /// Replaces a partner's differences with `all`. An existing difference keeps its start time.
 pub fn stand(connection: &Connection, partner: &str, all: &[Difference], now_ms: i64) -> Result<(), StoreError> {
     let before: BTreeMap<String, i64> =
         differences(connection, partner)?.into_iter().map(|one| (one.item, one.since_time_ms)).collect();
-    connection.execute("DELETE FROM partner_difference WHERE partner = ?1", [partner])?;
-    let sql = "INSERT INTO partner_difference (partner, item, ours, theirs, since_ms) VALUES (?1, ?2, ?3, ?4, ?5)";
-    let mut statement = connection.prepare_cached(sql)?;
+    connection.execute("DELETE FROM partner_difference WHERE partner = ?1", params![partner])?;
     for Difference { item, ours, theirs } in all.iter().take(SHOWN) {
         let since_ms = before.get(item).copied().unwrap_or(now_ms);
-        statement.execute(params![partner, item, ours, theirs, since_ms])?;
+        connection.insert("partner_difference", columns! { partner, item, ours, theirs, since_ms })?;
     }
     Ok(())
 }
@@ -135,22 +128,10 @@ fn moment(stamp: &str) -> String {
 
 /// Differences, by partner and item. `partner`: one partner, or empty for all.
 pub fn differences(connection: &Connection, partner: &str) -> Result<Vec<api::StockDifference>, StoreError> {
-    let sql = "SELECT d.partner, d.item, d.ours, d.theirs, d.since_ms, coalesce(r.stamp, '') FROM partner_difference d \
-               LEFT JOIN partner_report r ON r.partner = d.partner WHERE ?1 IN ('', d.partner) ORDER BY d.partner, d.item LIMIT ?2";
-    let mut statement = connection.prepare_cached(sql)?;
-    let one = |row: &Row<'_>| {
-        Ok(api::StockDifference {
-            partner: row.get(0)?,
-            node: String::new(),
-            item: row.get(1)?,
-            ours: row.get(2)?,
-            theirs: row.get(3)?,
-            since_time_ms: row.get(4)?,
-            reported: moment(&row.get::<_, String>(5)?),
-        })
-    };
-    let rows = statement.query_map(params![partner, signed(SHOWN as u64)], one)?;
-    Ok(rows.collect::<Result<_, _>>()?)
+    let sql = "SELECT d.*, coalesce(r.stamp, '') AS stamp FROM partner_difference d \
+               LEFT JOIN partner_report r ON r.partner = d.partner WHERE ?1 IN ('', d.partner) \
+               ORDER BY d.partner, d.item LIMIT ?2";
+    connection.all(sql, params![partner, SHOWN])
 }
 
 #[cfg(test)]

@@ -1,6 +1,5 @@
 //! Tests what finance, drawers and people hear of an order's money.
 
-use prost::Message;
 use stockmesh_proto::common::v1::RefundPeople;
 use stockmesh_proto::feed::v1::site_decision::About;
 use stockmesh_proto::feed::v1::{PaymentMove, PaymentMoved};
@@ -36,10 +35,9 @@ impl Shop {
         outbox::open(self.connection(), "main", "finance/main").unwrap();
         look(self.connection(), self.now_ms).unwrap();
         moves::hand_over(self.connection(), "main").unwrap();
-        let mut statement =
-            self.connection().prepare("SELECT body FROM sent_entry WHERE destination = ?1 ORDER BY seq").unwrap();
-        let bodies = statement.query_map([destination], |row| row.get::<_, Vec<u8>>(0)).unwrap();
-        bodies.map(|body| EntryBody::decode(body.unwrap().as_slice()).unwrap().fact.unwrap()).collect()
+        let sql = "SELECT body FROM sent_entry WHERE destination = ?1 ORDER BY seq";
+        let bodies = self.connection().all_with(sql, params![destination], |row| row.message::<EntryBody>("body"));
+        bodies.unwrap().into_iter().map(|body| body.fact.unwrap()).collect()
     }
 
     pub(super) fn moves(&self) -> Vec<PaymentMoved> {
