@@ -16,7 +16,9 @@ pub struct AccountRow {
     pub created_ms: i64,
 }
 
-from_row! { |row| AccountRow { name, system, roles: grants(&row.get::<String>("roles")?), salt, secret, closed, created_ms } }
+from_row! { |row| AccountRow {
+    name, system, roles: grants(&row.get::<String>("roles")?), salt, secret, closed, created_ms,
+} }
 
 /// Parses stored roles. A role that this release does not know gives nothing.
 fn grants(words: &str) -> Vec<RoleGrant> {

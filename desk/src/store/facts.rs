@@ -47,7 +47,8 @@ pub fn cursors(connection: &Connection) -> Result<BTreeMap<FeedId, Head>, StoreE
 
 fn feed_row(connection: &Connection, feed: &FeedId) -> Result<i64, StoreError> {
     let FeedId { participant, destination, epoch } = feed;
-    let sql = "INSERT INTO feed (participant, destination, epoch, seq, hash) VALUES (?1, ?2, ?3, 0, ?4) ON CONFLICT DO NOTHING";
+    let sql = "INSERT INTO feed (participant, destination, epoch, seq, hash) VALUES (?1, ?2, ?3, 0, ?4) \
+               ON CONFLICT DO NOTHING";
     connection.execute(sql, params![participant, destination, epoch, ChainHash::START])?;
     let sql = "SELECT id FROM feed WHERE participant = ?1 AND destination = ?2 AND epoch = ?3";
     connection.one(sql, params![participant, destination, epoch])
@@ -182,7 +183,8 @@ pub fn facts_after(
     size: usize,
     mut each: impl FnMut(&Arrived<'_>) -> Result<(), StoreError>,
 ) -> Result<Option<i64>, StoreError> {
-    let sql = "SELECT fact.id AS id, participant, body FROM fact JOIN feed ON feed.id = fact.feed WHERE fact.id > ?1 ORDER BY fact.id LIMIT ?2";
+    let sql = "SELECT fact.id AS id, participant, body FROM fact JOIN feed ON feed.id = fact.feed \
+               WHERE fact.id > ?1 ORDER BY fact.id LIMIT ?2";
     let mut last = None;
     connection.each(sql, params![after, size], |row| {
         let (id, participant): (i64, String) = (row.get("id")?, row.get("participant")?);

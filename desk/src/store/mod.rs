@@ -70,7 +70,8 @@ pub enum StoreError {
     },
     /// An applied migration has other SQL in this program.
     #[error(
-        "migration {number} of {owner} differs from the one applied to {path}. Start the build that applied it; a change needs a new migration"
+        "migration {number} of {owner} differs from the one applied to {path}. Start the build that applied it; \
+         a change needs a new migration"
     )]
     MigrationChanged {
         /// File.
