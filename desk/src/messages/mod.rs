@@ -13,6 +13,8 @@
 
 mod backorders;
 mod content;
+#[cfg(test)]
+mod fake;
 mod grpc;
 mod html;
 mod look;
@@ -20,8 +22,6 @@ mod outlet;
 mod pages;
 pub mod pickups;
 mod settings;
-#[cfg(test)]
-mod small;
 mod tables;
 #[cfg(test)]
 mod tests;

@@ -1,11 +1,11 @@
-//! Tests sending mail to a small local server: accepted, refused permanently, refused temporarily, and a connection that breaks after the mail was
+//! Tests sending mail to a fake server: accepted, refused permanently, refused temporarily, and a connection that breaks after the mail was
 //! sent.
 
 use stockmesh_types::Reason;
 
+use super::fake::FakeMailServer;
 use super::outlet::{Draft, Mail, Outcome};
 use super::settings::{Settings, Tls};
-use super::small::SmallServer;
 
 fn settings(port: u16) -> Settings {
     let text = format!(
@@ -37,7 +37,7 @@ async fn sent(mail: &Mail, address: &str) -> Outcome {
 
 #[tokio::test]
 async fn a_server_says_what_becomes_of_a_mail() {
-    let server = SmallServer::start(0).await;
+    let server = FakeMailServer::start(0).await;
     let mail = Mail::open(Some(&settings(server.port))).unwrap().unwrap();
     assert_eq!(sent(&mail, "ann@customer.example").await, Outcome::Taken);
     let refused = sent(&mail, "nobody@customer.example").await;
@@ -61,7 +61,7 @@ async fn a_server_says_what_becomes_of_a_mail() {
 
 #[tokio::test]
 async fn a_refused_sender_is_an_outage_and_ends_no_mail() {
-    let server = SmallServer::start(0).await;
+    let server = FakeMailServer::start(0).await;
     for (sender, says) in [
         ("denied", "554 5.2.252: it refuses the sender"),
         ("store", "554 5.2.0"),
@@ -93,7 +93,7 @@ async fn a_server_that_takes_nothing_is_left_alone_for_a_while() {
 
 #[tokio::test]
 async fn a_wrong_password_is_no_fault_of_a_mail() {
-    let server = SmallServer::start(0).await;
+    let server = FakeMailServer::start(0).await;
     let dir = tempfile::tempdir().unwrap();
     let password = dir.path().join("password");
     let with = |text: &str| {

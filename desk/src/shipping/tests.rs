@@ -9,8 +9,8 @@ use stockmesh_types::{ExceptionCode, Reason, Reject};
 use tokio::sync::watch;
 
 use super::carrier::Gateway;
+use super::carrier::fake::Shared;
 use super::carrier::health::REFUSED_IN_A_ROW;
-use super::carrier::small::Shared;
 use super::carrier::tests::{open, to, with};
 use super::labels::{Question, answer};
 use super::tables::{self, State};
@@ -26,7 +26,7 @@ struct Desk {
     dir: tempfile::TempDir,
     writer: Writer,
     gateway: Gateway,
-    small: Shared,
+    fake: Shared,
     now_ms: i64,
     /// Order of the next requests.
     order_id: String,
@@ -38,9 +38,9 @@ impl Desk {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path(), "main").unwrap();
         let (writer, _) = writer::start(store, || {}).unwrap();
-        let (small, carrier, stop) = open().await;
+        let (fake, carrier, stop) = open().await;
         let gateway = Gateway::of(Some(Arc::new(carrier)), BTreeMap::new(), "0614141");
-        Self { dir, writer, gateway, small, now_ms: 1_796_800_000_000, order_id: "o-1".to_owned(), _stop: stop }
+        Self { dir, writer, gateway, fake, now_ms: 1_796_800_000_000, order_id: "o-1".to_owned(), _stop: stop }
     }
 
     async fn ask(&self, shipment: &str, street: &str, tracking: &str) -> Result<RequestLabelResponse, Reject> {
@@ -75,7 +75,7 @@ impl Desk {
     }
 
     fn bought(&self) -> usize {
-        with(&self.small, |small| small.bought())
+        with(&self.fake, |fake| fake.bought())
     }
 }
 
@@ -99,17 +99,17 @@ async fn a_parcel_gets_one_label_however_often_its_node_asks() {
 #[tokio::test]
 async fn answers_that_get_lost_cost_no_second_label() {
     let mut desk = Desk::start().await;
-    with(&desk.small, |small| small.loses = "shipments");
+    with(&desk.fake, |fake| fake.loses = "shipments");
     assert_eq!(desk.label("s-1").await, None, "the node prints its own");
     desk.now_ms += 2 * MINUTE;
     // The carrier takes the purchase, and is gone for a while.
-    with(&desk.small, |small| (small.loses, small.dies) = ("buy", true));
+    with(&desk.fake, |fake| (fake.loses, fake.dies) = ("buy", true));
     assert_eq!((desk.label("s-1").await, desk.bought()), (None, 1));
     desk.now_ms += 2 * MINUTE;
-    with(&desk.small, |small| small.down = false);
+    with(&desk.fake, |fake| fake.down = false);
     assert_eq!(desk.label("s-1").await.unwrap().tracking, "TRK shp_2");
     assert_eq!(
-        (desk.bought(), with(&desk.small, |small| small.shipments.len())),
+        (desk.bought(), with(&desk.fake, |fake| fake.shipments.len())),
         (1, 2),
         "one was begun, and costs nothing"
     );
@@ -143,17 +143,17 @@ async fn a_refused_address_is_told_and_mended() {
 async fn nobody_waits_for_a_carrier_that_is_down_or_busy() {
     let mut desk = Desk::start().await;
     for (down, busy, minutes) in [(true, false, 60), (false, true, 2)] {
-        with(&desk.small, |small| (small.down, small.busy, small.requests) = (down, busy, 0));
+        with(&desk.fake, |fake| (fake.down, fake.busy, fake.requests) = (down, busy, 0));
         // A parcel every five seconds: the carrier is asked a few times a minute.
         for parcel in 0..minutes * 12 {
             desk.now_ms += 5_000;
             assert_eq!(desk.label(&format!("s-{}", parcel % 7)).await, None);
         }
-        let asked = with(&desk.small, |small| small.requests);
+        let asked = with(&desk.fake, |fake| fake.requests);
         assert!((1..=minutes * 3).contains(&asked), "{asked} requests in {minutes} minutes");
     }
     assert_eq!(desk.read(|connection| tables::waiting(connection).unwrap()).await, 7);
-    with(&desk.small, |small| (small.down, small.busy) = (false, false));
+    with(&desk.fake, |fake| (fake.down, fake.busy) = (false, false));
     desk.now_ms += 2 * MINUTE;
     for parcel in 0..7 {
         assert!(desk.label(&format!("s-{parcel}")).await.is_some());
@@ -164,7 +164,7 @@ async fn nobody_waits_for_a_carrier_that_is_down_or_busy() {
 #[tokio::test]
 async fn parcels_leave_with_the_nodes_label_while_the_carrier_gives_no_rates() {
     let mut desk = Desk::start().await;
-    with(&desk.small, |small| small.rate_error = "Authentication failed");
+    with(&desk.fake, |fake| fake.rate_error = "Authentication failed");
     assert_eq!(desk.label("s-1").await, None);
     assert!(desk.gateway.health().is_open(desk.now_ms), "another carrier may take the next parcel");
     assert_eq!(desk.label("s-2").await, None);
@@ -173,7 +173,7 @@ async fn parcels_leave_with_the_nodes_label_while_the_carrier_gives_no_rates() {
     desk.gateway.health().note_tracking(&Ok(()), desk.now_ms);
     let (why, _) = desk.gateway.health().outage().expect("tracking that works ends no outage of labels");
     assert_eq!(why, "RoyalMail: Authentication failed");
-    with(&desk.small, |small| small.rate_error = "");
+    with(&desk.fake, |fake| fake.rate_error = "");
     desk.now_ms += 10 * MINUTE;
     assert!(desk.label("s-1").await.is_some(), "the parcel is rated again");
     assert_eq!((desk.gateway.health().outage(), desk.bought()), (None, 1));
@@ -182,7 +182,7 @@ async fn parcels_leave_with_the_nodes_label_while_the_carrier_gives_no_rates() {
 #[tokio::test]
 async fn a_run_of_refused_orders_is_an_outage() {
     let mut desk = Desk::start().await;
-    with(&desk.small, |small| small.rate_error = "E1042");
+    with(&desk.fake, |fake| fake.rate_error = "E1042");
     for order in 1..REFUSED_IN_A_ROW {
         desk.order_id = format!("o-{order}");
         for _ in 0..2 {
@@ -193,7 +193,7 @@ async fn a_run_of_refused_orders_is_an_outage() {
     desk.order_id = "o-last".to_owned();
     assert_eq!(desk.label("s-last").await, None, "the node prints its own");
     assert!(desk.gateway.health().outage().is_some_and(|(why, _)| why.contains("E1042")));
-    with(&desk.small, |small| small.rate_error = "");
+    with(&desk.fake, |fake| fake.rate_error = "");
     assert!(desk.label("s-last").await.is_some());
     desk.ask("s-next", "Example Road", "").await.expect_err("a label ends the run");
 }
@@ -205,7 +205,7 @@ async fn events_that_come_twice_and_late_change_nothing() {
     let carrier = desk.gateway.carrier().unwrap();
     let mut told = Vec::new();
     for status in ["in_transit", "out_for_delivery", "delivered"] {
-        with(&desk.small, |small| small.shipments.get_mut("shp_1").unwrap().scan(status));
+        with(&desk.fake, |fake| fake.shipments.get_mut("shp_1").unwrap().scan(status));
         told.push(carrier.track("shp_1").await.unwrap().unwrap());
     }
     for at in [0, 0, 2, 1, 2, 0] {
@@ -241,7 +241,7 @@ async fn a_parcel_that_is_delivered_to_its_sender_stays_returned() {
     desk.label("s-1").await.unwrap();
     let carrier = desk.gateway.carrier().unwrap();
     for status in ["in_transit", "return_to_sender", "out_for_delivery", "delivered"] {
-        with(&desk.small, |small| small.shipments.get_mut("shp_1").unwrap().scan(status));
+        with(&desk.fake, |fake| fake.shipments.get_mut("shp_1").unwrap().scan(status));
         desk.hear("shp_1", carrier.track("shp_1").await.unwrap().unwrap()).await;
     }
     let parcel = desk.read(|connection| tables::numbered(connection, 1).unwrap().unwrap()).await;

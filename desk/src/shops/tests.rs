@@ -14,7 +14,7 @@ use stockmesh_types::{Charge, FeedId};
 
 use super::orders::{delay_ms, next_of, onward, recheck_ms};
 use super::port::Changed;
-use super::port::small::order;
+use super::port::fake::order;
 use super::port::tests::{read, settings};
 use super::tables::{self, NEVER, ShopOrderRow, State};
 use super::{sold, troubles};

@@ -4,6 +4,10 @@
 mod backups;
 mod copies;
 mod facts;
+#[path = "../../src/messages/fake.rs"]
+mod fake_mail;
+#[path = "../../src/payments/provider/fake.rs"]
+mod fake_stripe;
 mod killed;
 mod messages;
 mod million;
@@ -14,8 +18,4 @@ mod ports;
 mod process;
 mod receivers;
 mod restored_group;
-#[path = "../../src/payments/provider/small.rs"]
-mod small;
-#[path = "../../src/messages/small.rs"]
-mod small_mail;
 mod webhooks;

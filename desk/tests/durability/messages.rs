@@ -8,9 +8,9 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, ExceptionRaised, OrderPlaced, OrderPromised, RefundCommitted};
 
 use crate::facts::to_desk;
+use crate::fake_mail::FakeMailServer;
 use crate::network::{Network, PATIENCE};
 use crate::process::{Desk, Machine};
-use crate::small_mail::SmallServer;
 
 fn now_ms() -> i64 {
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap();
@@ -62,7 +62,7 @@ async fn until(desk: &Desk, expected: &[&str]) {
     }
 }
 
-fn count(server: &SmallServer, to: &str, subject: &str) -> usize {
+fn count(server: &FakeMailServer, to: &str, subject: &str) -> usize {
     let subject = format!("Subject: {subject}\r\n");
     server.mails().iter().filter(|(of, mail)| of.starts_with(to) && mail.contains(&subject)).count()
 }
@@ -71,7 +71,7 @@ fn count(server: &SmallServer, to: &str, subject: &str) -> usize {
 async fn customers_hear_of_each_thing_once() {
     let dir = tempfile::tempdir().unwrap();
     let network = Network::start().await;
-    let server = SmallServer::start(0).await;
+    let server = FakeMailServer::start(0).await;
     let machine = Machine::new(&dir.path().join("desk"), &network.address, None);
     let settings = machine.dir.join("desk.toml");
     let text = std::fs::read_to_string(&settings).unwrap();

@@ -18,9 +18,9 @@ use tokio::sync::watch;
 
 use crate::copies::{wait_for_copy, wait_until_desk};
 use crate::facts::{order_id, to_desk};
+use crate::fake_stripe::{Shared, router};
 use crate::network::{Network, PATIENCE};
 use crate::process::{Desk, Machine, kept_address};
-use crate::small::{Shared, router};
 
 /// Orders, and their price in pence.
 const ORDERS: u64 = 12;
@@ -82,12 +82,12 @@ fn wait(desk: &Desk) {
 async fn payments_take_effect_once_however_often_the_desk_is_killed() {
     let dir = tempfile::tempdir().unwrap();
     let (_stop, stopping) = watch::channel(false);
-    let small = Shared::default();
-    small.lock().unwrap().loses_one_in = 5;
+    let fake = Shared::default();
+    fake.lock().unwrap().loses_one_in = 5;
     let elsewhere = std::env::var("STOCKMESH_STRIPE").ok();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = elsewhere.clone().unwrap_or_else(|| format!("http://{}", listener.local_addr().unwrap()));
-    tokio::spawn(web::serve(router(&small), listener, None, stopping));
+    tokio::spawn(web::serve(router(&fake), listener, None, stopping));
 
     let mut network = Network::start().await;
     let machine = Machine::new(&dir.path().join("desk"), &network.address, None);
@@ -113,13 +113,13 @@ async fn payments_take_effect_once_however_often_the_desk_is_killed() {
     if elsewhere.is_some() {
         return;
     }
-    let small = small.lock().unwrap();
+    let fake = fake.lock().unwrap();
     for n in 0..ORDERS {
-        let of_payment = small.intents.values().filter(|intent| intent.payment_id == format!("p-{n}"));
+        let of_payment = fake.intents.values().filter(|intent| intent.payment_id == format!("p-{n}"));
         let sums = of_payment.fold((0, 0), |sum, one| (sum.0 + one.captured, sum.1 + one.refunded));
-        assert_eq!(sums, (PRICE, REFUND), "p-{n}: {:#?}", small.intents);
+        assert_eq!(sums, (PRICE, REFUND), "p-{n}: {:#?}", fake.intents);
     }
-    assert_eq!(small.refunds.len() as u64, ORDERS);
+    assert_eq!(fake.refunds.len() as u64, ORDERS);
 }
 
 /// No event arrives: a refused refund reveals the dispute, and the poll at the next start its outcome.
@@ -127,12 +127,12 @@ async fn payments_take_effect_once_however_often_the_desk_is_killed() {
 async fn a_dispute_is_followed_to_its_end_without_events() {
     let dir = tempfile::tempdir().unwrap();
     let (_stop, stopping) = watch::channel(false);
-    let (small, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let (fake, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
     let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(web::serve(router(&small), listener, None, stopping));
+    tokio::spawn(web::serve(router(&fake), listener, None, stopping));
     let dispute = |status: &str| {
         let dispute = json!({ "payment_intent": "pi_1", "amount": PRICE, "currency": "gbp", "status": status });
-        small.lock().unwrap().disputes.insert("dp_1".to_owned(), dispute);
+        fake.lock().unwrap().disputes.insert("dp_1".to_owned(), dispute);
     };
     let wait_for = |desk: &Desk, disputed_and_refunded: [i64; 2]| {
         let end = Instant::now() + PATIENCE;
@@ -162,12 +162,12 @@ async fn a_dispute_is_followed_to_its_end_without_events() {
     dispute("lost");
     desk.kill();
     wait_for(&machine.start(), [PRICE - REFUND, REFUND]);
-    assert_eq!(small.lock().unwrap().refunds.len(), 0);
+    assert_eq!(fake.lock().unwrap().refunds.len(), 0);
 }
 
 /// A desk with a copy and one shipped order, and their provider.
 struct Pair {
-    small: Shared,
+    fake: Shared,
     network: Network,
     desk: Desk,
     copy: Desk,
@@ -180,9 +180,9 @@ impl Pair {
     async fn start() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let (stop, stopping) = watch::channel(false);
-        let (small, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+        let (fake, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
         let url = format!("http://{}", listener.local_addr().unwrap());
-        tokio::spawn(web::serve(router(&small), listener, None, stopping));
+        tokio::spawn(web::serve(router(&fake), listener, None, stopping));
         let mut network = Network::start().await;
         let first = Machine::new(&dir.path().join("first"), &network.address, None);
         let second = Machine::new(&dir.path().join("second"), &network.address, Some(&first.address));
@@ -190,7 +190,7 @@ impl Pair {
         let (desk, copy) = (first.start(), second.start());
         network.order(1);
         wait_for_copy(&copy, stockmesh_service::clock::now_ms());
-        Self { small, network, desk, copy, second, _stop: stop, _dir: dir }
+        Self { fake, network, desk, copy, second, _stop: stop, _dir: dir }
     }
 
     fn pay(&self) {
@@ -201,7 +201,7 @@ impl Pair {
     async fn lose_desk_once<T>(&mut self, seen: impl Fn(&Shared) -> Option<T>) -> T {
         let end = Instant::now() + PATIENCE;
         let found = loop {
-            if let Some(found) = seen(&self.small) {
+            if let Some(found) = seen(&self.fake) {
                 break found;
             }
             assert!(Instant::now() < end, "{:#}", self.desk.json(&["payment", "show", &order_id(0)]));
@@ -225,9 +225,9 @@ async fn the_copy_has_a_refund_before_the_provider_pays_it() {
     let mut pair = Pair::start().await;
     pair.pay();
     pair.network.append(&to_desk(), &refund(0));
-    let key_of_refund = |small: &Shared| {
-        let small = small.lock().unwrap();
-        Some(small.refunds.values().next()?["metadata"]["command"].as_str()?.to_owned())
+    let key_of_refund = |fake: &Shared| {
+        let fake = fake.lock().unwrap();
+        Some(fake.refunds.values().next()?["metadata"]["command"].as_str()?.to_owned())
     };
     let key = pair.lose_desk_once(key_of_refund).await;
     assert_eq!(pair.copied("key", "refund"), key);
@@ -237,9 +237,9 @@ async fn the_copy_has_a_refund_before_the_provider_pays_it() {
 async fn the_copy_has_a_payment_before_the_provider_captures_it() {
     let mut pair = Pair::start().await;
     pair.pay();
-    let captured = |small: &Shared| {
-        let small = small.lock().unwrap();
-        small.intents.values().find(|intent| intent.captured > 0).map(|intent| intent.payment_id.clone())
+    let captured = |fake: &Shared| {
+        let fake = fake.lock().unwrap();
+        fake.intents.values().find(|intent| intent.captured > 0).map(|intent| intent.payment_id.clone())
     };
     let payment_id = pair.lose_desk_once(captured).await;
     assert_eq!(pair.copied("payment_id", "capture"), payment_id);

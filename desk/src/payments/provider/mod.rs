@@ -5,10 +5,10 @@
 
 mod amounts;
 mod disputes;
+#[cfg(test)]
+pub(super) mod fake;
 mod signature;
 mod simulated;
-#[cfg(test)]
-pub(super) mod small;
 mod stripe;
 #[cfg(test)]
 pub(super) mod tests;

@@ -8,18 +8,18 @@ use stockmesh_types::Reason;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
+use super::fake::{FakeStripe, Intent, MULTICAPTURE, Shared, router};
 use super::signature::sign;
-use super::small::{Intent, MULTICAPTURE, Shared, Small, router};
 use super::stripe::Stripe;
 use super::{Name, News, PaymentProvider, Settings, Task};
 use crate::web;
 
-/// Serves a small Stripe, and opens the adapter for it. The server stops with the returned sender.
+/// Serves a fake Stripe, and opens the adapter for it. The server stops with the returned sender.
 pub async fn open() -> (Shared, Stripe, watch::Sender<bool>) {
     let (stop, stopping) = watch::channel(false);
-    let (small, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let (fake, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
     let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(web::serve(router(&small), listener, None, stopping));
+    tokio::spawn(web::serve(router(&fake), listener, None, stopping));
     let settings = Settings {
         provider: Name::Stripe,
         key: None,
@@ -30,17 +30,17 @@ pub async fn open() -> (Shared, Stripe, watch::Sender<bool>) {
         proxy: None,
     };
     let stripe = Stripe::open(&settings, "sk_test_1", vec!["whsec_1".to_owned()]).unwrap();
-    (small, stripe, stop)
+    (fake, stripe, stop)
 }
 
-fn with<T>(small: &Shared, change: impl FnOnce(&mut Small) -> T) -> T {
-    change(&mut small.lock().unwrap_or_else(PoisonError::into_inner))
+fn with<T>(fake: &Shared, change: impl FnOnce(&mut FakeStripe) -> T) -> T {
+    change(&mut fake.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
 /// Opens a payment's dispute at Stripe, or changes its status.
-pub fn dispute(small: &Shared, intent: &str, status: &str, amount: i64) {
+pub fn dispute(fake: &Shared, intent: &str, status: &str, amount: i64) {
     let dispute = json!({ "payment_intent": intent, "amount": amount, "currency": "gbp", "status": status });
-    with(small, |small| small.disputes.insert(format!("dp_{intent}"), dispute));
+    with(fake, |fake| fake.disputes.insert(format!("dp_{intent}"), dispute));
 }
 
 fn card(method: &str) -> Payment {
@@ -89,8 +89,8 @@ async fn send(stripe: &Stripe, payment: &mut Payment, command: &mut Command) -> 
 
 #[tokio::test]
 async fn a_payment_is_authorised_captured_and_refunded_once_though_answers_get_lost() {
-    let (small, stripe, _stop) = open().await;
-    with(&small, |small| small.loses_one_in = 2);
+    let (fake, stripe, _stop) = open().await;
+    with(&fake, |fake| fake.loses_one_in = 2);
     let mut payment = card("pm_card");
     let mut attempts = 0;
     for mut command in
@@ -105,16 +105,16 @@ async fn a_payment_is_authorised_captured_and_refunded_once_though_answers_get_l
     assert_eq!(payment.expires_ms, 4_000_000_000_000);
     // 1.5 % of 10.00, and 0.20.
     assert_eq!(stripe.fee(&payment).await, Ok(Some(35)));
-    with(&small, |small| {
-        let intent = &small.intents["pi_1"];
-        assert_eq!((small.intents.len(), small.refunds.len()), (1, 1));
+    with(&fake, |fake| {
+        let intent = &fake.intents["pi_1"];
+        assert_eq!((fake.intents.len(), fake.refunds.len()), (1, 1));
         assert_eq!((intent.captured, intent.refunded, intent.payment_id.as_str()), (1_000, 400, "p-1"));
     });
 }
 
 #[tokio::test]
 async fn a_restored_desk_finds_what_it_had_done() {
-    let (small, stripe, _stop) = open().await;
+    let (fake, stripe, _stop) = open().await;
     let mut payment = card("pm_card");
     send(&stripe, &mut payment, &mut command(1, Verb::Authorise, 1_250)).await;
     let before = payment.clone();
@@ -126,7 +126,7 @@ async fn a_restored_desk_finds_what_it_had_done() {
     let mut refund = command(13, Verb::Refund, 400);
     send(&stripe, &mut restored, &mut refund).await;
     assert_eq!((restored.amounts, refund.reference.as_str()), (payment.amounts, "re_1"));
-    assert_eq!(with(&small, |small| (small.refunds.len(), small.intents["pi_1"].refunded)), (1, 400));
+    assert_eq!(with(&fake, |fake| (fake.refunds.len(), fake.intents["pi_1"].refunded)), (1, 400));
     // The payment held less then: a part had gone back. It is found, and the rest follows.
     let part = Task { command: command(16, Verb::Refund, 900), payment: Some(restored.clone()), refunds: Vec::new() };
     assert_eq!(stripe.carry_out(&part).await, Ok(Outcome::Refunded { reference: "re_1".to_owned(), minor: 400 }));
@@ -145,7 +145,7 @@ async fn a_restored_desk_finds_what_it_had_done() {
 
 #[tokio::test]
 async fn refusals_are_final_and_silence_is_not() {
-    let (small, stripe, _stop) = open().await;
+    let (fake, stripe, _stop) = open().await;
     let (mut declined, mut authorise) = (card("pm_declined"), command(1, Verb::Authorise, 1_250));
     send(&stripe, &mut declined, &mut authorise).await;
     assert_eq!((authorise.step, declined.amounts.failed_minor), (Step::Refused, 1_250));
@@ -153,14 +153,14 @@ async fn refusals_are_final_and_silence_is_not() {
 
     let mut payment = Payment { payment_id: "p-2".to_owned(), ..card("pm_card") };
     send(&stripe, &mut payment, &mut command(2, Verb::Authorise, 1_250)).await;
-    with(&small, |small| small.down = true);
+    with(&fake, |fake| fake.down = true);
     let capture =
         Task { command: command(3, Verb::Capture, 1_250), payment: Some(payment.clone()), refunds: Vec::new() };
     let silence = stripe.carry_out(&capture).await.unwrap_err();
     assert!(silence.contains("503"), "{silence}");
-    with(&small, |small| small.down = false);
+    with(&fake, |fake| fake.down = false);
     // Released by somebody at Stripe: a capture finds no money, and a release is done.
-    with(&small, |small| small.intents.get_mut("pi_2").unwrap().status = "canceled".to_owned());
+    with(&fake, |fake| fake.intents.get_mut("pi_2").unwrap().status = "canceled".to_owned());
     assert!(matches!(stripe.carry_out(&capture).await, Ok(Outcome::Refused { .. })));
     let void = Task { command: command(4, Verb::Void, 0), ..capture };
     assert_eq!(stripe.carry_out(&void).await, Ok(Outcome::Voided));
@@ -168,7 +168,7 @@ async fn refusals_are_final_and_silence_is_not() {
 
 #[tokio::test]
 async fn an_authorisation_of_the_shop_is_taken_over() {
-    let (small, stripe, _stop) = open().await;
+    let (fake, stripe, _stop) = open().await;
     let mut begun = card("pm_card");
     send(&stripe, &mut begun, &mut command(1, Verb::Authorise, 1_250)).await;
     let adopted = Payment { reference: begun.reference.clone(), ..card("") };
@@ -176,7 +176,7 @@ async fn an_authorisation_of_the_shop_is_taken_over() {
     send(&stripe, &mut payment, &mut authorise).await;
     assert_eq!((payment.amounts.authorised_minor, payment.method.as_str()), (1_250, "pm_card"));
     // The customer has not confirmed yet: the desk does not do it in their place.
-    with(&small, |small| small.intents.get_mut("pi_1").unwrap().status = "requires_confirmation".to_owned());
+    with(&fake, |fake| fake.intents.get_mut("pi_1").unwrap().status = "requires_confirmation".to_owned());
     let task = Task { command: command(3, Verb::Authorise, 1_250), payment: Some(adopted), refunds: Vec::new() };
     assert!(matches!(stripe.carry_out(&task).await, Ok(Outcome::Pending { .. })));
     let euros = Payment { currency_code: "EUR".to_owned(), ..task.payment.clone().unwrap() };
@@ -186,7 +186,7 @@ async fn an_authorisation_of_the_shop_is_taken_over() {
 
 #[tokio::test]
 async fn the_rest_of_a_partly_captured_payment_is_released_though_answers_get_lost() {
-    let (small, stripe, _stop) = open().await;
+    let (fake, stripe, _stop) = open().await;
     let intent = Intent {
         amount: 1_250,
         status: "requires_capture".to_owned(),
@@ -195,9 +195,9 @@ async fn the_rest_of_a_partly_captured_payment_is_released_though_answers_get_lo
             .into(),
         ..Intent::default()
     };
-    with(&small, |small| {
-        small.intents.insert("pi_1".to_owned(), intent);
-        small.loses_one_in = 1;
+    with(&fake, |fake| {
+        fake.intents.insert("pi_1".to_owned(), intent);
+        fake.loses_one_in = 1;
     });
     let mut payment = Payment { reference: "pi_1".to_owned(), ..card("") };
     for mut command in [command(1, Verb::Authorise, 1_250), command(2, Verb::Capture, 500), command(3, Verb::Void, 0)] {
@@ -205,14 +205,14 @@ async fn the_rest_of_a_partly_captured_payment_is_released_though_answers_get_lo
         assert_eq!(command.step, Step::Done, "{command:?}");
     }
     assert_eq!((payment.amounts.captured_minor, payment.amounts.voided_minor), (500, 750));
-    let intent = with(&small, |small| small.intents["pi_1"].clone());
+    let intent = with(&fake, |fake| fake.intents["pi_1"].clone());
     assert_eq!((intent.status.as_str(), intent.captured), ("succeeded", 500));
 }
 
 /// A customer pays on a page.
-fn pay_on(small: &mut Small, page: &str) {
-    let (fields, session) = small.pages.get_mut(page).unwrap();
-    let id = format!("pi_{}", small.intents.len() + 1);
+fn pay_on(fake: &mut FakeStripe, page: &str) {
+    let (fields, session) = fake.pages.get_mut(page).unwrap();
+    let id = format!("pi_{}", fake.intents.len() + 1);
     (session["status"], session["url"], session["payment_intent"]) =
         (json!("complete"), Value::Null, json!(id.clone()));
     let amount = fields["line_items[0][price_data][unit_amount]"].parse().unwrap();
@@ -226,13 +226,13 @@ fn pay_on(small: &mut Small, page: &str) {
         fields: [("currency".to_owned(), currency)].into(),
         ..Intent::default()
     };
-    small.intents.insert(id, intent);
+    fake.intents.insert(id, intent);
 }
 
 /// A customer opens the page twice, and pays 12.50 on it.
 #[tokio::test]
 async fn a_customer_pays_on_a_page_of_the_provider() {
-    let (small, stripe, _stop) = open().await;
+    let (fake, stripe, _stop) = open().await;
     let mut payment = card("");
     let page = stripe.page(&payment, "https://shop.example/my/1").await.unwrap();
     assert_eq!((page.reference.as_str(), page.url.as_str()), ("cs_1", "https://checkout.example/cs_1"));
@@ -242,7 +242,7 @@ async fn a_customer_pays_on_a_page_of_the_provider() {
     let task =
         Task { command: command(1, Verb::Authorise, 1_250), payment: Some(payment.clone()), refunds: Vec::new() };
     assert!(matches!(stripe.carry_out(&task).await, Ok(Outcome::Pending { .. })));
-    with(&small, |small| pay_on(small, "cs_1"));
+    with(&fake, |fake| pay_on(fake, "cs_1"));
     send(&stripe, &mut payment, &mut command(1, Verb::Authorise, 1_250)).await;
     assert_eq!((payment.reference.as_str(), payment.amounts.authorised_minor), ("pi_1", 1_250));
     // A page that is paid takes no second payment.
@@ -253,8 +253,8 @@ async fn a_customer_pays_on_a_page_of_the_provider() {
 
 #[tokio::test]
 async fn events_are_believed_by_their_signature_only() {
-    let (small, stripe, _stop) = open().await;
-    dispute(&small, "pi_1", "needs_response", 900);
+    let (fake, stripe, _stop) = open().await;
+    dispute(&fake, "pi_1", "needs_response", 900);
     let (now_s, event) =
         (1_796_601_600, |object: Value, kind: &str| json!({ "type": kind, "data": { "object": object } }).to_string());
     let dispute =

@@ -5,7 +5,7 @@ use tokio::sync::watch;
 
 use super::super::disputes::undecided;
 use super::super::look::pay_back_overpaid;
-use super::super::provider::small::Shared;
+use super::super::provider::fake::Shared;
 use super::super::provider::tests::dispute;
 use super::super::trail;
 use super::*;
@@ -19,19 +19,19 @@ const OPEN: &str = "the customer disputes 50.00 GBP of payment p-1 at their bank
 /// Order `o-1` has shipped, and the card `p-1` paid it.
 struct Sale {
     shop: Shop,
-    small: Shared,
+    fake: Shared,
     stripe: Box<dyn PaymentProvider>,
     _stop: watch::Sender<bool>,
 }
 
 impl Sale {
     async fn new() -> Self {
-        let (mut shop, (small, stripe, stop)) = (Shop::new(), open().await);
+        let (mut shop, (fake, stripe, stop)) = (Shop::new(), open().await);
         shop.pay("p-1", "o-1", Kind::Card, "pm_card", "stripe", PRICE);
         shop.tell(placed("o-1", PaymentTerms::Prepaid));
         shop.tell(shipped("o-1", 2));
         shop.work(&stripe).await;
-        Self { shop, small, stripe: Box::new(stripe), _stop: stop }
+        Self { shop, fake, stripe: Box::new(stripe), _stop: stop }
     }
 
     /// Works until no order is due: a settlement sends nothing, and leads to another plan.
@@ -49,7 +49,7 @@ impl Sale {
 
     /// The whole payment is disputed, and the desk hears of the status.
     async fn dispute(&self, status: &str) {
-        dispute(&self.small, "pi_1", status, PRICE);
+        dispute(&self.fake, "pi_1", status, PRICE);
         let disputes = Some(self.stripe.disputes("pi_1").await.unwrap());
         let news = News { reference: "pi_1".to_owned(), disputes, ..News::default() };
         hear(self.shop.connection(), "stripe", &news, self.shop.now_ms).unwrap();
@@ -57,7 +57,7 @@ impl Sale {
     }
 
     fn refunded_at_stripe(&self) -> i64 {
-        self.small.lock().unwrap().intents["pi_1"].refunded
+        self.fake.lock().unwrap().intents["pi_1"].refunded
     }
 
     /// The refunded and disputed totals that finance heard last.
@@ -119,7 +119,7 @@ async fn a_lost_dispute_settles_the_refund_until_it_is_won_after_all() {
 #[tokio::test]
 async fn a_refused_refund_reveals_a_dispute_whose_event_was_missed() {
     let mut sale = Sale::new().await;
-    dispute(&sale.small, "pi_1", "needs_response", PRICE);
+    dispute(&sale.fake, "pi_1", "needs_response", PRICE);
     sale.refund().await;
     assert_eq!(sale.shop.problems("o-1"), [OPEN, WAITS]);
     assert!(!sale.shop.is_paid_back("o-1", "refund r-1"));

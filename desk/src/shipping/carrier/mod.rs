@@ -10,10 +10,10 @@
 
 mod answers;
 mod easypost;
+#[cfg(test)]
+pub(super) mod fake;
 pub(crate) mod health;
 mod simulated;
-#[cfg(test)]
-pub(super) mod small;
 #[cfg(test)]
 pub(super) mod tests;
 

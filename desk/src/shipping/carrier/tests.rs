@@ -10,22 +10,22 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use super::easypost::EasyPost;
-use super::small::{Shared, Small, router};
+use super::fake::{FakeEasyPost, Shared, router};
 use super::{Bought, Carrier, Consignment, Name, Settings, Trouble};
 use crate::config::config_of;
 use crate::web;
 
-/// Serves a small EasyPost, and opens the adapter for it. The server stops with the returned sender.
+/// Serves a fake EasyPost, and opens the adapter for it. The server stops with the returned sender.
 pub async fn open() -> (Shared, EasyPost, watch::Sender<bool>) {
     let (stop, stopping) = watch::channel(false);
-    let (small, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let (fake, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
     let url = format!("http://{}", listener.local_addr().unwrap());
-    with(&small, |small| small.url.clone_from(&url));
-    tokio::spawn(web::serve(router(&small), listener, None, stopping));
+    with(&fake, |fake| fake.url.clone_from(&url));
+    tokio::spawn(web::serve(router(&fake), listener, None, stopping));
     let text = format!("carrier = \"easypost\"\nurl = \"{url}\"\nservices = [\"RoyalMail\"]\n");
     let settings: Settings = shipping(&text);
     let carrier = EasyPost::open(&settings, "EZTK1", vec!["other".to_owned(), "secret".to_owned()]).unwrap();
-    (small, carrier, stop)
+    (fake, carrier, stop)
 }
 
 /// Settings of a file with these lines below `[shipping]`.
@@ -33,8 +33,8 @@ fn shipping(lines: &str) -> Settings {
     config_of(&format!("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n[shipping]\n{lines}")).shipping.unwrap()
 }
 
-pub fn with<T>(small: &Shared, change: impl FnOnce(&mut Small) -> T) -> T {
-    change(&mut small.lock().unwrap_or_else(PoisonError::into_inner))
+pub fn with<T>(fake: &Shared, change: impl FnOnce(&mut FakeEasyPost) -> T) -> T {
+    change(&mut fake.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
 pub fn to(street: &str) -> CustomerDetails {
@@ -62,7 +62,7 @@ fn parcel(street: &str, days: i64) -> Consignment {
 
 #[tokio::test]
 async fn a_label_is_bought_printed_and_voided() {
-    let (small, carrier, _stop) = open().await;
+    let (fake, carrier, _stop) = open().await;
     let parcel = parcel("2 Example Road", 2);
     let reference = carrier.begin(&parcel).await.unwrap();
     let bought = carrier.buy(&reference, &parcel).await.unwrap();
@@ -75,10 +75,10 @@ async fn a_label_is_bought_printed_and_voided() {
     let files = carrier.label(&reference).await.unwrap();
     assert_eq!((files.zpl.as_slice(), files.pdf.as_slice()), (&b"label shp_1.zpl"[..], &b"label shp_1.pdf"[..]));
     // A file at a host that the settings don't name is left there, and its address is told nobody.
-    with(&small, |small| small.url = small.url.replace("127.0.0.1", "localhost"));
+    with(&fake, |fake| fake.url = fake.url.replace("127.0.0.1", "localhost"));
     let Err(Trouble::Silent { why, .. }) = carrier.label(&reference).await else { panic!("a file of another host") };
     assert!(why.contains("localhost") && !why.contains("/files/"), "{why}");
-    let asked = with(&small, |small| small.shipments["shp_1"].asked.clone());
+    let asked = with(&fake, |fake| fake.shipments["shp_1"].asked.clone());
     assert_eq!((&asked["parcel"]["weight"], &asked["reference"]), (&json!(17.7), &json!("dc-1 s-1")));
     assert_eq!(asked["options"]["print_custom_1"], "SSCC 106141412345678908");
     let address = &asked["to_address"];
@@ -86,12 +86,12 @@ async fn a_label_is_bought_printed_and_voided() {
     assert_eq!(carrier.track(&reference).await.unwrap().unwrap().delivery, Delivery::Announced);
     carrier.void(&reference).await.unwrap();
     carrier.void(&reference).await.unwrap();
-    assert_eq!(with(&small, |small| small.bought()), 0);
+    assert_eq!(with(&fake, |fake| fake.bought()), 0);
 }
 
 #[tokio::test]
 async fn refusals_come_in_the_carriers_words_and_lost_answers_are_found() {
-    let (small, carrier, _stop) = open().await;
+    let (fake, carrier, _stop) = open().await;
     let refused = carrier.begin(&parcel("Example Road", 2)).await.unwrap_err();
     assert_eq!(
         refused,
@@ -100,13 +100,13 @@ async fn refusals_come_in_the_carriers_words_and_lost_answers_are_found() {
     let parcel = parcel("2 Example Road", 0);
     let reference = carrier.begin(&parcel).await.unwrap();
     // The answer to the purchase gets lost: the shipment says that it is bought.
-    with(&small, |small| small.loses = "buy");
+    with(&fake, |fake| fake.loses = "buy");
     assert_eq!(
         carrier.buy(&reference, &parcel).await.unwrap().service,
         "Tracked24",
         "the fastest is closest to a lost promise"
     );
-    with(&small, |small| small.busy = true);
+    with(&fake, |fake| fake.busy = true);
     let busy = carrier.track(&reference).await.unwrap_err();
     assert!(matches!(busy, Trouble::Silent { wait_ms: 60_000, .. }), "{busy:?}");
     let unknown = carrier.track("shp_9").await;
@@ -115,28 +115,28 @@ async fn refusals_come_in_the_carriers_words_and_lost_answers_are_found() {
 
 #[tokio::test]
 async fn a_carrier_that_fails_is_told_from_one_that_refuses_the_parcel() {
-    let (small, carrier, _stop) = open().await;
+    let (fake, carrier, _stop) = open().await;
     let parcel = parcel("2 Example Road", 2);
     let buy = async || {
         let reference = carrier.begin(&parcel).await.unwrap();
         carrier.buy(&reference, &parcel).await.map(|bought| bought.service)
     };
     let refused = |why: &str| Err(Trouble::Refused(why.to_owned()));
-    with(&small, |small| small.rate_error = "The request timed out");
+    with(&fake, |fake| fake.rate_error = "The request timed out");
     assert_eq!(buy().await, Err(Trouble::Unrated("RoyalMail: The request timed out".to_owned())));
     // The outage of a carrier that may not be used changes nothing.
-    with(&small, |small| small.rate_error = "Too heavy");
+    with(&fake, |fake| fake.rate_error = "Too heavy");
     assert_eq!(buy().await, refused("RoyalMail: Too heavy; `services` allows none of DPDUK/ParcelDpdNextDay"));
-    with(&small, |small| (small.rate_error, small.bills_account) = ("", true));
+    with(&fake, |fake| (fake.rate_error, fake.bills_account) = ("", true));
     let unpriced = "no price is given for RoyalMail/Tracked24, RoyalMail/Tracked48: name the right ones in `services`";
     assert_eq!(buy().await, refused(unpriced));
-    with(&small, |small| (small.bills_account, small.unsold) = (false, vec![("Tracked48", "Not for this parcel")]));
+    with(&fake, |fake| (fake.bills_account, fake.unsold) = (false, vec![("Tracked48", "Not for this parcel")]));
     assert_eq!(buy().await, Ok("Tracked24".to_owned()), "the next service is tried");
-    with(&small, |small| small.unsold.push(("Tracked24", "Too heavy")));
+    with(&fake, |fake| fake.unsold.push(("Tracked24", "Too heavy")));
     assert_eq!(buy().await, refused("Not for this parcel"));
-    with(&small, |small| small.unsold[1].1 = "Invalid credentials");
+    with(&fake, |fake| fake.unsold[1].1 = "Invalid credentials");
     assert_eq!(buy().await, Err(Trouble::silent("Invalid credentials")));
-    assert_eq!(with(&small, |small| small.bought()), 1);
+    assert_eq!(with(&fake, |fake| fake.bought()), 1);
 }
 
 #[test]
@@ -158,7 +158,7 @@ fn settings_name_what_carriers_need() {
 /// The signature comes from EasyPost's own client library, for this body and secret.
 #[tokio::test]
 async fn events_are_believed_by_their_signature_only() {
-    let (_small, carrier, _stop) = open().await;
+    let (_fake, carrier, _stop) = open().await;
     let body = br#"{"description":"tracker.updated","object":"Event","result":{"object":"Tracker","shipment_id":"shp_1","status":"delivered","updated_at":"2026-12-09T10:05:00Z","tracking_details":[]}}"#;
     let signature = "hmac-sha256-hex=6c8bf961b8a89f356b943f85e28f8640d094cc0e8fe520131834b9521f1f84ca";
     let (reference, told) = carrier.news(signature, body).unwrap().unwrap();

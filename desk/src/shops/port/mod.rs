@@ -3,9 +3,9 @@
 //! A shop lists changed orders, shows an order with all updates from the network, accepts updates, and lets the desk set its stock levels.
 //! An update may be resent after a crash or a lost answer. So the shop stores each update's name, and [`Shop::order`] shows it.
 
-mod medusa;
 #[cfg(test)]
-pub(super) mod small;
+pub(super) mod fake;
+mod medusa;
 #[cfg(test)]
 pub(super) mod tests;
 

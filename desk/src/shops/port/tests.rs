@@ -11,8 +11,8 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use super::super::stock::Ordered;
+use super::fake::{FakeMedusa, Shared, order, router};
 use super::medusa::{Medusa, placed};
-use super::small::{Shared, Small, order, router};
 use super::{Placed, Settings, Shop, State, Trouble};
 use crate::config::config_of;
 use crate::web;
@@ -25,13 +25,13 @@ pub fn settings(url: &str) -> Settings {
     config_of(&text).shops.remove("web").unwrap()
 }
 
-/// Serves a small Medusa, and opens the adapter for it. The server stops with the returned sender.
+/// Serves a fake Medusa, and opens the adapter for it. The server stops with the returned sender.
 async fn open() -> (Shared, Medusa, watch::Sender<bool>) {
     let (stop, stopping) = watch::channel(false);
-    let (small, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let (fake, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
     let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(web::serve(router(&small), listener, None, stopping));
-    (small, Medusa::open(&settings(&url), "sk_1").unwrap(), stop)
+    tokio::spawn(web::serve(router(&fake), listener, None, stopping));
+    (fake, Medusa::open(&settings(&url), "sk_1").unwrap(), stop)
 }
 
 /// Reads an order.
@@ -39,8 +39,8 @@ pub fn read(order: &Value) -> Placed {
     placed(order).unwrap()
 }
 
-fn with<T>(small: &Shared, change: impl FnOnce(&mut Small) -> T) -> T {
-    change(&mut small.lock().unwrap_or_else(PoisonError::into_inner))
+fn with<T>(fake: &Shared, change: impl FnOnce(&mut FakeMedusa) -> T) -> T {
+    change(&mut fake.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
 fn units(of: &[(&str, i64)]) -> BTreeMap<String, i64> {
@@ -53,10 +53,10 @@ async fn standing(shop: &Medusa) -> InShop {
 
 #[tokio::test]
 async fn orders_are_read_from_a_change_on_and_wait_for_their_payment() {
-    let (small, shop, _stop) = open().await;
+    let (fake, shop, _stop) = open().await;
     let states = ["captured", "authorized", "not_paid", "refunded"];
     let orders = (1..).zip(states).map(|(number, status)| order(number, status, &[("MUG", 2)]));
-    with(&small, |small| small.orders.extend(orders));
+    with(&fake, |fake| fake.orders.extend(orders));
     let since_ms = stockmesh_service::moment::parse_ms("2026-12-24T17:16:01.500Z").unwrap();
     let (changed, has_more) = shop.changed(since_ms, 1).await.unwrap();
     let ids: Vec<&str> = changed.iter().map(|one| one.id.as_str()).collect();
@@ -84,8 +84,8 @@ async fn orders_are_read_from_a_change_on_and_wait_for_their_payment() {
     assert_eq!(added("partially_captured", "not_paid"), State::Unpaid);
     assert_eq!(added("partially_captured", "authorized"), State::Open);
     // The shop sent one by itself.
-    with(&small, |small| {
-        small.orders[0]["fulfillments"] = json!([{ "id": "ful_1", "metadata": null, "canceled_at": null }])
+    with(&fake, |fake| {
+        fake.orders[0]["fulfillments"] = json!([{ "id": "ful_1", "metadata": null, "canceled_at": null }])
     });
     assert_eq!(shop.order("order_1").await.unwrap().unwrap().0.state, State::Over);
 }
@@ -93,7 +93,7 @@ async fn orders_are_read_from_a_change_on_and_wait_for_their_payment() {
 /// The shop subtracts the units of its orders itself.
 #[tokio::test]
 async fn a_reservation_that_an_order_names_is_not_counted_twice() {
-    let (small, shop, _stop) = open().await;
+    let (fake, shop, _stop) = open().await;
     let created_time_ms = stockmesh_service::moment::parse_ms("2026-12-24T17:16:00.000Z").unwrap();
     let made = |name: &str| Reservation { reservation_id: name.to_owned(), created_time_ms, ..Reservation::default() };
     let mut ordered = Ordered::default();
@@ -101,26 +101,26 @@ async fn a_reservation_that_an_order_names_is_not_counted_twice() {
         let left = ordered.paying(&shop, names.iter().copied().map(made).collect()).await.unwrap();
         left.into_iter().map(|one| one.reservation_id).collect()
     };
-    with(&small, |small| small.orders.push(order(1, "not_paid", &[("MUG", 1)])));
+    with(&fake, |fake| fake.orders.push(order(1, "not_paid", &[("MUG", 1)])));
     assert_eq!(paying(&["cart_1.a", "cart_2.a"]).await, ["cart_1.a", "cart_2.a"]);
-    with(&small, |small| small.orders[0]["metadata"] = json!({ "stockmesh_reservation": "cart_1.a" }));
+    with(&fake, |fake| fake.orders[0]["metadata"] = json!({ "stockmesh_reservation": "cart_1.a" }));
     assert_eq!(paying(&["cart_1.a", "cart_2.a"]).await, ["cart_2.a"]);
     // An order may wait a day for its payment: it is remembered, and not read again.
-    with(&small, |small| small.orders.clear());
+    with(&fake, |fake| fake.orders.clear());
     assert_eq!(paying(&["cart_1.a", "cart_2.a"]).await, ["cart_2.a"]);
 }
 
 #[tokio::test]
 async fn an_order_is_not_taken_before_its_checkout_has_named_its_reservation() {
-    let (small, shop, _stop) = open().await;
+    let (fake, shop, _stop) = open().await;
     let named = json!({ "stockmesh_reservation": "cart_1.a" });
     let seen = async || {
         let (placed, _) = shop.order("order_1").await.unwrap().unwrap();
         (placed.state, placed.reservation_id)
     };
     // The answer has the order of before the name, and the payment of after it.
-    with(&small, |small| small.orders.push(order(1, "authorized", &[("MUG", 2)])));
-    with(&small, |small| small.late_metadata = Some(named.clone()));
+    with(&fake, |fake| fake.orders.push(order(1, "authorized", &[("MUG", 2)])));
+    with(&fake, |fake| fake.late_metadata = Some(named.clone()));
     assert_eq!(seen().await, (State::Open, "cart_1.a".to_owned()));
 
     let mut free = order(1, "not_paid", &[("MUG", 2)]);
@@ -132,15 +132,15 @@ async fn an_order_is_not_taken_before_its_checkout_has_named_its_reservation() {
         [(now, Value::Null, State::Unpaid), (now, named, State::Open), (now - 3_600_000, Value::Null, State::Open)]
     {
         (free["created_at"], free["metadata"]) = (json!(stockmesh_service::moment::text(placed_ms)), metadata);
-        with(&small, |small| small.orders = vec![free.clone()]);
+        with(&fake, |fake| fake.orders = vec![free.clone()]);
         assert_eq!(seen().await.0, state, "{}", free["metadata"]);
     }
 }
 
 #[tokio::test]
 async fn a_parcel_is_one_fulfillment_though_answers_get_lost() {
-    let (small, shop, _stop) = open().await;
-    with(&small, |small| small.orders.push(order(1, "captured", &[("LAMP", 1), ("MUG", 2)])));
+    let (fake, shop, _stop) = open().await;
+    with(&fake, |fake| fake.orders.push(order(1, "captured", &[("LAMP", 1), ("MUG", 2)])));
     let parcel = ShopParcel {
         name: "dc-1 s-1".to_owned(),
         tracking: "EP1".to_owned(),
@@ -149,11 +149,11 @@ async fn a_parcel_is_one_fulfillment_though_answers_get_lost() {
     };
     let news = News::Shipped(parcel);
     for (lost, known) in [("fulfillments", Some(false)), ("shipments", Some(true)), ("", Some(true))] {
-        with(&small, |small| small.loses = lost);
+        with(&fake, |fake| fake.loses = lost);
         assert_eq!(shop.tell("order_1", &news).await.is_err(), !lost.is_empty(), "{lost}");
         assert_eq!(standing(&shop).await.parcels.get("dc-1 s-1").copied(), known, "{lost}");
     }
-    let made = with(&small, |small| small.orders[0]["fulfillments"].clone());
+    let made = with(&fake, |fake| fake.orders[0]["fulfillments"].clone());
     assert_eq!(made.as_array().unwrap().len(), 1);
     assert_eq!(made[0]["labels"][0]["tracking_number"], "EP1");
     assert_eq!(made[0]["items"], json!([{ "line_item_id": "line MUG", "quantity": 2 }]));
@@ -161,20 +161,20 @@ async fn a_parcel_is_one_fulfillment_though_answers_get_lost() {
 
 #[tokio::test]
 async fn a_parcel_has_a_fulfillment_for_each_shipping_profile() {
-    let (small, shop, _stop) = open().await;
+    let (fake, shop, _stop) = open().await;
     let mut order = order(1, "captured", &[("LAMP", 1), ("MUG", 2)]);
     order["items"][0]["variant"]["product"]["shipping_profile"]["id"] = json!("bulky");
     order["shipping_methods"].as_array_mut().unwrap().push(json!({ "shipping_option_id": "so_bulky", "total": 0 }));
-    with(&small, |small| small.orders.push(order));
+    with(&fake, |fake| fake.orders.push(order));
     let (name, tracking) = ("dc-1 s-1".to_owned(), "EP1".to_owned());
     let units = units(&[("line LAMP", 1), ("line MUG", 2)]);
     let news = News::Shipped(ShopParcel { name, tracking, url: String::new(), units });
     for (lost, is_complete) in [("fulfillments", false), ("shipments", false), ("", true)] {
-        with(&small, |small| small.loses = lost);
+        with(&fake, |fake| fake.loses = lost);
         assert_eq!(shop.tell("order_1", &news).await.is_ok(), is_complete, "{lost}");
         assert_eq!(standing(&shop).await.parcels["dc-1 s-1"], is_complete, "{lost}");
     }
-    let made = with(&small, |small| small.orders[0]["fulfillments"].as_array().unwrap().clone());
+    let made = with(&fake, |fake| fake.orders[0]["fulfillments"].as_array().unwrap().clone());
     let made = made.iter().map(|of| json!([of["items"], of["labels"][0]["tracking_number"], of["no_notification"]]));
     let expected = [
         json!([[{ "line_item_id": "line LAMP", "quantity": 1 }], "EP1", true]),
@@ -185,11 +185,11 @@ async fn a_parcel_has_a_fulfillment_for_each_shipping_profile() {
 
 #[tokio::test]
 async fn an_edit_releases_an_authorisation_unless_it_is_manual() {
-    let (small, shop, _stop) = open().await;
+    let (fake, shop, _stop) = open().await;
     for (provider, authorised_minor, is_lost) in [("pp_card", 2_195, true), ("pp_system_default", 0, false)] {
         let mut order = order(1, "authorized", &[("MUG", 2)]);
         order["payment_collections"][0]["payments"][0]["provider_id"] = json!(provider);
-        with(&small, |small| small.orders = vec![order]);
+        with(&fake, |fake| fake.orders = vec![order]);
         let before = standing(&shop).await;
         assert_eq!((before.authorised_minor, before.lost_authorisation), (authorised_minor, false), "{provider}");
         shop.tell("order_1", &News::Reduced(units(&[("line MUG", 1)]))).await.unwrap();
@@ -200,7 +200,7 @@ async fn an_edit_releases_an_authorisation_unless_it_is_manual() {
 
 #[tokio::test]
 async fn a_cancellation_whose_refund_or_release_failed_shows_the_money() {
-    let (small, shop, _stop) = open().await;
+    let (fake, shop, _stop) = open().await;
     let cases = [
         ("authorized", false, (0, 0)),
         ("authorized", true, (2_195, 0)),
@@ -208,7 +208,7 @@ async fn a_cancellation_whose_refund_or_release_failed_shows_the_money() {
         ("captured", true, (0, 2_195)),
     ];
     for (status, is_down, expected) in cases {
-        with(&small, |small| (small.orders, small.provider_down) = (vec![order(1, status, &[("MUG", 2)])], is_down));
+        with(&fake, |fake| (fake.orders, fake.provider_down) = (vec![order(1, status, &[("MUG", 2)])], is_down));
         shop.tell("order_1", &News::Cancelled).await.unwrap();
         let InShop { authorised_minor, held_minor, .. } = standing(&shop).await;
         assert_eq!((authorised_minor, held_minor), expected, "{status} {is_down}");
@@ -216,19 +216,19 @@ async fn a_cancellation_whose_refund_or_release_failed_shows_the_money() {
     let refund = News::Refunded { name: "cancelled order".to_owned(), minor: 2_195 };
     let failed = shop.tell("order_1", &refund).await.unwrap_err();
     assert!(matches!(&failed, Trouble::Refused(why) if why.contains("could not refund 21.95 GBP")), "{failed:?}");
-    with(&small, |small| small.provider_down = false);
+    with(&fake, |fake| fake.provider_down = false);
     shop.tell("order_1", &refund).await.unwrap();
     assert_eq!(standing(&shop).await.held_minor, 0);
 }
 
 #[tokio::test]
 async fn a_gift_card_is_the_shops_own_even_when_it_is_fulfilled() {
-    let (small, shop, _stop) = open().await;
+    let (fake, shop, _stop) = open().await;
     let mut order = order(1, "captured", &[("CARD", 1), ("MUG", 2)]);
     order["items"][0]["requires_shipping"] = json!(false);
     order["fulfillments"] =
         json!([{ "id": "ful_1", "metadata": null, "canceled_at": null, "requires_shipping": false }]);
-    with(&small, |small| small.orders.push(order));
+    with(&fake, |fake| fake.orders.push(order));
     let (placed, before) = shop.order("order_1").await.unwrap().unwrap();
     assert_eq!((placed.state, before.has_own_lines, before.price_minor), (State::Open, true, 3_095));
     shop.tell("order_1", &News::Reduced(units(&[("line MUG", 0)]))).await.unwrap();
@@ -238,12 +238,12 @@ async fn a_gift_card_is_the_shops_own_even_when_it_is_fulfilled() {
 
 #[tokio::test]
 async fn cancelled_units_take_their_share_of_a_discount_with_them() {
-    let (small, shop, _stop) = open().await;
+    let (fake, shop, _stop) = open().await;
     // Four mugs at half price.
     let mut order = order(1, "captured", &[("MUG", 4)]);
     (order["items"][0]["total"], order["total"]) = (json!(18), json!(21.95));
     order["payment_collections"][0]["payments"][0]["captures"] = json!([{ "amount": 21.95 }]);
-    with(&small, |small| small.orders.push(order));
+    with(&fake, |fake| fake.orders.push(order));
     for (left, overpaid_minor) in [(3, 450), (1, 1_350), (0, 1_800)] {
         shop.tell("order_1", &News::Reduced(units(&[("line MUG", left)]))).await.unwrap();
         assert_eq!(standing(&shop).await.overpaid_minor, overpaid_minor, "{left}");
@@ -252,17 +252,17 @@ async fn cancelled_units_take_their_share_of_a_discount_with_them() {
 
 #[tokio::test]
 async fn cancelled_units_and_refunds_arrive_once_though_answers_get_lost() {
-    let (small, shop, _stop) = open().await;
-    with(&small, |small| small.orders.push(order(1, "captured", &[("LAMP", 1), ("MUG", 2)])));
+    let (fake, shop, _stop) = open().await;
+    with(&fake, |fake| fake.orders.push(order(1, "captured", &[("LAMP", 1), ("MUG", 2)])));
     let news = News::Reduced(units(&[("line MUG", 1)]));
     // An edit that broke off is in the way of the next one.
-    with(&small, |small| small.loses = "line%20MUG");
+    with(&fake, |fake| fake.loses = "line%20MUG");
     assert!(matches!(shop.tell("order_1", &news).await, Err(Trouble::Silent(_))));
     shop.tell("order_1", &news).await.unwrap();
     let InShop { lines, overpaid_minor, .. } = standing(&shop).await;
     assert_eq!((lines, overpaid_minor), (units(&[("line LAMP", 1), ("line MUG", 1)]), 900));
 
-    with(&small, |small| small.loses = "refund");
+    with(&fake, |fake| fake.loses = "refund");
     let refund = |minor| News::Refunded { name: "refund r-1".to_owned(), minor };
     assert!(matches!(shop.tell("order_1", &refund(900)).await, Err(Trouble::Silent(_))));
     let InShop { refunds, overpaid_minor, .. } = standing(&shop).await;
@@ -271,7 +271,7 @@ async fn cancelled_units_and_refunds_arrive_once_though_answers_get_lost() {
     assert!(matches!(&more, Trouble::Refused(why) if why.contains("refund the rest")), "{more:?}");
 
     // People of the shop change the order: their edit stays.
-    with(&small, |small| small.edit = Some(("by hand".to_owned(), BTreeMap::new())));
+    with(&fake, |fake| fake.edit = Some(("by hand".to_owned(), BTreeMap::new())));
     assert!(matches!(shop.tell("order_1", &news).await, Err(Trouble::Refused(_))));
     shop.tell("order_1", &News::Cancelled).await.unwrap();
     assert!(standing(&shop).await.cancelled);
@@ -279,16 +279,16 @@ async fn cancelled_units_and_refunds_arrive_once_though_answers_get_lost() {
 
 #[tokio::test]
 async fn stock_is_set_for_items_that_the_shop_has() {
-    let (small, shop, _stop) = open().await;
+    let (fake, shop, _stop) = open().await;
     let stock = [("LAMP", (None, 0)), ("MUG", (Some(7), 2))].map(|(sku, of)| (sku.to_owned(), of));
-    with(&small, |small| small.stock.extend(stock));
+    with(&fake, |fake| fake.stock.extend(stock));
     let (all, has_more) = shop.all_levels(0).await.unwrap();
     assert_eq!((all.len(), has_more), (2, false));
     let levels = shop.levels(&["MUG", "LAMP", "TEAPOT"].map(str::to_owned)).await.unwrap();
     assert_eq!(levels, all);
     shop.put_levels(&levels.into_iter().zip([4, 9]).collect::<Vec<_>>()).await.unwrap();
-    let counted = with(&small, |small| small.stock.values().map(|(stocked, _)| *stocked).collect::<Vec<_>>());
+    let counted = with(&fake, |fake| fake.stock.values().map(|(stocked, _)| *stocked).collect::<Vec<_>>());
     assert_eq!(counted, [Some(4), Some(9)]);
-    with(&small, |small| small.down = true);
+    with(&fake, |fake| fake.down = true);
     assert!(matches!(shop.all_levels(0).await, Err(Trouble::Silent(_))));
 }

@@ -1,4 +1,4 @@
-//! A small local mail server for tests. The local part of an address determines how mails to it are treated:
+//! A fake mail server for tests. The local part of an address determines how mails to it are treated:
 //!
 //! | address | answer |
 //! |---|---|
@@ -27,7 +27,7 @@ use tokio::net::{TcpListener, TcpStream};
 pub type Mail = (String, String);
 
 /// The server.
-pub struct SmallServer {
+pub struct FakeMailServer {
     /// Where it listens.
     pub port: u16,
     mails: Arc<Mutex<Vec<Mail>>>,
@@ -44,7 +44,7 @@ fn lock<T>(of: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     of.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl SmallServer {
+impl FakeMailServer {
     /// Starts on a free port of 127.0.0.1, or on the port that it had before.
     pub async fn start(port: u16) -> Self {
         let listener = TcpListener::bind(("127.0.0.1", port)).await.expect("a port");

@@ -33,7 +33,7 @@ pub struct Intent {
 
 /// Its state.
 #[derive(Debug, Default)]
-pub struct Small {
+pub struct FakeStripe {
     pub intents: BTreeMap<String, Intent>,
     pub refunds: BTreeMap<String, Value>,
     pub disputes: BTreeMap<String, Value>,
@@ -49,7 +49,7 @@ pub struct Small {
 }
 
 /// The state, for a test and the server.
-pub type Shared = Arc<Mutex<Small>>;
+pub type Shared = Arc<Mutex<FakeStripe>>;
 
 fn decoded(text: &str) -> String {
     let mut bytes = Vec::new();
@@ -73,7 +73,7 @@ fn wrong(status: u16, code: &str) -> (u16, Value) {
     (status, json!({ "error": { "type": "invalid_request_error", "code": code, "message": "no" } }))
 }
 
-impl Small {
+impl FakeStripe {
     fn show(&self, id: &str) -> (u16, Value) {
         let Some(intent) = self.intents.get(id) else { return wrong(404, "resource_missing") };
         let field = |name: &str| intent.fields.get(name).cloned();
@@ -207,7 +207,7 @@ impl Small {
     }
 }
 
-async fn respond(State(small): State<Shared>, request: Request) -> Response {
+async fn respond(State(fake): State<Shared>, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     let header = |name: &str| parts.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
     assert_eq!(header("authorization"), "Bearer sk_test_1");
@@ -215,14 +215,14 @@ async fn respond(State(small): State<Shared>, request: Request) -> Response {
     let text =
         if body.is_empty() { parts.uri.query().unwrap_or_default() } else { std::str::from_utf8(&body).unwrap() };
     let path: Vec<&str> = parts.uri.path().trim_start_matches("/v1/").split('/').collect();
-    let mut small = small.lock().unwrap_or_else(PoisonError::into_inner);
-    header("stripe-version").clone_into(&mut small.version);
-    let (status, answer) = small.answer(parts.method.as_str(), &path, &fields(text), header("idempotency-key"));
+    let mut fake = fake.lock().unwrap_or_else(PoisonError::into_inner);
+    header("stripe-version").clone_into(&mut fake.version);
+    let (status, answer) = fake.answer(parts.method.as_str(), &path, &fields(text), header("idempotency-key"));
     let status = StatusCode::from_u16(status).unwrap();
     (status, [("content-type", "application/json")], answer.to_string()).into_response()
 }
 
 /// The server.
-pub fn router(small: &Shared) -> Router {
-    Router::new().fallback(respond).with_state(Arc::clone(small))
+pub fn router(fake: &Shared) -> Router {
+    Router::new().fallback(respond).with_state(Arc::clone(fake))
 }

@@ -19,7 +19,7 @@ const NOW: &str = "2026-12-25T08:00:00.000Z";
 
 /// Its state.
 #[derive(Debug, Default)]
-pub struct Small {
+pub struct FakeMedusa {
     pub orders: Vec<Value>,
     /// Stocked units, and the part that orders hold, by SKU.
     pub stock: BTreeMap<String, (Option<i64>, i64)>,
@@ -35,7 +35,7 @@ pub struct Small {
 }
 
 /// The state, for a test and the server.
-pub type Shared = Arc<Mutex<Small>>;
+pub type Shared = Arc<Mutex<FakeMedusa>>;
 
 type Answer = Result<Value, (u16, String)>;
 
@@ -97,7 +97,7 @@ fn edited(item: &Value, change: &Value) -> Value {
     item
 }
 
-impl Small {
+impl FakeMedusa {
     fn find(&mut self, id: &str) -> Result<&mut Value, (u16, String)> {
         self.orders.iter_mut().find(|order| order["id"] == id).ok_or((404, format!("Order id not found: {id}")))
     }
@@ -283,7 +283,7 @@ impl Small {
     }
 }
 
-async fn respond(State(small): State<Shared>, request: Request) -> Response {
+async fn respond(State(fake): State<Shared>, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     // `sk_1:` in base64: the key is the name.
     assert_eq!(parts.headers["authorization"], "Basic c2tfMTo=");
@@ -291,8 +291,8 @@ async fn respond(State(small): State<Shared>, request: Request) -> Response {
     let body: Value = if body.is_empty() { Value::Null } else { serde_json::from_slice(&body).unwrap() };
     let path: Vec<&str> = parts.uri.path().strip_prefix("/admin/").unwrap().split('/').collect();
     let query: Vec<(String, String)> = pairs(parts.uri.query().unwrap_or_default()).collect();
-    let mut small = small.lock().unwrap_or_else(PoisonError::into_inner);
-    let (status, answer) = match small.answer(parts.method.as_str(), &path, &query, &body) {
+    let mut fake = fake.lock().unwrap_or_else(PoisonError::into_inner);
+    let (status, answer) = match fake.answer(parts.method.as_str(), &path, &query, &body) {
         Ok(answer) => (200, answer),
         Err((status, message)) => (status, json!({ "type": "not_allowed", "message": message })),
     };
@@ -300,6 +300,6 @@ async fn respond(State(small): State<Shared>, request: Request) -> Response {
 }
 
 /// The server.
-pub fn router(small: &Shared) -> Router {
-    Router::new().fallback(respond).with_state(Arc::clone(small))
+pub fn router(fake: &Shared) -> Router {
+    Router::new().fallback(respond).with_state(Arc::clone(fake))
 }

@@ -30,7 +30,7 @@ pub struct Shipment {
 
 /// Its state.
 #[derive(Debug, Default)]
-pub struct Small {
+pub struct FakeEasyPost {
     pub shipments: BTreeMap<String, Shipment>,
     pub requests: usize,
     /// The server is down.
@@ -52,7 +52,7 @@ pub struct Small {
 }
 
 /// The state, for a test and the server.
-pub type Shared = Arc<Mutex<Small>>;
+pub type Shared = Arc<Mutex<FakeEasyPost>>;
 
 fn wrong(status: u16, code: &str, message: &str) -> (u16, Value) {
     (status, json!({ "error": { "code": code, "message": message, "errors": [] } }))
@@ -81,7 +81,7 @@ impl Shipment {
     }
 }
 
-impl Small {
+impl FakeEasyPost {
     /// Rates and messages of a new shipment. A second carrier always rates, and a third never does.
     fn rate(&self) -> (Vec<Value>, Vec<Value>) {
         let rate = |carrier: &str, service: &str, price: &str, days: i64| {
@@ -183,7 +183,7 @@ impl Small {
     }
 }
 
-async fn respond(State(small): State<Shared>, request: Request) -> Response {
+async fn respond(State(fake): State<Shared>, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     let path = parts.uri.path().to_owned();
     if let Some(file) = path.strip_prefix("/files/") {
@@ -194,13 +194,13 @@ async fn respond(State(small): State<Shared>, request: Request) -> Response {
     let body = to_bytes(body, 64 * 1_024).await.unwrap();
     let body: Value = if body.is_empty() { Value::Null } else { serde_json::from_slice(&body).unwrap() };
     let path: Vec<&str> = path.strip_prefix("/v2/").unwrap().split('/').collect();
-    let mut small = small.lock().unwrap_or_else(PoisonError::into_inner);
-    let (status, answer) = small.answer(parts.method.as_str(), &path, &body);
+    let mut fake = fake.lock().unwrap_or_else(PoisonError::into_inner);
+    let (status, answer) = fake.answer(parts.method.as_str(), &path, &body);
     let status = StatusCode::from_u16(status).unwrap();
     (status, [("content-type", "application/json"), ("retry-after", "60")], answer.to_string()).into_response()
 }
 
 /// The server.
-pub fn router(small: &Shared) -> Router {
-    Router::new().fallback(respond).with_state(Arc::clone(small))
+pub fn router(fake: &Shared) -> Router {
+    Router::new().fallback(respond).with_state(Arc::clone(fake))
 }
