@@ -24,7 +24,6 @@ mod sites;
 mod tables;
 #[cfg(test)]
 mod tests;
-mod upload;
 mod words;
 
 use std::sync::Arc;

@@ -20,7 +20,6 @@ use stockmesh_sheets::prices::Defaults;
 use stockmesh_tables::Faults;
 use stockmesh_types::{Currency, Principal, Reason, Reject, is_person};
 
-use super::upload::Upload;
 use super::{SHOW, change, file, grpc, sites, tables, words as say};
 use crate::capability::Desk;
 use crate::orders::Names;
@@ -30,6 +29,7 @@ use crate::web::page::{download, export, page, redirect};
 use crate::web::problem::refuse;
 use crate::web::request::{Form, Visitor, encoded};
 use crate::web::said::{Answer, SAID, Tone};
+use crate::web::upload::{self, Upload};
 
 /// Method that the forms call.
 const CHANGE: &str = "stockmesh.desk.v1.PriceService/ChangePrices";
@@ -498,7 +498,7 @@ async fn take_file(State(pages): State<Pages>, visitor: Visitor, upload: Upload)
     let channel = upload.get("channel").trim().to_lowercase();
     let defaults = Defaults { currency: Some(currency), channel, taxes_inside: upload.get("inside") == "yes" };
     let read = move |opened| file::read(opened, &Options::default(), &defaults);
-    let mut sheet = match super::upload::parse(upload.file.clone(), read).await {
+    let mut sheet = match upload::parse(upload.file.clone(), read).await {
         Ok(sheet) => sheet,
         Err(faults) => return Ok(wrong(&faults)),
     };

@@ -11,6 +11,7 @@ pub mod problem;
 pub mod request;
 pub mod said;
 pub mod state;
+pub(crate) mod upload;
 pub(crate) mod words;
 
 use std::sync::Arc;

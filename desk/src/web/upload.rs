@@ -1,0 +1,119 @@
+//! Parses a form that uploads a file, with its other fields (`multipart/form-data`, RFC 7578).
+//!
+//! Must not know: the content of the file.
+
+use std::convert::Infallible;
+
+use axum::extract::{FromRequest, Request};
+use axum::http::header::CONTENT_TYPE;
+use axum::response::Response;
+use bytes::Bytes;
+use stockmesh_tables::{Fault, Faults, Opened};
+use stockmesh_types::{Reason, Reject};
+use tokio::sync::{Semaphore, oneshot};
+
+use super::problem::{Wants, refuse};
+use super::request::is_ours;
+
+/// Maximum size of a form with its file, bytes.
+const MAX_BYTES: usize = 32 * 1024 * 1024;
+
+/// Opens an uploaded table and passes it to `read`, off the server's threads. Dropping the future, as a caller does by leaving, stops the unpacking.
+pub async fn parse<T: Send + 'static>(
+    file: Vec<u8>,
+    read: impl FnOnce(Opened) -> Result<T, Faults> + Send + 'static,
+) -> Result<T, Faults> {
+    // One at a time, so that the limits of one file bound the desk's memory.
+    static TURN: Semaphore = Semaphore::const_new(1);
+    let turn = TURN.acquire().await;
+    let (answer, answered) = oneshot::channel();
+    tokio::task::spawn_blocking(move || {
+        let _turn = turn;
+        let opened = Opened::read_until(file, &|| answer.is_closed());
+        let _ = answer.send(opened.map_err(Faults::from).and_then(read));
+    });
+    answered.await.unwrap_or_else(|_| Err(Fault::file("it can't be read: save it anew, or as CSV").into()))
+}
+
+/// A form with one file, sent by a page of this desk.
+pub struct Upload {
+    /// Content of its file; empty: none was chosen.
+    pub file: Vec<u8>,
+    /// Name of the file.
+    pub name: String,
+    fields: Vec<(String, String)>,
+}
+
+impl Upload {
+    /// A field; empty when it was not sent.
+    pub fn get(&self, name: &str) -> &str {
+        self.fields.iter().rev().find(|(known, _)| known == name).map_or("", |(_, value)| value)
+    }
+
+    async fn read(content_type: &str, body: Bytes) -> multer::Result<Self> {
+        let body = futures::stream::iter([Ok::<_, Infallible>(body)]);
+        let mut parts = multer::Multipart::new(body, multer::parse_boundary(content_type)?);
+        let mut upload = Self { file: Vec::new(), name: String::new(), fields: Vec::new() };
+        while let Some(part) = parts.next_field().await? {
+            let (field, file_name) = (part.name().unwrap_or_default().to_owned(), part.file_name().map(str::to_owned));
+            let content = part.bytes().await?;
+            match file_name {
+                Some(name) => (upload.name, upload.file) = (name, content.into()),
+                None => upload.fields.push((field, String::from_utf8_lossy(&content).into_owned())),
+            }
+        }
+        Ok(upload)
+    }
+}
+
+impl<S: Sync> FromRequest<S> for Upload {
+    type Rejection = Response;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, Response> {
+        let refused = |reject: Reject| refuse(Wants::Page, &reject);
+        if !is_ours(request.headers()) {
+            return Err(refused(Reject::new(Reason::NotAllowed, "this form comes from another site")));
+        }
+        let kind = request.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let kind = kind.to_owned();
+        let body = axum::body::to_bytes(request.into_body(), MAX_BYTES).await;
+        let body =
+            body.map_err(|_| refused(Reject::new(Reason::BodyTooLarge, "the file is too long, or broke off")))?;
+        let upload = Self::read(&kind, body).await;
+        upload.map_err(|_| refused(Reject::new(Reason::InvalidValue, "the form has no file")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::http::StatusCode;
+
+    use super::*;
+
+    const BODY: &[u8] = b"--x\r\nContent-Disposition: form-data; name=\"reason\"\r\n\r\nnew year\r\n\
+        --x\r\ncontent-disposition: form-data; name=\"file\"; filename=\"a; b.csv\"\r\nContent-Type: text/csv\r\n\r\n\
+        item,price\r\nMUG,1\xff\r\n\r\n--x--\r\n";
+
+    async fn post(site: &str, body: &[u8]) -> Result<Upload, StatusCode> {
+        let request = Request::builder().header(CONTENT_TYPE, "multipart/form-data; boundary=x");
+        let request = request.header("sec-fetch-site", site).body(body.to_vec().into()).unwrap();
+        Upload::from_request(request, &()).await.map_err(|refusal| refusal.status())
+    }
+
+    #[tokio::test]
+    async fn a_file_comes_through_byte_by_byte() {
+        let upload = post("same-origin", BODY).await.unwrap();
+        assert_eq!((upload.get("reason"), upload.get("other"), upload.name.as_str()), ("new year", "", "a; b.csv"));
+        assert_eq!(upload.file, b"item,price\r\nMUG,1\xff\r\n");
+    }
+
+    #[tokio::test]
+    async fn broken_foreign_and_oversized_forms_are_refused() {
+        let status = |reason| Some(refuse(Wants::Page, &Reject::new(reason, "")).status());
+        for broken in [&BODY[..40], &BODY[..150], &BODY[..BODY.len() - 9], b"", b"--y--"] {
+            assert_eq!(post("same-origin", broken).await.err(), status(Reason::InvalidValue));
+        }
+        assert_eq!(post("cross-site", BODY).await.err(), status(Reason::NotAllowed));
+        assert_eq!(post("same-origin", &vec![0; MAX_BYTES + 1]).await.err(), status(Reason::BodyTooLarge));
+    }
+}
