@@ -1,119 +1,102 @@
-//! HTTP client of the desk, for identity providers, payment providers and webhooks: HTTPS, one connection for each request, no redirects.
+//! HTTP client for other companies' servers: HTTPS, pooled connections, no redirects, and no proxy but that of the settings.
 //!
-//! A client reaches only the hosts that its [`Reach`] allows. Where addresses are checked, names are resolved here, so the IP address that was checked
-//! is the address that is dialled, also through a proxy.
+//! A client reaches only the hosts that its [`Reach`] allows. It never repeats a request of which a byte was written, so callers decide what is safe to
+//! send twice. Its errors name the host and no other part of a URL, which may hold secrets.
 //! Must not know: the meaning of requests.
 
+mod connector;
+pub(crate) mod json;
 mod reach;
 #[cfg(test)]
 mod tests;
 
-use std::net::SocketAddr;
+use std::error::Error;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
-use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, StatusCode, Uri, header};
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
-use serde_json::Value;
-use stockmesh_service::access::provider::http::{connector, exchange};
-use stockmesh_service::outbound;
-use tokio::net::{TcpStream, lookup_host};
-use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::pki_types::ServerName;
+use axum::http::{HeaderMap, HeaderValue, Request, StatusCode, Uri, header};
+use bytes::Bytes;
+use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
+use hyper_util::client::legacy;
+use hyper_util::rt::{TokioExecutor, TokioTimer};
 
-use reach::Route;
-pub use reach::{Reach, is_public};
+use connector::Connector;
+pub use reach::Reach;
+use reach::host_of;
 pub use stockmesh_service::access::provider::http::{TrustError, is_secured};
 pub use stockmesh_service::outbound::Proxy;
 
 /// Default timeout of a request. Carrier platforms and payment providers wait for carriers and banks before they answer.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// Default limit of a response's body.
+const MAX_BYTES: usize = 1024 * 1024;
+/// Node.js and Apache close an idle connection after 5 s. A request that crosses that close fails with an unknown outcome, so the pool closes first.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
+/// Some firewalls refuse requests without one.
+const USER_AGENT: &str = concat!("Stockmesh/", env!("CARGO_PKG_VERSION"));
 
-/// Failure of a request.
-#[derive(Debug, thiserror::Error)]
+/// Failure of a request. Each variant begins with the host.
+#[derive(Clone, Debug, thiserror::Error)]
 pub enum FetchError {
-    /// The client's reach does not allow the URL.
+    /// Not sent: the client's reach does not allow the URL.
     #[error("{0} is not dialled: the settings name no such host, or it has no https")]
     OutOfReach(String),
-    /// The host name resolves to a private address.
+    /// Not sent: the host name resolves to a private address.
     #[error("{0} has a private address: it is dialled only when the settings name it")]
     Private(String),
-    /// No connection, or it broke off.
-    #[error("{host} does not answer: {error}")]
-    Connection {
-        /// Host.
-        host: String,
-        /// Error.
-        error: String,
-    },
+    /// Not sent: no connection was made.
+    #[error("{0} does not answer: {1}")]
+    Connect(String, String),
+    /// The request may have taken effect: its connection broke, its time ran out, or its response is too long.
+    #[error("{0} does not answer: {1}")]
+    OutcomeUnknown(String, String),
 }
 
-/// Answer of a server, whatever its status.
+/// Response of a server, whatever its status.
 #[derive(Clone, Debug)]
-pub struct Answer {
-    /// Status.
+pub struct Response {
+    /// HTTP status.
     pub status: StatusCode,
-    /// Headers.
+    /// HTTP headers.
     pub headers: HeaderMap,
-    /// Body; empty where it was not read.
+    /// Empty after [`Client::deliver`].
     pub body: Vec<u8>,
 }
 
-/// Builds a JSON request for a server that takes its API key as a user name with no password.
-///
-/// # Errors
-/// The address can't be written in a request.
-pub fn json_request(
-    method: Method,
-    url: &str,
-    key: &str,
-    body: Option<&Value>,
-) -> Result<Request<Vec<u8>>, axum::http::Error> {
-    let body = body.map(Value::to_string).unwrap_or_default();
-    Request::builder()
-        .method(method)
-        .uri(url)
-        .header(header::AUTHORIZATION, format!("Basic {}", BASE64_STANDARD.encode(format!("{key}:"))))
-        .header(header::ACCEPT, "application/json")
-        .header(header::CONTENT_TYPE, "application/json")
-        .body(body.into_bytes())
+/// Encodes fields as a form's body or a URL's query.
+pub(crate) fn form(fields: &[(&str, &str)]) -> String {
+    form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish()
 }
 
-/// A string in a JSON response; empty: none.
-#[must_use]
-pub fn text<'a>(value: &'a Value, pointer: &str) -> &'a str {
-    value.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
-}
-
-/// A list in a JSON response; empty: none.
-#[must_use]
-pub fn list<'a>(value: &'a Value, name: &str) -> &'a [Value] {
-    value.get(name).and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default()
-}
-
-/// Sends requests. Cheap to clone.
+/// Sends requests. Clones share their connections.
 #[derive(Clone)]
 pub struct Client {
-    reach: Reach,
-    patience: Duration,
-    proxy: Option<Proxy>,
-    /// An error here is reported only when HTTPS is needed.
-    tls: Result<TlsConnector, TrustError>,
+    connector: Connector,
+    pool: legacy::Client<Connector, Full<Bytes>>,
+    timeout: Duration,
+    max_bytes: usize,
 }
 
 impl Client {
-    /// Creates a client. `ca`: file of accepted CAs; `None`: the system's CAs.
+    /// Creates a client. `ca`: file of accepted CAs; `None`: the system's CAs. The proxy gets all HTTPS requests, except those to the private hosts of
+    /// [`Reach::Public`].
     #[must_use]
-    pub fn new(reach: Reach, ca: Option<&Path>) -> Self {
-        Self { reach, patience: PATIENCE, proxy: None, tls: connector(ca) }
+    pub fn new(reach: Reach, ca: Option<&Path>, proxy: Option<Proxy>) -> Self {
+        let tls = stockmesh_service::access::provider::http::connector(ca);
+        let connector = Connector { reach: Arc::new(reach), proxy, tls };
+        let pool = legacy::Client::builder(TokioExecutor::new())
+            .pool_timer(TokioTimer::new())
+            .pool_idle_timeout(IDLE_TIMEOUT)
+            .build(connector.clone());
+        Self { connector, pool, timeout: TIMEOUT, max_bytes: MAX_BYTES }
     }
 
     /// Creates a client for the server at `url` and for other hosts. Also returns the base URL for paths.
     ///
     /// # Errors
     /// See [`TrustError`].
-    pub fn of_server(
+    pub fn for_server(
         url: &str,
         others: &[String],
         ca: Option<&Path>,
@@ -121,118 +104,79 @@ impl Client {
     ) -> Result<(String, Self), TrustError> {
         let url = url.trim_end_matches('/').to_owned();
         let address: Uri = url.parse().unwrap_or_default();
-        let host = address.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
-        let client = Self::new(Reach::Hosts(others.iter().cloned().chain([host]).collect()), ca);
+        let hosts = others.iter().cloned().chain([host_of(&address).to_owned()]).collect();
+        let client = Self::new(Reach::Hosts(hosts), ca, proxy);
         if address.scheme_str() == Some("https") {
-            client.check_tls()?;
+            client.connector.tls.clone()?;
         }
-        Ok((url, client.with_proxy(proxy)))
+        Ok((url, client))
     }
 
     /// Sets the total timeout of a request.
     #[must_use]
-    pub fn with_patience(self, patience: Duration) -> Self {
-        Self { patience, ..self }
+    pub fn with_timeout(self, timeout: Duration) -> Self {
+        Self { timeout, ..self }
     }
 
-    /// Sends HTTPS requests through a proxy, except to the private hosts of [`Reach::Public`]; `None`: directly.
+    /// Sets the limit of a response's body, in place of 1 MiB.
     #[must_use]
-    pub fn with_proxy(self, proxy: Option<Proxy>) -> Self {
-        Self { proxy, ..self }
+    pub fn with_max_bytes(self, max_bytes: usize) -> Self {
+        Self { max_bytes, ..self }
     }
 
-    /// Refuses a client that can't speak HTTPS.
+    /// Sends a request to its absolute URL, and reads the whole response.
     ///
     /// # Errors
-    /// See [`TrustError`].
-    pub fn check_tls(&self) -> Result<(), TrustError> {
-        self.tls.as_ref().map(|_| ()).map_err(Clone::clone)
-    }
-
-    /// Sends a form, with one more header.
-    ///
-    /// # Errors
-    /// See [`FetchError`]; any status is an answer.
-    pub async fn post(
-        &self,
-        address: &str,
-        form: String,
-        more: Option<(HeaderName, String)>,
-    ) -> Result<Answer, FetchError> {
-        let mut request = Request::post(address).header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
-        if let Some((name, value)) = more {
-            request = request.header(name, value);
-        }
-        let request = request.body(form.into_bytes()).map_err(|_| FetchError::OutOfReach(address.to_owned()))?;
-        self.send(request).await
-    }
-
-    /// Sends a request to its absolute address, and gives the answer with its body, of 1 MiB at most.
-    ///
-    /// # Errors
-    /// See [`FetchError`]; any status is an answer.
-    pub async fn send(&self, request: Request<Vec<u8>>) -> Result<Answer, FetchError> {
+    /// See [`FetchError`]; no status is an error.
+    pub async fn send(&self, request: Request<Vec<u8>>) -> Result<Response, FetchError> {
         self.call(request, true).await
     }
 
-    /// Sends a request to its absolute address, and returns the response without waiting for its body.
+    /// Sends a request to its absolute URL, and returns the response without waiting for its body.
     ///
     /// # Errors
-    /// See [`FetchError`].
-    pub async fn deliver(&self, request: Request<Vec<u8>>) -> Result<Answer, FetchError> {
+    /// See [`FetchError`]; no status is an error.
+    pub async fn deliver(&self, request: Request<Vec<u8>>) -> Result<Response, FetchError> {
         self.call(request, false).await
     }
 
-    async fn call(&self, request: Request<Vec<u8>>, reads: bool) -> Result<Answer, FetchError> {
-        let (mut parts, body) = request.into_parts();
-        let address = std::mem::take(&mut parts.uri);
-        let out_of_reach = || FetchError::OutOfReach(address.to_string());
-        if !self.reach.takes(&address) {
-            return Err(out_of_reach());
-        }
-        let host = reach::host_of(&address).to_owned();
-        let authority = address.authority().map_or(host.as_str(), |authority| authority.as_str());
-        // Names of users and passwords are no part of it.
-        let authority = authority.rsplit('@').next().unwrap_or_default();
-        let authority = HeaderValue::from_str(authority).map_err(|_| out_of_reach())?;
-        parts.headers.insert(header::HOST, authority);
-        let path = address.path_and_query().map_or("/", |path| path.as_str());
-        parts.uri = path.parse().map_err(|_| out_of_reach())?;
-        let request = Request::from_parts(parts, body);
-        let broken =
-            |error: &dyn std::fmt::Display| FetchError::Connection { host: host.clone(), error: error.to_string() };
-        let answered = async {
-            let stream = self.connect(&address, &host).await?;
-            if address.scheme_str() != Some("https") {
-                return exchange(stream, request, reads).await.map_err(|error| broken(&error));
-            }
-            let tls = self.tls.as_ref().map_err(|error| broken(error))?;
-            let name = ServerName::try_from(host.clone()).map_err(|error| broken(&error))?;
-            let stream = tls.connect(name, stream).await.map_err(|error| broken(&error))?;
-            exchange(stream, request, reads).await.map_err(|error| broken(&error))
+    async fn call(&self, request: Request<Vec<u8>>, reads_body: bool) -> Result<Response, FetchError> {
+        let host = host_of(request.uri()).to_owned();
+        let url = without_user(request.uri()).filter(|url| self.connector.reach.takes(url));
+        let mut request = request.map(Full::from);
+        *request.uri_mut() = url.ok_or_else(|| FetchError::OutOfReach(host.clone()))?;
+        request.headers_mut().entry(header::USER_AGENT).or_insert(HeaderValue::from_static(USER_AGENT));
+        let unknown = |why: String| FetchError::OutcomeUnknown(host.clone(), why);
+        let exchange = async {
+            let response = self.pool.request(request).await.map_err(|error| {
+                let of_connector = error.source().and_then(|source| source.downcast_ref::<FetchError>());
+                of_connector.cloned().unwrap_or_else(|| unknown(root_cause(&error)))
+            })?;
+            let (head, body) = response.into_parts();
+            let body = match reads_body {
+                false => Vec::new(),
+                true => match Limited::new(body, self.max_bytes).collect().await {
+                    Ok(body) => body.to_bytes().into(),
+                    Err(error) if error.is::<LengthLimitError>() => {
+                        return Err(unknown(format!("its response has more than {} bytes", self.max_bytes)));
+                    }
+                    Err(error) => return Err(unknown(root_cause(&*error))),
+                },
+            };
+            Ok(Response { status: head.status, headers: head.headers, body })
         };
-        let answered = tokio::time::timeout(self.patience, answered).await;
-        let answer = answered.map_err(|_| broken(&format!("it takes longer than {} s", self.patience.as_secs())))??;
-        let (parts, body) = answer.into_parts();
-        Ok(Answer { status: parts.status, headers: parts.headers, body })
+        let in_time = tokio::time::timeout(self.timeout, exchange).await;
+        in_time.map_err(|_| unknown(format!("it takes longer than {} s", self.timeout.as_secs())))?
     }
+}
 
-    /// Connects to the host of an allowed URL.
-    async fn connect(&self, address: &Uri, host: &str) -> Result<TcpStream, FetchError> {
-        let broken = |error: std::io::Error| FetchError::Connection { host: host.to_owned(), error: error.to_string() };
-        let port = address.port_u16().unwrap_or(if address.scheme_str() == Some("https") { 443 } else { 80 });
-        let connected = match self.reach.route(address) {
-            Route::Direct => outbound::connect(host, port, None).await,
-            Route::ByName => outbound::connect(host, port, self.proxy.as_ref()).await,
-            Route::ByPublicAddress => {
-                let mut found: Vec<SocketAddr> = lookup_host((host, port)).await.map_err(broken)?.collect();
-                found.retain(|socket| is_public(socket.ip()));
-                if found.is_empty() {
-                    return Err(FetchError::Private(host.to_owned()));
-                }
-                outbound::connect_to(&found, self.proxy.as_ref()).await
-            }
-        };
-        connected.map_err(broken)
-    }
+/// Drops a URL's user and password, which are never sent and which the pool would log.
+fn without_user(url: &Uri) -> Option<Uri> {
+    let mut parts = url.clone().into_parts();
+    parts.authority = Some(url.authority()?.as_str().rsplit('@').next()?.parse().ok()?);
+    Uri::from_parts(parts).ok()
+}
+
+fn root_cause(error: &dyn Error) -> String {
+    error.source().map_or_else(|| error.to_string(), root_cause)
 }

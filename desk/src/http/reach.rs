@@ -64,8 +64,7 @@ impl Reach {
 }
 
 /// Whether an address is on the public internet rather than in a private network.
-#[must_use]
-pub fn is_public(ip: IpAddr) -> bool {
+pub(super) fn is_public(ip: IpAddr) -> bool {
     match ip {
         IpAddr::V4(ip) => is_public_v4(ip),
         IpAddr::V6(ip) => is_public_v6(ip),

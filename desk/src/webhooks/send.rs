@@ -76,8 +76,8 @@ impl Sender {
     fn client(&self) -> &Client {
         let settings = &self.desk.config.webhooks;
         self.client.get_or_init(|| {
-            let client = Client::new(reach(&self.desk), settings.ca.as_deref());
-            client.with_patience(PATIENCE).with_proxy(settings.proxy.clone())
+            let client = Client::new(reach(&self.desk), settings.ca.as_deref(), settings.proxy.clone());
+            client.with_timeout(PATIENCE)
         })
     }
 

@@ -56,7 +56,7 @@ fn settle_on(machine: &Machine, url: &str, pages: &str) {
 
 /// Has the public double send its events to a desk.
 async fn subscribe(url: &str, pages: &str) {
-    let client = Client::new(Reach::Hosts(["127.0.0.1".to_owned()].into()), None);
+    let client = Client::new(Reach::Hosts(["127.0.0.1".to_owned()].into()), None, None);
     let form = format!("url=http://{pages}/payments/events&secret=whsec_1");
     let request = Request::post(format!("{url}/_config/webhooks/desk"))
         .header("content-type", "application/x-www-form-urlencoded")

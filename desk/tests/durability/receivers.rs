@@ -46,7 +46,7 @@ async fn receiver((status, takes): Habit) -> (String, Arc<AtomicU64>) {
                 // A desk that goes down breaks off.
                 let Ok(_) = read(&mut stream).await else { return };
                 tokio::time::sleep(takes).await;
-                let answer = format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\n\r\n");
+                let answer = format!("HTTP/1.1 {status}\r\nconnection: close\r\ncontent-length: 0\r\n\r\n");
                 if stream.write_all(answer.as_bytes()).await.is_ok() {
                     count.fetch_add(1, Ordering::Relaxed);
                 }

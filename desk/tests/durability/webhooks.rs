@@ -65,7 +65,7 @@ impl Receiver {
                     if matches!(habit, Habit::Takes) {
                         taken.lock().unwrap().push(serde_json::from_slice(&body).unwrap());
                     }
-                    let answer = format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\n\r\n");
+                    let answer = format!("HTTP/1.1 {status}\r\nconnection: close\r\ncontent-length: 0\r\n\r\n");
                     let _ = stream.write_all(answer.as_bytes()).await;
                 });
             }

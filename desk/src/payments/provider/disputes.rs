@@ -1,10 +1,9 @@
 //! Reads Stripe's disputes. One payment may have several.
 
-use serde_json::Value;
 use stockmesh_desk_core::payments::Disputes;
 
 use super::amounts::ours;
-use crate::http::text;
+use super::objects::Dispute;
 
 /// Error codes and failure reasons of a refund that a dispute prevents.
 const REFUSALS: [&str; 3] = ["charge_disputed", "refund_disputed_payment", "charge_for_pending_refund_disputed"];
@@ -15,13 +14,12 @@ pub fn is_cause_of(why: &str) -> bool {
 }
 
 /// Adds up a list of disputes by their state.
-pub fn totals(list: &Value) -> Disputes {
+pub(super) fn totals(disputes: &[Dispute]) -> Disputes {
     let mut totals = Disputes::default();
-    for dispute in list["data"].as_array().into_iter().flatten() {
-        let currency = text(dispute, "/currency").to_uppercase();
-        let minor = dispute["amount"].as_i64().and_then(|amount| ours(&currency, amount)).unwrap_or_default().max(0);
-        let is_resolution = text(dispute, "/payment_method_details/card/case_type") == "resolution";
-        match text(dispute, "/status") {
+    for dispute in disputes {
+        let minor = ours(&dispute.currency.to_uppercase(), dispute.amount).unwrap_or_default().max(0);
+        let is_resolution = dispute.payment_method_details.card.case_type == "resolution";
+        match dispute.status.as_str() {
             "won" | "warning_closed" => {}
             "warning_needs_response" | "warning_under_review" => totals.inquiry_minor += minor,
             "lost" => totals.lost_minor += kept_minor(dispute, minor).unwrap_or(minor),
@@ -38,11 +36,8 @@ pub fn totals(list: &Value) -> Disputes {
 
 /// The part of a dispute's amount that was withdrawn and not reinstated; `None`: it lists no withdrawal. A partly won dispute has the status `lost`.
 /// Balance transactions are in the account's currency, so only their ratio is used.
-fn kept_minor(dispute: &Value, minor: i64) -> Option<i64> {
-    let amounts = || {
-        let transactions = dispute["balance_transactions"].as_array().into_iter().flatten();
-        transactions.filter_map(|transaction| transaction["amount"].as_i64()).map(i128::from)
-    };
+fn kept_minor(dispute: &Dispute, minor: i64) -> Option<i64> {
+    let amounts = || dispute.balance_transactions.iter().map(|transaction| i128::from(transaction.amount));
     let withdrawn: i128 = amounts().filter(|amount| *amount < 0).sum();
     let kept = (i128::from(minor) * amounts().sum::<i128>()).checked_div(withdrawn)?;
     i64::try_from(kept.max(0)).ok()
@@ -54,12 +49,13 @@ mod tests {
 
     use super::*;
 
-    fn dispute(status: &str, case_type: &str, transactions: &[i64]) -> Value {
+    fn dispute(status: &str, case_type: &str, transactions: &[i64]) -> Dispute {
         let transactions: Vec<_> = transactions.iter().map(|amount| json!({ "amount": amount })).collect();
-        json!({
+        crate::http::json::from_value(json!({
             "amount": 900, "currency": "gbp", "status": status, "balance_transactions": transactions,
             "payment_method_details": { "card": { "case_type": case_type } },
-        })
+        }))
+        .unwrap()
     }
 
     #[test]
@@ -82,15 +78,18 @@ mod tests {
             ("prevented", "resolution", &[], [0, 0, 900]),
         ];
         for (status, case_type, transactions, [inquiry_minor, open_minor, lost_minor]) in cases {
-            let list = json!({ "data": [dispute(status, case_type, transactions)] });
-            assert_eq!(totals(&list), Disputes { inquiry_minor, open_minor, lost_minor }, "{list}");
+            let list = [dispute(status, case_type, transactions)];
+            assert_eq!(
+                totals(&list),
+                Disputes { inquiry_minor, open_minor, lost_minor },
+                "{status} {case_type} {transactions:?}"
+            );
         }
     }
 
     #[test]
     fn a_won_dispute_does_not_hide_another() {
-        let list =
-            json!({ "data": [dispute("under_review", "chargeback", &[-900]), dispute("won", "chargeback", &[])] });
+        let list = [dispute("under_review", "chargeback", &[-900]), dispute("won", "chargeback", &[])];
         assert_eq!(totals(&list), Disputes { open_minor: 900, ..Disputes::default() });
     }
 }

@@ -46,28 +46,12 @@ pub struct FakeStripe {
     pub down: bool,
     /// One in this many answers gets lost; 0: none.
     pub loses_one_in: usize,
+    /// Answers to this method lack this field.
+    pub omits: Option<(&'static str, &'static str)>,
 }
 
 /// The state, for a test and the server.
 pub type Shared = Arc<Mutex<FakeStripe>>;
-
-fn decoded(text: &str) -> String {
-    let mut bytes = Vec::new();
-    let mut rest = text.as_bytes();
-    while let [first, after @ ..] = rest {
-        let digits = after.get(..2).and_then(|digits| std::str::from_utf8(digits).ok());
-        match digits.filter(|_| *first == b'%').and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
-            Some(byte) => (bytes, rest) = ([bytes, vec![byte]].concat(), &after[2..]),
-            None => (bytes, rest) = ([bytes, vec![*first]].concat(), after),
-        }
-    }
-    String::from_utf8(bytes).unwrap()
-}
-
-fn fields(text: &str) -> BTreeMap<String, String> {
-    let pairs = text.split('&').filter_map(|pair| pair.split_once('='));
-    pairs.map(|(name, value)| (decoded(name), decoded(value))).collect()
-}
 
 fn wrong(status: u16, code: &str) -> (u16, Value) {
     (status, json!({ "error": { "type": "invalid_request_error", "code": code, "message": "no" } }))
@@ -212,12 +196,15 @@ async fn respond(State(fake): State<Shared>, request: Request) -> Response {
     let header = |name: &str| parts.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
     assert_eq!(header("authorization"), "Bearer sk_test_1");
     let body = to_bytes(body, 64 * 1_024).await.unwrap();
-    let text =
-        if body.is_empty() { parts.uri.query().unwrap_or_default() } else { std::str::from_utf8(&body).unwrap() };
+    let form = if body.is_empty() { parts.uri.query().unwrap_or_default().as_bytes() } else { &body[..] };
+    let fields: BTreeMap<String, String> = form_urlencoded::parse(form).into_owned().collect();
     let path: Vec<&str> = parts.uri.path().trim_start_matches("/v1/").split('/').collect();
     let mut fake = fake.lock().unwrap_or_else(PoisonError::into_inner);
     header("stripe-version").clone_into(&mut fake.version);
-    let (status, answer) = fake.answer(parts.method.as_str(), &path, &fields(text), header("idempotency-key"));
+    let (status, mut answer) = fake.answer(parts.method.as_str(), &path, &fields, header("idempotency-key"));
+    if let Some((_, field)) = fake.omits.filter(|(method, _)| parts.method == *method) {
+        answer.as_object_mut().unwrap().remove(field);
+    }
     let status = StatusCode::from_u16(status).unwrap();
     (status, [("content-type", "application/json")], answer.to_string()).into_response()
 }

@@ -7,6 +7,7 @@ mod amounts;
 mod disputes;
 #[cfg(test)]
 pub(super) mod fake;
+mod objects;
 mod signature;
 mod simulated;
 mod stripe;

@@ -5,14 +5,15 @@
 //! parameters that the public test double `localstripe` supports, unless the payment or the settings need more.
 
 use axum::http::{Method, Request, StatusCode, header};
-use serde_json::Value;
+use serde::de::DeserializeOwned;
 use stockmesh_desk_core::payments::{Authorised, Command, Disputes, Outcome, Payment, Verb};
 use stockmesh_types::{Reason, Reject};
 
 use super::amounts::{ours, theirs};
+use super::objects::{Dispute, Error, ErrorBody, Event, EventObject, Intent, List, Refund, Session};
 use super::signature::is_signed;
 use super::{GatewayError, News, PaymentPage, PaymentProvider, Settings, Task, disputes};
-use crate::http::{Client, text};
+use crate::http::{Client, form, json};
 use crate::web::request::encoded;
 
 /// Version of the API whose answers are read here. Before 2025-03-31, a partial capture was booked as a whole capture and a refund, each with a fee.
@@ -22,6 +23,8 @@ const VERSION: &str = "2025-08-27.basil";
 const VALID_S: i64 = 7 * 24 * 3_600;
 /// Refunds or disputes of one payment that are looked through.
 const LISTED: &str = "100";
+/// Limit of a response. A dispute comes with its evidence, of up to 150,000 characters.
+const MAX_BYTES: usize = 16 * 1024 * 1024;
 /// Prefix of the references of payment pages. References of payments begin with `pi_`.
 const PAGE: &str = "cs_";
 
@@ -39,12 +42,8 @@ struct Refusal {
     why: String,
 }
 
-/// Final answer to a request; `Err`: there is none.
-type Said = Result<Result<Value, Refusal>, String>;
-
-fn number(value: &Value, pointer: &str) -> Option<i64> {
-    value.pointer(pointer).and_then(Value::as_i64)
-}
+/// Final answer to a request; `Err`: there is none or it can't be read, so the outcome is unknown.
+type Reply<T> = Result<Result<T, Refusal>, String>;
 
 fn refused(why: impl Into<String>) -> Outcome {
     Outcome::Refused { why: why.into() }
@@ -54,20 +53,14 @@ fn pending(reference: &str, why: &str) -> Outcome {
     Outcome::Pending { reference: reference.to_owned(), why: why.to_owned() }
 }
 
-fn form(fields: &[(&str, &str)]) -> String {
-    fields.iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect::<Vec<_>>().join("&")
-}
-
 /// Reads a response with a status other than 200.
-fn refusal(status: StatusCode, body: &[u8]) -> Said {
-    let body: Value = serde_json::from_slice(body).unwrap_or_default();
-    let (message, code) = (text(&body, "/error/message"), text(&body, "/error/code"));
-    let decline = text(&body, "/error/decline_code");
-    let reason = if decline.is_empty() { code } else { decline };
+fn refusal<T>(status: StatusCode, body: &[u8]) -> Reply<T> {
+    let Error { message, code, decline_code } = json::from_slice::<ErrorBody>(body).unwrap_or_default().error;
+    let reason = if decline_code.is_empty() { code } else { decline_code };
     let why = match (message.is_empty(), reason.is_empty()) {
         (true, true) => format!("Stripe answers {status}"),
-        (true, false) => reason.to_owned(),
-        (false, true) => message.to_owned(),
+        (true, false) => reason,
+        (false, true) => message,
         (false, false) => format!("{message} [{reason}]"),
     };
     match status.as_u16() {
@@ -84,20 +77,20 @@ impl Stripe {
     /// # Errors
     /// [`GatewayError::Trust`].
     pub fn open(settings: &Settings, key: &str, secrets: Vec<String>) -> Result<Self, GatewayError> {
-        let (url, client) = Client::of_server(&settings.url, &[], settings.ca.as_deref(), settings.proxy.clone())?;
-        let authorization = format!("Bearer {key}");
+        let (url, client) = Client::for_server(&settings.url, &[], settings.ca.as_deref(), settings.proxy.clone())?;
+        let (authorization, client) = (format!("Bearer {key}"), client.with_max_bytes(MAX_BYTES));
         Ok(Self { url, authorization, secrets, several_captures: settings.several_captures, client })
     }
 
-    async fn get(&self, path: &str, fields: &[(&str, &str)]) -> Said {
-        self.ask(Method::GET, &format!("{path}?{}", form(fields)), String::new(), "").await
+    async fn get<T: DeserializeOwned>(&self, path: &str, fields: &[(&str, &str)]) -> Reply<T> {
+        self.request(Method::GET, &format!("{path}?{}", form(fields)), String::new(), "").await
     }
 
-    async fn post(&self, path: &str, fields: &[(&str, &str)], key: &str) -> Said {
-        self.ask(Method::POST, path, form(fields), key).await
+    async fn post<T: DeserializeOwned>(&self, path: &str, fields: &[(&str, &str)], key: &str) -> Reply<T> {
+        self.request(Method::POST, path, form(fields), key).await
     }
 
-    async fn ask(&self, method: Method, path: &str, body: String, key: &str) -> Said {
+    async fn request<T: DeserializeOwned>(&self, method: Method, path: &str, body: String, key: &str) -> Reply<T> {
         let mut request = Request::builder()
             .method(method)
             .uri(format!("{}{path}", self.url))
@@ -114,11 +107,11 @@ impl Stripe {
         if answer.status != StatusCode::OK {
             return refusal(answer.status, &answer.body);
         }
-        serde_json::from_slice(&answer.body).map(Ok).map_err(|error| format!("Stripe's answer can't be read: {error}"))
+        json::from_slice(&answer.body).map(Ok).map_err(|error| format!("Stripe's answer can't be read: {error}"))
     }
 
     /// Fetches a payment's state from Stripe.
-    async fn intent(&self, payment: &Payment) -> Said {
+    async fn intent(&self, payment: &Payment) -> Reply<Intent> {
         self.get(&path_of(payment), &[("expand[]", "latest_charge")]).await
     }
 
@@ -134,7 +127,7 @@ impl Stripe {
             Err(Refusal { why }) => return Ok(refused(why)),
         };
         // Payments that the shop began are confirmed by the shop.
-        if text(&intent, "/status") == "requires_confirmation" && !payment.method.is_empty() {
+        if intent.status == "requires_confirmation" && !payment.method.is_empty() {
             let mut fields = vec![("expand[]", "latest_charge")];
             if !payment.renews.is_empty() {
                 fields.push(("off_session", "true"));
@@ -173,22 +166,21 @@ impl Stripe {
         if self.several_captures {
             fields.push(("payment_method_options[card][request_multicapture]", "if_available"));
         }
-        Ok(match self.post("/v1/payment_intents", &fields, &command.key).await? {
-            Ok(intent) => Outcome::Begun { reference: text(&intent, "/id").to_owned() },
+        Ok(match self.post::<Intent>("/v1/payment_intents", &fields, &command.key).await? {
+            Ok(intent) => Outcome::Begun { reference: intent.id },
             Err(Refusal { why }) => refused(why),
         })
     }
 
     /// The payment that a customer made on a page.
     async fn paid_on_page(&self, payment: &Payment) -> Result<Outcome, String> {
-        let session = match self.get(&path_of_page(payment), &[]).await? {
+        let session: Session = match self.get(&path_of_page(payment), &[]).await? {
             Ok(session) => session,
             Err(Refusal { why }) => return Ok(refused(why)),
         };
-        let reference = text(&session, "/payment_intent");
-        Ok(match text(&session, "/status") {
-            "complete" if !reference.is_empty() => Outcome::Begun { reference: reference.to_owned() },
-            "expired" => refused("the customer did not pay on the page"),
+        Ok(match (session.status.as_deref(), session.payment_intent) {
+            (Some("complete"), Some(reference)) => Outcome::Begun { reference },
+            (Some("expired"), _) => refused("the customer did not pay on the page"),
             _ => pending(&payment.reference, "the customer has not paid on the page yet"),
         })
     }
@@ -200,7 +192,7 @@ impl Stripe {
             Err(Refusal { why }) => return Ok(Some(refused(why))),
         };
         let received_minor = received(payment, &intent);
-        Ok(match text(&intent, "/status") {
+        Ok(match intent.status.as_str() {
             "succeeded" => {
                 Some(Outcome::Captured { total_minor: received_minor.unwrap_or(total_minor), released: true })
             }
@@ -225,10 +217,10 @@ impl Stripe {
         if payment.several_captures && !command.last {
             fields.push(("final_capture", "false"));
         }
-        Ok(match self.post(&format!("{}/capture", path_of(payment)), &fields, &command.key).await? {
+        Ok(match self.post::<Intent>(&format!("{}/capture", path_of(payment)), &fields, &command.key).await? {
             Ok(intent) => Outcome::Captured {
                 total_minor: received(payment, &intent).unwrap_or(total_minor),
-                released: text(&intent, "/status") == "succeeded",
+                released: intent.status == "succeeded",
             },
             // The state says whether the authorisation has ended meanwhile, or only this amount is refused.
             Err(Refusal { why }) => {
@@ -238,7 +230,7 @@ impl Stripe {
     }
 
     /// Asks Stripe to release the uncaptured amount. After a first capture, that takes a final capture of nothing in place of a cancellation.
-    async fn release(&self, payment: &Payment, key: &str) -> Said {
+    async fn release(&self, payment: &Payment, key: &str) -> Reply<Intent> {
         let is_partly_captured = payment.several_captures
             && self
                 .intent(payment)
@@ -263,7 +255,7 @@ impl Stripe {
         };
         // It ended before, or somebody captured it there.
         Ok(match self.intent(payment).await? {
-            Ok(intent) => match text(&intent, "/status") {
+            Ok(intent) => match intent.status.as_str() {
                 "canceled" => Outcome::Voided,
                 "succeeded" => {
                     let total_minor = received(payment, &intent).unwrap_or(payment.amounts.captured_minor);
@@ -277,20 +269,20 @@ impl Stripe {
 
     async fn refund(&self, payment: &Payment, task: &Task) -> Result<Outcome, String> {
         let command = &task.command;
-        let refunded = |refund: &Value| refunded(payment, command, refund);
+        let refunded = |refund: &Refund| refunded(payment, command, refund);
         if !command.reference.is_empty() {
-            let known = self.get(&format!("/v1/refunds/{}", command.reference), &[]).await?;
+            let known = self.get::<Refund>(&format!("/v1/refunds/{}", command.reference), &[]).await?;
             return Ok(known.map_or_else(|Refusal { why }| refused(why), |refund| refunded(&refund)));
         }
         let Some(amount) = theirs(&payment.currency_code, command.amount_minor) else {
             return Ok(refused(format!("Stripe has no such fractions of {}", payment.currency_code)));
         };
         let fields = [("payment_intent", payment.reference.as_str()), ("limit", LISTED)];
-        let list = match self.get("/v1/refunds", &fields).await? {
+        let list: List<Refund> = match self.get("/v1/refunds", &fields).await? {
             Ok(list) => list,
             Err(Refusal { why }) => return Ok(refused(why)),
         };
-        if let Some(refund) = earlier(&list, task, amount) {
+        if let Some(refund) = earlier(&list.data, task, amount) {
             return Ok(refunded(refund));
         }
         let amount = amount.to_string();
@@ -300,7 +292,7 @@ impl Stripe {
             ("metadata[command]", command.key.as_str()),
             ("metadata[cause]", command.cause.as_str()),
         ];
-        let answer = self.post("/v1/refunds", &fields, &command.key).await?;
+        let answer = self.post::<Refund>("/v1/refunds", &fields, &command.key).await?;
         Ok(answer.map_or_else(|Refusal { why }| refused(why), |refund| refunded(&refund)))
     }
 
@@ -324,16 +316,15 @@ fn path_of(payment: &Payment) -> String {
 }
 
 /// A payment's captures so far, in our minor units.
-fn received(payment: &Payment, intent: &Value) -> Option<i64> {
-    number(intent, "/amount_received").and_then(|amount| ours(&payment.currency_code, amount))
+fn received(payment: &Payment, intent: &Intent) -> Option<i64> {
+    ours(&payment.currency_code, intent.amount_received?)
 }
 
-fn authorised(payment: &Payment, intent: &Value) -> Outcome {
-    let status = text(intent, "/status");
-    if !text(intent, "/currency").eq_ignore_ascii_case(&payment.currency_code) {
-        return refused(format!("the payment is in {} at Stripe", text(intent, "/currency").to_uppercase()));
+fn authorised(payment: &Payment, intent: &Intent) -> Outcome {
+    let (status, failure) = (intent.status.as_str(), &intent.last_payment_error.message);
+    if !intent.currency.eq_ignore_ascii_case(&payment.currency_code) {
+        return refused(format!("the payment is in {} at Stripe", intent.currency.to_uppercase()));
     }
-    let failure = text(intent, "/last_payment_error/message");
     match status {
         "requires_capture" | "succeeded" => {}
         "canceled" => return refused("the payment was cancelled at Stripe"),
@@ -345,53 +336,55 @@ fn authorised(payment: &Payment, intent: &Value) -> Outcome {
         "processing" => return pending("", "the customer's bank takes time"),
         _ => return pending("", "the customer has to confirm the payment"),
     }
-    let card = "/latest_charge/payment_method_details/card";
-    let expires_s = number(intent, &format!("{card}/capture_before"))
-        .or_else(|| number(intent, "/created").map(|created_s| created_s + VALID_S));
-    let of_ours = |amount| ours(&payment.currency_code, amount).unwrap_or_default();
-    let minor = number(intent, "/amount").map_or(payment.amounts.asked_minor, of_ours);
+    let card = &intent.latest_charge.payment_method_details.card;
+    let minor = ours(&payment.currency_code, intent.amount).unwrap_or_default();
     let captured_minor = received(payment, intent).unwrap_or(if status == "succeeded" { minor } else { 0 });
     Outcome::Authorised(Authorised {
         // A captured payment holds nothing beyond what was captured.
         minor: if status == "succeeded" { captured_minor } else { minor },
         captured_minor,
-        expires_ms: expires_s.unwrap_or_default() * 1_000,
-        several_captures: text(intent, &format!("{card}/multicapture/status")) == "available",
-        method: text(intent, "/payment_method").to_owned(),
-        customer: text(intent, "/customer").to_owned(),
+        expires_ms: card.capture_before.unwrap_or(intent.created + VALID_S) * 1_000,
+        several_captures: card.multicapture.status == "available",
+        method: intent.payment_method.clone().unwrap_or_default(),
+        customer: intent.customer.clone().unwrap_or_default(),
     })
 }
 
-fn refunded(payment: &Payment, command: &Command, refund: &Value) -> Outcome {
-    let reference = text(refund, "/id").to_owned();
-    match text(refund, "/status") {
-        "succeeded" => {
-            let minor = number(refund, "/amount").and_then(|amount| ours(&payment.currency_code, amount));
-            Outcome::Refunded { reference, minor: minor.unwrap_or(command.amount_minor) }
+fn has_failed(refund_status: Option<&str>) -> bool {
+    matches!(refund_status, Some("failed" | "canceled"))
+}
+
+fn refunded(payment: &Payment, command: &Command, refund: &Refund) -> Outcome {
+    match refund.status.as_deref() {
+        Some("succeeded") => {
+            let minor = ours(&payment.currency_code, refund.amount).unwrap_or(command.amount_minor);
+            Outcome::Refunded { reference: refund.id.clone(), minor }
         }
-        "failed" | "canceled" => {
-            let reason = text(refund, "/failure_reason");
-            refused(if reason.is_empty() { "the refund failed at Stripe" } else { reason })
+        status if has_failed(status) => {
+            refused(refund.failure_reason.as_deref().unwrap_or("the refund failed at Stripe"))
         }
-        _ => pending(&reference, "the refund is on its way"),
+        _ => pending(&refund.id, "the refund is on its way"),
     }
 }
 
 /// Finds a refund made by an earlier attempt, whose answer was lost or whose command was lost with the desk's disk. That refund may cover only part
 /// of the amount, if the payment held less at the time.
-fn earlier<'a>(list: &'a Value, task: &Task, amount: i64) -> Option<&'a Value> {
+fn earlier<'a>(refunds: &'a [Refund], task: &Task, amount: i64) -> Option<&'a Refund> {
     let Command { key, cause, .. } = &task.command;
-    let refunds = list.get("data").and_then(Value::as_array)?;
-    let is_known = |name: &str| task.refunds.iter().any(|known| known == name);
-    let is_lost = |refund: &&Value| {
-        text(refund, "/metadata/cause") == cause
-            && !matches!(text(refund, "/status"), "failed" | "canceled")
-            && !is_known(text(refund, "/id"))
-            && !is_known(text(refund, "/metadata/command"))
+    let is_lost = |refund: &&Refund| {
+        refund.metadata.cause == *cause
+            && !has_failed(refund.status.as_deref())
+            && !task.refunds.contains(&refund.id)
+            && !task.refunds.contains(&refund.metadata.command)
     };
-    let same = refunds.iter().find(|refund| text(refund, "/metadata/command") == key);
+    let same = refunds.iter().find(|refund| refund.metadata.command == *key);
     let lost = || refunds.iter().filter(is_lost);
-    same.or_else(|| lost().find(|refund| number(refund, "/amount") == Some(amount))).or_else(|| lost().next())
+    same.or_else(|| lost().find(|refund| refund.amount == amount)).or_else(|| lost().next())
+}
+
+/// Refuses an event that is signed and can't be read.
+fn unreadable(why: String) -> Reject {
+    Reject::new(Reason::InvalidValue, format!("Stripe's event can't be read: {why}"))
 }
 
 #[tonic::async_trait]
@@ -436,11 +429,10 @@ impl PaymentProvider for Stripe {
         } else {
             self.get(&path_of_page(payment), &[]).await?
         };
-        let session = answer.map_err(|Refusal { why }| why)?;
-        let of = |name: &str| text(&session, name).to_owned();
+        let session: Session = answer.map_err(|Refusal { why }| why)?;
         // A page on which somebody paid, or that ended, has no address.
-        let page = PaymentPage { reference: of("/id"), url: of("/url") };
-        if page.url.starts_with("https://") { Ok(page) } else { Err("Stripe has no page for it any more".to_owned()) }
+        let url = session.url.filter(|url| url.starts_with("https://")).ok_or("Stripe has no page for it any more")?;
+        Ok(PaymentPage { reference: session.id, url })
     }
 
     async fn fee(&self, payment: &Payment) -> Result<Option<i64>, String> {
@@ -449,40 +441,31 @@ impl PaymentProvider for Stripe {
             return Ok(None);
         }
         let fields = [("expand[]", "latest_charge.balance_transaction")];
-        let Ok(intent) = self.get(&path_of(payment), &fields).await? else { return Ok(None) };
-        let taken = "/latest_charge/balance_transaction";
-        let is_alike = text(&intent, &format!("{taken}/currency")).eq_ignore_ascii_case(&payment.currency_code);
-        let fee = number(&intent, &format!("{taken}/fee")).filter(|_| is_alike);
-        Ok(fee.and_then(|fee| ours(&payment.currency_code, fee)))
+        let Ok(intent) = self.get::<Intent>(&path_of(payment), &fields).await? else { return Ok(None) };
+        let taken = intent.latest_charge.balance_transaction;
+        let taken = taken.filter(|taken| taken.currency.eq_ignore_ascii_case(&payment.currency_code));
+        Ok(taken.and_then(|taken| ours(&payment.currency_code, taken.fee)))
     }
 
     async fn disputes(&self, reference: &str) -> Result<Disputes, String> {
-        let list = self.get("/v1/disputes", &[("payment_intent", reference), ("limit", LISTED)]).await?;
-        list.map(|list| disputes::totals(&list)).map_err(|Refusal { why }| why)
+        let list =
+            self.get::<List<Dispute>>("/v1/disputes", &[("payment_intent", reference), ("limit", LISTED)]).await?;
+        list.map(|list| disputes::totals(&list.data)).map_err(|Refusal { why }| why)
     }
 
     async fn news(&self, signature: &str, body: &[u8], now_s: i64) -> Result<Option<News>, Reject> {
         if !is_signed(signature, body, &self.secrets, now_s) {
             return Err(Reject::new(Reason::EventNotSigned, "the event has no valid signature, or is too old"));
         }
-        let event: Value = serde_json::from_slice(body).unwrap_or_default();
-        let (kind, object) = (text(&event, "/type"), text(&event, "/data/object/object"));
-        let is_itself = matches!(object, "payment_intent" | "checkout.session");
-        let field = if is_itself { "/data/object/id" } else { "/data/object/payment_intent" };
-        let reference = text(&event, field).to_owned();
-        if reference.is_empty() {
-            return Ok(None);
-        }
-        let id = text(&event, "/data/object/id");
+        let Event { kind, data } = json::from_slice(body).map_err(unreadable)?;
+        let EventObject { object, id, payment_intent, status } = data.object;
+        let id = json::required(id, "data.object.id").map_err(unreadable);
+        let is_itself = matches!(object.as_str(), "payment_intent" | "checkout.session");
+        let Some(reference) = (if is_itself { Some(id.clone()?) } else { payment_intent }) else { return Ok(None) };
         // Events may arrive out of order, so the state is fetched.
         let later = |why: String| Reject::new(Reason::Overloaded, format!("the dispute can't be read now: {why}"));
         let disputes = if object == "dispute" { Some(self.disputes(&reference).await.map_err(later)?) } else { None };
-        let has_failed = object == "refund" && matches!(text(&event, "/data/object/status"), "failed" | "canceled");
-        Ok(Some(News {
-            reference,
-            disputes,
-            has_ended: kind == "payment_intent.canceled",
-            failed_refund: if has_failed { id.to_owned() } else { String::new() },
-        }))
+        let failed_refund = if object == "refund" && has_failed(status.as_deref()) { id? } else { String::new() };
+        Ok(Some(News { reference, disputes, has_ended: kind == "payment_intent.canceled", failed_refund }))
     }
 }

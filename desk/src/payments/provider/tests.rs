@@ -167,6 +167,31 @@ async fn refusals_are_final_and_silence_is_not() {
 }
 
 #[tokio::test]
+async fn an_answer_that_lacks_a_field_leaves_the_outcome_unknown() {
+    let (fake, stripe, _stop) = open().await;
+    let mut payment = card("pm_card");
+    for (mut command, method, field) in [
+        (command(1, Verb::Authorise, 1_250), "POST", "id"),
+        (command(2, Verb::Capture, 1_250), "POST", "status"),
+        (command(3, Verb::Refund, 400), "POST", "amount"),
+        // Without the list, an earlier attempt can't be ruled out.
+        (Command { cause: "refund r-2".to_owned(), ..command(4, Verb::Refund, 100) }, "GET", "data"),
+    ] {
+        with(&fake, |fake| fake.omits = Some((method, field)));
+        let task = Task { command: command.clone(), payment: Some(payment.clone()), refunds: Vec::new() };
+        assert_eq!(
+            stripe.carry_out(&task).await,
+            Err(format!("Stripe's answer can't be read: missing field `{field}`"))
+        );
+        assert!(with(&fake, |fake| fake.refunds.len()) < 2);
+        with(&fake, |fake| fake.omits = None);
+        send(&stripe, &mut payment, &mut command).await;
+    }
+    let intents = with(&fake, |fake| fake.intents.values().map(|one| (one.captured, one.refunded)).collect::<Vec<_>>());
+    assert_eq!((intents, payment.amounts.refunded_minor), (vec![(1_250, 500)], 500));
+}
+
+#[tokio::test]
 async fn an_authorisation_of_the_shop_is_taken_over() {
     let (fake, stripe, _stop) = open().await;
     let mut begun = card("pm_card");

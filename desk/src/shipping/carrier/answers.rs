@@ -1,14 +1,14 @@
-//! Parses EasyPost's responses (shipments, trackers and errors) according to its public documentation.
+//! Interprets EasyPost's responses (shipments, trackers and errors) according to its public documentation.
 
 use std::collections::BTreeSet;
 
 use axum::http::{HeaderMap, StatusCode, header};
-use serde_json::Value;
 use stockmesh_desk_core::shipping::{Delivery, Rate, Scan, Tracked, allows_carrier, price_of};
 use stockmesh_service::moment;
 
+use super::objects::{Error, ErrorBody, FieldError, Shipment, Tracker, TrackingDetail};
 use super::{Bought, Trouble};
-use crate::http::{list, text};
+use crate::http::json::{self, required};
 
 /// Scans of a parcel that are kept.
 const MOST_SCANS: usize = 100;
@@ -44,14 +44,22 @@ fn moment_ms(text: &str) -> Option<i64> {
     if text.is_empty() { None } else { moment::parse_ms(text).ok() }
 }
 
+/// An answer that can't be read leaves the outcome unknown.
+pub fn unreadable(why: String) -> Trouble {
+    Trouble::silent(format!("EasyPost's answer can't be read: {why}"))
+}
+
 /// Reads an error response. After a conflict or a timeout, the next request finds out whether this request took effect.
 pub fn trouble(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Trouble {
-    let body: Value = serde_json::from_slice(body).unwrap_or_default();
-    let error = body.get("error").unwrap_or(&body);
-    let (message, code) = (text(error, "/message"), text(error, "/code"));
+    let Error { code, message, errors } = match json::from_slice(body) {
+        Ok(ErrorBody::Wrapped { error } | ErrorBody::Bare(error)) => error,
+        Err(_) => Error::default(),
+    };
     // Single fields say more: "Address not found: House number is missing".
-    let fields = list(error, "errors").iter().map(|field| field.as_str().unwrap_or_else(|| text(field, "/message")));
-    let mut said: Vec<&str> = vec![message];
+    let fields = errors.into_iter().map(|field| match field {
+        FieldError::Text(message) | FieldError::Object(Error { message, .. }) => message,
+    });
+    let mut said = vec![message];
     for field in fields {
         if !said.contains(&field) {
             said.push(field);
@@ -70,22 +78,21 @@ pub fn trouble(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Trouble 
     }
 }
 
-/// Offers of a shipment.
-pub fn rates(shipment: &Value) -> Vec<Rate> {
-    let rate = |rate: &Value| {
-        let of = |name: &str| text(rate, name).to_owned();
-        let days = ["delivery_days", "est_delivery_days"].iter().find_map(|name| rate.get(name)?.as_i64());
-        let price = price_of(text(rate, "/rate"))?;
-        Some(Rate {
-            id: of("/id"),
-            carrier: of("/carrier"),
-            service: of("/service"),
+/// Offers of a shipment that have a price.
+pub(super) fn rates(shipment: &Shipment) -> Result<Vec<Rate>, Trouble> {
+    let mut rates = Vec::new();
+    for offer in required(shipment.rates.as_ref(), "rates").map_err(unreadable)? {
+        let Some(price) = offer.rate.as_deref().and_then(price_of) else { continue };
+        rates.push(Rate {
+            id: offer.id.clone(),
+            carrier: offer.carrier.clone(),
+            service: offer.service.clone(),
             price,
-            currency_code: of("/currency"),
-            days,
-        })
-    };
-    list(shipment, "rates").iter().filter_map(rate).collect()
+            currency_code: required(offer.currency.clone(), "rates.currency").map_err(unreadable)?,
+            days: offer.delivery_days.or(offer.est_delivery_days),
+        });
+    }
+    Ok(rates)
 }
 
 /// Whether a carrier's message is about an outage or its account, rather than about the parcel. EasyPost passes it on without a code.
@@ -103,16 +110,14 @@ fn service_names(rates: &[&Rate]) -> String {
 }
 
 /// Why none of a shipment's rates may be bought. Carriers that fail to rate say so in `messages`, while the request itself succeeds.
-pub fn no_rate(shipment: &Value, allowed: &[String]) -> Trouble {
-    let messages = list(shipment, "messages").iter().filter(|said| allows_carrier(allowed, text(said, "/carrier")));
-    let mut causes: Vec<_> =
-        messages.map(|said| short(&format!("{}: {}", text(said, "/carrier"), text(said, "/message")))).collect();
+pub(super) fn no_rate(shipment: &Shipment, rates: &[Rate], allowed: &[String]) -> Trouble {
+    let messages = shipment.messages.iter().filter(|said| allows_carrier(allowed, &said.carrier));
+    let mut causes: Vec<_> = messages.map(|said| short(&format!("{}: {}", said.carrier, said.message))).collect();
     if let Some(outage) = causes.iter().find(|cause| is_outage(cause)) {
         return Trouble::Unrated(outage.clone());
     }
     causes.dedup();
     causes.truncate(MOST_MESSAGES);
-    let rates = rates(shipment);
     let (unpriced, others): (Vec<_>, Vec<_>) = rates.iter().partition(|rate| rate.allowed_at(allowed).is_some());
     if !unpriced.is_empty() {
         causes.push(format!("no price is given for {}: name the right ones in `services`", service_names(&unpriced)));
@@ -125,16 +130,18 @@ pub fn no_rate(shipment: &Value, allowed: &[String]) -> Trouble {
 }
 
 /// The label of a shipment; `None`: it is not bought.
-pub fn bought(shipment: &Value) -> Option<Bought> {
-    let label = shipment.get("postage_label").filter(|label| label.is_object());
-    let tracking = text(shipment, "/tracking_code");
-    label.filter(|_| !tracking.is_empty())?;
-    Some(Bought {
-        carrier: text(shipment, "/selected_rate/carrier").to_owned(),
-        service: text(shipment, "/selected_rate/service").to_owned(),
-        tracking: tracking.to_owned(),
-        url: text(shipment, "/tracker/public_url").to_owned(),
-    })
+pub(super) fn bought(shipment: &Shipment) -> Result<Option<Bought>, Trouble> {
+    if shipment.postage_label.is_none() {
+        return Ok(None);
+    }
+    let rate = required(shipment.selected_rate.as_ref(), "selected_rate").map_err(unreadable)?;
+    let tracking = shipment.tracking_code.clone().filter(|code| !code.is_empty());
+    Ok(Some(Bought {
+        carrier: rate.carrier.clone(),
+        service: rate.service.clone(),
+        tracking: required(tracking, "tracking_code").map_err(unreadable)?,
+        url: shipment.tracker.public_url.clone(),
+    }))
 }
 
 /// Maps a status to a state. The detail distinguishes a lost parcel from a failed attempt.
@@ -152,35 +159,37 @@ fn delivery(status: &str, detail: &str) -> Delivery {
 }
 
 /// Where a parcel is, from its tracker.
-pub fn tracked(tracker: &Value) -> Tracked {
-    let of = |value: &Value| delivery(text(value, "/status"), text(value, "/status_detail"));
-    let scan = |detail: &Value| {
+pub(super) fn tracked(tracker: Tracker) -> Tracked {
+    let scan = |detail: &TrackingDetail| {
         // USPS may report a return only by this arrival: "Delivered, To Original Sender".
-        let is_back = text(detail, "/message").to_lowercase().contains("to original sender");
-        let delivery = if is_back { Delivery::Returning } else { of(detail) };
+        let is_back = detail.message.to_lowercase().contains("to original sender");
+        let delivery = if is_back { Delivery::Returning } else { delivery(&detail.status, &detail.status_detail) };
         // The last steps are at the customer's town, which is personal.
         let is_away = matches!(delivery, Delivery::Announced | Delivery::OnTheWay);
-        let place = Some(text(detail, "/tracking_location/city")).filter(|_| is_away).unwrap_or_default();
-        let said = [text(detail, "/message"), place].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>();
-        Some(Scan { time_ms: moment_ms(text(detail, "/datetime"))?, delivery, text: short(&said.join(", ")) })
+        let place = if is_away { detail.tracking_location.city.as_str() } else { "" };
+        let said = [detail.message.as_str(), place].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>();
+        Some(Scan { time_ms: moment_ms(&detail.datetime)?, delivery, text: short(&said.join(", ")) })
     };
-    let scans: Vec<_> = list(tracker, "tracking_details").iter().rev().take(MOST_SCANS).filter_map(scan).collect();
-    let local = text(tracker, "/carrier_detail/est_delivery_date_local");
-    let expected = if local.is_empty() { text(tracker, "/est_delivery_date") } else { local };
+    let local = tracker.carrier_detail.est_delivery_date_local.filter(|date| !date.is_empty());
+    let expected = local.or(tracker.est_delivery_date).unwrap_or_default();
     Tracked {
-        updated_ms: moment_ms(text(tracker, "/updated_at")).unwrap_or_default(),
-        delivery: of(tracker),
+        updated_ms: moment_ms(&tracker.updated_at).unwrap_or_default(),
+        delivery: delivery(&tracker.status, &tracker.status_detail),
         expected_date: expected.get(..10).unwrap_or_default().to_owned(),
-        url: text(tracker, "/public_url").to_owned(),
-        scans,
+        url: tracker.public_url,
+        scans: tracker.tracking_details.iter().rev().take(MOST_SCANS).filter_map(scan).collect(),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
+
+    fn tracked(tracker: &Value) -> Tracked {
+        super::tracked(json::from_value(tracker.clone()).unwrap())
+    }
 
     fn said(status: u16, error: Value) -> Trouble {
         let body = json!({ "error": error }).to_string();
@@ -203,6 +212,24 @@ mod tests {
         {
             let silent = said(status, json!({ "code": code, "message": "later" }));
             assert!(matches!(silent, Trouble::Silent { wait_ms: 30_000, .. }), "{status} {code}: {silent:?}");
+        }
+    }
+
+    #[test]
+    fn a_message_that_is_no_text_does_not_hide_an_unclear_outcome() {
+        let error = json!({ "code": "SHIPMENT.POSTAGE.TIMED_OUT", "message": { "errors": ["slow"] }, "errors": {} });
+        assert!(matches!(said(422, error), Trouble::Silent { .. }));
+    }
+
+    #[test]
+    fn a_label_without_its_rate_or_number_is_neither_bought_nor_unbought() {
+        for field in ["selected_rate", "tracking_code"] {
+            let mut shipment = json!({
+                "postage_label": {}, "tracking_code": "TRK 1", "selected_rate": { "carrier": "DPDUK", "service": "Classic" },
+            });
+            shipment[field] = Value::Null;
+            let why = format!("EasyPost's answer can't be read: missing field `{field}`");
+            assert_eq!(bought(&json::from_value(shipment).unwrap()), Err(Trouble::silent(why)));
         }
     }
 

@@ -2,16 +2,18 @@
 //!
 //! A label is created as a PNG image, which EasyPost converts to ZPL and PDF. A label created as ZPL would have no PDF version.
 
-use axum::http::{Method, Request, StatusCode, Uri};
+use axum::http::{Method, Request, StatusCode};
 use ring::hmac;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use stockmesh_desk_core::shipping::{Delivery, Tracked, rank};
 use stockmesh_proto::desk::v1::{CustomerDetails, PostalAddress};
 use stockmesh_types::{Reason, Reject};
 
-use super::answers::{bought, is_outage, no_rate, rates, tracked, trouble};
+use super::answers::{bought, is_outage, no_rate, rates, tracked, trouble, unreadable};
+use super::objects::{Event, EventObject, Label, NewShipment, Shipment, TrackedShipment, Tracker};
 use super::{Bought, Carrier, Consignment, Files, GatewayError, Settings, Trouble};
-use crate::http::{Client, FetchError, json_request, text};
+use crate::http::{Client, FetchError, json};
 use crate::keys::from_hex;
 use crate::web::request::encoded;
 
@@ -22,6 +24,8 @@ const TENTH_OUNCE: i64 = 283_495_231;
 const HOUR_MS: i64 = 3_600_000;
 /// Rates of one shipment that are tried, while a packer waits.
 const MOST_PURCHASES: usize = 3;
+/// Limit of a response: a shipment with hundreds of rates, or a label's file.
+const MAX_BYTES: usize = 16 * 1024 * 1024;
 
 /// The carrier.
 pub struct EasyPost {
@@ -56,50 +60,60 @@ impl EasyPost {
     /// [`GatewayError::Trust`].
     pub fn open(settings: &Settings, key: &str, secrets: Vec<String>) -> Result<Self, GatewayError> {
         let (url, client) =
-            Client::of_server(&settings.url, &settings.label_hosts, settings.ca.as_deref(), settings.proxy.clone())?;
+            Client::for_server(&settings.url, &settings.label_hosts, settings.ca.as_deref(), settings.proxy.clone())?;
+        let client = client.with_max_bytes(MAX_BYTES);
         Ok(Self { url, key: key.to_owned(), secrets, services: settings.services.clone(), client })
     }
 
-    async fn ask(&self, method: Method, path: &str, body: Option<Value>) -> Result<Value, Trouble> {
+    async fn request<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<Value>,
+    ) -> Result<T, Trouble> {
         let url = format!("{}/v2/{path}", self.url);
-        let request = json_request(method, &url, &self.key, body.as_ref()).map_err(Trouble::silent)?;
+        let request = json::request(method, &url, &self.key, body.as_ref()).map_err(Trouble::silent)?;
         let answer = self.client.send(request).await.map_err(Trouble::silent)?;
         if !matches!(answer.status, StatusCode::OK | StatusCode::CREATED) {
             return Err(trouble(answer.status, &answer.headers, &answer.body));
         }
-        serde_json::from_slice(&answer.body).map_err(Trouble::silent)
+        json::from_slice(&answer.body).map_err(unreadable)
     }
 
-    async fn shipment(&self, reference: &str) -> Result<Value, Trouble> {
-        self.ask(Method::GET, &format!("shipments/{}", encoded(reference)), None).await
+    async fn shipment<T: DeserializeOwned>(&self, reference: &str) -> Result<T, Trouble> {
+        self.request(Method::GET, &format!("shipments/{}", encoded(reference)), None).await
     }
 
     async fn buy_rate(&self, reference: &str, rate_id: &str) -> Result<Bought, Trouble> {
         let path = format!("shipments/{}/buy", encoded(reference));
-        match self.ask(Method::POST, &path, Some(json!({ "rate": { "id": rate_id } }))).await {
-            Ok(shipment) => bought(&shipment).ok_or_else(|| Trouble::silent("EasyPost sold no label")),
+        match self.request(Method::POST, &path, Some(json!({ "rate": { "id": rate_id } }))).await {
+            Ok(shipment) => bought(&shipment)?.ok_or_else(|| Trouble::silent("EasyPost sold no label")),
             // Another request may have bought it meanwhile.
             Err(Trouble::Silent { why, wait_ms }) => {
-                let again = self.shipment(reference).await.ok();
-                again.as_ref().and_then(bought).ok_or(Trouble::Silent { why, wait_ms })
+                let again = self.shipment(reference).await.and_then(|shipment| bought(&shipment));
+                again.ok().flatten().ok_or(Trouble::Silent { why, wait_ms })
             }
             Err(refused) => Err(refused),
         }
     }
 
     /// Fetches a label in a format. EasyPost creates the file and returns its URL.
-    async fn file(&self, reference: &str, format: &str) -> Result<Vec<u8>, Trouble> {
+    async fn file(
+        &self,
+        reference: &str,
+        format: &str,
+        url_of: fn(Label) -> Option<String>,
+    ) -> Result<Vec<u8>, Trouble> {
         let path = format!("shipments/{}/label?file_format={format}", encoded(reference));
-        let shipment = self.ask(Method::GET, &path, None).await?;
-        let place = text(&shipment, &format!("/postage_label/label_{}_url", format.to_lowercase()));
-        let host = place.parse::<Uri>().ok().and_then(|place| place.host().map(str::to_owned)).unwrap_or_default();
-        let request = Request::get(place).body(Vec::new()).map_err(Trouble::silent)?;
+        let shipment: Shipment = self.request(Method::GET, &path, None).await?;
+        let field = format!("postage_label.label_{}_url", format.to_lowercase());
+        let url = json::required(shipment.postage_label.and_then(url_of), &field).map_err(unreadable)?;
+        let request = Request::get(url).body(Vec::new()).map_err(Trouble::silent)?;
         let answer = self.client.send(request).await.map_err(|error| match error {
-            // The address opens the label, with a name and an address on it: no log and no table gets it.
-            FetchError::OutOfReach(_) => {
+            FetchError::OutOfReach(host) => {
                 Trouble::silent(format!("label_hosts does not name {host}, which has the label"))
             }
-            FetchError::Private(_) | FetchError::Connection { .. } => Trouble::silent(error),
+            error => Trouble::silent(error),
         })?;
         if answer.status == StatusCode::OK {
             return Ok(answer.body);
@@ -121,19 +135,16 @@ impl Carrier for EasyPost {
             "to_address": address(to), "from_address": address(from), "parcel": { "weight": ounces(*weight_grams) },
             "reference": name, "options": { "label_format": "PNG", "print_custom_1": printed },
         });
-        let made = self.ask(Method::POST, "shipments", Some(json!({ "shipment": shipment }))).await?;
-        match text(&made, "/id") {
-            "" => Err(Trouble::silent("EasyPost made a shipment without an id")),
-            id => Ok(id.to_owned()),
-        }
+        let made: NewShipment = self.request(Method::POST, "shipments", Some(json!({ "shipment": shipment }))).await?;
+        Ok(made.id)
     }
 
     async fn buy(&self, reference: &str, parcel: &Consignment) -> Result<Bought, Trouble> {
-        let shipment = self.shipment(reference).await?;
-        if let Some(bought) = bought(&shipment) {
+        let shipment: Shipment = self.shipment(reference).await?;
+        if let Some(bought) = bought(&shipment)? {
             return Ok(bought);
         }
-        let rates = rates(&shipment);
+        let rates = rates(&shipment)?;
         // A carrier may offer a service, and still refuse to sell it for this parcel.
         let mut refusals = Vec::new();
         for rate in rank(&rates, &self.services, parcel.days).into_iter().take(MOST_PURCHASES) {
@@ -145,27 +156,26 @@ impl Carrier for EasyPost {
         if let Some(outage) = refusals.iter().find(|why| is_outage(why)) {
             return Err(Trouble::silent(outage));
         }
-        Err(refusals.into_iter().next().map_or_else(|| no_rate(&shipment, &self.services), Trouble::Refused))
+        Err(refusals.into_iter().next().map_or_else(|| no_rate(&shipment, &rates, &self.services), Trouble::Refused))
     }
 
     async fn label(&self, reference: &str) -> Result<Files, Trouble> {
-        let zpl = self.file(reference, "ZPL").await?;
-        Ok(Files { zpl, pdf: self.file(reference, "PDF").await? })
+        let zpl = self.file(reference, "ZPL", |label| label.label_zpl_url).await?;
+        Ok(Files { zpl, pdf: self.file(reference, "PDF", |label| label.label_pdf_url).await? })
     }
 
     async fn void(&self, reference: &str) -> Result<(), Trouble> {
         let path = format!("shipments/{}/refund", encoded(reference));
-        let shipment = self.ask(Method::POST, &path, Some(json!({}))).await?;
-        match text(&shipment, "/refund_status") {
-            "rejected" => Err(Trouble::Refused("the carrier has the parcel, or the label is too old".to_owned())),
+        let shipment: Shipment = self.request(Method::POST, &path, Some(json!({}))).await?;
+        match shipment.refund_status.as_deref() {
+            Some("rejected") => Err(Trouble::Refused("the carrier has the parcel, or the label is too old".to_owned())),
             // Labels that are billed by their first scan cost nothing without one.
             _ => Ok(()),
         }
     }
 
     async fn track(&self, reference: &str) -> Result<Option<Tracked>, Trouble> {
-        let shipment = self.shipment(reference).await?;
-        Ok(shipment.get("tracker").filter(|tracker| tracker.is_object()).map(tracked))
+        Ok(self.shipment::<TrackedShipment>(reference).await?.tracker.map(tracked))
     }
 
     fn interval_ms(&self, delivery: Delivery) -> i64 {
@@ -185,11 +195,13 @@ impl Carrier for EasyPost {
         if !self.secrets.iter().any(fits) {
             return Err(Reject::new(Reason::EventNotSigned, "the event has no valid signature of EasyPost"));
         }
-        let event: Value = serde_json::from_slice(body).unwrap_or_default();
-        let reference = text(&event, "/result/shipment_id");
-        if text(&event, "/result/object") != "Tracker" || reference.is_empty() {
+        let invalid = |why: String| Reject::new(Reason::InvalidValue, format!("EasyPost's event can't be read: {why}"));
+        let Event::<Option<EventObject>> { result } = json::from_slice(body).map_err(invalid)?;
+        let EventObject { object, shipment_id } = result.unwrap_or_default();
+        if object != "Tracker" || shipment_id.is_empty() {
             return Ok(None);
         }
-        Ok(event.get("result").map(|tracker| (reference.to_owned(), tracked(tracker))))
+        let Event::<Tracker> { result } = json::from_slice(body).map_err(invalid)?;
+        Ok(Some((shipment_id, tracked(result))))
     }
 }

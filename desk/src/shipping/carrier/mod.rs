@@ -13,6 +13,7 @@ mod easypost;
 #[cfg(test)]
 pub(super) mod fake;
 pub(crate) mod health;
+mod objects;
 mod simulated;
 #[cfg(test)]
 pub(super) mod tests;

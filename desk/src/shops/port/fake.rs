@@ -12,7 +12,6 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 
-use crate::http::{list, text};
 use crate::web::request::pairs;
 
 const NOW: &str = "2026-12-25T08:00:00.000Z";
@@ -57,6 +56,7 @@ pub fn order(number: i64, payment_status: &str, lines: &[(&str, i64)]) -> Value 
     let items: Vec<Value> = items.collect();
     let total = lines.iter().map(|(_, quantity)| 9 * quantity).sum::<i64>() as f64 + 3.95;
     let captures = if payment_status == "captured" { json!([{ "amount": total }]) } else { json!([]) };
+    let collected = if payment_status == "captured" { "completed" } else { payment_status };
     let payment = json!({
         "id": format!("pay_{number}"), "provider_id": "pp_card", "amount": total, "canceled_at": null, "captures": captures, "refunds": [],
     });
@@ -68,8 +68,16 @@ pub fn order(number: i64, payment_status: &str, lines: &[(&str, i64)]) -> Value 
                                "tax_total": 0.658_333, "tax_lines": tax_lines }],
         "shipping_address": { "first_name": "E.", "last_name": "Example", "company": null, "address_1": "2 Example Road", "address_2": "Flat 3",
                               "city": "Leeds", "country_code": "gb", "province": null, "postal_code": "LS1 1AA", "phone": null },
-        "billing_address": null, "fulfillments": [], "payment_collections": [{ "payments": [payment] }],
+        "billing_address": null, "fulfillments": [], "payment_collections": [{ "status": collected, "payments": [payment] }],
     })
+}
+
+fn text<'a>(of: &'a Value, pointer: &str) -> &'a str {
+    of.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
+}
+
+fn list<'a>(of: &'a Value, name: &str) -> &'a [Value] {
+    of[name].as_array().map(Vec::as_slice).unwrap_or_default()
 }
 
 fn number(of: &Value, name: &str) -> f64 {

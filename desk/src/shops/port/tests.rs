@@ -47,7 +47,7 @@ fn units(of: &[(&str, i64)]) -> BTreeMap<String, i64> {
     of.iter().map(|(id, units)| ((*id).to_owned(), *units)).collect()
 }
 
-async fn standing(shop: &Medusa) -> InShop {
+async fn in_shop(shop: &Medusa) -> InShop {
     shop.order("order_1").await.unwrap().unwrap().1
 }
 
@@ -88,6 +88,33 @@ async fn orders_are_read_from_a_change_on_and_wait_for_their_payment() {
         fake.orders[0]["fulfillments"] = json!([{ "id": "ful_1", "metadata": null, "canceled_at": null }])
     });
     assert_eq!(shop.order("order_1").await.unwrap().unwrap().0.state, State::Over);
+}
+
+#[tokio::test]
+async fn an_order_that_lacks_a_field_names_it_and_stops_no_other() {
+    let (fake, shop, _stop) = open().await;
+    for (pointer, why) in [
+        ("/items/0/quantity", "items[0]: missing field `quantity`"),
+        ("/items/0/total", "items[0]: missing field `total`"),
+        ("/fulfillments", "missing field `fulfillments`"),
+        ("/payment_collections/0/payments/0/refunds", "payment_collections[0].payments[0]: missing field `refunds`"),
+    ] {
+        let mut orders = [1, 2, 3].map(|number| order(number, "captured", &[("MUG", 2)]));
+        *orders[0].pointer_mut(pointer).unwrap() = Value::Null;
+        (orders[0]["updated_at"], orders[1]["id"]) = (json!("soon"), Value::Null);
+        orders[2]["metadata"] = json!({ "stockmesh_reservation": 7 });
+        with(&fake, |fake| fake.orders = orders.to_vec());
+        let (changed, _) = shop.changed(0, 0).await.unwrap();
+        assert_eq!(changed.iter().map(|one| one.id.as_str()).collect::<Vec<_>>(), ["order_1", "order_3"]);
+        let refused = Trouble::Refused(format!("the shop's order can't be read: {why}"));
+        assert_eq!(shop.order("order_1").await, Err(refused.clone()));
+        assert_eq!(
+            shop.tell("order_1", &News::Refunded { name: "refund r-1".to_owned(), minor: 900 }).await,
+            Err(refused)
+        );
+        assert_eq!(with(&fake, |fake| fake.orders.clone()), orders, "nothing is refunded");
+        assert_eq!(shop.order("order_3").await.unwrap().unwrap().0.state, State::Open);
+    }
 }
 
 /// The shop subtracts the units of its orders itself.
@@ -151,7 +178,7 @@ async fn a_parcel_is_one_fulfillment_though_answers_get_lost() {
     for (lost, known) in [("fulfillments", Some(false)), ("shipments", Some(true)), ("", Some(true))] {
         with(&fake, |fake| fake.loses = lost);
         assert_eq!(shop.tell("order_1", &news).await.is_err(), !lost.is_empty(), "{lost}");
-        assert_eq!(standing(&shop).await.parcels.get("dc-1 s-1").copied(), known, "{lost}");
+        assert_eq!(in_shop(&shop).await.parcels.get("dc-1 s-1").copied(), known, "{lost}");
     }
     let made = with(&fake, |fake| fake.orders[0]["fulfillments"].clone());
     assert_eq!(made.as_array().unwrap().len(), 1);
@@ -164,7 +191,9 @@ async fn a_parcel_has_a_fulfillment_for_each_shipping_profile() {
     let (fake, shop, _stop) = open().await;
     let mut order = order(1, "captured", &[("LAMP", 1), ("MUG", 2)]);
     order["items"][0]["variant"]["product"]["shipping_profile"]["id"] = json!("bulky");
-    order["shipping_methods"].as_array_mut().unwrap().push(json!({ "shipping_option_id": "so_bulky", "total": 0 }));
+    let free =
+        json!({ "shipping_option_id": "so_bulky", "total": 0, "original_total": 0, "tax_total": 0, "tax_lines": [] });
+    order["shipping_methods"].as_array_mut().unwrap().push(free);
     with(&fake, |fake| fake.orders.push(order));
     let (name, tracking) = ("dc-1 s-1".to_owned(), "EP1".to_owned());
     let units = units(&[("line LAMP", 1), ("line MUG", 2)]);
@@ -172,7 +201,7 @@ async fn a_parcel_has_a_fulfillment_for_each_shipping_profile() {
     for (lost, is_complete) in [("fulfillments", false), ("shipments", false), ("", true)] {
         with(&fake, |fake| fake.loses = lost);
         assert_eq!(shop.tell("order_1", &news).await.is_ok(), is_complete, "{lost}");
-        assert_eq!(standing(&shop).await.parcels["dc-1 s-1"], is_complete, "{lost}");
+        assert_eq!(in_shop(&shop).await.parcels["dc-1 s-1"], is_complete, "{lost}");
     }
     let made = with(&fake, |fake| fake.orders[0]["fulfillments"].as_array().unwrap().clone());
     let made = made.iter().map(|of| json!([of["items"], of["labels"][0]["tracking_number"], of["no_notification"]]));
@@ -190,10 +219,10 @@ async fn an_edit_releases_an_authorisation_unless_it_is_manual() {
         let mut order = order(1, "authorized", &[("MUG", 2)]);
         order["payment_collections"][0]["payments"][0]["provider_id"] = json!(provider);
         with(&fake, |fake| fake.orders = vec![order]);
-        let before = standing(&shop).await;
+        let before = in_shop(&shop).await;
         assert_eq!((before.authorised_minor, before.lost_authorisation), (authorised_minor, false), "{provider}");
         shop.tell("order_1", &News::Reduced(units(&[("line MUG", 1)]))).await.unwrap();
-        let after = standing(&shop).await;
+        let after = in_shop(&shop).await;
         assert_eq!((after.authorised_minor, after.lost_authorisation), (0, is_lost), "{provider}");
     }
 }
@@ -210,7 +239,7 @@ async fn a_cancellation_whose_refund_or_release_failed_shows_the_money() {
     for (status, is_down, expected) in cases {
         with(&fake, |fake| (fake.orders, fake.provider_down) = (vec![order(1, status, &[("MUG", 2)])], is_down));
         shop.tell("order_1", &News::Cancelled).await.unwrap();
-        let InShop { authorised_minor, held_minor, .. } = standing(&shop).await;
+        let InShop { authorised_minor, held_minor, .. } = in_shop(&shop).await;
         assert_eq!((authorised_minor, held_minor), expected, "{status} {is_down}");
     }
     let refund = News::Refunded { name: "cancelled order".to_owned(), minor: 2_195 };
@@ -218,7 +247,7 @@ async fn a_cancellation_whose_refund_or_release_failed_shows_the_money() {
     assert!(matches!(&failed, Trouble::Refused(why) if why.contains("could not refund 21.95 GBP")), "{failed:?}");
     with(&fake, |fake| fake.provider_down = false);
     shop.tell("order_1", &refund).await.unwrap();
-    assert_eq!(standing(&shop).await.held_minor, 0);
+    assert_eq!(in_shop(&shop).await.held_minor, 0);
 }
 
 #[tokio::test]
@@ -233,7 +262,7 @@ async fn a_gift_card_is_the_shops_own_even_when_it_is_fulfilled() {
     assert_eq!((placed.state, before.has_own_lines, before.price_minor), (State::Open, true, 3_095));
     shop.tell("order_1", &News::Reduced(units(&[("line MUG", 0)]))).await.unwrap();
     let card_minor = 900;
-    assert_eq!(standing(&shop).await.price_minor, card_minor);
+    assert_eq!(in_shop(&shop).await.price_minor, card_minor);
 }
 
 #[tokio::test]
@@ -246,7 +275,7 @@ async fn cancelled_units_take_their_share_of_a_discount_with_them() {
     with(&fake, |fake| fake.orders.push(order));
     for (left, overpaid_minor) in [(3, 450), (1, 1_350), (0, 1_800)] {
         shop.tell("order_1", &News::Reduced(units(&[("line MUG", left)]))).await.unwrap();
-        assert_eq!(standing(&shop).await.overpaid_minor, overpaid_minor, "{left}");
+        assert_eq!(in_shop(&shop).await.overpaid_minor, overpaid_minor, "{left}");
     }
 }
 
@@ -259,13 +288,13 @@ async fn cancelled_units_and_refunds_arrive_once_though_answers_get_lost() {
     with(&fake, |fake| fake.loses = "line%20MUG");
     assert!(matches!(shop.tell("order_1", &news).await, Err(Trouble::Silent(_))));
     shop.tell("order_1", &news).await.unwrap();
-    let InShop { lines, overpaid_minor, .. } = standing(&shop).await;
+    let InShop { lines, overpaid_minor, .. } = in_shop(&shop).await;
     assert_eq!((lines, overpaid_minor), (units(&[("line LAMP", 1), ("line MUG", 1)]), 900));
 
     with(&fake, |fake| fake.loses = "refund");
     let refund = |minor| News::Refunded { name: "refund r-1".to_owned(), minor };
     assert!(matches!(shop.tell("order_1", &refund(900)).await, Err(Trouble::Silent(_))));
-    let InShop { refunds, overpaid_minor, .. } = standing(&shop).await;
+    let InShop { refunds, overpaid_minor, .. } = in_shop(&shop).await;
     assert_eq!((refunds, overpaid_minor), (units(&[("refund r-1", 900)]), 0));
     let more = shop.tell("order_1", &refund(10_000)).await.unwrap_err();
     assert!(matches!(&more, Trouble::Refused(why) if why.contains("refund the rest")), "{more:?}");
@@ -274,7 +303,7 @@ async fn cancelled_units_and_refunds_arrive_once_though_answers_get_lost() {
     with(&fake, |fake| fake.edit = Some(("by hand".to_owned(), BTreeMap::new())));
     assert!(matches!(shop.tell("order_1", &news).await, Err(Trouble::Refused(_))));
     shop.tell("order_1", &News::Cancelled).await.unwrap();
-    assert!(standing(&shop).await.cancelled);
+    assert!(in_shop(&shop).await.cancelled);
 }
 
 #[tokio::test]

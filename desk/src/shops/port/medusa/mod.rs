@@ -3,12 +3,14 @@
 //! A payment can change without changing its order, so the caller rechecks orders that await payment. A refund's name is stored in the refund's
 //! note. Units are cancelled by an edit of the order.
 
+mod objects;
 mod order;
 mod parcels;
 
 use std::collections::BTreeMap;
 
 use axum::http::{Method, StatusCode};
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 use stockmesh_desk_core::shops::{InShop, News};
 use stockmesh_service::clock::now_ms;
@@ -17,14 +19,17 @@ use stockmesh_types::{Currency, Money};
 use tokio::sync::OnceCell;
 
 use super::{Changed, Level, Placed, Settings, Shop, State, Trouble};
-use crate::http::{Client, TrustError, json_request, list, text};
+use crate::http::{Client, TrustError, json};
 use crate::web::request::encoded;
-use order::{FIELDS, Payment, payments, price_after_edit, reservation, standing, units};
-
-pub use order::placed;
+use objects::{
+    Edit, InventoryItem, InventoryItems, ListedOrder, Order, OrderChange, OrderChanges, Orders, StockLocations,
+};
+use order::{FIELDS, Payment, in_shop, payments, price_after_edit, units};
 
 /// Orders, and items, of one page.
 const PAGE: usize = 100;
+/// Limit of a response. A page of orders has their metadata, which is as long as the shop likes.
+const MAX_BYTES: usize = 32 * 1024 * 1024;
 /// Items per request.
 const NAMED: usize = 50;
 /// Characters of the shop's words that are kept.
@@ -49,8 +54,8 @@ pub struct Medusa {
 
 /// Reads an error response.
 fn trouble(status: StatusCode, body: &[u8]) -> Trouble {
-    let body: Value = serde_json::from_slice(body).unwrap_or_default();
-    let said = text(&body, "/message").split_whitespace().collect::<Vec<_>>().join(" ");
+    let message = json::from_slice::<objects::Error>(body).unwrap_or_default().message;
+    let said = message.split_whitespace().collect::<Vec<_>>().join(" ");
     let said: String = said.chars().take(MAX_TEXT).collect();
     match status.as_u16() {
         401 | 403 => Trouble::Silent(format!("the shop does not accept the key ({status}): {said}")),
@@ -68,12 +73,34 @@ fn amount(minor: i64, currency: Currency) -> Value {
     serde_json::from_str(&text).unwrap_or_default()
 }
 
-fn currency(order: &Value) -> Result<Currency, Trouble> {
-    Currency::entered(&text(order, "/currency_code").to_uppercase()).map_err(|reject| Trouble::Refused(reject.message))
+fn currency(order: &Order) -> Result<Currency, Trouble> {
+    order::currency(order).map_err(Trouble::Refused)
 }
 
-fn line<'a>(order: &'a Value, id: &str) -> &'a Value {
-    list(order, "items").iter().find(|item| text(item, "/id") == id).unwrap_or(&Value::Null)
+/// An order that can't be read fails alone: the shop's other orders go on.
+fn unreadable_order(why: String) -> Trouble {
+    Trouble::Refused(format!("the shop's order can't be read: {why}"))
+}
+
+/// Converts an order as the shop sends it.
+#[cfg(test)]
+pub fn placed(order: &Value) -> Result<Placed, String> {
+    order::placed(&json::from_value(order.clone())?)
+}
+
+/// Reads a page of changes. An order without a valid time takes that of the one before it, so that it is checked and paging goes on.
+fn changes(orders: Vec<Value>, since_ms: i64) -> Vec<Changed> {
+    let (mut changes, mut changed_ms) = (Vec::new(), since_ms);
+    for order in orders {
+        match json::from_value(order) {
+            Ok(ListedOrder { id, updated_at: mark, metadata }) => {
+                changed_ms = moment::parse_ms(&mark).unwrap_or(changed_ms);
+                changes.push(Changed { id, mark, changed_ms, reservation_id: metadata.stockmesh_reservation });
+            }
+            Err(why) => tracing::warn!(why, "a shop lists an order that can't be read"),
+        }
+    }
+    changes
 }
 
 /// An order placed without its reservation would take other units, while its own units stay reserved for its cart.
@@ -94,35 +121,40 @@ impl Medusa {
     /// # Errors
     /// See [`TrustError`].
     pub fn open(settings: &Settings, key: &str) -> Result<Self, TrustError> {
-        let (url, client) = Client::of_server(&settings.url, &[], settings.ca.as_deref(), settings.proxy.clone())?;
+        let (url, client) = Client::for_server(&settings.url, &[], settings.ca.as_deref(), settings.proxy.clone())?;
         let location = OnceCell::new_with(settings.location.clone());
-        Ok(Self { url, key: key.to_owned(), client, location })
+        Ok(Self { url, key: key.to_owned(), client: client.with_max_bytes(MAX_BYTES), location })
     }
 
-    async fn ask(&self, method: Method, path: &str, body: Option<Value>) -> Result<Value, Trouble> {
+    async fn request<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<Value>,
+    ) -> Result<T, Trouble> {
         let url = format!("{}/admin/{path}", self.url);
-        let request = json_request(method, &url, &self.key, body.as_ref()).map_err(Trouble::silent)?;
+        let request = json::request(method, &url, &self.key, body.as_ref()).map_err(Trouble::silent)?;
         let answer = self.client.send(request).await.map_err(Trouble::silent)?;
         if !answer.status.is_success() {
             return Err(trouble(answer.status, &answer.body));
         }
-        serde_json::from_slice(&answer.body).map_err(Trouble::silent)
+        json::from_slice(&answer.body).map_err(|why| Trouble::Silent(format!("the shop's answer can't be read: {why}")))
     }
 
-    async fn get(&self, path: &str) -> Result<Value, Trouble> {
-        self.ask(Method::GET, path, None).await
+    async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Trouble> {
+        self.request(Method::GET, path, None).await
     }
 
-    async fn post(&self, path: &str, body: Value) -> Result<Value, Trouble> {
-        self.ask(Method::POST, path, Some(body)).await
+    async fn post(&self, path: &str, body: Value) -> Result<(), Trouble> {
+        self.request::<IgnoredAny>(Method::POST, path, Some(body)).await.map(|_| ())
     }
 
     /// The stock location to update.
     async fn location(&self) -> Result<&str, Trouble> {
         let find = || async {
-            let found = self.get("stock-locations?limit=2&fields=id,name").await?;
-            match list(&found, "stock_locations") {
-                [only] => Ok(text(only, "/id").to_owned()),
+            let found: StockLocations = self.get("stock-locations?limit=2&fields=id,name").await?;
+            match found.stock_locations.as_slice() {
+                [only] => Ok(only.id.clone()),
                 [] => Err(Trouble::silent("the shop has no stock location: make one")),
                 _ => Err(Trouble::silent("the shop has several stock locations: name that of the network in location")),
             }
@@ -130,56 +162,60 @@ impl Medusa {
         self.location.get_or_try_init(find).await.map(String::as_str)
     }
 
-    /// Fields of an order as JSON; `None`: there is no such order.
-    async fn find(&self, id: &str, fields: &str) -> Result<Option<Value>, Trouble> {
+    /// Fields of an order; `None`: there is no such order.
+    async fn find<T: DeserializeOwned>(&self, id: &str, fields: &str) -> Result<Option<T>, Trouble> {
         // A list without it is no refusal.
-        let found = self.get(&format!("orders?id={}&fields={fields}", encoded(id))).await?;
-        Ok(list(&found, "orders").first().cloned())
+        let found: Orders = self.get(&format!("orders?id={}&fields={fields}", encoded(id))).await?;
+        found.orders.into_iter().next().map(json::from_value).transpose().map_err(unreadable_order)
     }
 
-    async fn must_find(&self, id: &str, fields: &str) -> Result<Value, Trouble> {
+    async fn must_find<T: DeserializeOwned>(&self, id: &str, fields: &str) -> Result<T, Trouble> {
         self.find(id, fields).await?.ok_or_else(|| Trouble::Refused("the shop has no such order any more".to_owned()))
     }
 
     async fn read(&self, id: &str) -> Result<Option<(Placed, InShop)>, Trouble> {
-        let Some(order) = self.find(id, FIELDS).await? else { return Ok(None) };
-        Ok(Some((placed(&order).map_err(Trouble::Refused)?, standing(&order, currency(&order)?))))
+        let Some(order) = self.find::<Order>(id, FIELDS).await? else { return Ok(None) };
+        Ok(Some((order::placed(&order).map_err(Trouble::Refused)?, in_shop(&order, currency(&order)?))))
     }
 
     /// Sets the remaining units of lines by editing the order.
     async fn reduce(&self, id: &str, lines: &BTreeMap<String, i64>) -> Result<(), Trouble> {
-        let order = self.must_find(id, FIELDS).await?;
+        let order: Order = self.must_find(id, FIELDS).await?;
         let currency = currency(&order)?;
         let (id, begin) = (encoded(id), json!({ "order_id": id, "internal_note": NOTE }));
         match self.post("order-edits", begin.clone()).await {
             Err(Trouble::Refused(why)) => {
                 // An edit that the desk began and did not finish is in its way. Edits of people stay.
-                let changes = self.get(&format!("orders/{id}/changes?fields=status,internal_note")).await?;
-                let is_ours = |of: &Value| {
-                    text(of, "/internal_note") == NOTE && matches!(text(of, "/status"), "pending" | "requested")
+                let changes: OrderChanges =
+                    self.get(&format!("orders/{id}/changes?fields=status,internal_note")).await?;
+                let is_ours = |of: &OrderChange| {
+                    of.internal_note == NOTE && matches!(of.status.as_str(), "pending" | "requested")
                 };
-                if !list(&changes, "order_changes").iter().any(is_ours) {
+                if !changes.order_changes.iter().any(is_ours) {
                     return Err(Trouble::Refused(why));
                 }
-                self.ask(Method::DELETE, &format!("order-edits/{id}"), None).await?;
+                self.request::<IgnoredAny>(Method::DELETE, &format!("order-edits/{id}"), None).await?;
                 self.post("order-edits", begin).await?;
             }
-            begun => _ = begun?,
+            begun => begun?,
         }
         for (line_id, quantity) in lines {
             let path = format!("order-edits/{id}/items/item/{}", encoded(line_id));
-            let edited = self.post(&path, json!({ "quantity": quantity })).await?;
-            let (before, after) = (line(&order, line_id), line(&edited["order_preview"], line_id));
-            if let Some(price) = price_after_edit(before, after, currency) {
+            let edit: Value = self.request(Method::POST, &path, Some(json!({ "quantity": quantity }))).await?;
+            let Some(before) = order.items.iter().find(|item| item.id == *line_id && *quantity > 0) else { continue };
+            let edit: Edit = json::from_value(edit).map_err(unreadable_order)?;
+            let total = edit.order_preview.items.iter().find(|item| item.id == *line_id).and_then(|item| item.total);
+            let total = json::required(total, "order_preview.items.total").map_err(unreadable_order)?;
+            if let Some(price) = price_after_edit(before, *quantity, total, currency) {
                 self.post(&path, json!({ "quantity": quantity, "unit_price": price })).await?;
             }
         }
-        self.post(&format!("order-edits/{id}/confirm"), json!({})).await.map(drop)
+        self.post(&format!("order-edits/{id}/confirm"), json!({})).await
     }
 
     /// Pays back from the payments of the order, one after the other.
     async fn refund(&self, id: &str, name: &str, minor: i64) -> Result<(), Trouble> {
-        let order = self.must_find(id, FIELDS).await?;
+        let order: Order = self.must_find(id, FIELDS).await?;
         let currency = currency(&order)?;
         let mut left_minor = minor;
         for payment in payments(&order, currency).iter().filter(|payment| payment.left_minor > 0) {
@@ -199,7 +235,7 @@ impl Medusa {
     async fn refund_payment(&self, id: &str, payment: &Payment, name: &str, money: Money) -> Result<(), Trouble> {
         let refund = json!({ "amount": amount(money.minor, money.currency), "note": name });
         let answer = self.post(&format!("payments/{}/refund", encoded(&payment.id)), refund).await;
-        let Err(Trouble::Refused(why)) = answer else { return answer.map(drop) };
+        let Err(Trouble::Refused(why)) = answer else { return answer };
         // For a cancelled order, Medusa pays the refund and then answers with an error.
         let after = payments(&self.must_find(id, FIELDS).await?, money.currency);
         if after.iter().any(|of| of.id == payment.id && of.left_minor <= payment.left_minor - money.minor) {
@@ -210,17 +246,13 @@ impl Medusa {
 
     async fn read_levels(&self, query: &str) -> Result<Vec<Level>, Trouble> {
         let location = self.location().await?;
-        let found = self.get(&format!("inventory-items?fields={LEVELS}&{query}")).await?;
-        let level = |item: &Value| {
-            let here = list(item, "location_levels").iter().find(|level| text(level, "/location_id") == location);
-            Level {
-                item: text(item, "/sku").to_owned(),
-                id: text(item, "/id").to_owned(),
-                stocked: here.map(|level| units(level, "stocked_quantity")),
-                reserved: here.map_or(0, |level| units(level, "reserved_quantity")),
-            }
+        let found: InventoryItems = self.get(&format!("inventory-items?fields={LEVELS}&{query}")).await?;
+        let level = |InventoryItem { id, sku, location_levels }: InventoryItem| {
+            let here = location_levels.iter().find(|level| level.location_id == location);
+            let stocked = here.map(|level| units(level.stocked_quantity));
+            Level { item: sku, id, stocked, reserved: here.map_or(0, |level| units(level.reserved_quantity)) }
         };
-        Ok(list(&found, "inventory_items").iter().map(level).collect())
+        Ok(found.inventory_items.into_iter().map(level).collect())
     }
 }
 
@@ -232,15 +264,13 @@ impl Shop for Medusa {
             "orders?fields=id,updated_at,metadata&order=updated_at&limit={PAGE}&offset={skip}&updated_at[$gte]={}",
             encoded(&since)
         );
-        let found = self.get(&path).await?;
-        let changed = |order: &Value| -> Result<Changed, Trouble> {
-            let mark = text(order, "/updated_at");
-            let changed_ms = moment::parse_ms(mark).map_err(Trouble::silent)?;
-            let (id, reservation_id) = (text(order, "/id").to_owned(), reservation(order).to_owned());
-            Ok(Changed { id, mark: mark.to_owned(), changed_ms, reservation_id })
-        };
-        let changed = list(&found, "orders").iter().map(changed).collect::<Result<Vec<_>, _>>()?;
-        let has_more = changed.len() >= PAGE;
+        let Orders { orders } = self.get(&path).await?;
+        let has_more = orders.len() >= PAGE;
+        let changed = changes(orders, since_ms);
+        if has_more && changed.is_empty() {
+            // The next page would be the same one.
+            return Err(Trouble::silent("the shop's list of orders can't be read: missing field `id`"));
+        }
         Ok((changed, has_more))
     }
 
@@ -260,7 +290,7 @@ impl Shop for Medusa {
     async fn tell(&self, id: &str, news: &News) -> Result<(), Trouble> {
         match news {
             News::Shipped(parcel) => self.ship(id, parcel).await,
-            News::Cancelled => self.post(&format!("orders/{}/cancel", encoded(id)), json!({})).await.map(drop),
+            News::Cancelled => self.post(&format!("orders/{}/cancel", encoded(id)), json!({})).await,
             News::Reduced(lines) => self.reduce(id, lines).await,
             News::Refunded { name, minor } => self.refund(id, name, *minor).await,
         }
@@ -289,7 +319,7 @@ impl Shop for Medusa {
             if level.stocked.is_some() { update.push(value) } else { create.push(value) }
         }
         let body = json!({ "create": create, "update": update });
-        self.post("inventory-items/location-levels/batch", body).await.map(drop)
+        self.post("inventory-items/location-levels/batch", body).await
     }
 
     fn made(&self, reservation_id: &str) -> bool {

@@ -1,18 +1,17 @@
-//! Converts Medusa's order JSON to the port's orders.
+//! Converts Medusa's orders to the port's orders.
 //!
 //! Medusa does not round its totals: taxes are exact, and a line may cost 8.3333. The lines are rounded so that their sum is the total that the
 //! customer paid.
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
 use stockmesh_desk_core::shops::InShop;
 use stockmesh_formats::orders::{Paid, Person, ShopTax};
 use stockmesh_service::moment;
 use stockmesh_types::{Currency, share};
 
 use super::super::{Amount, Goods, Placed, State};
-use crate::http::{list, text};
+use super::objects::{Address, Fulfillment, Item, Order, Price, TaxLine, Transaction};
 
 /// Fields of an order that are read.
 pub const FIELDS: &str = "id,display_id,status,created_at,currency_code,email,metadata,total,credit_line_total,payment_status,\
@@ -23,28 +22,21 @@ pub const FIELDS: &str = "id,display_id,status,created_at,currency_code,email,me
     fulfillments.requires_shipping,payment_collections.status,payment_collections.payments.id,payment_collections.payments.amount,\
     payment_collections.payments.provider_id,payment_collections.payments.canceled_at,payment_collections.payments.captures.amount,\
     payment_collections.payments.refunds.amount,payment_collections.payments.refunds.note";
-/// Metadata of a fulfillment: the name of its parcel.
-pub const PARCEL: &str = "stockmesh_parcel";
-/// Metadata of an order: its reservation.
-const RESERVATION: &str = "stockmesh_reservation";
 /// Medusa's provider for cash on delivery and bank transfers. Its authorisations hold no money.
 const MANUAL: &str = "pp_system_default";
 /// Subdivisions of a minor unit, used for unrounded amounts.
 const PARTS: i64 = 10_000;
 
-/// Reservation that the checkout of an order named; empty: none.
-pub(super) fn reservation(order: &Value) -> &str {
-    order["metadata"][RESERVATION].as_str().unwrap_or_default()
+pub(super) fn units(quantity: f64) -> i64 {
+    quantity.round() as i64
 }
 
-/// A number of units.
-pub fn units(value: &Value, name: &str) -> i64 {
-    value.get(name).and_then(Value::as_f64).unwrap_or_default().round() as i64
+pub(super) fn currency(order: &Order) -> Result<Currency, String> {
+    Currency::entered(&order.currency_code.to_uppercase()).map_err(|reject| reject.message)
 }
 
 /// An amount in subdivisions of a minor unit. Rounding removes the floating-point noise of JSON numbers.
-fn parts(value: &Value, name: &str, currency: Currency) -> i64 {
-    let amount = value.get(name).and_then(Value::as_f64).unwrap_or_default();
+fn parts(amount: f64, currency: Currency) -> i64 {
     (amount * f64::from(10_u32.pow(currency.exponent())) * PARTS as f64).round() as i64
 }
 
@@ -53,13 +45,13 @@ fn rounded(parts: i64) -> i64 {
 }
 
 /// An amount in minor units.
-pub fn minor(value: &Value, name: &str, currency: Currency) -> i64 {
-    rounded(parts(value, name, currency))
+fn minor(amount: f64, currency: Currency) -> i64 {
+    rounded(parts(amount, currency))
 }
 
-/// Sum of an amount over a list, in minor units.
-fn total_minor<'a>(all: impl IntoIterator<Item = &'a Value>, name: &str, currency: Currency) -> i64 {
-    rounded(all.into_iter().map(|one| parts(one, name, currency)).sum())
+/// Sum of amounts, in minor units.
+fn total_minor(amounts: impl Iterator<Item = f64>, currency: Currency) -> i64 {
+    rounded(amounts.map(|amount| parts(amount, currency)).sum())
 }
 
 /// Rounds amounts so that they add up to their rounded sum.
@@ -70,23 +62,23 @@ struct Sum {
 }
 
 impl Sum {
-    fn amount(&mut self, of: &Value) -> Amount {
-        self.parts += parts(of, "total", self.currency);
+    fn amount(&mut self, price: &Price) -> Amount {
+        self.parts += parts(price.total, self.currency);
         let before = std::mem::replace(&mut self.minor, rounded(self.parts));
         let paid_minor = self.minor - before;
-        let discount = parts(of, "original_total", self.currency) - parts(of, "total", self.currency);
-        let tax_minor = if paid_minor > 0 { minor(of, "tax_total", self.currency) } else { 0 };
-        Amount { full_minor: paid_minor + rounded(discount).max(0), paid_minor, taxes: taxes(of, tax_minor) }
+        let discount = parts(price.original_total, self.currency) - parts(price.total, self.currency);
+        let tax_minor = if paid_minor > 0 { minor(price.tax_total, self.currency) } else { 0 };
+        Amount {
+            full_minor: paid_minor + rounded(discount).max(0),
+            paid_minor,
+            taxes: taxes(&price.tax_lines, tax_minor),
+        }
     }
 }
 
 /// Taxes of a line: their sum is spread by their rates.
-fn taxes(of: &Value, tax_minor: i64) -> Vec<ShopTax> {
-    let lines = list(of, "tax_lines").iter();
-    let rates = lines.map(|tax| {
-        let rate = tax.get("rate").and_then(Value::as_f64).unwrap_or_default();
-        (text(tax, "/code").to_owned(), (rate * 10_000.0).round() as i64)
-    });
+fn taxes(lines: &[TaxLine], tax_minor: i64) -> Vec<ShopTax> {
+    let rates = lines.iter().map(|tax| (tax.code.clone(), (tax.rate * 10_000.0).round() as i64));
     let rates: Vec<(String, i64)> = rates.filter(|(_, rate_ppm)| *rate_ppm > 0).collect();
     let whole: i64 = rates.iter().map(|(_, rate_ppm)| rate_ppm).sum();
     let mut from = 0;
@@ -104,36 +96,34 @@ fn written(text: &str) -> String {
     words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-fn person(order: &Value, name: &str) -> Person {
-    let of = |part: &str| written(text(order, &format!("/{name}/{part}")));
-    let lines = ["company", "address_1", "address_2"].map(of);
+fn person(address: &Address) -> Person {
+    let lines = [&address.company, &address.address_1, &address.address_2].map(|line| written(line));
     Person {
-        name: [of("first_name"), of("last_name")].join(" ").trim().to_owned(),
+        name: written(&format!("{} {}", address.first_name, address.last_name)),
         email: String::new(),
-        phone: of("phone"),
+        phone: written(&address.phone),
         lines: lines.into_iter().filter(|line| !line.is_empty()).collect(),
-        city: of("city"),
-        postal_code: of("postal_code"),
-        region: of("province"),
-        country: of("country_code").to_uppercase(),
+        city: written(&address.city),
+        postal_code: written(&address.postal_code),
+        region: written(&address.province),
+        country: written(&address.country_code).to_uppercase(),
     }
 }
 
 /// Whether the shop awaits a payment. An edit of an order can add one.
-fn is_owed(order: &Value) -> bool {
+fn is_owed(order: &Order) -> bool {
     let owed = ["not_paid", "awaiting", "partially_authorized", "failed"];
-    list(order, "payment_collections").iter().any(|of| owed.contains(&text(of, "/status")))
+    order.payment_collections.iter().any(|of| owed.contains(&of.status.as_str()))
 }
 
 /// Whether the network should ship the order, and when it is paid.
-fn state(order: &Value) -> (State, Paid) {
-    let is_own = |of: &Value| {
-        is_sent(of) && text(of, &format!("/metadata/{PARCEL}")).is_empty() && text(of, "/canceled_at").is_empty()
-    };
-    let is_free = order.get("total").and_then(Value::as_f64) == Some(0.0);
-    match (text(order, "/status"), text(order, "/payment_status")) {
+fn state(order: &Order) -> (State, Paid) {
+    let is_own =
+        |of: &Fulfillment| of.requires_shipping && of.metadata.stockmesh_parcel.is_empty() && of.canceled_at.is_none();
+    let is_free = order.total == 0.0;
+    match (order.status.as_str(), order.payment_status.as_str()) {
         ("canceled" | "completed" | "archived", _) | (_, "refunded" | "canceled") => (State::Over, Paid::Before),
-        _ if list(order, "fulfillments").iter().any(is_own) => (State::Over, Paid::Before),
+        _ if order.fulfillments.iter().any(is_own) => (State::Over, Paid::Before),
         (_, "partially_captured" | "partially_authorized") if is_owed(order) => (State::Unpaid, Paid::Before),
         (_, "captured" | "partially_captured" | "partially_refunded") => (State::Open, Paid::Before),
         (_, "authorized" | "partially_authorized") => (State::Open, Paid::OnShipment),
@@ -142,41 +132,33 @@ fn state(order: &Value) -> (State, Paid) {
     }
 }
 
-fn goods(item: &Value, amount: Amount) -> Goods {
+fn goods(item: &Item, amount: Amount) -> Goods {
     Goods {
-        id: text(item, "/id").to_owned(),
-        item: text(item, "/variant_sku").trim().to_owned(),
-        name: text(item, "/title").to_owned(),
-        quantity: units(item, "quantity"),
+        id: item.id.clone(),
+        item: item.variant_sku.trim().to_owned(),
+        name: item.title.clone(),
+        quantity: units(item.quantity),
         amount,
     }
 }
 
-/// Whether a line or a fulfillment is shipped. Downloads and gift cards stay with the shop.
-fn is_sent(item: &Value) -> bool {
-    item.get("requires_shipping").and_then(Value::as_bool).unwrap_or(true)
-}
-
-/// Reads an order.
-///
-/// # Errors
-/// An invalid currency.
-pub fn placed(order: &Value) -> Result<Placed, String> {
-    let code = text(order, "/currency_code").to_uppercase();
-    let currency = Currency::entered(&code).map_err(|reject| reject.message)?;
+/// Converts an order. Fails for an invalid currency or time.
+pub(super) fn placed(order: &Order) -> Result<Placed, String> {
+    let currency = currency(order)?;
     let (mut state, paid) = state(order);
     let mut sum = Sum { currency, parts: 0, minor: 0 };
-    let lines = list(order, "items").iter().map(|item| (item, sum.amount(item)));
-    let lines: Vec<Goods> = lines.filter(|(item, _)| is_sent(item)).map(|(item, amount)| goods(item, amount)).collect();
-    let methods = list(order, "shipping_methods");
+    let lines = order.items.iter().map(|item| (item, sum.amount(&item.price)));
+    let lines: Vec<Goods> =
+        lines.filter(|(item, _)| item.requires_shipping).map(|(item, amount)| goods(item, amount)).collect();
+    let methods = &order.shipping_methods;
     let mut delivery = Amount::default();
     for method in methods {
-        let Amount { full_minor, paid_minor, taxes } = sum.amount(method);
+        let Amount { full_minor, paid_minor, taxes } = sum.amount(&method.price);
         delivery.full_minor += full_minor;
         delivery.paid_minor += paid_minor;
         delivery.taxes.extend(taxes);
     }
-    let total = parts(order, "total", currency) + parts(order, "credit_line_total", currency);
+    let total = parts(order.total, currency) + parts(order.credit_line_total, currency);
     if state == State::Open && (sum.parts - total).abs() >= PARTS {
         let (sum, total) = (rounded(sum.parts), rounded(total));
         state = State::Wrong(format!("its lines cost {sum} minor units, and the order {total}"));
@@ -184,20 +166,20 @@ pub fn placed(order: &Value) -> Result<Placed, String> {
     if lines.is_empty() {
         state = State::Over;
     }
-    let (customer, recipient) = (person(order, "billing_address"), person(order, "shipping_address"));
+    let (customer, recipient) = (person(&order.billing_address), person(&order.shipping_address));
     let customer = if customer.name.is_empty() { recipient.clone() } else { customer };
     Ok(Placed {
-        number: order.get("display_id").map(ToString::to_string).unwrap_or_default(),
+        number: order.display_id.to_string(),
         state,
-        placed_ms: moment::parse_ms(text(order, "/created_at"))?,
+        placed_ms: moment::parse_ms(&order.created_at).map_err(|why| format!("created_at: {why}"))?,
         currency,
         paid,
-        customer: Person { email: text(order, "/email").to_owned(), ..customer },
+        customer: Person { email: order.email.clone(), ..customer },
         recipient,
         goods: lines,
         delivery,
-        service: methods.first().map(|method| text(method, "/name").to_owned()).unwrap_or_default(),
-        reservation_id: reservation(order).to_owned(),
+        service: methods.first().map(|method| method.name.clone()).unwrap_or_default(),
+        reservation_id: order.metadata.stockmesh_reservation.clone(),
     })
 }
 
@@ -214,65 +196,62 @@ pub struct Payment {
 }
 
 /// Payments of an order.
-pub fn payments(order: &Value, currency: Currency) -> Vec<Payment> {
-    let all = list(order, "payment_collections").iter().flat_map(|collection| list(collection, "payments"));
-    let payment = |of: &Value| {
-        let sum = |name: &str| total_minor(list(of, name), "amount", currency);
-        let uncaptured_minor = (minor(of, "amount", currency) - sum("captures")).max(0);
+pub(super) fn payments(order: &Order, currency: Currency) -> Vec<Payment> {
+    let sum = |all: &[Transaction]| total_minor(all.iter().map(|one| one.amount), currency);
+    let all = order.payment_collections.iter().flat_map(|collection| &collection.payments);
+    all.map(|of| {
+        let uncaptured_minor = (minor(of.amount, currency) - sum(&of.captures)).max(0);
         Payment {
-            id: text(of, "/id").to_owned(),
-            left_minor: sum("captures") - sum("refunds"),
-            uncaptured_minor: if text(of, "/provider_id") == MANUAL { 0 } else { uncaptured_minor },
-            is_released: !text(of, "/canceled_at").is_empty(),
+            id: of.id.clone(),
+            left_minor: sum(&of.captures) - sum(&of.refunds),
+            uncaptured_minor: if of.provider_id == MANUAL { 0 } else { uncaptured_minor },
+            is_released: of.canceled_at.is_some(),
         }
-    };
-    all.map(payment).collect()
+    })
+    .collect()
 }
 
 /// The unit price at which an edited line keeps only its remaining units' share of its discount; `None`: the line needs no other price.
 ///
 /// Medusa leaves the whole discount on a reduced line, and has no call to change it. Its `carry_over_promotions` would apply today's rules instead,
 /// which can take the discount away.
-pub fn price_after_edit(before: &Value, after: &Value, currency: Currency) -> Option<f64> {
-    let number = |of: &Value, name: &str| of.get(name).and_then(Value::as_f64);
-    let share = number(after, "quantity")? / number(before, "quantity")?;
-    let missing = number(before, "total")? * share - number(after, "total")?;
+pub(super) fn price_after_edit(before: &Item, quantity: i64, total: f64, currency: Currency) -> Option<f64> {
+    let share = quantity as f64 / before.quantity;
+    let missing = before.price.total * share - total;
     // A unit price may exclude tax, so it is scaled.
-    let price = number(before, "unit_price")? * (1.0 + missing / (number(before, "original_total")? * share));
+    let price = before.unit_price * (1.0 + missing / (before.price.original_total * share));
     let is_missing = missing * f64::from(10_u32.pow(currency.exponent())) >= 0.5;
     (is_missing && price.is_finite() && share > 0.0).then_some(price)
 }
 
 /// Reads an order's state in the shop.
-pub fn standing(order: &Value, currency: Currency) -> InShop {
-    let items = list(order, "items");
-    let lines = items.iter().filter(|item| is_sent(item));
-    let lines: BTreeMap<String, i64> =
-        lines.map(|item| (text(item, "/id").to_owned(), units(item, "quantity"))).collect();
+pub(super) fn in_shop(order: &Order, currency: Currency) -> InShop {
+    let lines = order.items.iter().filter(|item| item.requires_shipping);
+    let lines: BTreeMap<String, i64> = lines.map(|item| (item.id.clone(), units(item.quantity))).collect();
     let mut parcels = BTreeMap::new();
-    for fulfillment in list(order, "fulfillments").iter().filter(|of| text(of, "/canceled_at").is_empty()) {
-        let name = text(fulfillment, &format!("/metadata/{PARCEL}"));
+    for fulfillment in order.fulfillments.iter().filter(|of| of.canceled_at.is_none()) {
+        let name = &fulfillment.metadata.stockmesh_parcel;
         if !name.is_empty() {
-            *parcels.entry(name.to_owned()).or_insert(true) &= !text(fulfillment, "/shipped_at").is_empty();
+            *parcels.entry(name.clone()).or_insert(true) &= fulfillment.shipped_at.is_some();
         }
     }
     let mut refunds = BTreeMap::new();
-    let paid = list(order, "payment_collections").iter().flat_map(|collection| list(collection, "payments"));
-    for refund in paid.flat_map(|payment| list(payment, "refunds")) {
-        *refunds.entry(text(refund, "/note").to_owned()).or_default() += minor(refund, "amount", currency);
+    let paid = order.payment_collections.iter().flat_map(|collection| &collection.payments);
+    for refund in paid.flat_map(|payment| &payment.refunds) {
+        *refunds.entry(refund.note.clone()).or_default() += minor(refund.amount, currency);
     }
     let has_goods = lines.values().any(|units| *units > 0);
-    let delivery = list(order, "shipping_methods").iter().filter(|_| has_goods);
-    let (summary, payments) = (order.get("summary").unwrap_or(&Value::Null), payments(order, currency));
+    let delivery = order.shipping_methods.iter().filter(|_| has_goods).map(|method| method.price.total);
+    let payments = payments(order, currency);
     let is_lost = |payment: &Payment| payment.is_released && payment.uncaptured_minor > 0;
     InShop {
-        cancelled: text(order, "/status") == "canceled",
+        cancelled: order.status == "canceled",
         lines,
-        has_own_lines: !items.iter().all(is_sent),
+        has_own_lines: !order.items.iter().all(|item| item.requires_shipping),
         parcels,
         refunds,
-        overpaid_minor: (-minor(summary, "pending_difference", currency)).max(0),
-        price_minor: total_minor(items.iter().chain(delivery), "total", currency),
+        overpaid_minor: (-minor(order.summary.pending_difference, currency)).max(0),
+        price_minor: total_minor(order.items.iter().map(|item| item.price.total).chain(delivery), currency),
         held_minor: payments.iter().map(|payment| payment.left_minor).sum(),
         authorised_minor: payments.iter().filter(|of| !of.is_released).map(|of| of.uncaptured_minor).sum(),
         lost_authorisation: is_owed(order) && payments.iter().any(is_lost),

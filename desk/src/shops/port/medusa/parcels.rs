@@ -5,26 +5,83 @@
 
 use std::collections::BTreeMap;
 
+use serde::Deserialize;
 use serde_json::{Value, json};
 use stockmesh_desk_core::shops::ShopParcel;
 
-use super::order::PARCEL;
-use super::{Medusa, Trouble, line};
-use crate::http::{list, text};
+use super::objects::{Fulfillment, Reference};
+use super::{Medusa, Trouble};
 use crate::web::request::encoded;
 
 /// Fields of an order that are read.
 const FIELDS: &str = "id,items.id,items.variant.product.shipping_profile.id,shipping_methods.shipping_option_id,fulfillments.id,\
     fulfillments.metadata,fulfillments.shipped_at,fulfillments.canceled_at,fulfillments.items.line_item_id";
 
-fn fulfillments<'a>(order: &'a Value, parcel: &ShopParcel) -> Vec<&'a Value> {
-    let is_it =
-        |of: &&Value| text(of, &format!("/metadata/{PARCEL}")) == parcel.name && text(of, "/canceled_at").is_empty();
-    list(order, "fulfillments").iter().filter(is_it).collect()
+/// An order, as [`FIELDS`] selects it.
+#[derive(Deserialize)]
+struct Order {
+    items: Vec<Item>,
+    shipping_methods: Vec<ShippingMethod>,
+    fulfillments: Vec<FulfillmentWithItems>,
 }
 
-fn has_line(fulfillment: &Value, id: &str) -> bool {
-    list(fulfillment, "items").iter().any(|item| text(item, "/line_item_id") == id)
+/// A custom line has no variant, and a product may have no profile.
+#[derive(Deserialize)]
+struct Item {
+    id: String,
+    variant: Option<Variant>,
+}
+
+#[derive(Deserialize)]
+struct Variant {
+    product: Option<Product>,
+}
+
+#[derive(Deserialize)]
+struct Product {
+    shipping_profile: Option<Reference>,
+}
+
+#[derive(Deserialize)]
+struct ShippingMethod {
+    shipping_option_id: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct FulfillmentWithItems {
+    #[serde(flatten)]
+    head: Fulfillment,
+    items: Vec<FulfillmentItem>,
+}
+
+#[derive(Deserialize)]
+struct FulfillmentItem {
+    line_item_id: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct ShippingOptions {
+    shipping_options: Vec<ShippingOption>,
+}
+
+#[derive(Deserialize)]
+struct ShippingOption {
+    id: String,
+    shipping_profile_id: Option<String>,
+}
+
+fn fulfillments<'a>(order: &'a Order, parcel: &ShopParcel) -> Vec<&'a FulfillmentWithItems> {
+    let is_it = |of: &Fulfillment| of.metadata.stockmesh_parcel == parcel.name && of.canceled_at.is_none();
+    order.fulfillments.iter().filter(|of| is_it(&of.head)).collect()
+}
+
+fn has_line(fulfillment: &FulfillmentWithItems, id: &str) -> bool {
+    fulfillment.items.iter().any(|item| item.line_item_id.as_deref() == Some(id))
+}
+
+fn profile(order: &Order, line_id: &str) -> Option<String> {
+    let variant = order.items.iter().find(|item| item.id == line_id)?.variant.as_ref()?;
+    Some(variant.product.as_ref()?.shipping_profile.as_ref()?.id.clone())
 }
 
 fn item((id, quantity): (&String, &i64)) -> Value {
@@ -34,7 +91,7 @@ fn item((id, quantity): (&String, &i64)) -> Value {
 impl Medusa {
     /// Reports a parcel. All its fulfillments are made before the first is shipped, so that a half-reported parcel never looks complete.
     pub(super) async fn ship(&self, id: &str, parcel: &ShopParcel) -> Result<(), Trouble> {
-        let mut order = self.must_find(id, FIELDS).await?;
+        let mut order: Order = self.must_find(id, FIELDS).await?;
         if self.fulfill(id, &order, parcel).await? {
             order = self.must_find(id, FIELDS).await?;
         }
@@ -44,29 +101,28 @@ impl Medusa {
         }
         let label = json!({ "tracking_number": parcel.tracking, "tracking_url": parcel.url, "label_url": "" });
         let labels: Vec<Value> = (!parcel.tracking.is_empty()).then_some(label).into_iter().collect();
-        let open: Vec<&Value> = made.into_iter().filter(|of| text(of, "/shipped_at").is_empty()).collect();
+        let open: Vec<_> = made.into_iter().filter(|of| of.head.shipped_at.is_none()).collect();
         for (number, fulfillment) in (1..).zip(&open) {
             let items: Vec<Value> = parcel.units.iter().filter(|(id, _)| has_line(fulfillment, id)).map(item).collect();
             // The customer gets one message for the parcel.
             let shipment = json!({ "items": items, "labels": labels, "no_notification": number < open.len() });
-            let path = format!("orders/{}/fulfillments/{}/shipments", encoded(id), encoded(text(fulfillment, "/id")));
+            let path = format!("orders/{}/fulfillments/{}/shipments", encoded(id), encoded(&fulfillment.head.id));
             self.post(&path, shipment).await?;
         }
         Ok(())
     }
 
     /// Makes the fulfillments that a parcel lacks. Returns whether it lacked any.
-    async fn fulfill(&self, id: &str, order: &Value, parcel: &ShopParcel) -> Result<bool, Trouble> {
+    async fn fulfill(&self, id: &str, order: &Order, parcel: &ShopParcel) -> Result<bool, Trouble> {
         let (made, options) = (fulfillments(order, parcel), self.options(order).await?);
         let mut missing: BTreeMap<Option<&String>, Vec<Value>> = BTreeMap::new();
         for units in parcel.units.iter().filter(|(id, _)| !made.iter().any(|of| has_line(of, id))) {
-            let profile = text(line(order, units.0), "/variant/product/shipping_profile/id");
-            missing.entry(options.get(profile)).or_default().push(item(units));
+            missing.entry(options.get(&profile(order, units.0))).or_default().push(item(units));
         }
         for (option, items) in &missing {
             let mut fulfillment = json!({
                 "items": items, "location_id": self.location().await?, "no_notification": true,
-                "metadata": { PARCEL: parcel.name },
+                "metadata": { "stockmesh_parcel": parcel.name },
             });
             if let Some(option) = option {
                 fulfillment["shipping_option_id"] = json!(option);
@@ -77,15 +133,14 @@ impl Medusa {
     }
 
     /// The order's shipping options, by their profile. Empty for an order with one option, which Medusa takes by default.
-    async fn options(&self, order: &Value) -> Result<BTreeMap<String, String>, Trouble> {
-        let ids = list(order, "shipping_methods").iter().map(|method| text(method, "/shipping_option_id"));
+    async fn options(&self, order: &Order) -> Result<BTreeMap<Option<String>, String>, Trouble> {
+        let ids = order.shipping_methods.iter().filter_map(|method| method.shipping_option_id.as_deref());
         let ids: Vec<String> = ids.filter(|id| !id.is_empty()).map(|id| format!("id[]={}", encoded(id))).collect();
         if ids.len() < 2 {
             return Ok(BTreeMap::new());
         }
         let path = format!("shipping-options?fields=id,shipping_profile_id&limit={}&{}", ids.len(), ids.join("&"));
-        let found = self.get(&path).await?;
-        let option = |of: &Value| (text(of, "/shipping_profile_id").to_owned(), text(of, "/id").to_owned());
-        Ok(list(&found, "shipping_options").iter().map(option).collect())
+        let found: ShippingOptions = self.get(&path).await?;
+        Ok(found.shipping_options.into_iter().map(|option| (option.shipping_profile_id, option.id)).collect())
     }
 }
