@@ -1,4 +1,4 @@
-# Prometheus rules for Stockmesh. Each alert says what is at stake; what to do stands in docs/operate/operations.md.
+# Prometheus rules for Stockmesh. Each alert says what is at stake; the pages in docs/operate/ say what to do.
 groups:
   - name: stockmesh-coordinator
     rules:

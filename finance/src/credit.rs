@@ -3,6 +3,9 @@
 //! check.
 //!
 //! [`judge`] decides from the books alone. [`judge_held_orders`] fetches held orders from the coordinator, and sends it the decisions.
+//!
+//! Limits: a check looks up each of the customer's orders on account, but reads only unshipped lines. Each pass over the held orders also reads all
+//! customers' unpaid orders.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::Discriminant;

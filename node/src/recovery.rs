@@ -4,6 +4,9 @@
 //!
 //! Every step may be repeated: an interrupted recovery begins anew, with a fresh id.
 //!
+//! Limits: closed allocations that the node or finance knows are handled page by page. All other allocations, and all purchase orders and transfers
+//! to the node, stay in memory until the last page.
+//!
 //! Must not know: stock.
 
 use std::future::Future;

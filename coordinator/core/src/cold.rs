@@ -14,6 +14,12 @@
 //!
 //! Eviction affects only this replica's memory: commands, answers, snapshots and digests stay the same. The core sees no disk, only slower memory
 //! (a read of about 20 KB). A clone shares every chunk and every piece, as with [`crate::cow`].
+//!
+//! Limits: in a peak, up to 130,000 orders stay in memory, less one for each 128 orders of the group, and at least the latest 33,000. So memory grows
+//! little up to some 12 million orders. An evicted order keeps about 4 bytes (20 to 30 below feature level 4). Changing one reads and rewrites its
+//! chunks, each of some hundred records, and keeps it in memory until the next snapshot. A few dozen bytes stay for each transfer ever promised, and
+//! for each line that an amendment added.
+//!
 //! Must not know: the meaning of records, where their bytes are stored.
 
 use std::borrow::{Borrow, Cow};

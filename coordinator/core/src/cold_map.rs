@@ -4,6 +4,10 @@
 //! reads at most one leaf, and a snapshot writes only changed leaves.
 //!
 //! The cuts between leaves depend on the order of insertion. So a replica that began from a whole snapshot has other pieces with the same pairs.
+//!
+//! Limits: a new refund on an old order reads and rewrites a leaf with the refunds of up to 128 lines. Beyond 64 leaves in memory, saved ones are
+//! evicted at once.
+//!
 //! Must not know: the meaning of the pairs.
 
 use std::sync::Arc;

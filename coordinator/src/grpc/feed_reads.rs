@@ -2,6 +2,8 @@
 //!
 //! One log entry can wake every consumer. The shared pool would start a thread for each, and each thread keeps some 6 MiB of memory. Reads wait in
 //! order of arrival. A stream has one read at a time, and streams are limited: see [`super::sessions`].
+//!
+//! Limits: a replica reads for two nodes at once, and for two finance services or desks.
 
 use stockmesh_service::link::LinkError;
 use tokio::runtime::Builder;

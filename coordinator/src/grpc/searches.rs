@@ -2,6 +2,9 @@
 //!
 //! Searches use a copy of the state, without order ids. Only a few run at a time, off the request threads, so they delay neither the log nor a leader's
 //! heartbeats. Excess searches are refused with a retry delay.
+//!
+//! Limits: a replica reads one page of a list at a time. Up to 64 further calls wait, for 10 s at most.
+//!
 //! Must not know: the aim of a search.
 
 use std::sync::{Arc, Mutex, PoisonError};

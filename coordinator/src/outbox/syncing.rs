@@ -4,6 +4,8 @@
 //! feeds at once and delay the log's sync. The file with the most unsynced bytes goes first.
 //!
 //! The thread also releases full files from the page cache, one at a time. Releasing all files of a snapshot at once would delay orders.
+//!
+//! Limits: on Linux, up to 50 files a second are released. Their next read goes to the disk.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;

@@ -10,6 +10,8 @@
 //! `bounds` names the last entry that is *no longer* in the log: compacted, or covered by an installed snapshot. An installed snapshot replaces
 //! the whole log by beginning a new generation, in one write. Generations are needed because raft-engine can't drop a tail, and a cleaned region
 //! must not be reused.
+//!
+//! Limits: old files are kept until they take 256 MiB, and are then reused. On Linux, only the last megabytes stay in the page cache.
 
 use std::collections::VecDeque;
 use std::path::Path;

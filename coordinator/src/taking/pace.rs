@@ -2,6 +2,8 @@
 //!
 //! That alone takes half a processor, which delays orders. So a routine snapshot is also spread over a part of the time until the next one.
 //! It keeps up with the log, because orders that arrive meanwhile take more memory.
+//!
+//! Limits: a routine snapshot is spread over up to 8 s. A stopping replica waits up to 5 s for its snapshot.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

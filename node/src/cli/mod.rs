@@ -102,7 +102,7 @@ The file, with what may be left out after #:
   listen = \"127.0.0.1:7601\"
   cert = \"certs/floor.pem\"                # one that browsers trust; none on loopback
   key = \"certs/floor-key.pem\"
-  [[refund_limits]]                        # refunds of one order that a role gives alone; left out: see docs/use/refunds.md
+  [[refund_limits]]                        # refunds of one order that a role gives alone; left out: see docs/roles.md
   role = \"store-manager\"
   kept_minor = 50000                       # for goods that the customer keeps, minor units of every currency
   returned_minor = 500000                  # for goods that came back

@@ -1,4 +1,4 @@
-//! Tests upgrading a whole network from an earlier release to this build and back, process by process, in the order of `docs/operate/operations.md`.
+//! Tests upgrading a whole network from an earlier release to this build and back, process by process, in the order of `docs/operate/upgrades.md`.
 //! Between any two steps, the network does a day's business, and replicas of both versions must hold the same state.
 //!
 //! `tests/released_programs.sh` builds the programs; its header explains how to use them.

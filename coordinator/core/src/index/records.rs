@@ -8,6 +8,10 @@
 //!
 //! The index stores no ids: the caller compares the record's id. All hashes are also stored in record order, and evicted like the records. A start
 //! finds the recent ids in the last seventh of these hashes.
+//!
+//! Limits: finding an older id reads one page, up to 8 KiB. A start reads the filter and the latest ids, about 3 bytes for each order. Until the next
+//! merge, look-ups then also search up to 3,000 ids in memory for each ten million orders. Each rewrite of the runs adds 10 bytes for every order to
+//! a folder of incremental backups.
 
 use std::sync::Arc;
 

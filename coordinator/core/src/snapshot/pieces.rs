@@ -16,6 +16,10 @@
 //! ```
 //!
 //! Chunks of the state store their integers as varints. Opening such a snapshot reads no order: records are loaded on demand.
+//!
+//! Limits: each snapshot encodes and hashes the smaller tables ("all others") in full, such as supply documents, reservations and holds. It writes
+//! only their changes.
+//!
 //! Must not know: where pieces are stored, how they are sent.
 
 use std::sync::Arc;

@@ -1,4 +1,6 @@
 //! Tracks the seldom-read pieces that are still in the page cache. The newest stay there, because their orders are the likeliest to change.
+//!
+//! Limits: on Linux, all but about the latest 200,000 saved orders leave the cache, so their next read goes to the disk.
 
 use std::collections::VecDeque;
 use std::ops::Range;

@@ -7,6 +7,8 @@
 //! ```
 //!
 //! Callers see no difference, because a search for a name goes on through the folded lists. Snapshot transfers and backups make such searches.
+//!
+//! Limits: a snapshot transfer or a backup may unfold all lists, which takes 1.5 bytes for each order until two snapshots later.
 
 use std::sync::{PoisonError, RwLockReadGuard};
 

@@ -1,5 +1,7 @@
 //! Paged views of the state, for people and links.
 //!
+//! Limits: a list of pickup tasks that includes closed ones, and names no order, may read every task of the node, 1,024 between commands.
+//!
 //! Must not know: commands; nothing here changes anything.
 
 mod filters;

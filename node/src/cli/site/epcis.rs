@@ -17,6 +17,9 @@
 //! Other facts are not visibility events and are left out. Identifiers are this network's own URNs, because not every item has a known GTIN. The
 //! receiver maps the URNs.
 //!
+//! Limits: an export reads the feed back to the acceptance of the work that it shows. If the feed no longer has that entry, the export reads every
+//! task of the node. The first pick or pack of that work may then include units of entries that are no longer kept.
+//!
 //! Must not know: where entries come from.
 
 use std::collections::BTreeMap;
