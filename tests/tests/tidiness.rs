@@ -143,6 +143,66 @@ fn documents_name_only_what_is_there() {
     assert!(gone.is_empty(), "they moved or are gone; say where it is now: {gone:#?}");
 }
 
+/// Lines of a Markdown text outside its code blocks.
+fn prose(text: &str) -> Vec<&str> {
+    let mut in_code = false;
+    let mut lines = Vec::new();
+    for line in text.lines() {
+        if line.trim_start().starts_with("```") {
+            in_code = !in_code;
+        } else if !in_code {
+            lines.push(line);
+        }
+    }
+    lines
+}
+
+/// Anchors of a Markdown text's headings, by GitHub's rule: lower case, dashes for spaces, no other punctuation.
+fn anchors(text: &str) -> Vec<String> {
+    let anchor = |heading: &str| -> String {
+        let words = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+        words.chars().filter(|letter| letter.is_alphanumeric() || matches!(letter, '-' | '_')).collect()
+    };
+    prose(text).into_iter().filter(|line| line.starts_with('#')).map(anchor).collect()
+}
+
+/// Targets of a Markdown text's inline links, except those with a scheme such as `https:`.
+fn relative_links(text: &str) -> Vec<&str> {
+    prose(text)
+        .into_iter()
+        .flat_map(|line| line.split("](").skip(1))
+        .filter_map(|rest| rest.split_once(')').map(|(target, _)| target))
+        .filter(|target| !target.contains(':'))
+        .collect()
+}
+
+#[test]
+fn links_and_anchors_are_read_outside_code_blocks_only() {
+    let text =
+        "# A node's `store`\n[a](a.md#b), [web](https://example.org)\n```sh\n# comment [c](c.md)\n```\n## From 0.1.0\n";
+    assert_eq!(anchors(text), ["a-nodes-store", "from-010"]);
+    assert_eq!(relative_links(text), ["a.md#b"]);
+}
+
+#[test]
+fn links_in_documents_lead_to_a_file_and_its_heading() {
+    let mut broken = Vec::new();
+    for document in files().iter().filter(|path| path.ends_with(".md")) {
+        let folder = document.rsplit_once('/').map_or(".", |(folder, _)| folder);
+        let text = read(document);
+        for link in relative_links(&text) {
+            let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+            let target = if file.is_empty() { document.clone() } else { format!("{folder}/{file}") };
+            let has_heading = || anchors(&read(&target)).iter().any(|heading| heading == anchor);
+            let resolves = root().join(&target).exists() && (anchor.is_empty() || has_heading());
+            if !resolves {
+                broken.push(format!("{document}: {link}"));
+            }
+        }
+    }
+    assert!(broken.is_empty(), "their file or heading was renamed or is gone: {broken:#?}");
+}
+
 #[test]
 fn the_architecture_page_stays_short() {
     let lines = read("ARCHITECTURE.md").lines().count();
