@@ -4,7 +4,7 @@
 #
 #   for release in a2b3cba ee931c7d; do
 #       export STOCKMESH_RELEASED="$(tests/released_programs.sh $release)"
-#       cargo test -p stockmesh-coordinator --test cluster -- upgrade --ignored --nocapture
+#       cargo test -p stockmesh-coordinator --test all -- upgrade --ignored --nocapture
 #       cargo test -p stockmesh-tests --test network -- upgrade --ignored --nocapture
 #   done
 #

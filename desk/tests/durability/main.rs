@@ -16,6 +16,7 @@ mod payments;
 #[path = "../../../sim/src/network/ports.rs"]
 mod ports;
 mod process;
+mod program;
 mod receivers;
 mod restored_group;
 mod webhooks;

@@ -2,7 +2,7 @@
 //! clean month closes. A month with defects fails on exactly those defects, each named with its amount.
 
 use crate::common;
-#[path = "defects/month.rs"]
+
 mod month;
 
 use std::path::Path;

@@ -2,15 +2,16 @@
 
 mod archive;
 mod backup;
+mod billing;
 mod books;
 mod close;
-#[path = "../common/mod.rs"]
 mod common;
 mod controller;
 mod corrections;
 mod defects;
 mod history;
 mod imports;
+mod killed;
 mod names;
 mod office;
 mod order_money;
@@ -18,6 +19,8 @@ mod payout_imports;
 mod reports;
 mod service;
 mod settlements;
+mod throughput;
 mod vouchers;
-#[path = "../../core/tests/common/world.rs"]
+#[path = "../../core/tests/all/world.rs"]
 mod world;
+mod year;

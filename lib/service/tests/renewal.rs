@@ -1,5 +1,8 @@
 //! Tests renewal of a service's certificate files while the service runs.
+//!
+//! A test program of its own: it sends SIGHUP to its process.
 
+#[path = "all/common/mod.rs"]
 mod common;
 
 use std::sync::Arc;

@@ -2,15 +2,16 @@
 
 mod actor;
 mod api;
+mod api_outbound;
 mod backup;
-#[path = "../common/mod.rs"]
 mod common;
 mod damage;
 mod floor;
 mod handhelds;
-#[path = "../common/host.rs"]
 mod host;
 mod migration;
+mod power;
+mod random_histories;
 mod recovering;
 mod store;
 mod tills;

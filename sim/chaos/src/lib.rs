@@ -41,9 +41,9 @@ mod workload;
 mod world;
 
 // The disks of the simulations of the coordinator's replicas and of a node's engine, which stand beside those.
-#[path = "../../../node/tests/random_histories/disk.rs"]
+#[path = "../../../node/tests/all/random_histories/disk.rs"]
 mod node_disk;
-#[path = "../../../coordinator/tests/simulation/disk.rs"]
+#[path = "../../../coordinator/tests/all/simulation/disk.rs"]
 mod raft_disk;
 
 pub use report::{ChaosArgs, Report};

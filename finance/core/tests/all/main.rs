@@ -4,7 +4,6 @@ mod agency;
 mod any_order;
 mod billing;
 mod closes;
-#[path = "../common/mod.rs"]
 mod common;
 mod consignment;
 mod corrected_books;
@@ -32,6 +31,7 @@ mod order_payments;
 mod other_units;
 mod payables;
 mod payout_withdrawals;
+mod properties;
 mod refund_people;
 mod refurbishing;
 mod resent_movements;
@@ -42,6 +42,6 @@ mod tax_changes;
 mod taxes;
 mod translation;
 mod untidy_month;
+mod valuation;
 mod vouchers;
-#[path = "../common/world.rs"]
 mod world;

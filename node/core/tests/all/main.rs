@@ -1,10 +1,15 @@
 //! Tests of commands, in one program: every extra test program costs a link step.
 
 mod commands;
-#[path = "../common/mod.rs"]
 mod common;
+mod corrections;
 mod drawers;
+mod histories;
 mod layers;
+mod outbound;
+mod random_histories;
+mod rejects;
 mod reversals;
+mod scenes;
 mod site;
 mod store_day;

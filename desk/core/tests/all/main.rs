@@ -1,0 +1,4 @@
+//! Tests of payments and order histories, in one program: every extra test program costs a link step.
+
+mod payments;
+mod story;
