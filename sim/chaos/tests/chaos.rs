@@ -1,13 +1,16 @@
 //! Tests whole networks from seeds: a quick run, regression seeds, the same run twice, and deliberate bugs.
 //!
-//! To run more seeds: `stockmesh-sim chaos --seeds 0..10000`.
+//! `STOCKMESH_THOROUGH=1` runs the long form. To run still more seeds: `stockmesh-sim chaos --seeds 0..10000`.
 
 use std::sync::atomic::AtomicBool;
 
 use stockmesh_chaos::{Mutant, Outcome, Plan, Report, run, run_seed};
 
-/// Seeds of the quick run.
-const QUICK: u64 = 50;
+/// Seeds of the quick run, in its short and its long form.
+const QUICK: u64 = 12;
+const QUICK_THOROUGH: u64 = 50;
+/// Regression seeds of the short form, from the end of their file.
+const NEWEST_FOUND: usize = 6;
 /// Faulty steps of a quick seed, fewer than the command's default.
 const QUICK_STEPS: i64 = 200;
 /// Seeds within which each deliberate bug must be found.
@@ -15,6 +18,12 @@ const MUTANT_SEEDS: u64 = 100;
 const MUTANT_STEPS: i64 = 400;
 /// Regression seeds and their steps: see the file.
 const FOUND: &str = include_str!("chaos-seeds.txt");
+/// Seeds that found each deliberate bug last time: see the file.
+const MUTANT_SEEDS_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/mutant-seeds.txt");
+
+fn is_thorough() -> bool {
+    std::env::var_os("STOCKMESH_THOROUGH").is_some()
+}
 
 fn threads() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
@@ -30,7 +39,8 @@ fn shown(outcome: &Outcome) -> String {
 fn seeds_hold_every_guarantee() {
     let plan = Plan { faulty_steps: QUICK_STEPS, ..Plan::default() };
     let (mut report, mut broken) = (Report::default(), Vec::new());
-    let took = run(0..QUICK, None, &plan, threads(), &AtomicBool::new(false), |outcome| {
+    let seeds = if is_thorough() { QUICK_THOROUGH } else { QUICK };
+    let took = run(0..seeds, None, &plan, threads(), &AtomicBool::new(false), |outcome| {
         if outcome.broken.is_some() {
             println!("{}", shown(&outcome));
             broken.push(shown(&outcome));
@@ -45,7 +55,8 @@ fn seeds_hold_every_guarantee() {
 
 #[test]
 fn seeds_that_found_something_stay_mended() {
-    for line in FOUND.lines().filter(|line| !line.starts_with('#') && !line.trim().is_empty()) {
+    let newest_first = FOUND.lines().rev().filter(|line| !line.starts_with('#') && !line.trim().is_empty());
+    for line in newest_first.take(if is_thorough() { usize::MAX } else { NEWEST_FOUND }) {
         let seed = line.split_whitespace().next().and_then(|seed| seed.parse().ok()).expect("a seed begins each line");
         let outcome = run_seed(seed, &Plan::default(), false);
         assert_eq!(outcome.broken, None, "{line}");
@@ -68,23 +79,30 @@ fn every_mutant_is_found() {
     let only = std::env::var("STOCKMESH_MUTANT").ok();
     let tried =
         Mutant::ALL.iter().filter(|(mutant, _)| only.as_ref().is_none_or(|only| format!("{mutant:?}") == *only));
-    let mut others = Vec::new();
-    let found = tried.map(|(mutant, guarantees)| {
-        let mutant = *mutant;
-        let plan = Plan { mutant, faulty_steps: MUTANT_STEPS, ..Plan::default() };
-        let mut seeds = (0..MUTANT_SEEDS).map(|seed| run_seed(seed, &plan, false));
-        let first = seeds.find_map(|outcome| {
-            let (_, broken) = outcome.broken.as_ref()?;
-            if !guarantees.contains(&broken.invariant) {
+    let known = std::fs::read_to_string(MUTANT_SEEDS_FILE).unwrap();
+    let (mut found, mut unfound, mut others) = (Vec::new(), Vec::new(), Vec::new());
+    for (mutant, guarantees) in tried {
+        let name = format!("{mutant:?} {} ", guarantees.join(","));
+        let start = known.lines().find_map(|line| line.strip_prefix(&name)).map_or(0, |seed| seed.parse().unwrap());
+        let plan = Plan { mutant: *mutant, faulty_steps: MUTANT_STEPS, ..Plan::default() };
+        let seed = (start..MUTANT_SEEDS).chain(0..start).find(|seed| {
+            let outcome = run_seed(*seed, &plan, false);
+            let Some((_, broken)) = &outcome.broken else { return false };
+            let is_meant = guarantees.contains(&broken.invariant);
+            if !is_meant {
                 others.push(format!("{mutant:?}: {}", shown(&outcome)));
-                return None;
             }
-            Some((outcome.seed, broken.invariant))
+            is_meant
         });
-        (mutant, first)
-    });
-    let found: Vec<_> = found.collect();
-    println!("found by: {found:#?}");
-    let unfound: Vec<Mutant> = found.iter().filter(|(_, first)| first.is_none()).map(|(mutant, _)| *mutant).collect();
+        match seed {
+            Some(seed) => found.push(format!("{name}{seed}")),
+            None => unfound.push(mutant),
+        }
+    }
+    println!("found by:\n{}", found.join("\n"));
     assert!(unfound.is_empty(), "not found within {MUTANT_SEEDS} seeds: {unfound:?}; found instead: {others:#?}");
+    if only.is_none() && std::env::var_os("STOCKMESH_WRITE_SEEDS").is_some() {
+        let header = known.lines().filter(|line| line.starts_with('#')).map(str::to_owned);
+        std::fs::write(MUTANT_SEEDS_FILE, header.chain(found).collect::<Vec<_>>().join("\n") + "\n").unwrap();
+    }
 }

@@ -81,7 +81,7 @@ fn world_of(case: &Case) -> World {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 96, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: crate::tests::cases(96), ..ProptestConfig::default() })]
 
     #[test]
     fn what_is_not_looked_at_is_not_cheaper(case in case()) {

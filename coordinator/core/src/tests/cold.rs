@@ -361,7 +361,7 @@ fn bytes(state: &State) -> Vec<SnapshotChunk> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 60, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: crate::tests::cases(60), ..ProptestConfig::default() })]
 
     /// The naive model is the same core without eviction.
     #[test]

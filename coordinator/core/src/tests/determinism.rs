@@ -16,7 +16,7 @@ fn bytes(state: &State) -> Vec<SnapshotChunk> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 150, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: crate::tests::cases(150), ..ProptestConfig::default() })]
 
     #[test]
     fn replicas_agree_to_the_byte(

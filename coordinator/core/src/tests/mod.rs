@@ -37,3 +37,8 @@ mod tax_changes;
 mod transfers;
 mod unsaved;
 pub(crate) mod world;
+
+/// Random cases of a slow property: `thorough` if `STOCKMESH_THOROUGH` is set, otherwise a fifth. Every run draws new cases.
+pub(crate) fn cases(thorough: u32) -> u32 {
+    if std::env::var_os("STOCKMESH_THOROUGH").is_some() { thorough } else { thorough / 5 }
+}

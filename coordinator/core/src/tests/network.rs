@@ -403,7 +403,7 @@ impl Network {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 500, max_shrink_iters: 20_000, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: crate::tests::cases(500), max_shrink_iters: 20_000, ..ProptestConfig::default() })]
 
     #[test]
     fn no_unit_is_promised_twice_whatever_the_network_does(steps in prop::collection::vec(step(), 1..120)) {

@@ -227,7 +227,7 @@ fn act(world: &mut World, totals: &mut Totals, step: &Step) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 96, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: crate::tests::cases(96), ..ProptestConfig::default() })]
     #[test]
     fn every_history_keeps_the_invariants(steps in prop::collection::vec(step(), 1..60)) {
         let mut world = World::with(ITEMS, NODES);

@@ -25,6 +25,8 @@ use super::group::*;
 const ORDERS: usize = 400;
 const UNITS: i64 = 100;
 const RUNS: usize = 20;
+/// Runs of the short form: under one leader, with a killed leader, and with a stopped one.
+const QUICK_RUNS: [usize; 4] = [0, 2, 4, 9];
 
 /// Clients that share their connections, because the test stresses the group, not the number of sockets.
 fn clients(group: &Group) -> Vec<Cluster> {
@@ -109,7 +111,7 @@ async fn of_four_hundred_orders_for_a_hundred_units_exactly_a_hundred_are_promis
     let grants: Vec<(&str, i64)> = items.iter().map(|item| (item.as_str(), UNITS)).collect();
     stock(&group, &grants).await;
     let clients = Arc::new(clients(&group));
-    for (run, item) in items.iter().enumerate() {
+    for (run, item) in items.iter().enumerate().filter(|(run, _)| crate::is_thorough() || QUICK_RUNS.contains(run)) {
         let mut placing = Vec::with_capacity(ORDERS);
         for n in 0..ORDERS {
             let (clients, mut order) = (clients.clone(), order(&format!("{item}/{n}"), item, 1));

@@ -10,9 +10,9 @@
 //! - *Liveness*: when the faults end, calls are answered again, and all members have the same state. A group that only lacks processor time
 //!   keeps its leader.
 //!
-//! `cargo test -p stockmesh-coordinator --test all simulation::` runs 200 seeds. For more: `STOCKMESH_SEEDS=10000 cargo test --release -p
-//! stockmesh-coordinator --test all -- simulation::seeds --nocapture`, from seed `STOCKMESH_FIRST_SEED` on. A seed that failed is kept in
-//! [`FOUND`].
+//! `cargo test -p stockmesh-coordinator --test all simulation::` runs 40 seeds, or 200 with `STOCKMESH_THOROUGH=1`. For more:
+//! `STOCKMESH_SEEDS=10000 cargo test --release -p stockmesh-coordinator --test all -- simulation::seeds --nocapture`, from seed
+//! `STOCKMESH_FIRST_SEED` on. A seed that failed is kept in [`FOUND`].
 
 mod clients;
 mod disk;
@@ -36,6 +36,7 @@ use world::{Counts, Mutant, World};
 /// forever after a membership change took its number. 34: a clock jumped between two readings and was compared with too few others. 36: a clock
 /// jumped after it was checked, and then stamped a command.
 const FOUND: &[u64] = &[7, 9, 34, 36];
+const QUICK_SEEDS: u64 = 40;
 const FAULTY_STEPS: i64 = 1_200;
 const HEALING_STEPS: i64 = 600;
 
@@ -71,7 +72,7 @@ fn run(seed: u64, mutant: Mutant) -> (Counts, u64) {
 fn seeds() -> std::ops::Range<u64> {
     let number = |name: &str, default| std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default);
     let first = number("STOCKMESH_FIRST_SEED", 0);
-    first..first + number("STOCKMESH_SEEDS", 200)
+    first..first + number("STOCKMESH_SEEDS", if crate::is_thorough() { 200 } else { QUICK_SEEDS })
 }
 
 #[test]
@@ -106,7 +107,7 @@ fn seeds_hold_every_guarantee() {
     println!("{count} seeds, {:.0} a minute: {total:?}", count as f64 / minutes);
     failed.sort_unstable();
     assert!(failed.is_empty(), "{} seeds failed: {:?}", failed.len(), &failed[..failed.len().min(50)]);
-    if seeds.end - seeds.start >= 100 {
+    if count >= QUICK_SEEDS {
         total.were_tried();
     }
 }

@@ -106,11 +106,14 @@ impl Counts {
             (self.wiped, 20, "lost disks"),
             (self.refused_disks, 20, "lost disks refused"),
         ];
+        let is_short = self.runs < 100;
         for (found, least, what) in least {
-            assert!(found >= least, "{found} {what}: too few to try anything");
+            assert!(found >= if is_short { least / 10 } else { least }, "{found} {what}: too few to try anything");
         }
-        assert!(self.idle * 100 <= self.runs, "{} of {} runs achieved next to nothing", self.idle, self.runs);
-        assert!(self.excused * 20 < self.placed, "{} of {} orders excused: too many", self.excused, self.placed);
+        let most_idle = if is_short { 2 } else { self.runs / 100 };
+        assert!(self.idle <= most_idle, "{} of {} runs achieved next to nothing", self.idle, self.runs);
+        let one_in = if is_short { 10 } else { 20 };
+        assert!(self.excused * one_in < self.placed, "{} of {} orders excused: too many", self.excused, self.placed);
     }
 }
 

@@ -75,7 +75,7 @@ fn nodes_of(takes: &[Take]) -> usize {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2_000))]
+    #![proptest_config(ProptestConfig::with_cases(crate::tests::cases(2_000)))]
 
     #[test]
     fn the_line_lies_under_the_price(rates in prop::collection::vec(rate(), 1..4), heaviest in 1i128..6_000) {

@@ -96,7 +96,7 @@ pub(super) fn check_takes(problem: &Problem, answer: &Answer) -> Result<(), Test
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(4_000))]
+    #![proptest_config(ProptestConfig::with_cases(crate::tests::cases(4_000)))]
 
     #[test]
     fn the_exact_search_finds_what_enumeration_finds(problem in problem(3, 4, 4)) {
@@ -118,7 +118,7 @@ fn priced(problem: &Problem) -> Option<Answer> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(3_000))]
+    #![proptest_config(ProptestConfig::with_cases(crate::tests::cases(3_000)))]
 
     #[test]
     fn the_search_by_prices_finds_what_the_exact_search_finds(problem in problem(5, 7, 5)) {
@@ -151,7 +151,7 @@ fn orders_of_twelve_lines_over_fifty_nodes_are_proven() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(400))]
+    #![proptest_config(ProptestConfig::with_cases(crate::tests::cases(400)))]
 
     #[test]
     fn larger_problems_are_feasible_and_bounded(problem in problem(30, 40, 60)) {

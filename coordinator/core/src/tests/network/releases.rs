@@ -47,7 +47,7 @@ fn act(network: &mut Network, steps: &[(Step, i64)], check: bool) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 400, max_shrink_iters: 20_000, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: crate::tests::cases(400), max_shrink_iters: 20_000, ..ProptestConfig::default() })]
 
     #[test]
     fn no_unit_is_promised_twice_before_and_after_its_release(steps in steps(1)) {
