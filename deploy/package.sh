@@ -33,6 +33,8 @@ for program in "${programs[@]}"; do
         "$built/$program" completions "${shell%%:*}" > "$root/${shell#*:}"
     done
 done
+# Debian sorts 0.3.0~dev before 0.3.0, but 0.3.0-dev after it.
+version="${version/-/\~}"
 
 for service in "${services[@]}"; do
     install -D -m 644 "config/$service.toml" "$root/etc/stockmesh/$service.toml"
