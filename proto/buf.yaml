@@ -2,6 +2,7 @@ version: v2
 modules:
   - path: .
     includes: [stockmesh]
+  - path: office
 lint:
   use: [STANDARD]
   # A preview takes the very request that it previews.

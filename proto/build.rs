@@ -1,5 +1,7 @@
 //! Compiles the `.proto` files with protox (pure Rust: no protoc on the machine).
 
+#[path = "build/files.rs"]
+mod files;
 #[path = "build/services.rs"]
 mod services;
 
@@ -47,26 +49,12 @@ const JSON: &[&str] = &[
     "OpenException",
 ];
 
-/// Every `.proto` file of a folder, in the order of their names.
-fn protos(folder: &Path, found: &mut Vec<PathBuf>) -> std::io::Result<()> {
-    let mut entries = std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<std::io::Result<Vec<_>>>()?;
-    entries.sort();
-    for path in entries {
-        if path.is_dir() {
-            protos(&path, found)?;
-        } else if path.extension().is_some_and(|ending| ending == "proto") {
-            found.push(path);
-        }
-    }
-    Ok(())
-}
-
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=stockmesh");
     println!("cargo:rerun-if-changed=build.rs");
     println!("cargo:rerun-if-changed=build");
     let mut files = Vec::new();
-    protos(Path::new("stockmesh"), &mut files)?;
+    files::protos(Path::new("stockmesh"), &mut files)?;
     let mut compiler = protox::Compiler::new(["."])?;
     compiler.include_imports(true).include_source_info(true).open_files(files)?;
     let out = PathBuf::from(std::env::var("OUT_DIR")?);
@@ -83,13 +71,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         ".stockmesh.raft.v1.SendRequest.messages",
         ".stockmesh.raft.v1.SendSnapshotRequest.data",
     ]);
-    // Services need tonic, messages only prost: the cores take the package without its grpc feature.
-    let grpc_only = "#[cfg(feature = \"grpc\")]";
-    let streaming = tonic_prost_build::configure()
-        .codec_path("crate::streams::Messages")
-        .client_mod_attribute(".", grpc_only)
-        .server_mod_attribute(".", grpc_only);
-    config.service_generator(Box::new(services::Services { streaming: streaming.service_generator() }));
+    config.service_generator(Box::new(services::Services::new("crate::streams::Messages")));
     config.compile_fds(compiler.file_descriptor_set())?;
     Ok(())
 }

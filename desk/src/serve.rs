@@ -12,6 +12,7 @@ use stockmesh_service::{Cluster, Dialer, Security};
 use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
+use crate::api;
 use crate::capability::{CAPABILITIES, Desk};
 use crate::config::Config;
 use crate::copy::{Changes, Ended, Retiring, is_copy, meet, stand_by, taken_over_note};
@@ -103,6 +104,7 @@ pub enum ServeError {
 /// # Errors
 /// See [`ServeError`].
 pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
+    api::add_office_methods();
     let dir = &config.data_dir;
     if let Some(why) = taken_over_note(dir) {
         return Err(ServeError::TakenOver { dir: dir.clone(), why: why.trim().to_owned() });
@@ -210,7 +212,7 @@ async fn serve_desk(config: Config, security: Security) -> Result<(), ServeError
     );
 
     let mut going_down = stopping.clone();
-    let names = services_of(&["stockmesh.desk.v1", "stockmesh.feed.v1"]);
+    let names = services_of(&[&api::PACKAGES[..], &["stockmesh.feed.v1"]].concat());
     let mut faulty = false;
     let ended = {
         let serving = serve(options, listener, routes.routes(), &names, async move {

@@ -11,7 +11,20 @@ use prost_build::{Comments, Method, Service, ServiceGenerator};
 /// Writes the code of each service.
 pub struct Services {
     /// For services with streams.
-    pub streaming: Box<dyn ServiceGenerator>,
+    streaming: Box<dyn ServiceGenerator>,
+}
+
+impl Services {
+    /// `codec` is the path by which the package reaches the codec of streams. The package also needs `crate::rpc` and a feature `grpc`.
+    pub fn new(codec: &str) -> Self {
+        // Services need tonic, messages only prost: the cores take a package without its grpc feature.
+        let grpc_only = "#[cfg(feature = \"grpc\")]";
+        let streaming = tonic_prost_build::configure()
+            .codec_path(codec)
+            .client_mod_attribute(".", grpc_only)
+            .server_mod_attribute(".", grpc_only);
+        Self { streaming: streaming.service_generator() }
+    }
 }
 
 impl ServiceGenerator for Services {

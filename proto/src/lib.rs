@@ -13,6 +13,8 @@
 //!   stockmesh/raft/v1     the log's commands, replica transport
 //! ```
 //!
+//! New files that only the desk uses go to `office/`, a package of its own: an edit here rebuilds every service.
+//!
 //! [`convert`] turns wire values into those of `stockmesh-types`, and names the field of any invalid value. [`entry`] makes and checks feed entries.
 //! [`address`] formats postal addresses for paper, [`prices`] adds taxes to prices and charges, and [`tax_rates`] finds their rates.
 
@@ -24,7 +26,7 @@ pub mod prices;
 #[cfg(feature = "grpc")]
 pub mod rpc;
 #[cfg(feature = "grpc")]
-mod streams;
+pub mod streams;
 pub mod tax_rates;
 
 /// Identities, money, orders.

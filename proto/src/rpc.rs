@@ -86,12 +86,12 @@ impl Decoder for Encoded {
 }
 
 /// Connects to `http://host:port`.
-pub(crate) async fn connect(address: String) -> Result<Channel, Error> {
+pub async fn connect(address: String) -> Result<Channel, Error> {
     Endpoint::from_shared(address)?.connect().await
 }
 
 /// Calls the method at `path`.
-pub(crate) fn call<'a, Q, A>(client: &'a mut Grpc<Channel>, path: &'static str, request: Request<Q>) -> Answer<'a, A>
+pub fn call<'a, Q, A>(client: &'a mut Grpc<Channel>, path: &'static str, request: Request<Q>) -> Answer<'a, A>
 where
     Q: Message,
     A: Message + Default + 'static,
@@ -114,13 +114,13 @@ fn exchange<'a>(client: &'a mut Grpc<Channel>, path: &'static str, request: Requ
 }
 
 /// Decodes a request.
-pub(crate) fn read<Q: Message + Default>(request: Request<Bytes>) -> Result<Request<Q>, Status> {
+pub fn read<Q: Message + Default>(request: Request<Bytes>) -> Result<Request<Q>, Status> {
     let (metadata, extensions, message) = request.into_parts();
     Ok(Request::from_parts(metadata, extensions, decoded(&message)?))
 }
 
 /// Encodes an answer.
-pub(crate) fn written<A: Message>(answer: Result<Response<A>, Status>) -> Result<Response<Bytes>, Status> {
+pub fn written<A: Message>(answer: Result<Response<A>, Status>) -> Result<Response<Bytes>, Status> {
     let (metadata, message, extensions) = answer?.into_parts();
     Ok(Response::from_parts(metadata, Bytes::from(message.encode_to_vec()), extensions))
 }
@@ -130,7 +130,7 @@ fn decoded<M: Message + Default>(message: &[u8]) -> Result<M, Status> {
 }
 
 /// Answers a request with a method. `None` means that the service has no method of that name.
-pub(crate) fn answer(
+pub fn answer(
     limits: Limits,
     method: Option<Method>,
     request: http::Request<Body>,

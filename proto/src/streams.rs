@@ -10,7 +10,7 @@ use tonic::Status;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 
 /// Sends messages of type `S`, and receives messages of type `R`.
-pub(crate) struct Messages<S, R>(PhantomData<fn(S) -> R>);
+pub struct Messages<S, R>(PhantomData<fn(S) -> R>);
 
 impl<S, R> Default for Messages<S, R> {
     fn default() -> Self {

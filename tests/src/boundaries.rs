@@ -170,3 +170,14 @@ fn the_contract_and_the_libraries_know_no_service() {
         );
     }
 }
+
+#[test]
+fn an_edit_of_the_office_protos_rebuilds_no_other_service() {
+    let may = |path: &str| ["desk/", "sim/", "tests/"].iter().any(|top| path.starts_with(top));
+    for manifest in files().iter().filter(|path| path.ends_with("/Cargo.toml") && !may(path)) {
+        assert!(
+            !dependencies(manifest).iter().any(|name| name == "stockmesh-office-proto"),
+            "{manifest} depends on proto/office/, which is the desk's: messages that others need go to proto/stockmesh/."
+        );
+    }
+}

@@ -46,6 +46,7 @@ use std::pin::Pin;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
+use stockmesh_service::call::{CallArgs, Program};
 use stockmesh_service::certs::CertsArgs;
 use stockmesh_service::output::OutputFormat;
 // Every verb of this command line names it so.
@@ -151,6 +152,8 @@ enum Command {
     /// The coordinator group itself
     #[command(subcommand)]
     Cluster(status::ClusterCommand),
+    /// Call any method by its name; without a name, list the methods
+    Call(CallArgs),
     /// Certificates for development
     Certs(CertsArgs),
     /// Print completions for a shell
@@ -175,6 +178,9 @@ fn run(client: ClientArgs, command: Command) -> Result<(), CliError> {
         // A file of this machine: nobody is asked, and no certificate is needed.
         Command::Cluster(status::ClusterCommand::VerifyBackup { file }) => return backup::check(output, &file),
         Command::Cluster(status::ClusterCommand::Restore(args)) => return restore::run(output, args),
+        Command::Call(args) => {
+            return args.run(&Program::new(Args::command(), &["stockmesh.coordinator.v1"]), &call, addresses);
+        }
         Command::Certs(args) => return args.run(&mut std::io::stdout()).map_err(CliError::usage),
         Command::Completions(shell) => {
             shell.print(Args::command());
@@ -222,7 +228,7 @@ fn run(client: ClientArgs, command: Command) -> Result<(), CliError> {
         Command::Rights(command) => Box::pin(status::run_rights(&asking, command)),
         Command::Cluster(command) => Box::pin(status::run_cluster(&asking, command)),
         // Done above.
-        Command::Serve(_) | Command::Certs(_) | Command::Completions(_) => return Ok(()),
+        Command::Serve(_) | Command::Call(_) | Command::Certs(_) | Command::Completions(_) => return Ok(()),
     };
     wait(work)
 }

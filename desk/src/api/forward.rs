@@ -10,13 +10,11 @@ use bytes::Bytes;
 use stockmesh_proto::desk::v1::desk_service_server::DeskServiceServer;
 use stockmesh_proto::rpc::Encoded;
 use stockmesh_service::access::judge;
+use stockmesh_service::client::untyped;
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::status::to_status;
 use stockmesh_service::{Caller, Cluster, Dialer, MAX_MESSAGE_BYTES};
 use stockmesh_types::{Reason, Reject};
-use tonic::body::Body;
-use tonic::client::{Grpc, GrpcService};
-use tonic::codegen::StdError;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::service::{Routes, RoutesBuilder};
 use tonic::{Request, Response, Status};
@@ -34,22 +32,6 @@ pub struct Services {
     desk: Arc<Desk>,
     finance: Cluster,
     own: Routes,
-}
-
-/// Calls a method that takes one request and gives one answer.
-async fn unary<T>(service: T, path: PathAndQuery, request: Request<Bytes>) -> Result<Response<Bytes>, Status>
-where
-    T: GrpcService<Body>,
-    T::ResponseBody: tonic::codegen::Body + Send + 'static,
-    <T::ResponseBody as tonic::codegen::Body>::Error: Into<StdError>,
-{
-    let mut client =
-        Grpc::new(service).max_decoding_message_size(MAX_MESSAGE_BYTES).max_encoding_message_size(MAX_MESSAGE_BYTES);
-    client.ready().await.map_err(|error| {
-        let error: StdError = error.into();
-        Status::unavailable(error.to_string())
-    })?;
-    client.unary(request, path, Encoded).await
 }
 
 impl Services {
@@ -73,7 +55,10 @@ impl Services {
         let asked = |channel| {
             let request = self.desk.asked_by(credentials, request.clone());
             let to = to.clone();
-            async move { unary(channel, to, request.map_err(|reject| to_status(&reject))?).await }
+            async move {
+                let request = request.map_err(|reject| to_status(&reject))?;
+                untyped(channel, MAX_MESSAGE_BYTES).await?.unary(request, to, Encoded).await
+            }
         };
         match package.as_str() {
             "coordinator" => self.desk.coordinator.call(asked).await,
@@ -98,7 +83,7 @@ impl Services {
         request.extensions_mut().insert(site);
         request.extensions_mut().insert::<Arc<Caller>>(Arc::clone(&credentials.caller));
         request.extensions_mut().insert(Arc::new(credentials.clone()));
-        unary(self.own.clone(), to, request).await.map(Response::into_inner)
+        untyped(self.own.clone(), MAX_MESSAGE_BYTES).await?.unary(request, to, Encoded).await.map(Response::into_inner)
     }
 }
 

@@ -7,6 +7,8 @@
 //!
 //! The rules of JSON are in `stockmesh_desk_core::api`. Must not know: the methods' behaviour.
 
+#[cfg(test)]
+mod access_tests;
 mod call;
 mod forward;
 mod keys;
@@ -19,7 +21,7 @@ use axum::extract::FromRef;
 use axum::routing::{any, get};
 use prost::Message;
 use stockmesh_desk_core::api::{Contract, decode, write};
-use stockmesh_service::access::is_offered_by_desk;
+use stockmesh_service::access::{add_descriptors, descriptor_sets, is_offered_by_desk};
 use tonic::service::RoutesBuilder;
 
 use crate::capability::{Capability, Desk};
@@ -30,9 +32,18 @@ pub use forward::Services;
 /// The capability.
 pub struct Api;
 
+/// Proto packages of the desk's own methods.
+pub(crate) const PACKAGES: [&str; 2] = ["stockmesh.desk.v1", "stockmesh.office.v1"];
+
+/// Makes the methods of `proto/office/` known to the access table, to reflection and to `call`. Until then nobody may call them.
+pub(crate) fn add_office_methods() {
+    add_descriptors(stockmesh_office_proto::FILE_DESCRIPTOR_SET);
+}
+
 /// Methods that are offered.
 static CONTRACT: LazyLock<Contract> = LazyLock::new(|| {
-    let contract = Contract::read(stockmesh_proto::FILE_DESCRIPTOR_SET, is_offered_by_desk);
+    add_office_methods();
+    let contract = Contract::read(&descriptor_sets().concat(), is_offered_by_desk);
     contract.expect("the descriptors are those of this build")
 });
 
@@ -95,7 +106,8 @@ mod tests {
     #[test]
     fn every_method_for_people_is_offered_under_a_name_of_its_own() {
         let contract = &*CONTRACT;
-        let served = ["stockmesh.coordinator.v1.", "stockmesh.finance.v1.", "stockmesh.desk.v1."];
+        let served =
+            ["stockmesh.coordinator.v1.", "stockmesh.finance.v1.", "stockmesh.desk.v1.", "stockmesh.office.v1."];
         let offered: BTreeSet<String> = contract.methods().map(|(_, method)| Contract::path(method).0).collect();
         let expected = methods().map(|(service, method, _)| format!("{service}/{method}"));
         let streams = ["PlaceOrders", "WatchAvailability", "Export", "Backup", "GetChanges"];
@@ -108,5 +120,14 @@ mod tests {
         for address in ADDRESSES {
             assert!(contract.method(address.method).is_some(), "{} is not offered", address.path);
         }
+    }
+
+    #[test]
+    fn office_methods_stand_in_the_openapi_document_with_the_messages_that_they_import() {
+        let document = stockmesh_desk_core::api::document(&CONTRACT, "1");
+        let list = &document["paths"]["/v1/ApprovalService/ListApprovals"]["post"];
+        assert_eq!(list["summary"], "Lists approvals of all kinds, newest first");
+        let amount = &document["components"]["schemas"]["Approval"]["properties"]["amount"];
+        assert_eq!(amount["$ref"], "#/components/schemas/Money");
     }
 }

@@ -3,7 +3,7 @@
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
-use stockmesh_desk_core::api::{ADDRESSES, Contract, MessageDescriptor, Method, describe, document as openapi};
+use stockmesh_desk_core::api::{ADDRESSES, Contract, MessageDescriptor, Method, document as openapi};
 use stockmesh_service::access::{Access, access_of};
 use stockmesh_types::{Reason, Reject};
 
@@ -92,7 +92,7 @@ pub async fn method(Path((service, method)): Path<(String, String)>) -> Response
 }
 
 fn fields(message: &MessageDescriptor) -> Markup {
-    let rows = describe(&CONTRACT, message);
+    let rows = CONTRACT.describe(message);
     html! {
         p { (CONTRACT.comment(message.parent_file().name(), message.path())) }
         @if rows.is_empty() { p { "It has no fields." } }

@@ -25,13 +25,14 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
 use stockmesh_service::TlsFiles;
+use stockmesh_service::call::{CallArgs, Program};
 use stockmesh_service::certs::CertsArgs;
 use stockmesh_service::output::OutputFormat;
 use stockmesh_service::program::{self, CallFlags, Completions, Failure, Places, Replaced, ServeFlags, Settings, exit};
 use stockmesh_types::{Principal, PrincipalKind};
 
 use crate::config::Config;
-use crate::serve;
+use crate::{api, serve};
 
 /// Stockmesh desk: customers, stories of orders, pages for people in offices
 #[derive(Parser, Debug)]
@@ -162,6 +163,8 @@ enum Command {
         #[arg(long)]
         hand_over: bool,
     },
+    /// Call any method by its name; without a name, list the methods
+    Call(CallArgs),
     /// Certificates for development
     Certs(CertsArgs),
     /// Print completions for a shell
@@ -187,6 +190,11 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Backup { file, data } => local::backup(&file, &data, output),
         Command::Restore { file, data } => local::restore(&file, &data, output),
         Command::Rebuild { data } => local::rebuild(&data, output),
+        Command::Call(args) => {
+            api::add_office_methods();
+            let program = Program::new(Cli::command(), &api::PACKAGES);
+            exit(args.run(&program, &common.call, vec![common.address]), output)
+        }
         Command::Certs(certs) => exit(certs.run(&mut std::io::stdout()).map_err(Failure::other), output),
         Command::Completions(shell) => {
             shell.print(Cli::command());

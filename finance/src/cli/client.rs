@@ -93,6 +93,7 @@ async fn call(command: Command, cluster: Cluster, output: OutputFormat) -> Resul
         | Command::Restore(_)
         | Command::Verify { .. }
         | Command::Query { .. }
+        | Command::Call(_)
         | Command::Certs(_)
         | Command::Completions(_) => {}
     }

@@ -35,6 +35,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
 use stockmesh_service::TlsFiles;
+use stockmesh_service::call::{CallArgs, Program};
 use stockmesh_service::certs::CertsArgs;
 use stockmesh_service::output::OutputFormat;
 use stockmesh_service::program::{
@@ -269,6 +270,8 @@ enum Command {
         #[arg(long, value_name = "FILE")]
         config: Option<PathBuf>,
     },
+    /// Call any method by its name; without a name, list the methods
+    Call(CallArgs),
     /// Certificates for development
     Certs(CertsArgs),
     /// Print completions for a shell
@@ -415,6 +418,10 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
                 |failure| failure.report(output),
                 |path| query::query(path.as_deref(), name.as_deref(), sql.as_deref(), output),
             )
+        }
+        Command::Call(args) => {
+            let program = Program::new(Cli::command(), &["stockmesh.finance.v1"]);
+            exit(args.run(&program, &common.call, vec![common.address]), output)
         }
         Command::Certs(certs) => exit(certs.run(&mut std::io::stdout()).map_err(Failure::other), output),
         Command::Completions(shell) => {

@@ -14,6 +14,9 @@ use std::time::Duration;
 
 use hyper_util::client::legacy::connect::HttpConnector;
 use tokio::time::Instant;
+use tonic::body::Body;
+use tonic::client::{Grpc, GrpcService};
+use tonic::codegen::StdError;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Response, Status};
 
@@ -388,6 +391,20 @@ fn tells(failure: &Status) -> u8 {
         Some(_) => 2,
         None => 0,
     }
+}
+
+/// Creates a client for one call of a method that is known by its path only.
+///
+/// # Errors
+/// `UNAVAILABLE`.
+pub async fn untyped<T: GrpcService<Body>>(service: T, max_answer_bytes: usize) -> Result<Grpc<T>, Status> {
+    let mut client =
+        Grpc::new(service).max_decoding_message_size(max_answer_bytes).max_encoding_message_size(MAX_MESSAGE_BYTES);
+    client.ready().await.map_err(|error| {
+        let error: StdError = error.into();
+        Status::unavailable(error.to_string())
+    })?;
+    Ok(client)
 }
 
 /// Refuses an oversized request before it is sent. Sending it would break the connection, as if a replica were down.

@@ -5,7 +5,7 @@
 //! [`Reject`](stockmesh_types::Reject) passes through unchanged.
 //!
 //! ```text
-//!   cli.rs of a service ── program, config, output, page, files ── command lines and config files
+//!   cli.rs of a service ── program, call, config, output, files ── command lines and config files
 //!          │
 //!   shell of a service ─── server ── tls, traffic, access, status ── requests come in
 //!          │                      └─ metrics ───────────────────────── monitoring reads
@@ -19,6 +19,7 @@
 pub mod access;
 mod allocator;
 mod batching;
+pub mod call;
 pub mod certs;
 pub mod client;
 pub mod clock;

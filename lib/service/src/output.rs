@@ -2,6 +2,7 @@
 //!
 //! All output passes through this module, so that no terminal or spreadsheet interprets user-supplied text ([`crate::text`]).
 
+use std::borrow::Cow;
 use std::io::{IsTerminal, Write as _};
 use std::process::ExitCode;
 
@@ -144,22 +145,32 @@ fn page_json<T>(
 
 /// Prints a document. A file or pipe gets it unchanged; a terminal gets it with control characters made harmless.
 pub fn print_document(document: &str) {
+    write(&printable(document));
+}
+
+/// The text that [`print_document`] writes.
+pub(crate) fn printable(document: &str) -> Cow<'_, str> {
     if std::io::stdout().is_terminal() {
-        write(&text::lines(&document.replace("\r\n", "\n")));
+        Cow::Owned(text::lines(&document.replace("\r\n", "\n")).into_owned())
     } else {
-        write(document);
+        Cow::Borrowed(document)
     }
 }
 
 /// Writes to standard output. If the reader closes the pipe, like `head`, the command continues and its remaining output is dropped.
 pub fn write(text: &str) {
+    try_write(text);
+}
+
+/// As [`write()`]; returns whether the reader is still there.
+pub(crate) fn try_write(text: &str) -> bool {
     let mut out = std::io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
             eprintln!("error: standard output can't be written: {error}");
             std::process::exit(1);
         }
-        Ok(()) | Err(_) => {}
+        written => written.is_ok(),
     }
 }
 

@@ -86,7 +86,7 @@ impl Failure {
 /// # Errors
 /// The exit code.
 pub fn parse<C: clap::Parser>(args: impl IntoIterator<Item = OsString>) -> Result<C, ExitCode> {
-    C::try_parse_from(args).map_err(|error| {
+    C::try_parse_from(crate::call::separate_fields(C::command, args.into_iter().collect())).map_err(|error| {
         // Standard output or error may be closed: nobody to tell.
         let _ = error.print();
         ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(EXIT_USAGE))

@@ -19,8 +19,8 @@ use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
 
 use crate::MAX_FRAME_BYTES;
-use crate::access::AccessLayer;
 use crate::access::provider::TokenCheck;
+use crate::access::{AccessLayer, descriptor_sets};
 use crate::batching::Batched;
 use crate::metrics::{self, Monitoring};
 use crate::tls::{self, Security};
@@ -209,9 +209,10 @@ pub async fn serve(
 }
 
 fn reflection() -> tonic_reflection::server::Builder<'static> {
-    tonic_reflection::server::Builder::configure()
-        .register_encoded_file_descriptor_set(stockmesh_proto::FILE_DESCRIPTOR_SET)
-        .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
+    let sets = descriptor_sets().into_iter().chain([tonic_health::pb::FILE_DESCRIPTOR_SET]);
+    sets.fold(tonic_reflection::server::Builder::configure(), |builder, set| {
+        builder.register_encoded_file_descriptor_set(set)
+    })
 }
 
 async fn report(health: &HealthReporter, service_names: &[&str], status: ServingStatus) {

@@ -5,6 +5,7 @@
 //! Must not know: how a node works; verbs talk to it over its API.
 
 mod args;
+mod call;
 mod client;
 mod drawers;
 mod items;
@@ -29,6 +30,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
 use stockmesh_service::TlsFiles;
+use stockmesh_service::call::CallArgs;
 use stockmesh_service::certs::CertsArgs;
 use stockmesh_service::config::load_toml;
 use stockmesh_service::hint;
@@ -78,6 +80,13 @@ enum Verb {
     /// Recover a node whose store was restored, replaced, or is behind its marker
     #[command(subcommand)]
     Recovery(operate::RecoveryVerb),
+    /// Call any method by its name; without a name, list the methods
+    Call {
+        #[command(flatten)]
+        target: args::Target,
+        #[command(flatten)]
+        args: CallArgs,
+    },
     /// Certificates for development: make a CA, issue certificates
     Certs(CertsArgs),
     /// Print completions for a shell
@@ -273,6 +282,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
         Verb::Site(verb) => verb.run(&call),
         Verb::Store(verb) => verb.run(&call),
         Verb::Recovery(verb) => verb.run(&call),
+        Verb::Call { target, args } => call::run(target, &args, &call),
         Verb::Certs(args) => args.run(&mut std::io::stdout()).map_err(Failure::other),
         Verb::Completions(shell) => {
             shell.print(Cli::command());

@@ -5,13 +5,17 @@
 //!
 //! Must not know: callers, connections.
 
+mod describe;
 mod message;
 mod read;
+mod schema;
 mod write;
 
+pub use describe::{Described, describe};
 pub use message::{contract, decode, encode, set_text, text_of};
 pub use prost_reflect::{DescriptorPool, DynamicMessage as MessageType, MessageDescriptor, MethodDescriptor as Method};
 pub use read::read;
+pub use schema::{Schema, first_sentence};
 pub use write::{field_name, word, write, write_part};
 
 /// Fields written as strings because they exceed 2^53, the largest integer that every JSON reader keeps exactly.

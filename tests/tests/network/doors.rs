@@ -37,7 +37,7 @@ async fn health(channel: Channel, service: &str) -> Result<ServingStatus, tonic:
     Ok(HealthClient::new(channel).check(request).await?.into_inner().status())
 }
 
-async fn listed_services(channel: Channel) -> Vec<String> {
+pub async fn listed_services(channel: Channel) -> Vec<String> {
     let question = ServerReflectionRequest {
         host: String::new(),
         message_request: Some(MessageRequest::ListServices(String::new())),

@@ -2,7 +2,7 @@
 
 use stockmesh_proto::desk::v1::CreateAccountRequest;
 use stockmesh_proto::desk::v1::account_service_client::AccountServiceClient;
-use stockmesh_service::access::{Access, methods};
+use stockmesh_service::access::{Access, add_descriptors, methods};
 use stockmesh_service::certs::DevCa;
 use stockmesh_service::status::reason_of;
 use stockmesh_service::{Dialer, Security};
@@ -17,10 +17,11 @@ use crate::world::World;
 
 const PASSWORD: &str = "one-of-the-long-passwords";
 const FORM: &str = "content-type: application/x-www-form-urlencoded\r\n";
-const SERVICES: [(&str, ServiceKind); 3] = [
+const SERVICES: [(&str, ServiceKind); 4] = [
     ("stockmesh.coordinator.v1.", ServiceKind::Coordinator),
     ("stockmesh.finance.v1.", ServiceKind::Finance),
     ("stockmesh.desk.v1.", ServiceKind::Desk),
+    ("stockmesh.office.v1.", ServiceKind::Desk),
 ];
 
 /// Creates an account for a person, and signs them in. Returns the header with their cookie.
@@ -49,6 +50,7 @@ async fn is_refused(channel: &Channel, path: &str) -> bool {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn people_of_a_store_get_the_answers_of_the_table_by_pages_json_and_grpc() {
+    add_descriptors(stockmesh_office_proto::FILE_DESCRIPTOR_SET);
     let world = World::start_with_desk().await;
     let ca = DevCa::open(&world.network.dir().join("certificates")).unwrap();
     let addresses = world.network.addresses();

@@ -2,24 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use prost_reflect::prost::Message;
-use prost_reflect::prost_types::FileDescriptorSet;
-use prost_reflect::{DescriptorPool, EnumDescriptor, MessageDescriptor, MethodDescriptor};
+use prost_reflect::{EnumDescriptor, MessageDescriptor, MethodDescriptor};
+use stockmesh_json::{Described, Schema, describe};
 
 use super::addresses::Address;
 
 /// Packages whose methods are offered. When message names clash, the earlier package keeps the short name.
-const PACKAGES: [&str; 4] = ["common", "coordinator", "desk", "finance"];
-
-/// Comments of each file, by the path of the commented element.
-type Comments = BTreeMap<String, BTreeMap<Vec<i32>, String>>;
+const PACKAGES: [&str; 5] = ["common", "coordinator", "desk", "finance", "office"];
 
 /// Public methods and their messages.
 #[derive(Clone, Debug)]
 pub struct Contract {
-    pool: DescriptorPool,
+    schema: Schema,
     methods: BTreeMap<String, MethodDescriptor>,
-    comments: Comments,
 }
 
 /// Path of a method: `stockmesh.coordinator.v1.OrderService/GetOrder`.
@@ -35,21 +30,9 @@ impl Contract {
     /// Reads an encoded descriptor set; `None`: it is damaged. `is_offered` selects methods by path. Streaming methods are left out.
     #[must_use]
     pub fn read(descriptors: &[u8], is_offered: impl Fn(&str) -> bool) -> Option<Self> {
-        let mut set = FileDescriptorSet::decode(descriptors).ok()?;
-        let mut comments = Comments::new();
-        for file in &mut set.file {
-            // Kept once, as text: positions in files take a multiple of it.
-            let places = file.source_code_info.take().unwrap_or_default().location;
-            let told = places.into_iter().filter_map(|place| Some((place.path, one_line(&place.leading_comments?))));
-            comments.insert(file.name().to_owned(), told.collect());
-        }
-        let pool = DescriptorPool::from_file_descriptor_set(set).ok()?;
-        Some(Self::of(pool, comments, is_offered))
-    }
-
-    fn of(pool: DescriptorPool, comments: Comments, is_offered: impl Fn(&str) -> bool) -> Self {
+        let schema = Schema::read(descriptors)?;
         let mut methods = BTreeMap::new();
-        for service in pool.services().filter(|service| PACKAGES.contains(&package_of(service.full_name()))) {
+        for service in schema.pool().services().filter(|service| PACKAGES.contains(&package_of(service.full_name()))) {
             for method in service.methods() {
                 let streams = method.is_client_streaming() || method.is_server_streaming();
                 if !streams && is_offered(&path_of(&method)) {
@@ -57,7 +40,7 @@ impl Contract {
                 }
             }
         }
-        Self { pool, methods, comments }
+        Some(Self { schema, methods })
     }
 
     /// The method with a short name: `OrderService/GetOrder`.
@@ -80,13 +63,19 @@ impl Contract {
     /// A message by its full name.
     #[must_use]
     pub fn message(&self, full_name: &str) -> Option<MessageDescriptor> {
-        self.pool.get_message_by_name(full_name)
+        self.schema.pool().get_message_by_name(full_name)
     }
 
     /// The comment at a path of a file; empty: there is none.
     #[must_use]
     pub fn comment(&self, file: &str, path: &[i32]) -> &str {
-        self.comments.get(file).and_then(|of| of.get(path)).map(String::as_str).unwrap_or_default()
+        self.schema.comment(file, path)
+    }
+
+    /// Every field of a message, including the fields of nested messages.
+    #[must_use]
+    pub fn describe(&self, message: &MessageDescriptor) -> Vec<Described> {
+        describe(&self.schema, message)
     }
 
     /// Description of a readable address. A nested part of a response, such as the parcels of an order, has its own description.
@@ -119,16 +108,13 @@ impl Contract {
         let package = package_of(full_name);
         for earlier in PACKAGES.iter().take_while(|known| **known != package) {
             let other = format!("stockmesh.{earlier}.v1.{name}");
-            if self.pool.get_message_by_name(&other).is_some() || self.pool.get_enum_by_name(&other).is_some() {
+            if self.schema.pool().get_message_by_name(&other).is_some()
+                || self.schema.pool().get_enum_by_name(&other).is_some()
+            {
                 let (first, rest) = package.split_at(1.min(package.len()));
                 return format!("{}{rest}{name}", first.to_uppercase());
             }
         }
         name.to_owned()
     }
-}
-
-/// A comment without its line breaks.
-fn one_line(comment: &str) -> String {
-    comment.split_whitespace().collect::<Vec<_>>().join(" ")
 }

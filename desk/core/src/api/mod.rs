@@ -4,7 +4,7 @@
 //!   POST /v1/Service/Method ─┐                       ┌─ read ──▶ the request, encoded ──▶ its service
 //!   readable addresses ──────┴─▶ contract, addresses ┤
 //!                                                    └─ write ◀─ the answer, encoded
-//!   openapi, describe ◀── the same descriptors, with the comments of the protos
+//!   openapi ◀── the same descriptors, with the comments of the protos
 //! ```
 //!
 //! Messages use the JSON format of `stockmesh_json`.
@@ -12,13 +12,11 @@
 
 mod addresses;
 mod contract;
-mod describe;
 mod openapi;
 mod tags;
 
 pub use addresses::{ADDRESSES, Address, Found, PLAIN, find, request_of};
 pub use contract::Contract;
-pub use describe::{Described, describe};
 pub use openapi::document;
 pub use stockmesh_json::{MessageDescriptor, MessageType, Method, decode, read, set_text, text_of, write, write_part};
 pub use tags::{edited, has, tag};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind, MessageDescriptor, MethodDescriptor};
 use serde_json::{Map, Value, json};
-use stockmesh_json::{BEYOND_2_53, field_name, word};
+use stockmesh_json::{BEYOND_2_53, field_name, first_sentence, word};
 
 use super::addresses::{ADDRESSES, Address, PLAIN};
 use super::contract::Contract;
@@ -98,11 +98,6 @@ fn content(schema: &Value) -> Value {
     json!({ "application/json": { "schema": schema } })
 }
 
-/// First sentence of a comment.
-fn summary(comment: &str) -> &str {
-    comment.split_once(". ").map_or(comment, |(first, _)| first).trim_end_matches('.')
-}
-
 /// Headers that a request with a body may have.
 fn headers(address: &Address, method: &MethodDescriptor) -> Vec<Value> {
     let edits = address.version_field(&method.input()).map(|_| "IfMatch");
@@ -127,7 +122,7 @@ impl Writing<'_> {
         json!({
             "tags": [tag],
             "operationId": id,
-            "summary": summary(about),
+            "summary": first_sentence(about),
             "description": about,
             "parameters": parameters,
             "responses": {
@@ -164,7 +159,7 @@ impl Writing<'_> {
         let answer = self.part(&method.output(), address.answer);
         let mut operation = self.operation("shop", address.name, method, parameters, &answer);
         let about = self.contract.about(address, method);
-        operation["summary"] = summary(&about).into();
+        operation["summary"] = first_sentence(&about).into();
         operation["description"] = about.into();
         if address.has_body() {
             let body = match request.get_field_by_name(address.body) {
@@ -306,7 +301,7 @@ impl Writing<'_> {
                 json!({ "2XX": { "description": "Taken. Every other status, redirects included, is a failure." } });
             let post = json!({
                 "operationId": format!("event_{}", field.name()), "tags": ["shop"], "security": [],
-                "summary": summary(&about), "requestBody": { "content": content(&schema) }, "responses": taken,
+                "summary": first_sentence(&about), "requestBody": { "content": content(&schema) }, "responses": taken,
             });
             webhooks.insert(kind, json!({ "post": post }));
         }

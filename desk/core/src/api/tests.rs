@@ -194,7 +194,7 @@ fn the_document_refers_only_to_what_it_has_and_says_what_things_are() {
 #[test]
 fn a_page_describes_fields_within_fields() {
     let contract = contract();
-    let rows = describe(&contract, &contract.message(PLACE).unwrap());
+    let rows = contract.describe(&contract.message(PLACE).unwrap());
     let terms = rows.iter().find(|row| row.name == "payment_terms").unwrap();
     assert_eq!((terms.depth, terms.kind.as_str()), (1, "one of prepaid, on_shipment, on_account"));
     assert!(rows.iter().any(|row| row.name == "quantity" && row.depth == 2 && row.about.contains("Base units")));

@@ -38,10 +38,12 @@ use streams::Admission;
 
 pub use desk::{ask_for, carry_token, vouched};
 pub use refunds::{APPROVERS, DailyRefundLimitRow, LargeRefund, RefundLimitRow, RefundLimits};
-pub use table::{Access, Reach, access_of, is_offered_by_desk, known_path, methods, services_of};
+pub use table::{
+    Access, Reach, access_of, add_descriptors, descriptor_sets, is_offered_by_desk, known_path, methods, services_of,
+};
 
-/// Package of the desk's methods.
-const DESK: &str = "stockmesh.desk.";
+/// Packages of the desk's methods.
+const DESK: [&str; 2] = ["stockmesh.desk.", "stockmesh.office."];
 /// Maximum parsed certificates in the cache. Beyond that, all are parsed again.
 const MAX_READ: usize = 4096;
 
@@ -113,7 +115,8 @@ pub fn judge(path: &str, credentials: &Credentials) -> Result<Site, Reject> {
     let services = [PrincipalKind::Node, PrincipalKind::Coordinator, PrincipalKind::Finance, PrincipalKind::Desk];
     let access = access_of(path);
     // The desk has customers: a site's certificate must not open them.
-    let is_for_people = path.starts_with(DESK) && matches!(access, Some(Access::Roles(..)));
+    let is_for_people =
+        DESK.iter().any(|package| path.starts_with(package)) && matches!(access, Some(Access::Roles(..)));
     if caller.has_kind(&services) && !is_for_people {
         return Ok(Site::Everywhere);
     }

@@ -3,9 +3,11 @@
 //! The table is built from the options of each method in its `.proto` file (`proto/stockmesh/common/v1/access.proto`). A site role
 //! (`store-manager@store-1`) applies at that site only: the method's handler compares the site with the node of the request. A method's options may
 //! extend such a role to all nodes.
+//!
+//! A program with `.proto` files of its own adds their methods with [`add_descriptors`].
 
 use std::collections::HashMap;
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
 use prost::Message;
 use stockmesh_proto::FILE_DESCRIPTOR_SET;
@@ -100,6 +102,8 @@ mod described {
         pub callers: i32,
         #[prost(enumeration = "Reach", tag = "50102")]
         pub reach: i32,
+        #[prost(string, tag = "50105")]
+        pub caller_roles: String,
     }
 }
 
@@ -111,20 +115,26 @@ struct Row {
     by_desk: ByDesk,
 }
 
-/// Builds the rows. Nobody may call a method that has no recognised access options.
-fn rows() -> Vec<Row> {
-    let described::Files { files } = described::Files::decode(FILE_DESCRIPTOR_SET).unwrap_or_default();
-    let values = files.iter().flat_map(|file| &file.enums).flat_map(|of| &of.values);
+/// Reads a list of roles. It is leaked, because a table is built once and lives as long as the process.
+fn roles_of(words: &str) -> &'static [Role] {
+    words.split(' ').filter_map(Role::from_word).collect::<Vec<_>>().leak()
+}
+
+fn files_of(descriptors: &[u8]) -> Vec<described::File> {
+    described::Files::decode(descriptors).unwrap_or_default().files
+}
+
+/// Builds the rows of `files`; `shared` defines the groups of callers. Nobody may call a method that has no recognised access options.
+fn rows(files: &[described::File], shared: &[described::File]) -> Vec<Row> {
+    let values = shared.iter().flat_map(|file| &file.enums).flat_map(|of| &of.values);
     let of_callers: HashMap<&str, (&'static [Role], ByDesk)> = values
         .filter_map(|value| {
             let options = value.options.as_ref()?;
-            let roles: Vec<Role> = options.roles.split(' ').filter_map(Role::from_word).collect();
-            // Once, for as long as the process lives.
-            Some((value.name.as_str(), (&*roles.leak(), options.by_desk())))
+            Some((value.name.as_str(), (roles_of(&options.roles), options.by_desk())))
         })
         .collect();
     let mut rows = Vec::new();
-    for file in &files {
+    for file in files {
         for service in &file.services {
             let name = format!("{}.{}", file.package, service.name);
             for described::Method { name: method, options } in &service.methods {
@@ -137,7 +147,8 @@ fn rows() -> Vec<Row> {
                 let of = of_callers.get(options.callers().as_str_name()).copied();
                 let (roles, by_desk) = of.unwrap_or((&[], ByDesk::Unspecified));
                 let access = match options.callers() {
-                    Callers::Unspecified => continue,
+                    Callers::Unspecified if options.caller_roles.is_empty() => continue,
+                    Callers::Unspecified => Access::Roles(roles_of(&options.caller_roles), reach),
                     Callers::Everyone => Access::Everyone,
                     Callers::Services => Access::Services,
                     _ => Access::Roles(roles, reach),
@@ -146,21 +157,70 @@ fn rows() -> Vec<Row> {
             }
         }
     }
-    let of_all = OF_ALL_SERVERS.map(|(service, method)| Row {
+    rows
+}
+
+/// The rows of one descriptor set, with an index by path.
+struct Table {
+    rows: Vec<Row>,
+    by_path: HashMap<String, usize>,
+}
+
+impl Table {
+    fn new(rows: Vec<Row>) -> Self {
+        let paths = rows.iter().map(|row| format!("{}/{}", row.service, row.method));
+        Self { by_path: paths.zip(0..).collect(), rows }
+    }
+}
+
+static SHARED: LazyLock<Table> = LazyLock::new(|| {
+    let files = files_of(FILE_DESCRIPTOR_SET);
+    let mut rows = rows(&files, &files);
+    rows.extend(OF_ALL_SERVERS.map(|(service, method)| Row {
         service: service.to_owned(),
         method: method.to_owned(),
         access: Access::Everyone,
         by_desk: ByDesk::Unspecified,
-    });
-    rows.extend(of_all);
-    rows
+    }));
+    Table::new(rows)
+});
+
+/// The program's own descriptor set, and its table once that was needed.
+static ADDED: OnceLock<(&'static [u8], OnceLock<Table>)> = OnceLock::new();
+
+/// Adds a program's own files to the contract of this process: to the access table, to reflection and to `call`. The set holds no imported files.
+/// Nothing is decoded until it is needed, and a repeat changes nothing.
+///
+/// # Panics
+/// When another set was added before.
+pub fn add_descriptors(descriptors: &'static [u8]) {
+    let (added, _) = ADDED.get_or_init(|| (descriptors, OnceLock::new()));
+    assert!(*added == descriptors, "a process adds one descriptor set");
 }
 
-static TABLE: LazyLock<Vec<Row>> = LazyLock::new(rows);
+/// The encoded descriptor sets of this process. Their concatenation is a descriptor set too.
+#[must_use]
+pub fn descriptor_sets() -> Vec<&'static [u8]> {
+    std::iter::once(FILE_DESCRIPTOR_SET).chain(ADDED.get().map(|(added, _)| *added)).collect()
+}
+
+fn tables() -> impl Iterator<Item = &'static Table> {
+    let added = ADDED
+        .get()
+        .into_iter()
+        .map(|(added, table)| table.get_or_init(|| Table::new(rows(&files_of(added), &files_of(FILE_DESCRIPTOR_SET)))));
+    std::iter::once(&*SHARED).chain(added)
+}
+
+fn find(path: &str) -> Option<(&'static str, &'static Row)> {
+    tables().find_map(|table| table.by_path.get_key_value(path).map(|(known, at)| (known.as_str(), &table.rows[*at])))
+}
 
 /// Every method of the table, with the callers that it admits.
 pub fn methods() -> impl Iterator<Item = (&'static str, &'static str, Access)> {
-    TABLE.iter().map(|Row { service, method, access, by_desk: _ }| (service.as_str(), method.as_str(), *access))
+    tables()
+        .flat_map(|table| &table.rows)
+        .map(|Row { service, method, access, by_desk: _ }| (service.as_str(), method.as_str(), *access))
 }
 
 /// Full names of the services of these packages: `stockmesh.node.v1`.
@@ -174,15 +234,10 @@ pub fn services_of(packages: &[&str]) -> Vec<&'static str> {
     services
 }
 
-/// The table by path.
-static BY_PATH: LazyLock<HashMap<String, (Access, ByDesk)>> = LazyLock::new(|| {
-    TABLE.iter().map(|row| (format!("{}/{}", row.service, row.method), (row.access, row.by_desk))).collect()
-});
-
 /// Callers that a method admits, by its path `package.Service/Method`; `None`: the method is not in the table.
 #[must_use]
 pub fn access_of(path: &str) -> Option<Access> {
-    BY_PATH.get(path).map(|(access, _)| *access)
+    find(path).map(|(_, row)| row.access)
 }
 
 /// Whether people and systems may call a method through a desk, subject to their roles.
@@ -194,11 +249,11 @@ pub fn is_offered_by_desk(path: &str) -> bool {
 
 /// Whether a method is offered through a desk.
 pub(super) fn by_desk(path: &str) -> ByDesk {
-    BY_PATH.get(path).map_or(ByDesk::Never, |(_, by_desk)| *by_desk)
+    find(path).map_or(ByDesk::Never, |(_, row)| row.by_desk)
 }
 
 /// Returns the table's own copy of a method's path, if the method is in the table.
 #[must_use]
 pub fn known_path(path: &str) -> Option<&'static str> {
-    BY_PATH.get_key_value(path).map(|(known, _)| known.as_str())
+    find(path).map(|(known, _)| known)
 }

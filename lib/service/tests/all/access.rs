@@ -1,11 +1,7 @@
-//! Tests that every method has a row in the access table, and that roles decide who may call a method.
+//! Tests that roles decide who may call a method. The rules for all rows are tested in `desk/src/api/access_tests.rs`: only the desk has them all.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use prost::Message;
-use prost_types::field_descriptor_proto::Type;
-use prost_types::{DescriptorProto, FileDescriptorSet};
 use stockmesh_service::Caller;
 use stockmesh_service::access::{APPROVERS, Access, Reach, Site, access_of, judge, methods};
 use stockmesh_service::principal::Credentials;
@@ -15,29 +11,6 @@ fn person(roles: &[&str]) -> Credentials {
     let principals = vec![Principal { kind: PrincipalKind::User, id: "ann".to_owned() }];
     let roles = roles.iter().map(|role| RoleGrant::parse(role).expect(role)).collect();
     Credentials { caller: Arc::new(Caller { principals }), roles }
-}
-
-#[test]
-fn every_method_of_the_contract_stands_in_one_row() {
-    let described = prost_types::FileDescriptorSet::decode(stockmesh_proto::FILE_DESCRIPTOR_SET).unwrap();
-    let mut contract = BTreeSet::new();
-    for file in &described.file {
-        for service in &file.service {
-            for method in &service.method {
-                contract.insert(format!("{}.{}/{}", file.package(), service.name(), method.name()));
-            }
-        }
-    }
-    let rows: Vec<_> = methods().map(|(service, method, _)| format!("{service}/{method}")).collect();
-    let table: BTreeSet<_> = rows.iter().filter(|path| path.starts_with("stockmesh.")).cloned().collect();
-    let missing: Vec<_> = contract.difference(&table).collect();
-    assert!(
-        missing.is_empty(),
-        "say in the options of each who may call it (proto/stockmesh/common/v1/access.proto): {missing:#?}"
-    );
-    let gone: Vec<_> = table.difference(&contract).collect();
-    assert!(gone.is_empty(), "the table names methods that are not in the contract: {gone:#?}");
-    assert_eq!(rows.len(), rows.iter().collect::<BTreeSet<_>>().len(), "a method stands in two rows");
 }
 
 #[test]
@@ -52,62 +25,6 @@ fn every_word_of_the_callers_is_a_role() {
     assert!(quoted.len() > 20 && wrong.is_empty(), "{wrong:?}");
     let approvers = access_of("stockmesh.coordinator.v1.RefundService/ApproveRefund");
     assert_eq!(approvers, Some(Access::Roles(APPROVERS, Reach::NoSite)), "the limits name the same people");
-}
-
-/// Every message of the contract by its full name, as fields name them.
-fn messages(described: &FileDescriptorSet) -> BTreeMap<String, &DescriptorProto> {
-    let of_file = |file: &prost_types::FileDescriptorProto| format!(".{}", file.package());
-    let all =
-        described.file.iter().flat_map(|file| file.message_type.iter().map(move |message| (of_file(file), message)));
-    all.map(|(package, message)| (format!("{package}.{}", message.name()), message)).collect()
-}
-
-/// Finds the first field that names a node, in a message or its nested messages.
-fn names_node(
-    messages: &BTreeMap<String, &DescriptorProto>,
-    message: &str,
-    seen: &mut BTreeSet<String>,
-) -> Option<String> {
-    if !seen.insert(message.to_owned()) {
-        return None;
-    }
-    messages.get(message)?.field.iter().find_map(|field| {
-        let name = field.name();
-        let named = ["node", "nodes"].iter().any(|word| name.rsplit('_').next() == Some(*word));
-        match field.r#type() {
-            Type::String if named => Some(name.to_owned()),
-            Type::Message => {
-                let within = names_node(messages, field.type_name(), seen)?;
-                Some(format!("{name}.{within}"))
-            }
-            _ => None,
-        }
-    })
-}
-
-#[test]
-fn a_row_says_whether_a_role_of_one_site_counts_at_another() {
-    let described = FileDescriptorSet::decode(stockmesh_proto::FILE_DESCRIPTOR_SET).unwrap();
-    let messages = messages(&described);
-    for file in &described.file {
-        for (service, method) in file.service.iter().flat_map(|one| one.method.iter().map(move |method| (one, method)))
-        {
-            let path = format!("{}.{}/{}", file.package(), service.name(), method.name());
-            let Some(Access::Roles(roles, reach)) = access_of(&path) else { continue };
-            if !roles.iter().any(|role| role.is_of_a_site()) {
-                continue;
-            }
-            let named = names_node(&messages, method.input_type(), &mut BTreeSet::new());
-            match reach {
-                Reach::NoSite => assert_eq!(
-                    named, None,
-                    "{path} names a node: say with the option `reach` whether a role of another site may call it"
-                ),
-                Reach::EverySite => assert!(named.is_some(), "{path} names no node: its row says that it does"),
-                Reach::OwnSite => {}
-            }
-        }
-    }
 }
 
 #[test]
@@ -188,16 +105,6 @@ fn services_pass_and_say_themselves_what_they_take() {
     judge("stockmesh.desk.v1.DeskService/GetDeskStatus", &service(PrincipalKind::Desk))
         .expect("a copy looks at its desk");
     judge("stockmesh.desk.v1.SiteService/FetchRecipients", &node).expect("a site fetches names for its own orders");
-}
-
-#[test]
-fn an_auditor_reads_everything_and_changes_nothing() {
-    let reads = |method: &str| ["Get", "List", "Read", "Export"].iter().any(|verb| method.starts_with(verb));
-    for (service, method, access) in methods() {
-        if let Access::Roles(roles, _) = access {
-            assert!(roles.contains(&Role::Auditor) || !reads(method), "an auditor can't call {service}/{method}");
-        }
-    }
 }
 
 #[test]

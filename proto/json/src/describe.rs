@@ -1,9 +1,8 @@
-//! Prose descriptions of messages, for a method's reference page.
+//! Prose descriptions of messages, for a method's reference page and its help on the command line.
 
 use prost_reflect::{FieldDescriptor, Kind, MessageDescriptor};
 
-use super::contract::Contract;
-use stockmesh_json::{field_name, word};
+use crate::{Schema, field_name, word};
 
 /// Maximum nesting depth of the messages shown.
 const DEEPEST: usize = 6;
@@ -23,26 +22,26 @@ pub struct Described {
 
 /// Describes every field of a message, including the fields of nested messages.
 #[must_use]
-pub fn describe(contract: &Contract, message: &MessageDescriptor) -> Vec<Described> {
+pub fn describe(schema: &Schema, message: &MessageDescriptor) -> Vec<Described> {
     let mut described = Vec::new();
-    add(contract, message, &mut vec![message.full_name().to_owned()], &mut described);
+    add(schema, message, &mut vec![message.full_name().to_owned()], &mut described);
     described
 }
 
-fn add(contract: &Contract, message: &MessageDescriptor, around: &mut Vec<String>, described: &mut Vec<Described>) {
+fn add(schema: &Schema, message: &MessageDescriptor, around: &mut Vec<String>, described: &mut Vec<Described>) {
     for field in message.fields() {
         described.push(Described {
             depth: around.len() - 1,
             name: field_name(&field),
             kind: kind(&field),
-            about: contract.comment(message.parent_file().name(), field.path()).to_owned(),
+            about: schema.comment(message.parent_file().name(), field.path()).to_owned(),
         });
         if let Kind::Message(inner) = field.kind()
             && around.len() < DEEPEST
             && !around.iter().any(|known| known == inner.full_name())
         {
             around.push(inner.full_name().to_owned());
-            add(contract, &inner, around, described);
+            add(schema, &inner, around, described);
             around.pop();
         }
     }
@@ -57,7 +56,7 @@ fn kind(field: &FieldDescriptor) -> String {
         Kind::Enum(of) => {
             let values = of.values().filter(|value| value.number() != 0);
             let words: Vec<_> = values.map(|value| word(&of, value.name())).collect();
-            (format!("one of {}", words.join(", ")), "names")
+            return format!("{} of {}", if field.is_list() { "list" } else { "one" }, words.join(", "));
         }
         _ => ("number".to_owned(), "numbers"),
     };
