@@ -1,52 +1,87 @@
 //! The desk: the service through which office staff and other systems use the network.
 //!
-//! Each feature is a capability: one folder, plus one line in [`capability`]. The shared code (the frame) gives each capability a database file for
-//! its tables, the network's facts, connections to other services, gRPC, pages and JSON.
+//! Each feature is a capability: one folder, plus two lines in this file. The package [`kit`] gives each capability a database file for its tables,
+//! the network's facts, settings, connections to other services, gRPC, pages and JSON.
 //!
-//! ```text
-//!   coordinator ── Pull ──▶ feeds ─┐                       ┌─ store (SQLite; cursor and effect in one transaction)
-//!   finance's archive ─ read ─────▶┤ writer (one thread) ──┤
-//!   people, systems ── gRPC, web ──┘   capabilities        └─ readers ──▶ pages, JSON, command line
-//! ```
-//!
-//! Reading order: [`config`], [`store`], [`writer`], [`capability`], [`feeds`], then the capabilities ([`orders`], [`customers`], [`sites`],
-//! [`people`], [`payments`], [`decisions`]), [`outbox`], [`copy`], [`web`], [`serve`], [`cli`]. Office pages: [`today`], [`close`], [`figures`].
-//! Customers get [`messages`], and see [`own_order`]. Parcels at carriers: [`shipping`]. Other systems connect to the network through [`api`],
-//! [`webhooks`], [`files`], [`partners`] and [`shops`], by way of [`http`].
+//! Read [`kit::Capability`] first, then the folders in the order of [`CAPABILITIES`].
 
-pub mod alerts;
-pub mod api;
-pub mod capability;
+mod alerts;
+mod api;
 pub mod cli;
-pub mod close;
-pub mod config;
-pub mod copy;
+mod close;
+mod customer_portal;
 pub mod customers;
-pub mod decisions;
-pub mod exchanges;
-pub mod feeds;
-pub mod figures;
-pub mod files;
-pub mod gift_cards;
-pub mod http;
-pub mod keys;
-pub mod messages;
-pub mod moving;
+mod data_migration;
+mod decisions;
+mod exchanges;
+mod figures;
+mod files;
+mod gift_cards;
+mod mail;
+mod messages;
+mod order_pages;
 pub mod orders;
-pub mod outbox;
-pub mod own_order;
-pub mod partners;
-pub mod payments;
-pub mod people;
+mod outbox;
+mod partners;
+mod payments;
+mod people;
+mod portal_pages;
 pub mod prices;
-pub mod readers;
-pub mod serve;
-pub mod shipping;
-pub mod shops;
-pub mod sites;
-mod status;
-pub mod store;
-pub mod today;
-pub mod web;
-pub mod webhooks;
-pub mod writer;
+mod shipping;
+mod shop_orders;
+mod shops;
+mod site_service;
+mod sites;
+pub mod stories;
+mod today;
+mod webhooks;
+
+/// Every capability. A folder may import only the folders before it, and `cli` may import all; `tests/src/boundaries.rs` checks that.
+///
+/// Migrations and facts are applied in this order too, so the tables that a capability reads are up to date.
+pub const CAPABILITIES: kit::Capabilities = &[
+    &people::People,
+    &outbox::Outbox,
+    &decisions::Decisions,
+    &api::Api,
+    &orders::Orders,
+    &webhooks::Webhooks,
+    &shipping::Shipping,
+    &customers::Customers,
+    &stories::OrderStories,
+    &files::Files,
+    &sites::Sites,
+    &gift_cards::GiftCards,
+    &mail::OutgoingMail,
+    &customer_portal::CustomerPortal,
+    &shop_orders::ShopOrders,
+    &payments::Payments,
+    &shops::Shops,
+    &prices::Prices,
+    &exchanges::Exchanges,
+    &messages::Messages,
+    &portal_pages::PortalPages,
+    &site_service::SiteApi,
+    &partners::Partners,
+    &alerts::Alerts,
+    &order_pages::OrderPages,
+    &close::Close,
+    &figures::Figures,
+    &today::Today,
+    &data_migration::DataMigration,
+];
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn capabilities_count_their_migrations_under_names_of_their_own() {
+        let mut names = BTreeSet::from(["frame", "copy"]);
+        for capability in CAPABILITIES {
+            assert!(names.insert(capability.name()), "{} is taken", capability.name());
+        }
+    }
+}

@@ -1,5 +1,5 @@
-//! Tests the allowed imports between packages. A core that knows a runtime, a store or a clock is no longer pure; services that know each other can
-//! no longer be upgraded one by one.
+//! Tests the allowed imports between packages, and between the desk's capabilities. A core that knows a runtime, a store or a clock is no longer
+//! pure; services that know each other can no longer be upgraded one by one; capabilities in a circle can't be read or removed one by one.
 
 use std::process::Command;
 
@@ -144,9 +144,9 @@ fn services_meet_only_in_the_contract() {
                 "{manifest} depends on {name}: nothing of the product imports the simulator or the tests."
             );
             let Some(own) = of else { continue };
-            let other = SERVICES
-                .iter()
-                .find(|(_, package)| *package != own.1 && (name == package || name == &format!("{package}-core")));
+            let other = SERVICES.iter().find(|(_, package)| {
+                *package != own.1 && ["", "-core", "-kit"].iter().any(|end| *name == format!("{package}{end}"))
+            });
             assert!(
                 other.is_none(),
                 "{manifest} depends on {name}: services meet in proto/ and lib/, never in each other."
@@ -180,4 +180,104 @@ fn an_edit_of_the_office_protos_rebuilds_no_other_service() {
             "{manifest} depends on proto/office/, which is the desk's: messages that others need go to proto/stockmesh/."
         );
     }
+}
+
+#[test]
+fn the_desks_kit_depends_on_nothing_but_libraries() {
+    let mut ours = dependencies("desk/kit/Cargo.toml");
+    assert!(ours.iter().any(|name| name == "stockmesh-service"), "{ours:?}");
+    ours.retain(|name| SERVICES.iter().any(|(_, package)| name.starts_with(package)));
+    assert!(
+        ours.is_empty(),
+        "the kit depends on {ours:?}, but must know no capability: let capabilities supply it through a method of `Capability`."
+    );
+}
+
+/// First segments of the paths that a text begins with: `a` of `a::b`; `a` and `c` of `{a::{b}, c}`.
+fn first_segments(text: &str) -> Vec<&str> {
+    let segment = |at: usize| {
+        let rest = text[at..].trim_start();
+        rest.split(|letter: char| !letter.is_alphanumeric() && !"_*".contains(letter)).next().unwrap_or_default()
+    };
+    if !text.starts_with('{') {
+        return vec![segment(0)];
+    }
+    let (mut depth, mut found) = (0, Vec::new());
+    for (at, letter) in text.char_indices() {
+        depth += i32::from(letter == '{') - i32::from(letter == '}');
+        match (depth, letter) {
+            (0, _) => break,
+            (1, '{' | ',') => found.push(segment(at + 1)),
+            _ => {}
+        }
+    }
+    found.retain(|segment| !segment.is_empty());
+    found
+}
+
+/// Items of the crate's root that a formatted source names, each with whether a test names it. `file` is relative to `src/`.
+fn root_items<'a>(file: &'a str, code: &'a str) -> Vec<(&'a str, bool)> {
+    let modules = file.trim_end_matches(".rs").trim_end_matches("/mod").split('/');
+    // Enclosing modules; inline ones with their indentation.
+    let mut modules: Vec<(&str, Option<usize>)> = modules.map(|name| (name, None)).collect();
+    let (mut found, mut start) = (Vec::new(), 0);
+    for line in code.split_inclusive('\n') {
+        let (text, indentation) = (line.trim(), Some(line.len() - line.trim_start().len()));
+        if !text.starts_with("//") {
+            let is_test = modules.iter().any(|(name, _)| *name == "tests");
+            for prefix in ["crate::".to_owned(), "super::".repeat(modules.len())] {
+                for (at, _) in line.match_indices(&prefix) {
+                    let items = first_segments(&code[start + at + prefix.len()..]);
+                    found.extend(items.into_iter().map(|item| (item, is_test)));
+                }
+            }
+            let words: Vec<&str> = text.split(' ').collect();
+            match words[..] {
+                [.., "mod", name, "{"] => modules.push((name, indentation)),
+                ["}"] => _ = modules.pop_if(|(_, opened)| *opened == indentation),
+                _ => {}
+            }
+        }
+        start += line.len();
+    }
+    found
+}
+
+#[test]
+fn imports_are_found_in_every_form() {
+    let code = "use crate::a::X;\nuse crate::{\n    b::{Y, Z},\n    c as d,\n};\nuse super::own;\n// crate::comment\n\
+                mod tests {\n    use super::super::own;\n    use super::super::super::e;\n}\nfn f() {\n    super::super::g::h();\n}\n";
+    assert_eq!(root_items("x/y.rs", code), [("a", false), ("b", false), ("c", false), ("e", true), ("g", false)]);
+    assert_eq!(root_items("x/mod.rs", "use super::*;\n"), [("*", false)]);
+}
+
+#[test]
+fn capabilities_import_only_those_before_them() {
+    let lib = read("desk/src/lib.rs");
+    let (_, list) = lib.split_once("pub const CAPABILITIES").expect("the list is in desk/src/lib.rs");
+    let entries = list.lines().take_while(|line| *line != "];");
+    let folders = entries.filter_map(|line| Some(line.trim().strip_prefix('&')?.split_once("::")?.0));
+    let order: Vec<&str> = folders.chain(["cli"]).collect();
+    let mut wrong = Vec::new();
+    for path in rust_files() {
+        let Some(file) = path.strip_prefix("desk/src/").filter(|file| !["lib.rs", "main.rs"].contains(file)) else {
+            continue;
+        };
+        let folder = file.split('/').next().unwrap_or_default();
+        let Some(place) = order.iter().position(|known| *known == folder) else {
+            panic!("{path} belongs to no capability: add its folder to CAPABILITIES in desk/src/lib.rs");
+        };
+        for (item, is_test) in root_items(file, &read(&path)) {
+            let may_list = is_test || folder == "cli";
+            if !(order[..=place].contains(&item) || (item == "CAPABILITIES" && may_list)) {
+                wrong.push(format!("{path} imports {item}"));
+            }
+        }
+    }
+    assert!(
+        wrong.is_empty(),
+        "{}\nA folder may import only those before it in CAPABILITIES (desk/src/lib.rs). Reorder the list if that makes no circle. Otherwise move \
+         the shared part to the earlier folder, or the code that needs both to a later one.",
+        wrong.join("\n")
+    );
 }

@@ -43,7 +43,7 @@ pub fn read(path: &str) -> String {
     std::fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-/// Names in a manifest's `[dependencies]`, build and test dependencies left out.
+/// Package names in a manifest's `[dependencies]`, build and test dependencies left out.
 ///
 /// # Panics
 /// When the manifest is not valid TOML.
@@ -51,5 +51,7 @@ pub fn read(path: &str) -> String {
 pub fn dependencies(manifest: &str) -> Vec<String> {
     let parsed: toml::Table = read(manifest).parse().unwrap_or_else(|error| panic!("{manifest}: {error}"));
     let table = parsed.get("dependencies").and_then(toml::Value::as_table);
-    table.map(|table| table.keys().cloned().collect()).unwrap_or_default()
+    let top: toml::Table = read("Cargo.toml").parse().expect("the top manifest is TOML");
+    let renamed = |key: &str| top.get("workspace")?.get("dependencies")?.get(key)?.get("package")?.as_str();
+    table.into_iter().flat_map(toml::Table::keys).map(|key| renamed(key).unwrap_or(key).to_owned()).collect()
 }

@@ -6,8 +6,8 @@
 //! ```
 //!
 //! Reading order: [`about`], [`story`], [`customers`], [`accounts`]; [`memory`] is for simulations. [`payments`] plans captures and refunds.
-//! [`messages`] go to customers, [`own_order`] is the customer's order page, and [`alerts`] go to staff. [`shipping`] chooses carrier services and
-//! reads carrier scans. Other systems: [`api`], [`webhooks`], [`partners`], [`shops`]. Office pages: [`effects`], [`cases`]. [`moving`] imports the
+//! [`messages`] go to customers, [`customer_portal`] is the customer's order page, and [`alerts`] go to staff. [`shipping`] chooses carrier services and
+//! reads carrier scans. Other systems: [`api`], [`webhooks`], [`partners`], [`shops`]. Office pages: [`effects`], [`cases`]. [`data_migration`] imports the
 //! data of an old system.
 
 pub mod about;
@@ -15,14 +15,14 @@ pub mod accounts;
 pub mod alerts;
 pub mod api;
 pub mod cases;
+pub mod customer_portal;
 pub mod customers;
+pub mod data_migration;
 pub mod effects;
 pub mod exchanges;
 pub mod memory;
 pub mod messages;
-pub mod moving;
 mod other_units;
-pub mod own_order;
 pub mod partners;
 pub mod payments;
 pub mod prices;

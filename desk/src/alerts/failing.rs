@@ -1,7 +1,10 @@
 //! Finds deliveries that keep failing: to webhook endpoints, the mail server, shops, payment providers and carriers.
 
-use crate::capability::Desk;
-use crate::store::{Connection, StoreError};
+use kit::Desk;
+use kit::store::{Connection, StoreError};
+
+use crate::mail::Mail;
+use crate::shipping::carrier::Gateway;
 use crate::{payments, shops, webhooks};
 
 /// How long a delivery must keep failing to raise an exception, milliseconds.
@@ -21,12 +24,12 @@ pub struct Failing {
 /// Failing connections whose errors are stored in no table: the mail server and the carrier.
 #[must_use]
 pub fn silent(desk: &Desk) -> Vec<Failing> {
-    let mail = desk.mail.as_ref().and_then(|mail| mail.trouble());
+    let mail = Mail::of(desk).and_then(|mail| mail.trouble());
     let mail = mail.map(|trouble| {
         let why = format!("mails are not taken: {}", trouble.why);
         Failing { name: "mail".to_owned(), why, since_ms: trouble.since_ms }
     });
-    let carrier = desk.shipping.health().outage().map(|(why, since_ms)| {
+    let carrier = desk.get::<Gateway>().health().outage().map(|(why, since_ms)| {
         let why = format!("the carrier gives no labels, or does not say where parcels are: {why}");
         Failing { name: "carrier".to_owned(), why, since_ms }
     });

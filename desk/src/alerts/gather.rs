@@ -4,6 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::store::{Connection, StoreError, facts_after};
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::alerts::Raised;
 use stockmesh_proto::coordinator::v1::NetworkException;
@@ -19,11 +21,10 @@ use stockmesh_types::{ExceptionCode, Reject};
 
 use super::failing::{Failing, failing, silent};
 use super::tables::{self, Open};
-use crate::capability::Desk;
 use crate::orders::order_of;
+use crate::partners::{self, PartnerSettings};
 use crate::payments::problems;
-use crate::store::{Connection, StoreError, facts_after};
-use crate::{partners, shipping, webhooks};
+use crate::{shipping, webhooks};
 
 /// Facts that are read at a time.
 const FACTS: usize = 1_000;
@@ -139,7 +140,7 @@ fn from_desk(connection: &Connection, desk: &Desk, silent: Vec<Failing>) -> Resu
     let deliveries =
         deliveries.map(|one| open(DELIVERIES, one.name, (failed, nowhere(), nowhere()), one.why, one.since_ms));
     stand(connection, DELIVERIES, deliveries.collect())?;
-    let partners = partners::problems(connection, &desk.config.partners, now_ms())?.into_iter();
+    let partners = partners::problems(connection, desk.config.get::<PartnerSettings>(), now_ms())?.into_iter();
     let partners =
         partners.map(|one| open(PARTNERS, one.id, (one.code.number(), one.node, one.order_id), one.text, one.since_ms));
     stand(connection, PARTNERS, partners.collect())
@@ -152,7 +153,7 @@ async fn from_books(desk: &Desk) -> Option<Vec<Open>> {
     }
     let ask =
         |channel| async move { LedgerServiceClient::new(channel).get_differences(GetDifferencesRequest {}).await };
-    let answer = desk.books.call(ask).await;
+    let answer = desk.finance.call(ask).await;
     let differences = answer.inspect_err(|status| tracing::debug!(%status, "finance tells no differences")).ok()?;
     let open = |one: BookDifference| {
         let BookDifference { difference_id, code, entity, node, order_id, description, since_time_ms } = one;
@@ -200,9 +201,11 @@ pub async fn gather(desk: &Arc<Desk>) -> Result<bool, Reject> {
 
 #[cfg(test)]
 mod tests {
+    use kit::store::{Store, params};
+    use kit::testing::History;
+
     use super::*;
-    use crate::store::history::History;
-    use crate::store::{Store, params};
+    use crate::CAPABILITIES;
 
     fn open(id: &str, order_id: &str) -> Open {
         let (order_id, text) = (order_id.to_owned(), "12.50 GBP".to_owned());
@@ -214,7 +217,7 @@ mod tests {
     #[test]
     fn what_stands_is_told_once_when_it_comes_and_once_when_it_goes() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         let told = || -> Vec<(String, String)> {
             let sql = "SELECT type, subject FROM event ORDER BY number";
@@ -238,7 +241,7 @@ mod tests {
 
     #[test]
     fn only_a_cut_kind_of_the_books_keeps_its_missing_differences() {
-        let history = History::of("");
+        let history = History::of(CAPABILITIES, "");
         let file = history.open();
         let connection = file.transaction().unwrap();
         let many = |kind: &'static str, count| (0..count).map(move |n| open(&format!("{kind}/{n}"), ""));
@@ -251,6 +254,7 @@ mod tests {
     #[test]
     fn old_problems_of_payments_hide_no_new_one() {
         let history = History::of(
+            CAPABILITIES,
             "INSERT INTO payment_problem SELECT 'o-' || n, 'PAYMENT_DISPUTED', '', '', 1, 0 FROM series WHERE n <= 1200;",
         );
         let file = history.open();

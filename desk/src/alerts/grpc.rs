@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::store::{Connection, audit};
 use stockmesh_desk_core::alerts::{Raised, check, codes_of};
 use stockmesh_proto::convert::required;
 use stockmesh_proto::desk::v1::alert_service_server::AlertService;
@@ -19,8 +21,7 @@ use tonic::{Request, Response, Status};
 use super::OF_BOOKS;
 use super::gather::{BOOKS, PARCELS, PARTNERS, PAYMENTS};
 use super::tables::{self, ExceptionFilter, Open};
-use crate::capability::Desk;
-use crate::store::{Connection, audit};
+use crate::mail::Mail;
 use crate::{partners, payments, shipping};
 
 /// Maximum number of alerts.
@@ -92,7 +93,7 @@ impl AlertService for Handlers {
         let by = self.by(&request)?;
         let alert = required(&request.get_ref().alert, "alert").map_err(refused)?.clone();
         check(&alert).map_err(|reject| refused(reject.within("alert")))?;
-        if self.0.mail.is_none() {
+        if Mail::of(&self.0).is_none() {
             let message = "the settings of the desk name no mail server: see [mail]";
             return Err(refused(Reject::new(Reason::NoMailServer, message)));
         }

@@ -18,12 +18,11 @@ mod work;
 
 use std::sync::Arc;
 
+use kit::{Capability, Desk, Work};
 use stockmesh_proto::desk::v1::alert_service_server::AlertServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
-
-use crate::capability::{Capability, Desk, Work};
 
 pub use failing::{Failing, failing, silent};
 pub use gather::of_books;
@@ -31,7 +30,6 @@ pub use gather::of_books;
 /// Differences in the books are shown to anyone who may call this method.
 pub const OF_BOOKS: &str = "stockmesh.finance.v1.LedgerService/GetDifferences";
 
-/// The capability.
 pub struct Alerts;
 
 impl Capability for Alerts {

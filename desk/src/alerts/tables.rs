@@ -1,9 +1,8 @@
 //! Tables of alerts and open exceptions.
 
+use kit::store::{Connection, StoreError, columns, from_row, params, to_json};
 use stockmesh_desk_core::alerts::Raised;
 use stockmesh_proto::desk::v1::Alert;
-
-use crate::store::{Connection, StoreError, columns, from_row, params, to_json};
 
 pub const MIGRATION: &str = "
 -- People who get exceptions by mail.

@@ -6,6 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kit::Desk;
+use kit::store::{Connection, StoreError};
+use kit::web::locale::Locale;
 use stockmesh_desk_core::alerts::{Raised, letter, minutes, wants};
 use stockmesh_desk_core::messages::Letter;
 use stockmesh_service::clock::now_ms;
@@ -14,10 +17,7 @@ use tokio::sync::watch;
 
 use super::gather::gather;
 use super::tables::{self, AlertRow, ExceptionFilter};
-use crate::capability::Desk;
-use crate::messages::{Draft, Mail, html_of};
-use crate::store::{Connection, StoreError};
-use crate::web::locale::Locale;
+use crate::mail::{Draft, Mail, html};
 
 /// Interval for gathering and mailing exceptions, so that exceptions with one cause arrive together.
 const INTERVAL: Duration = Duration::from_secs(60);
@@ -45,7 +45,7 @@ pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
 
 /// The interval to use. It is shorter when mails go to a folder, where someone expects to see them soon.
 fn interval(desk: &Desk) -> Duration {
-    let tries = desk.mail.as_ref().is_some_and(|mail| mail.settings.folder.is_some());
+    let tries = Mail::of(desk).is_some_and(|mail| mail.settings.folder.is_some());
     if tries { Duration::from_secs(1) } else { INTERVAL }
 }
 
@@ -72,7 +72,7 @@ fn due(
 }
 
 async fn tell(desk: &Desk, locale: &Locale) -> Result<(), Reject> {
-    let Some(mail) = &desk.mail else { return Ok(()) };
+    let Some(mail) = Mail::of(desk) else { return Ok(()) };
     let alerts = desk.readers.read(|connection| Ok(tables::alerts(connection)?)).await?;
     let now_ms = now_ms();
     let (today, minute) = (locale.date(now_ms), minutes(&locale.clock_24(now_ms)).unwrap_or(0));
@@ -109,7 +109,7 @@ async fn send(mail: &Mail, address: &str, letter: &Letter, id: String, written_m
         address,
         subject: &letter.subject,
         plain: letter.plain(),
-        html: html_of(letter),
+        html: html::part(letter),
         id,
         written_ms,
     };
@@ -118,10 +118,11 @@ async fn send(mail: &Mail, address: &str, letter: &Letter, id: String, written_m
 
 #[cfg(test)]
 mod tests {
+    use kit::testing::{History, ROWS};
     use stockmesh_proto::desk::v1::Alert;
 
     use super::*;
-    use crate::store::history::{History, ROWS};
+    use crate::CAPABILITIES;
 
     fn kept(daily: &str, told: u64, day: &str) -> AlertRow {
         let alert = Alert { daily: daily.into(), node: "store-1".into(), ..Alert::default() };
@@ -130,10 +131,13 @@ mod tests {
 
     /// Open exceptions with the numbers that meet a condition. Only 3, 7 and the last three belong to `store-1`.
     fn open(numbers: &str) -> History {
-        History::of(&format!(
-            "INSERT INTO open_exception SELECT n, 'books', n, 1, iif(n > {ROWS} - 3 OR n IN (3, 7), 'store-1', 'dc-1'), '', '', 0 \
+        History::of(
+            CAPABILITIES,
+            &format!(
+                "INSERT INTO open_exception SELECT n, 'books', n, 1, iif(n > {ROWS} - 3 OR n IN (3, 7), 'store-1', 'dc-1'), '', '', 0 \
              FROM series WHERE {numbers};"
-        ))
+            ),
+        )
     }
 
     fn numbers(connection: &Connection, kept: &AlertRow, minute: i64) -> Result<Option<Vec<u64>>, StoreError> {

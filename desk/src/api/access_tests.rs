@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
+use kit::serve::PACKAGES;
 use prost_reflect::{DescriptorPool, Kind, MessageDescriptor, MethodDescriptor};
 use stockmesh_desk_core::api::Contract;
 use stockmesh_service::Caller;
@@ -10,7 +11,7 @@ use stockmesh_service::access::{Access, Reach, access_of, descriptor_sets, judge
 use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Principal, PrincipalKind, Role};
 
-use super::{PACKAGES, add_office_methods};
+use super::add_office_methods;
 
 /// The whole contract, with the options of its methods.
 static POOL: LazyLock<DescriptorPool> = LazyLock::new(|| {

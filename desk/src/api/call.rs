@@ -7,6 +7,8 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures::StreamExt;
+use kit::web::problem::{Wants, problem, refuse};
+use kit::web::request::{Visitor, decoded, is_ours, pairs};
 use prost::Message;
 use serde_json::Value;
 use stockmesh_desk_core::api::{
@@ -20,9 +22,7 @@ use stockmesh_types::{Reason, Reject};
 use tonic::{Code, Status};
 
 use super::keys::{self, HEADER, hash};
-use super::{CONTRACT, Door};
-use crate::web::problem::{Wants, problem, refuse};
-use crate::web::request::{Visitor, decoded, is_ours, pairs};
+use super::{ApiState, CONTRACT};
 
 /// Field by which services recognise a repeated request.
 const REQUEST_ID: &str = "request_id";
@@ -38,7 +38,7 @@ struct Ready {
 }
 
 /// Answers a request for any address below `/v1/`.
-pub async fn call(State(door): State<Door>, visitor: Visitor, request: Request) -> Response {
+pub async fn call(State(state): State<ApiState>, visitor: Visitor, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     let answered = async {
         let ready = ready(&parts)?;
@@ -49,7 +49,7 @@ pub async fn call(State(door): State<Door>, visitor: Visitor, request: Request) 
         }
         let body = bytes_of(body).await.map_err(|reject| refused(&reject))?;
         let message = message(&ready, &parts, &body).map_err(|reject| refused(&reject))?;
-        door.forward(&visitor, &parts, &ready, (path, package), message).await
+        state.forward(&visitor, &parts, &ready, (path, package), message).await
     };
     answered.await.unwrap_or_else(|refusal| refusal)
 }
@@ -178,7 +178,7 @@ fn message(ready: &Ready, parts: &Parts, body: &[u8]) -> Result<MessageType, Rej
     read(&input, &request_of(&input, ready.address, value, &path, &query)?)
 }
 
-impl Door {
+impl ApiState {
     /// Makes a call, at most once per idempotency key, and writes the response.
     async fn forward(
         &self,

@@ -7,6 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use kit::Desk;
+use kit::status::StatusService;
 use stockmesh_proto::desk::v1::desk_service_server::DeskServiceServer;
 use stockmesh_proto::rpc::Encoded;
 use stockmesh_service::access::judge;
@@ -18,9 +20,6 @@ use stockmesh_types::{Reason, Reject};
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::service::{Routes, RoutesBuilder};
 use tonic::{Request, Response, Status};
-
-use crate::capability::{CAPABILITIES, Desk};
-use crate::status::Standing;
 
 /// Timeout of a call to finance.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -38,8 +37,8 @@ impl Services {
     /// The desk's own services, and the services that it can reach.
     pub fn new(desk: &Arc<Desk>) -> Self {
         let mut own = RoutesBuilder::default();
-        own.add_service(DeskServiceServer::new(Standing(Arc::clone(desk))));
-        CAPABILITIES.iter().for_each(|capability| capability.methods(desk, &mut own));
+        own.add_service(DeskServiceServer::new(StatusService(Arc::clone(desk))));
+        desk.config.capabilities.iter().for_each(|capability| capability.methods(desk, &mut own));
         let finance = Cluster::new(Dialer::new(desk.security.clone()), desk.config.finance.clone(), PATIENCE);
         Self { desk: Arc::clone(desk), finance, own: own.routes().prepare() }
     }

@@ -4,12 +4,11 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
+use kit::Desk;
+use kit::store::{Connection, Stop, columns, params};
 use ring::digest::{Context, SHA256};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
-
-use crate::capability::Desk;
-use crate::store::{Connection, Stop, columns, params};
 
 /// Tables of the capability.
 pub const MIGRATIONS: &[&str] = &["

@@ -19,21 +19,17 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use axum::Router;
 use axum::extract::FromRef;
 use axum::routing::{any, get};
+use kit::config::Config;
+use kit::{Capability, Desk, StartError, TypeMap};
 use prost::Message;
 use stockmesh_desk_core::api::{Contract, decode, write};
 use stockmesh_service::access::{add_descriptors, descriptor_sets, is_offered_by_desk};
-use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk};
 use keys::UnderWay;
 
 pub use forward::Services;
 
-/// The capability.
 pub struct Api;
-
-/// Proto packages of the desk's own methods.
-pub(crate) const PACKAGES: [&str; 2] = ["stockmesh.desk.v1", "stockmesh.office.v1"];
 
 /// Makes the methods of `proto/office/` known to the access table, to reflection and to `call`. Until then nobody may call them.
 pub(crate) fn add_office_methods() {
@@ -55,7 +51,7 @@ pub fn json_of(full_name: &str, message: &impl Message) -> String {
 
 /// Shared state of the routes. Cheap to clone.
 #[derive(Clone)]
-struct Door(Arc<Inner>);
+struct ApiState(Arc<Inner>);
 
 struct Inner {
     desk: Arc<Desk>,
@@ -65,9 +61,9 @@ struct Inner {
     document: OnceLock<String>,
 }
 
-impl FromRef<Door> for Arc<Desk> {
-    fn from_ref(door: &Door) -> Self {
-        Self::clone(&door.0.desk)
+impl FromRef<ApiState> for Arc<Desk> {
+    fn from_ref(state: &ApiState) -> Self {
+        Self::clone(&state.0.desk)
     }
 }
 
@@ -80,7 +76,10 @@ impl Capability for Api {
         keys::MIGRATIONS
     }
 
-    fn methods(&self, _: &Arc<Desk>, _: &mut RoutesBuilder) {}
+    fn open(&self, _: &Config, _: &mut TypeMap) -> Result<(), StartError> {
+        add_office_methods();
+        Ok(())
+    }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         let (services, desk) = (Services::new(desk), Arc::clone(desk));
@@ -90,7 +89,7 @@ impl Capability for Api {
             .route("/v1/{*path}", any(call::call))
             .route("/api", get(pages::index))
             .route("/api/{service}/{method}", get(pages::method))
-            .with_state(Door(Arc::new(inner)))
+            .with_state(ApiState(Arc::new(inner)))
     }
 }
 

@@ -2,18 +2,18 @@
 
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
+use kit::web::page::bare;
+use kit::web::problem::{Wants, refuse};
 use maud::{Markup, html};
 use stockmesh_desk_core::api::{ADDRESSES, Contract, MessageDescriptor, Method, document as openapi};
 use stockmesh_service::access::{Access, access_of};
 use stockmesh_types::{Reason, Reject};
 
-use super::{CONTRACT, Door};
-use crate::web::page::bare;
-use crate::web::problem::{Wants, refuse};
+use super::{ApiState, CONTRACT};
 
 /// The OpenAPI document.
-pub async fn document(State(door): State<Door>) -> Response {
-    let text = door.0.document.get_or_init(|| openapi(&CONTRACT, env!("CARGO_PKG_VERSION")).to_string());
+pub async fn document(State(state): State<ApiState>) -> Response {
+    let text = state.0.document.get_or_init(|| openapi(&CONTRACT, env!("CARGO_PKG_VERSION")).to_string());
     ([("content-type", "application/json")], text.clone()).into_response()
 }
 

@@ -3,12 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use kit::store;
 use serde_json::json;
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::program::Failure;
 
 use super::{refused, settings};
-use crate::store;
+use crate::CAPABILITIES;
 
 /// Where the file is.
 #[derive(clap::Args, Clone, Debug)]
@@ -61,7 +62,7 @@ pub(super) fn restore(file: &Path, data: &Data, output: OutputFormat) -> ExitCod
 }
 
 pub(super) fn rebuild(data: &Data, output: OutputFormat) -> ExitCode {
-    with_dir(data, output, |dir| match store::rebuild(dir) {
+    with_dir(data, output, |dir| match store::rebuild(dir, CAPABILITIES) {
         Ok(facts) => {
             let table = Table::new(&["facts taken anew"]).row(vec![facts.to_string()]);
             print(output, &table, &json!({ "facts": facts }));

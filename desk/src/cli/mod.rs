@@ -3,12 +3,12 @@
 mod alerts;
 mod client;
 mod customers;
+mod data_migration;
 mod decide;
 mod exchanges;
 mod import;
 mod local;
 mod messages;
-mod moving;
 mod orders;
 mod parcels;
 mod partners;
@@ -24,15 +24,14 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
-use stockmesh_service::TlsFiles;
+use kit::config::Config;
+use kit::serve;
 use stockmesh_service::call::{CallArgs, Program};
 use stockmesh_service::certs::CertsArgs;
 use stockmesh_service::output::OutputFormat;
-use stockmesh_service::program::{self, CallFlags, Completions, Failure, Places, Replaced, ServeFlags, Settings, exit};
-use stockmesh_types::{Principal, PrincipalKind};
+use stockmesh_service::program::{self, CallFlags, Completions, Failure, Replaced, ServeFlags, exit};
 
-use crate::config::Config;
-use crate::{api, serve};
+use crate::{CAPABILITIES, api};
 
 /// Stockmesh desk: customers, stories of orders, pages for people in offices
 #[derive(Parser, Debug)]
@@ -130,7 +129,7 @@ enum Command {
     /// Show the orders in another shop's file, and place the open orders with their customers
     Import(import::ImportArgs),
     /// Check a folder of an old system's files as often as needed, and book it once it is right
-    MoveIn(moving::MoveInArgs),
+    MoveIn(data_migration::MoveInArgs),
     /// Write a snapshot of the desk's file, whether or not the desk is running; the snapshot is verified before it gets its name
     ///
     /// The backup can't be read without the customer key, which it does not contain.
@@ -181,18 +180,14 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     match command {
         Command::Serve(flags) => {
             let CallFlags { tls, insecure_dev, .. } = common.call;
-            let work = |config: Config, security| async move {
-                let ended = serve::run(config, security).await;
-                ended.inspect_err(|error| tracing::error!(%error, "the desk ended by a failure"))
-            };
-            exit(program::serve(flags, tls, insecure_dev, work), output)
+            exit(serve::main(flags, tls, insecure_dev, CAPABILITIES), output)
         }
         Command::Backup { file, data } => local::backup(&file, &data, output),
         Command::Restore { file, data } => local::restore(&file, &data, output),
         Command::Rebuild { data } => local::rebuild(&data, output),
         Command::Call(args) => {
             api::add_office_methods();
-            let program = Program::new(Cli::command(), &api::PACKAGES);
+            let program = Program::new(Cli::command(), &serve::PACKAGES);
             exit(args.run(&program, &common.call, vec![common.address]), output)
         }
         Command::Certs(certs) => exit(certs.run(&mut std::io::stdout()).map_err(Failure::other), output),
@@ -221,27 +216,7 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
 
 /// The settings of a config file.
 fn settings(file: &Path) -> Result<Config, Failure> {
-    program::settings(file, Replaced::default())
-}
-
-impl Settings for Config {
-    const INSECURE_FIRST: bool = true;
-
-    fn places(&mut self) -> Places<'_> {
-        Places { listen: &mut self.listen, metrics_listen: &mut self.metrics_listen, data_dir: &mut self.data_dir }
-    }
-
-    fn problem(&self) -> Option<String> {
-        self.check().err().map(|reject| reject.to_string())
-    }
-
-    fn tls(&self) -> &TlsFiles {
-        &self.tls
-    }
-
-    fn principals(&self) -> Vec<Principal> {
-        vec![Principal { kind: PrincipalKind::Desk, id: self.id.clone() }]
-    }
+    Config::load(file, Replaced::default(), CAPABILITIES)
 }
 
 fn refused(output: OutputFormat, error: &dyn std::fmt::Display) -> ExitCode {

@@ -1,5 +1,8 @@
 //! Carries out people's decisions about the books. Each decision calls a method of finance. A form that is submitted twice takes effect once.
 
+use kit::web::flash::{Flash, Tone};
+use kit::web::request::Form;
+use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_desk_core::cases::nth_request;
 use stockmesh_proto::feed::v1::BankLineResolved;
 use stockmesh_proto::finance::v1::close_service_client::CloseServiceClient;
@@ -13,10 +16,7 @@ use stockmesh_proto::finance::v1::{
 };
 use stockmesh_types::{Reason, Reject};
 
-use crate::web::asking::{Asking, ask};
-use crate::web::request::Form;
-use crate::web::said::{Answer, Tone};
-use crate::web::words::close as say;
+use super::texts as say;
 
 /// Maximum bank lines accepted by one form.
 pub const MOST: usize = 200;
@@ -41,7 +41,7 @@ fn read(text: &str) -> Option<BankLineResolved> {
 }
 
 /// Accepts the matches of bank lines.
-async fn accept(asking: &Asking, request: &str, form: &Form) -> Result<Answer, Reject> {
+async fn accept(client: &ServiceClient, request: &str, form: &Form) -> Result<Flash, Reject> {
     let (account, lines) = (form.get("account").trim(), form.all("line").filter_map(read).take(MOST));
     let lines: Vec<BankLineResolved> = lines.collect();
     let differs = form.get("differs");
@@ -60,9 +60,9 @@ async fn accept(asking: &Asking, request: &str, form: &Form) -> Result<Answer, R
         let message = ResolveBankLineRequest {
             request_id: nth_request(request, n),
             resolution: Some(resolution),
-            person: asking.person(),
+            person: client.person(),
         };
-        match ask!(asking, books, SettlementServiceClient::resolve_bank_line, message).await {
+        match ask!(client, finance, SettlementServiceClient::resolve_bank_line, message).await {
             Ok(_) => done += 1,
             Err(reject) => refused.push(reject),
         }
@@ -70,9 +70,9 @@ async fn accept(asking: &Asking, request: &str, form: &Form) -> Result<Answer, R
     match (done, refused.as_slice()) {
         (0, []) => Err(Reject::new(Reason::MissingField, say::NOTHING).field("line")),
         (0, [first, ..]) => Err(first.clone()),
-        (done, []) => Ok(Answer::done(say::done::accepted(done))),
+        (done, []) => Ok(Flash::done(say::done::accepted(done))),
         (done, [first, ..]) => {
-            let answer = Answer { tone: Tone::Care, ..Answer::done(say::done::accepted(done)) };
+            let answer = Flash { tone: Tone::Care, ..Flash::done(say::done::accepted(done)) };
             Ok(answer.with(say::done::others_not(refused.len(), &first.message)))
         }
     }
@@ -82,74 +82,74 @@ async fn accept(asking: &Asking, request: &str, form: &Form) -> Result<Answer, R
 ///
 /// # Errors
 /// Finance's refusal.
-pub async fn act(asking: &Asking, request: &str, form: &Form) -> Result<Answer, Reject> {
+pub async fn act(client: &ServiceClient, request: &str, form: &Form) -> Result<Flash, Reject> {
     let field = |name: &str| form.get(name).to_owned();
-    let (request_id, person, id) = (request.to_owned(), asking.person(), field("id"));
+    let (request_id, person, id) = (request.to_owned(), client.person(), field("id"));
     let (entity, period) = (field("entity"), field("period"));
     let reason = match form.get("reason").trim() {
         "" => say::FROM_DESK.to_owned(),
         reason => reason.to_owned(),
     };
     let done = match form.get("do") {
-        "bank" => return accept(asking, request, form).await,
+        "bank" => return accept(client, request, form).await,
         "approve-journal" => {
             let message = ApproveJournalRequest { request_id, journal_id: id, note: String::new(), person };
-            ask!(asking, books, JournalServiceClient::approve_journal, message).await?;
+            ask!(client, finance, JournalServiceClient::approve_journal, message).await?;
             say::done::APPROVED
         }
         "reject-journal" => {
             let message = RejectJournalRequest { request_id, journal_id: id, reason, person };
-            ask!(asking, books, JournalServiceClient::reject_journal, message).await?;
+            ask!(client, finance, JournalServiceClient::reject_journal, message).await?;
             say::done::REJECTED
         }
         "approve-payment" => {
             let message = ApprovePaymentRequest { request_id, payment_id: id, note: String::new(), person };
-            ask!(asking, books, PayableServiceClient::approve_payment, message).await?;
+            ask!(client, finance, PayableServiceClient::approve_payment, message).await?;
             say::done::APPROVED
         }
         "reject-payment" => {
             let message = RejectPaymentRequest { request_id, payment_id: id, reason, person };
-            ask!(asking, books, PayableServiceClient::reject_payment, message).await?;
+            ask!(client, finance, PayableServiceClient::reject_payment, message).await?;
             say::done::REJECTED
         }
         "release-invoice" => {
             let message = ReleaseInvoiceRequest { request_id, invoice_id: id, reason, person };
-            ask!(asking, books, PayableServiceClient::release_invoice, message).await?;
+            ask!(client, finance, PayableServiceClient::release_invoice, message).await?;
             say::done::APPROVED
         }
         "reject-invoice" => {
             let message = RejectInvoiceRequest { request_id, invoice_id: id, reason, person };
-            ask!(asking, books, PayableServiceClient::reject_invoice, message).await?;
+            ask!(client, finance, PayableServiceClient::reject_invoice, message).await?;
             say::done::REJECTED
         }
         "waive" => {
             let message = WaiveCloseItemRequest { request_id, entity, period, item: field("check"), reason, person };
-            ask!(asking, books, CloseServiceClient::waive_close_item, message).await?;
+            ask!(client, finance, CloseServiceClient::waive_close_item, message).await?;
             say::done::WAIVED
         }
         "close-softly" => {
             let message = SoftClosePeriodRequest { request_id, entity, period, still_posting: Vec::new(), person };
-            ask!(asking, books, CloseServiceClient::soft_close_period, message).await?;
+            ask!(client, finance, CloseServiceClient::soft_close_period, message).await?;
             say::done::CLOSED_SOFTLY
         }
         "close" => {
             let message = HardClosePeriodRequest { request_id, entity, period, person };
-            ask!(asking, books, CloseServiceClient::hard_close_period, message).await?;
+            ask!(client, finance, CloseServiceClient::hard_close_period, message).await?;
             say::done::CLOSED
         }
         "propose-reopen" => {
             let message = ProposeReopenRequest { request_id, entity, period, reason, person };
-            ask!(asking, books, CloseServiceClient::propose_reopen, message).await?;
+            ask!(client, finance, CloseServiceClient::propose_reopen, message).await?;
             say::done::PROPOSED
         }
         "reopen" => {
             let message = ReopenPeriodRequest { request_id, entity, period, person };
-            ask!(asking, books, CloseServiceClient::reopen_period, message).await?;
+            ask!(client, finance, CloseServiceClient::reopen_period, message).await?;
             say::done::REOPENED
         }
         _ => return Err(Reject::new(Reason::MissingField, "say what is to be done").field("do")),
     };
-    Ok(Answer::done(done))
+    Ok(Flash::done(done))
 }
 
 #[cfg(test)]

@@ -1,14 +1,14 @@
 //! Shows each bank statement line beside its best match. Each line is a form: Enter accepts the selected match, and arrow keys select another. After
 //! the page reloads, the next line has the focus. No script is used.
 
+use kit::web::locale::Locale;
+use kit::web::service_client::ServiceClient;
 use maud::{Markup, html};
 use stockmesh_proto::finance::v1::{BankLineCandidate, OpenBankLine};
 
 use super::acts::{BANK, written};
 use super::pages::{Place, hidden};
-use crate::web::asking::Asking;
-use crate::web::locale::Locale;
-use crate::web::words::close as say;
+use super::texts as say;
 
 /// Id of the list of accounts that fields offer.
 const ACCOUNTS: &str = "accounts";
@@ -89,8 +89,14 @@ fn row(locale: &Locale, place: &Place, line: &OpenBankLine, is_first: bool, may:
 }
 
 /// The table.
-pub fn lines(locale: &Locale, place: &Place, lines: &[OpenBankLine], accounts: &[String], asking: &Asking) -> Markup {
-    let may = |line: &OpenBankLine| asking.may(BANK) && asking.is_second_to_named(&line.received_by);
+pub fn lines(
+    locale: &Locale,
+    place: &Place,
+    lines: &[OpenBankLine],
+    accounts: &[String],
+    client: &ServiceClient,
+) -> Markup {
+    let may = |line: &OpenBankLine| client.may(BANK) && client.is_second_to_named(&line.received_by);
     let clear: Vec<_> = lines
         .iter()
         .filter(|line| may(line))

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kit::web::service_client::{ServiceClient, ask, soon};
 use stockmesh_proto::finance::v1::close_service_client::CloseServiceClient;
 use stockmesh_proto::finance::v1::journal_service_client::JournalServiceClient;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
@@ -13,8 +14,6 @@ use stockmesh_proto::finance::v1::{
     PeriodClose, SupplierInvoice, SupplierPayment,
 };
 use stockmesh_types::Reject;
-
-use crate::web::asking::{Asking, ask, soon};
 
 /// Maximum documents per list.
 const MOST: i32 = 200;
@@ -50,44 +49,44 @@ pub struct Wanted {
     pub check: String,
 }
 
-async fn status(asking: &Asking, entity: &str, period: &str) -> Result<(PeriodClose, Vec<CloseFaults>), Reject> {
+async fn status(client: &ServiceClient, entity: &str, period: &str) -> Result<(PeriodClose, Vec<CloseFaults>), Reject> {
     let message = GetCloseStatusRequest { entity: entity.to_owned(), period: period.to_owned() };
-    let answer = ask!(asking, books, CloseServiceClient::get_close_status, message).await?;
+    let answer = ask!(client, finance, CloseServiceClient::get_close_status, message).await?;
     Ok((answer.close.unwrap_or_default(), answer.faults))
 }
 
-async fn documents(asking: &Asking, entity: &str, check: &str) -> Result<Documents, Reject> {
+async fn documents(client: &ServiceClient, entity: &str, check: &str) -> Result<Documents, Reject> {
     let entity = entity.to_owned();
     Ok(match check {
         "BANK" => {
             let message = ListOpenBankLinesRequest { page_size: MOST, entity, ..ListOpenBankLinesRequest::default() };
-            Documents::Bank(ask!(asking, books, SettlementServiceClient::list_open_bank_lines, message).await?.lines)
+            Documents::Bank(ask!(client, finance, SettlementServiceClient::list_open_bank_lines, message).await?.lines)
         }
         "JOURNALS" => {
             let state = JournalState::Pending.into();
             let message = ListJournalsRequest { page_size: MOST, state, entity, page_token: String::new() };
-            Documents::Journals(ask!(asking, books, JournalServiceClient::list_journals, message).await?.journals)
+            Documents::Journals(ask!(client, finance, JournalServiceClient::list_journals, message).await?.journals)
         }
         "PAYMENTS" => {
             let state = PaymentState::Pending.into();
             let message = ListPaymentsRequest { page_size: MOST, state, page_token: String::new() };
-            let mut payments = ask!(asking, books, PayableServiceClient::list_payments, message).await?.payments;
+            let mut payments = ask!(client, finance, PayableServiceClient::list_payments, message).await?.payments;
             payments.retain(|payment| payment.entity == entity);
             Documents::Payments(payments)
         }
         "INVOICES" => {
             let state = InvoiceState::Blocked.into();
             let message = ListInvoicesRequest { page_size: MOST, state, entity, ..ListInvoicesRequest::default() };
-            Documents::Invoices(ask!(asking, books, PayableServiceClient::list_invoices, message).await?.invoices)
+            Documents::Invoices(ask!(client, finance, PayableServiceClient::list_invoices, message).await?.invoices)
         }
         _ => Documents::None,
     })
 }
 
 /// Legal entities that have books.
-async fn entities(asking: &Asking) -> Result<Vec<String>, Reject> {
+async fn entities(client: &ServiceClient) -> Result<Vec<String>, Reject> {
     let message = GetTrialBalanceRequest { entity: String::new() };
-    let balances = ask!(asking, books, LedgerServiceClient::get_trial_balance, message).await?.balances;
+    let balances = ask!(client, finance, LedgerServiceClient::get_trial_balance, message).await?.balances;
     let entities: BTreeSet<String> = balances.into_iter().map(|balance| balance.entity).collect();
     Ok(entities.into_iter().collect())
 }
@@ -96,19 +95,19 @@ async fn entities(asking: &Asking) -> Result<Vec<String>, Reject> {
 ///
 /// # Errors
 /// Finance refuses, or does not answer.
-pub async fn look(asking: &Asking, wanted: &Wanted) -> Result<Option<Month>, Reject> {
+pub async fn look(client: &ServiceClient, wanted: &Wanted) -> Result<Option<Month>, Reject> {
     let look = async {
-        let entities = entities(asking).await?;
+        let entities = entities(client).await?;
         let Some(first) = entities.first() else { return Ok(None) };
         let entity = if wanted.entity.is_empty() { first.clone() } else { wanted.entity.clone() };
-        let (close, faults) = status(asking, &entity, &wanted.period).await?;
+        let (close, faults) = status(client, &entity, &wanted.period).await?;
         // The first check that people can work on, unless another one is asked for.
         let workable = ["BANK", "INVOICES", "JOURNALS", "PAYMENTS"];
         let fails = |item: &str| faults.iter().any(|fault| fault.item == item);
         let first = workable.into_iter().find(|item| fails(item)).map(str::to_owned);
         let first = first.or_else(|| faults.first().map(|fault| fault.item.clone()));
         let check = if wanted.check.is_empty() { first.unwrap_or_default() } else { wanted.check.clone() };
-        let documents = documents(asking, &entity, &check).await?;
+        let documents = documents(client, &entity, &check).await?;
         Ok(Some(Month { entities, close, faults, check, documents }))
     };
     soon(look).await

@@ -1,13 +1,13 @@
 //! Documents that wait for a person, each with its available actions. A document's preparer never sees its approve button.
 
+use kit::web::locale::Locale;
+use kit::web::service_client::ServiceClient;
 use maud::{Markup, html};
 use stockmesh_proto::finance::v1::{ManualJournal, SupplierInvoice, SupplierPayment};
 
 use super::acts::{INVOICE, JOURNAL, PAYMENT};
 use super::pages::{Place, hidden};
-use crate::web::asking::Asking;
-use crate::web::locale::Locale;
-use crate::web::words::close as say;
+use super::texts as say;
 
 /// A document in the list.
 struct Waiting<'a> {
@@ -22,15 +22,15 @@ struct Waiting<'a> {
     rejects: (&'static str, &'static str),
 }
 
-fn waiting(place: &Place, asking: &Asking, one: Waiting<'_>, is_first: bool) -> Markup {
+fn waiting(place: &Place, client: &ServiceClient, one: Waiting<'_>, is_first: bool) -> Markup {
     let Waiting { id, title, amount, by: (by, made), details, approves: (method, approve, button), rejects } = one;
-    let is_own = !asking.is_second_to_named(by);
+    let is_own = !client.is_second_to_named(by);
     html! {
         li {
             b { (title) } b { (amount) }
             small { (made) " " @if is_own { (say::YOURS) } }
             div { (details) }
-            @if asking.may(method) {
+            @if client.may(method) {
                 form.go method="post" action="/books/act" {
                     (hidden(place, ""))
                     input type="hidden" name="id" value=(id);
@@ -43,7 +43,7 @@ fn waiting(place: &Place, asking: &Asking, one: Waiting<'_>, is_first: bool) -> 
 }
 
 /// Journals.
-pub fn journals(locale: &Locale, place: &Place, journals: &[ManualJournal], asking: &Asking) -> Markup {
+pub fn journals(locale: &Locale, place: &Place, journals: &[ManualJournal], client: &ServiceClient) -> Markup {
     list(journals.iter().filter_map(|waits| {
         let journal = waits.journal.as_ref()?;
         let money = |minor| locale.money(minor, &journal.currency_code);
@@ -68,11 +68,11 @@ pub fn journals(locale: &Locale, place: &Place, journals: &[ManualJournal], aski
             },
             rejects: ("reject-journal", say::REJECT),
         })
-    }), place, asking)
+    }), place, client)
 }
 
 /// Payments to suppliers.
-pub fn payments(locale: &Locale, place: &Place, payments: &[SupplierPayment], asking: &Asking) -> Markup {
+pub fn payments(locale: &Locale, place: &Place, payments: &[SupplierPayment], client: &ServiceClient) -> Markup {
     list(payments.iter().filter_map(|waits| {
         let payment = waits.payment.as_ref()?;
         let amount = locale.money(waits.total_minor, &waits.currency_code);
@@ -89,11 +89,11 @@ pub fn payments(locale: &Locale, place: &Place, payments: &[SupplierPayment], as
             },
             rejects: ("reject-payment", say::REJECT),
         })
-    }), place, asking)
+    }), place, client)
 }
 
 /// Blocked supplier invoices.
-pub fn invoices(locale: &Locale, place: &Place, invoices: &[SupplierInvoice], asking: &Asking) -> Markup {
+pub fn invoices(locale: &Locale, place: &Place, invoices: &[SupplierInvoice], client: &ServiceClient) -> Markup {
     list(invoices.iter().filter_map(|waits| {
         let invoice = waits.invoice.as_ref()?;
         Some(Waiting {
@@ -111,17 +111,17 @@ pub fn invoices(locale: &Locale, place: &Place, invoices: &[SupplierInvoice], as
             approves: (INVOICE, "release-invoice", say::RELEASE.to_owned()),
             rejects: ("reject-invoice", say::REJECT),
         })
-    }), place, asking)
+    }), place, client)
 }
 
-fn list<'a>(documents: impl Iterator<Item = Waiting<'a>>, place: &Place, asking: &Asking) -> Markup {
+fn list<'a>(documents: impl Iterator<Item = Waiting<'a>>, place: &Place, client: &ServiceClient) -> Markup {
     let documents: Vec<_> = documents.collect();
     // The first that this person may approve is what comes next.
-    let first = documents.iter().position(|one| asking.may(one.approves.0) && asking.is_second_to_named(one.by.0));
+    let first = documents.iter().position(|one| client.may(one.approves.0) && client.is_second_to_named(one.by.0));
     html! {
         @if documents.is_empty() { p { (say::NOTHING) } } @else {
             ul.lines.documents {
-                @for (n, one) in documents.into_iter().enumerate() { (waiting(place, asking, one, Some(n) == first)) }
+                @for (n, one) in documents.into_iter().enumerate() { (waiting(place, client, one, Some(n) == first)) }
             }
         }
     }

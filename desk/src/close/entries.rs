@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use kit::web::locale::Locale;
+use kit::web::request::{Form, encoded};
+use kit::web::service_client::{ServiceClient, ask, soon};
 use maud::{Markup, html};
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::finance::v1::report_service_client::ReportServiceClient;
@@ -12,10 +15,7 @@ use stockmesh_service::output::Table;
 use stockmesh_types::Reject;
 
 use super::pages::Place;
-use crate::web::asking::{Asking, ask, soon};
-use crate::web::locale::Locale;
-use crate::web::request::{Form, encoded};
-use crate::web::words::close as say;
+use super::texts as say;
 
 /// Entries of a page.
 const PAGE: i32 = 100;
@@ -23,7 +23,7 @@ const PAGE: i32 = 100;
 const EXPORT: i32 = 1_000;
 
 /// The entries that a URL selects.
-pub async fn entries(asking: &Asking, form: &Form) -> Result<ListJournalEntriesResponse, Reject> {
+pub async fn entries(client: &ServiceClient, form: &Form) -> Result<ListJournalEntriesResponse, Reject> {
     let field = |name: &str| form.get(name).to_owned();
     let message = ListJournalEntriesRequest {
         page_size: if form.get("export").is_empty() { PAGE } else { EXPORT },
@@ -34,7 +34,7 @@ pub async fn entries(asking: &Asking, form: &Form) -> Result<ListJournalEntriesR
         account: field("account"),
         number: form.number("number").unwrap_or(0),
     };
-    soon(ask!(asking, books, LedgerServiceClient::list_journal_entries, message)).await
+    soon(ask!(client, finance, LedgerServiceClient::list_journal_entries, message)).await
 }
 
 /// Address of the entries of an account in a month.
@@ -93,13 +93,13 @@ pub fn table(entries: &[JournalEntry]) -> Table {
 }
 
 /// Balances of the accounts of a month.
-pub async fn balances(asking: &Asking, place: &Place) -> Result<Vec<PeriodBalance>, Reject> {
+pub async fn balances(client: &ServiceClient, place: &Place) -> Result<Vec<PeriodBalance>, Reject> {
     let message = GetPeriodBalancesRequest {
         entity: place.entity.clone(),
         as_of_period: place.period.clone(),
         consolidated: false,
     };
-    Ok(soon(ask!(asking, books, ReportServiceClient::get_period_balances, message)).await?.balances)
+    Ok(soon(ask!(client, finance, ReportServiceClient::get_period_balances, message)).await?.balances)
 }
 
 /// A month's accounts, each linked to its entries.

@@ -10,15 +10,14 @@ mod books;
 mod documents;
 mod entries;
 mod pages;
+mod texts;
 
 use std::sync::Arc;
 
 use axum::Router;
-use tonic::service::RoutesBuilder;
+use kit::web::page::Destination;
+use kit::{Capability, Desk};
 
-use crate::capability::{Capability, Desk};
-
-/// The capability.
 pub struct Close;
 
 /// Anyone who may call this method may see the pages.
@@ -29,13 +28,11 @@ impl Capability for Close {
         "close"
     }
 
-    fn migrations(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    fn methods(&self, _: &Arc<Desk>, _: &mut RoutesBuilder) {}
-
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         pages::routes(desk)
+    }
+
+    fn destinations(&self) -> &'static [Destination] {
+        &[Destination { path: "/books", title: "Books", method: SHOW, rank: 40, search: None }]
     }
 }

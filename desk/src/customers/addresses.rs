@@ -5,14 +5,14 @@
 
 use std::collections::BTreeSet;
 
+use kit::keys::Keys;
+use kit::store::{Connection, StoreError};
 use stockmesh_desk_core::customers::{is_same_place, updated};
 use stockmesh_proto::desk::v1::CustomerDetails;
 
 use super::changes::changed;
 use super::recipient;
 use super::tables::{CustomerRow, aliases, get, noted, noted_orders, put, set_recipient};
-use crate::keys::Keys;
-use crate::store::{Connection, StoreError};
 use crate::{orders, shipping};
 
 /// Orders of a customer that were placed at the coordinator directly, and have no record here.
@@ -128,6 +128,7 @@ pub fn undelivered(connection: &Connection, keys: &Keys, reference: &str) -> Res
 
 #[cfg(test)]
 mod tests {
+    use kit::store::{Store, cursor, params, take_entries};
     use stockmesh_proto::common::v1::{Order, OrderLine, PartyRef};
     use stockmesh_proto::desk::v1::PostalAddress;
     use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -136,7 +137,7 @@ mod tests {
 
     use super::super::tables::{merge, put_recipient};
     use super::*;
-    use crate::store::{Store, cursor, params, take_entries};
+    use crate::CAPABILITIES;
 
     struct Shop {
         store: Store,
@@ -163,7 +164,7 @@ mod tests {
         fn new() -> Self {
             let dir = tempfile::tempdir().unwrap();
             let keys = Keys::open(&dir.path().join("key")).unwrap();
-            let shop = Self { store: Store::open(dir.path(), "main").unwrap(), keys, _dir: dir };
+            let shop = Self { store: Store::open(dir.path(), "main", CAPABILITIES).unwrap(), keys, _dir: dir };
             put(shop.store.connection(), &shop.keys, "c-1", &home(), 10).unwrap();
             put_recipient(shop.store.connection(), &shop.keys, "here", "c-1", None, true).unwrap();
             for order_id in ["here", "direct"] {
@@ -179,7 +180,7 @@ mod tests {
             let feed = FeedId { participant: "coordinator/1".into(), destination: "desk/main".into(), epoch: 1 };
             let mut head = cursor(self.store.connection(), &feed).unwrap();
             let entry = head.append(&feed, &EntryBody { fact: Some(fact), ..EntryBody::default() });
-            take_entries(self.store.connection(), &feed, &[entry]).unwrap();
+            take_entries(self.store.connection(), CAPABILITIES, &feed, &[entry]).unwrap();
         }
 
         fn cancel(&self, order_id: &str) {

@@ -3,9 +3,10 @@
 //! A position consists of a change's number and a random mark. After a restore from a backup, the desk's file may have another change under that
 //! number. The mark then differs, and the site starts over.
 
+use kit::keys::{hex, random};
+use kit::store::{Connection, Row, StoreError, params};
+
 use super::tables::aliases;
-use crate::keys::{hex, random};
-use crate::store::{Connection, Row, StoreError, params};
 
 pub(super) const MIGRATION: &str = "
 -- Changes of customers, by the references that orders name them by.
@@ -96,9 +97,10 @@ pub fn changes(connection: &Connection, position: &str, limit: usize) -> Result<
 
 #[cfg(test)]
 mod tests {
+    use kit::Capability;
+
     use super::super::Customers;
     use super::*;
-    use crate::capability::Capability;
 
     fn file() -> Connection {
         Connection::in_memory(Customers.migrations())

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use kit::store::lists::{ListError, append, read};
+use kit::store::{Connection, audit};
+
 use super::changes::{self, was_erased};
 use super::tables::erase;
-use crate::store::lists::{ListError, append, read};
-use crate::store::{Connection, audit};
 
 /// Action that notes an erasure.
 pub(super) const ACTION: &str = "customer.erased";
@@ -63,19 +64,20 @@ pub fn apply_erased(connection: &Connection, path: &Path) -> Result<usize, ListE
 
 #[cfg(test)]
 mod tests {
+    use kit::keys::Keys;
+    use kit::store::{FILE_NAME, Store};
     use stockmesh_proto::desk::v1::CustomerDetails;
     use stockmesh_types::Principal;
 
     use super::super::tables::{get, put};
     use super::*;
-    use crate::keys::Keys;
-    use crate::store::{FILE_NAME, Store};
+    use crate::CAPABILITIES;
 
     #[test]
     fn nobody_comes_back_at_a_copy_that_took_over_and_is_restored() {
         let dir = tempfile::tempdir().unwrap();
         let keys = Keys::open(&dir.path().join("key")).unwrap();
-        let open = |machine: &str| Store::open(&dir.path().join(machine), "main").unwrap();
+        let open = |machine: &str| Store::open(&dir.path().join(machine), "main", CAPABILITIES).unwrap();
         let put_in_place = |from: &str, to: &str| {
             std::fs::create_dir_all(dir.path().join(to)).unwrap();
             std::fs::copy(dir.path().join(from).join(FILE_NAME), dir.path().join(to).join(FILE_NAME)).unwrap();

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use kit::Desk;
+use kit::store::{Connection, Stop, audit, lists};
 use stockmesh_desk_core::customers::check;
 use stockmesh_proto::convert::required;
 use stockmesh_proto::desk::v1::customer_service_server::CustomerService;
@@ -20,8 +22,6 @@ use tonic::{Request, Response, Status};
 
 use super::addresses::{self, Undelivered};
 use super::{changes, erased, order, tables};
-use crate::capability::Desk;
-use crate::store::{Connection, Stop, audit, lists};
 
 /// How long an erasure waits for the copy of the desk.
 const COPYING: Duration = Duration::from_millis(2_500);

@@ -10,26 +10,25 @@ mod erased;
 mod grpc;
 mod order;
 mod tables;
+mod take_over;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use stockmesh_proto::desk::v1::CustomerDetails;
+use kit::config::Config;
+use kit::keys::Keys;
+use kit::store::{Connection, StoreError, params};
+use kit::{Capability, Desk, StartError};
 use stockmesh_proto::desk::v1::customer_service_server::CustomerServiceServer;
+use stockmesh_proto::desk::v1::{CustomerDetails, GetDeskStatusResponse};
 use stockmesh_service::MAX_MESSAGE_BYTES;
 use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk};
-use crate::keys::Keys;
-use crate::store::{Connection, StoreError, params};
-
 pub use changes::{Changes, changes, was_erased};
-pub use erased::{apply_erased, complete_erased};
 pub use order::{check_placement, place};
 pub use tables::{check_addressee, copy_recipient, forget_recipient, put, readdress, set_placed};
 
-/// The capability.
-pub struct Customers;
+pub(crate) struct Customers;
 
 const MIGRATIONS: &[&str] = &[
     "
@@ -80,27 +79,33 @@ impl Capability for Customers {
         MIGRATIONS
     }
 
+    fn recover(&self, connection: &Connection, config: &Config, keys: &Keys) -> Result<(), StartError> {
+        let erased = erased::apply_erased(connection, &config.erased())?;
+        if erased > 0 {
+            tracing::warn!(erased, "this copy had erased customers: they are erased again");
+        }
+        Ok(check_key(connection, keys)?)
+    }
+
+    fn take_over(&self, connection: &Connection, config: &Config, keys: &Keys) -> Result<(), StartError> {
+        check_key(connection, keys)?;
+        Ok(erased::complete_erased(connection, &config.erased())?)
+    }
+
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         let service = CustomerServiceServer::new(grpc::Handlers(Arc::clone(desk)));
         routes.add_service(service.max_decoding_message_size(MAX_MESSAGE_BYTES));
     }
+
+    fn status(&self, connection: &Connection, status: &mut GetDeskStatusResponse) -> Result<(), StoreError> {
+        status.take_over.as_mut().map_or(Ok(()), |last| take_over::add_losses(connection, last))
+    }
 }
 
 /// Refuses a key other than the key that encrypted the stored customers, before anything is written with it.
-///
-/// # Errors
-/// See [`StoreError`].
-pub fn check_key(connection: &Connection, keys: &Keys) -> Result<(), StoreError> {
+fn check_key(connection: &Connection, keys: &Keys) -> Result<(), StoreError> {
     let one: Option<String> = connection.optional("SELECT reference FROM customer LIMIT 1", params![])?;
     one.map_or(Ok(()), |reference| tables::get(connection, keys, &reference).map(drop))
-}
-
-/// Whether anything is known of a customer.
-///
-/// # Errors
-/// See [`StoreError`].
-pub fn is_known(connection: &Connection, reference: &str) -> Result<bool, StoreError> {
-    connection.exists("SELECT 1 FROM customer WHERE reference = ?1", params![tables::resolve(connection, reference)?])
 }
 
 /// Every reference that orders may use for the customers matching a query.

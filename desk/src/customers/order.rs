@@ -4,6 +4,9 @@
 //! The customer is stored first, so that no order exists without its customer. A repeated call finds the customer reference that the first call used,
 //! and places the same order again.
 
+use kit::Desk;
+use kit::keys::{Keys, hex, random};
+use kit::store::{Connection, Stop, audit, damaged};
 use stockmesh_desk_core::customers::{check, email_of};
 use stockmesh_proto::common::v1::{HoldReason, Order, PartyRef};
 use stockmesh_proto::convert::{required, short_text};
@@ -22,9 +25,6 @@ use tonic::Status;
 use super::addresses::{after_order, while_placing};
 use super::changes::changed;
 use super::tables::{find, forget_recipient, get, noted, put, put_recipient, resolve, set_placed};
-use crate::capability::Desk;
-use crate::keys::{Keys, hex, random};
-use crate::store::{Connection, Stop, audit, damaged};
 
 /// Longest note of a hold, characters.
 const MAX_NOTE: usize = 200;

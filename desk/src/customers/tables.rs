@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use kit::keys::{KEY_BYTES, Keys, random};
+use kit::store::{Connection, Row, Stop, StoreError, columns, damaged, decode, params};
 use prost::Message;
 use stockmesh_desk_core::customers::{meant, with_one_code, words};
 use stockmesh_proto::desk::v1::{Customer, CustomerDetails, PostalAddress};
 use stockmesh_types::{Reason, Reject};
 
 use super::changes::changed;
-use crate::keys::{KEY_BYTES, Keys, random};
-use crate::store::{Connection, Row, Stop, StoreError, columns, damaged, decode, params};
 
 /// Maximum customers per search.
 const MOST: usize = 100;
@@ -321,9 +321,10 @@ pub fn forget_recipient(connection: &Connection, order_id: &str, new_customer: O
 
 #[cfg(test)]
 mod tests {
+    use kit::Capability;
+
     use super::super::{Customers, references};
     use super::*;
-    use crate::capability::Capability;
 
     fn details(name: &str, email: &str) -> CustomerDetails {
         CustomerDetails { name: name.to_owned(), email: email.to_owned(), ..CustomerDetails::default() }

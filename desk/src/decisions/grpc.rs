@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::store::Connection;
 use stockmesh_proto::desk::v1::decision_service_server::DecisionService;
 use stockmesh_proto::desk::v1::{
     DecideRequest, DecideResponse, ListDecisionsRequest, ListDecisionsResponse, ListMattersRequest, ListMattersResponse,
@@ -15,8 +17,6 @@ use stockmesh_types::{NodeId, Reject};
 use tonic::{Request, Response, Status};
 
 use super::{check_reports, counts_at, decide, matters, tables};
-use crate::capability::Desk;
-use crate::store::Connection;
 
 /// Kind of the list's page tokens.
 const LIST: &str = "desk-decisions";

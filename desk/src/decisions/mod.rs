@@ -14,6 +14,8 @@ mod tables;
 
 use std::sync::Arc;
 
+use kit::store::{Connection, Stop, audit};
+use kit::{Capability, Desk};
 use prost::Message;
 use stockmesh_proto::desk::v1::decision_service_server::DecisionServiceServer;
 use stockmesh_proto::desk::v1::{
@@ -28,9 +30,7 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_types::{NodeId, Reason, Reject, RequestId};
 use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk};
-use crate::outbox;
-use crate::store::{Connection, Stop, audit};
+use crate::outbox::{self, Links};
 
 pub use tables::{all_matters, decision};
 
@@ -43,7 +43,6 @@ const MAX_STOCK_BYTES: usize = 64 * 1_024;
 /// Maximum matters and outcomes per report.
 const MOST_REPORTED: usize = 1_000;
 
-/// The capability.
 pub struct Decisions;
 
 impl Capability for Decisions {
@@ -116,7 +115,7 @@ pub async fn decide(desk: &Desk, credentials: &Credentials, request: DecideReque
         decision_id: decision_id.clone(),
         decision: Some(decision),
         roles: credentials.roles.iter().map(ToString::to_string).collect(),
-        token: desk.gate.token_of(&principal, time_ms).map(|token| token.to_string()).unwrap_or_default(),
+        token: desk.token_of(&principal).map(|token| token.to_string()).unwrap_or_default(),
         until_time_ms: time_ms + LASTS_MS,
     };
     let body = EntryBody {
@@ -143,7 +142,7 @@ pub async fn decide(desk: &Desk, credentials: &Credentials, request: DecideReque
     };
     let (made, sent) = desk.writer.run(work).await?;
     if let Some(sent) = sent {
-        desk.links.tell(&sent);
+        desk.get::<Links>().tell(&sent);
     }
     Ok(made)
 }
@@ -178,7 +177,7 @@ pub async fn report(
     }
     let (id, name, destination) = (desk.config.id.clone(), node.to_string(), format!("node/{node}"));
     let answer = |sent: outbox::Sent, wants_matters| {
-        desk.links.tell(&sent);
+        desk.get::<Links>().tell(&sent);
         let outbox::Sent { feed, head: _, had } = sent;
         ReportMattersResponse { feed: Some((&feed).into()), begin: Some(had.to_wire()), wants_matters }
     };

@@ -1,10 +1,9 @@
 //! Tables of matters and decisions.
 
+use kit::store::{Connection, Row, StoreError, columns, decode, params};
 use prost::Message;
 use stockmesh_proto::desk::v1::{Decision, DecisionOutcome, DecisionState, MattersOfNode};
 use stockmesh_proto::feed::v1::site_decision::About;
-
-use crate::store::{Connection, Row, StoreError, columns, decode, params};
 
 pub const MIGRATIONS: &[&str] = &["
 -- Matters that wait for a second person, as each node last reported them.
@@ -108,8 +107,10 @@ pub fn all_matters(connection: &Connection) -> Result<Vec<MattersOfNode>, StoreE
 
 #[cfg(test)]
 mod tests {
+    use kit::store::Store;
+
     use super::*;
-    use crate::store::Store;
+    use crate::CAPABILITIES;
 
     fn state(connection: &Connection, id: &str, now_ms: i64) -> DecisionState {
         decision(connection, id, now_ms).unwrap().unwrap().state()
@@ -118,7 +119,7 @@ mod tests {
     #[test]
     fn the_first_outcome_of_a_node_stands() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         for (id, node) in [("d-1", "store-1"), ("d-2", "store-2"), ("d-3", "store-1")] {
             let made = Decision {

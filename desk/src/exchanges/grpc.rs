@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::store::Connection;
+use kit::web::service_client::ServiceClient;
 use stockmesh_proto::desk::v1::exchange_service_server::ExchangeService;
 use stockmesh_proto::desk::v1::{
     ExchangeGoodsRequest, ExchangeGoodsResponse, ListExchangesRequest, ListExchangesResponse, PreviewExchangeResponse,
@@ -13,17 +16,14 @@ use tonic::{Request, Response, Status};
 
 use super::steps;
 use super::tables::of_order;
-use crate::capability::Desk;
-use crate::store::Connection;
-use crate::web::asking::Asking;
 
 /// The service.
 pub struct Handlers(pub Arc<Desk>);
 
 impl Handlers {
-    fn asking<T>(&self, request: &Request<T>) -> Result<Asking, Status> {
+    fn client<T>(&self, request: &Request<T>) -> Result<ServiceClient, Status> {
         let credentials = Credentials::of(request, &self.0.security).map_err(|reject| to_status(&reject))?;
-        Ok(Asking::of(&self.0, (*credentials).clone()))
+        Ok(ServiceClient::of(&self.0, (*credentials).clone()))
     }
 }
 
@@ -32,8 +32,8 @@ impl ExchangeService for Handlers {
         &self,
         request: Request<ExchangeGoodsRequest>,
     ) -> Result<Response<PreviewExchangeResponse>, Status> {
-        let asking = self.asking(&request)?;
-        let exchange = steps::preview(&asking, request.get_ref()).await.map_err(|reject| to_status(&reject))?;
+        let client = self.client(&request)?;
+        let exchange = steps::preview(&client, request.get_ref()).await.map_err(|reject| to_status(&reject))?;
         Ok(Response::new(PreviewExchangeResponse { exchange: Some(exchange) }))
     }
 
@@ -41,8 +41,8 @@ impl ExchangeService for Handlers {
         &self,
         request: Request<ExchangeGoodsRequest>,
     ) -> Result<Response<ExchangeGoodsResponse>, Status> {
-        let asking = self.asking(&request)?;
-        let exchange = steps::exchange(&asking, request.get_ref()).await.map_err(|reject| to_status(&reject))?;
+        let client = self.client(&request)?;
+        let exchange = steps::exchange(&client, request.get_ref()).await.map_err(|reject| to_status(&reject))?;
         Ok(Response::new(ExchangeGoodsResponse { exchange: Some(exchange) }))
     }
 

@@ -14,11 +14,14 @@ mod grpc;
 mod pages;
 mod steps;
 mod tables;
+mod texts;
 mod work;
 
 use std::sync::Arc;
 
 use axum::Router;
+use kit::store::{Arrived, Connection, StoreError};
+use kit::{Capability, Desk, Work};
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::desk::v1::exchange_service_server::ExchangeServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -26,14 +29,11 @@ use stockmesh_service::MAX_MESSAGE_BYTES;
 use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk, Work};
 use crate::orders::order_of;
-use crate::store::{Arrived, Connection, StoreError};
 
 pub use pages::{form, list};
 pub use tables::of_order;
 
-/// The capability.
 pub struct Exchanges;
 
 impl Capability for Exchanges {

@@ -6,6 +6,13 @@ use axum::Router;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::routing::post;
+use kit::Desk;
+use kit::web::flash::{FLASH, Flash, Tone};
+use kit::web::locale::Locale;
+use kit::web::page::{page, redirect};
+use kit::web::problem::refuse;
+use kit::web::request::{Form, Visitor, encoded};
+use kit::web::service_client::{ServiceClient, is_down};
 use maud::{Markup, html};
 use stockmesh_desk_core::effects::Standing;
 use stockmesh_proto::common::v1::Money;
@@ -13,15 +20,8 @@ use stockmesh_proto::desk::v1::{Exchange, ExchangeGoodsRequest, ExchangeTime};
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
-use super::steps;
-use crate::capability::Desk;
-use crate::web::asking::{Asking, is_down};
-use crate::web::locale::Locale;
-use crate::web::page::{page, redirect};
-use crate::web::problem::refuse;
-use crate::web::request::{Form, Visitor, encoded};
-use crate::web::said::{Answer, SAID, Tone};
-use crate::web::words::{exchanges as say, orders as order_words};
+use super::{steps, texts as say};
+use crate::orders::texts as order_texts;
 
 /// The method that the form calls.
 const METHOD: &str = "stockmesh.desk.v1.ExchangeService/ExchangeGoods";
@@ -36,20 +36,25 @@ fn address(order_id: &str) -> String {
 
 /// The exchange form for shipped goods; `None`: nothing has shipped, or the person lacks permission.
 #[must_use]
-pub fn form(order_id: &str, standing: &Standing, asking: &Asking, name: impl Fn(u32) -> String) -> Option<Markup> {
+pub fn form(
+    order_id: &str,
+    standing: &Standing,
+    client: &ServiceClient,
+    name: impl Fn(u32) -> String,
+) -> Option<Markup> {
     let has = |line: u32| standing.kept(line).max(standing.due_for_returns(line).0);
     let lines: Vec<u32> = standing.status.lines.iter().map(|line| line.line).filter(|line| has(*line) > 0).collect();
-    if lines.is_empty() || !asking.may(METHOD) {
+    if lines.is_empty() || !client.may(METHOD) {
         return None;
     }
     Some(html! {
         details name="act" {
             summary { (say::EXCHANGE) }
             form method="post" action=(address(order_id)) {
-                label { (order_words::FOR) " "
+                label { (order_texts::FOR) " "
                     select name="line" { @for line in &lines { option value=(line) { (name(*line)) } } }
                 }
-                label { (order_words::UNITS) " " input.few type="number" name="units" value="1" min="1"; }
+                label { (order_texts::UNITS) " " input.few type="number" name="units" value="1" min="1"; }
                 label { (say::ITEM) " " input name="item" maxlength="64"; }
                 label { (say::PRICE) " " input.few name="price" inputmode="decimal"; }
                 label { (say::WHEN) " "
@@ -59,7 +64,7 @@ pub fn form(order_id: &str, standing: &Standing, asking: &Asking, name: impl Fn(
                     }
                 }
                 label.field { input type="checkbox" name="keeps" value="1"; span { (say::KEEPS) } }
-                button { (order_words::SEE) }
+                button { (order_texts::SEE) }
             }
         }
     })
@@ -78,7 +83,7 @@ pub fn list(order_id: &str, exchanges: &[Exchange], locale: &Locale) -> Markup {
                         tr {
                             td { a href=(format!("/orders/{}", encoded(&exchange.new_order_id))) { (exchange.new_order_id) } }
                             td {
-                                (order_words::units(exchange.quantity)) " "
+                                (order_texts::units(exchange.quantity)) " "
                                 @if exchange.order_id != order_id {
                                     a href=(format!("/orders/{}", encoded(&exchange.order_id))) { (exchange.order_id) }
                                 }
@@ -134,7 +139,7 @@ fn effects(exchange: &Exchange, request: &ExchangeGoodsRequest, locale: &Locale)
     let amount = |minor: i64| if minor > 0 { locale.money(minor, &exchange.currency_code) } else { String::new() };
     let goods = exchange.goods.clone().unwrap_or_default();
     let day = if goods.delivery_date.is_empty() { String::new() } else { locale.day(&goods.delivery_date) };
-    let old = order_words::units(request.quantity);
+    let old = order_texts::units(request.quantity);
     let waits = request.time() == ExchangeTime::AfterInspection;
     let mut effects = vec![
         say::goods(&goods, &goods.item, &day),
@@ -143,7 +148,7 @@ fn effects(exchange: &Exchange, request: &ExchangeGoodsRequest, locale: &Locale)
         say::LIMIT.to_owned(),
     ];
     if request.price.is_some() {
-        effects.push(order_words::MARKDOWN.to_owned());
+        effects.push(order_texts::MARKDOWN.to_owned());
     }
     effects
 }
@@ -171,13 +176,13 @@ fn last_word(
                 button.main { (button) }
             }
         }
-        p { a href=(format!("/orders/{}", encoded(&request.order_id))) { (order_words::BACK) } }
+        p { a href=(format!("/orders/{}", encoded(&request.order_id))) { (order_texts::BACK) } }
     }
 }
 
 /// Currency of an order, as its page writes amounts.
-async fn currency(asking: &Asking, order_id: &str) -> Result<String, Reject> {
-    let known = crate::orders::known(asking, order_id).await?;
+async fn currency(client: &ServiceClient, order_id: &str) -> Result<String, Reject> {
+    let known = crate::orders::known(client, order_id).await?;
     let order = known.standing.status.order;
     order.map(|order| order.currency_code).ok_or_else(|| Reject::new(Reason::UnknownOrder, "no such order"))
 }
@@ -191,19 +196,19 @@ async fn take(
 ) -> Result<Response, Response> {
     visitor.may(METHOD)?;
     let refused = |reject: Reject| refuse(visitor.wants, &reject);
-    let (asking, locale) = (Asking::new(&desk, &visitor), Locale::new(&desk.config));
+    let (client, locale) = (ServiceClient::new(&desk, &visitor), Locale::new(&desk.config));
     if form.get("resume") == "1" {
         let request_id = form.request().map_err(refused)?;
-        let answer = answer(steps::resume(&asking, &id, &request_id).await);
+        let answer = answer(steps::resume(&client, &id, &request_id).await);
         return Ok(told(&desk, &visitor, &id, &request_id, answer));
     }
-    let request = match currency(&asking, &id).await.and_then(|code| read(&form, &id, &code, &locale)) {
+    let request = match currency(&client, &id).await.and_then(|code| read(&form, &id, &code, &locale)) {
         Ok(request) => request,
         Err(reject) => return Ok(told(&desk, &visitor, &id, &new_request_id(), refusal(&reject))),
     };
-    let title = order_words::title(&id);
+    let title = order_texts::title(&id);
     if form.get("sure") != "1" {
-        return Ok(match steps::preview(&asking, &request).await {
+        return Ok(match steps::preview(&client, &request).await {
             Ok(exchange) => {
                 let main = last_word(&form, &request, &exchange, &locale, &html! {});
                 page(&visitor, &title, "/orders", "", main)
@@ -212,29 +217,29 @@ async fn take(
         });
     }
     let request_id = form.request().map_err(refused)?;
-    let answer = answer(steps::exchange(&asking, &request).await);
+    let answer = answer(steps::exchange(&client, &request).await);
     Ok(told(&desk, &visitor, &id, &request_id, answer))
 }
 
-fn answer(arranged: Result<Exchange, Reject>) -> Answer {
+fn answer(arranged: Result<Exchange, Reject>) -> Flash {
     match arranged {
         Ok(exchange) => {
             let rest = if exchange.state == "done" { "" } else { say::state(&exchange.state) };
-            Answer::done(say::arranged(&exchange.new_order_id)).with(rest)
+            Flash::done(say::arranged(&exchange.new_order_id)).with(rest)
         }
         Err(reject) if is_down(&reject) => {
-            Answer { tone: Tone::Care, ..Answer::done(order_words::ASKED_AGAIN) }.with(say::state("arranging"))
+            Flash { tone: Tone::Care, ..Flash::done(order_texts::ASKED_AGAIN) }.with(say::state("arranging"))
         }
         Err(reject) => refusal(&reject),
     }
 }
 
-fn refusal(reject: &Reject) -> Answer {
-    Answer::refused(order_words::done::NOT_DONE, reject)
+fn refusal(reject: &Reject) -> Flash {
+    Flash::refused(order_texts::NOT_DONE, reject)
 }
 
 /// Redirects to the order's page, which shows the answer.
-fn told(desk: &Desk, visitor: &Visitor, id: &str, request: &str, answer: Answer) -> Response {
-    desk.said.keep(request, visitor, answer);
-    redirect(&format!("/orders/{}?{SAID}={request}", encoded(id)))
+fn told(desk: &Desk, visitor: &Visitor, id: &str, request: &str, answer: Flash) -> Response {
+    desk.flashes.keep(request, visitor, answer);
+    redirect(&format!("/orders/{}?{FLASH}={request}", encoded(id)))
 }

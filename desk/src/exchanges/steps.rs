@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use kit::store::{Connection, audit};
+use kit::web::service_client::{ServiceClient, ask};
 use prost::Message;
 use stockmesh_desk_core::exchanges::{Basis, Exchange, Wish, difference, inspected};
 use stockmesh_desk_core::prices::markdown::Replaced;
@@ -22,11 +24,9 @@ use stockmesh_service::status::retry_delay;
 use stockmesh_types::{OrderId, Reason, Reject, RequestId};
 
 use super::tables::{self, ExchangeRow, NEVER, Step};
+use crate::customer_portal::return_number;
 use crate::orders::{facts, known, tax_by_class};
-use crate::own_order::return_number;
 use crate::people::words;
-use crate::store::{Connection, audit};
-use crate::web::asking::{Asking, ask};
 use crate::{customers, payments, prices};
 
 /// Delay before the background task takes over an unanswered step, milliseconds.
@@ -56,30 +56,30 @@ fn wish(request: &ExchangeGoodsRequest, currency_code: &str) -> Result<Wish, Rej
 
 /// Works out an exchange against the order's current state. Returns it with the old order.
 async fn arranged(
-    asking: &Asking,
+    client: &ServiceClient,
     request: &ExchangeGoodsRequest,
     new_order_id: &str,
 ) -> Result<(Exchange, Order), Reject> {
     let order_id = OrderId::new(&request.order_id).map_err(|reject| reject.field("order_id"))?.to_string();
-    let standing = known(asking, &order_id).await?.standing;
+    let standing = known(client, &order_id).await?.standing;
     let currency_code = standing.status.order.as_ref().map(|order| order.currency_code.clone()).unwrap_or_default();
     let wish = wish(request, &currency_code)?;
     if wish.price_minor.is_none() {
         let old = standing.status.order.clone().unwrap_or_default();
         let line = old.lines.into_iter().find(|line| line.line == wish.line);
         let item = line.and_then(|line| line.stock_key).map(|key| key.item).unwrap_or_default();
-        costs_as_before(asking, old.channel, currency_code, [item, wish.item.clone()]).await?;
+        costs_as_before(client, old.channel, currency_code, [item, wish.item.clone()]).await?;
     }
     let mut exchange = Exchange::of(&standing, &wish, new_order_id)?;
     if let (Some(old), [goods]) = (&standing.status.order, exchange.order.lines.as_mut_slice()) {
-        tax_by_class(asking, old, goods).await?;
+        tax_by_class(client, old, goods).await?;
     }
     Ok((exchange, standing.status.order.unwrap_or_default()))
 }
 
 /// Requires an explicit price when the new goods cost a different amount: another size costs the same, but a teapot for a mug does not.
 async fn costs_as_before(
-    asking: &Asking,
+    client: &ServiceClient,
     channel: String,
     currency_code: String,
     [old, new]: [String; 2],
@@ -88,10 +88,10 @@ async fn costs_as_before(
         return Ok(());
     }
     let message = format!("the price list has another price for {new} than for {old}: say what the new goods cost");
-    let day = prices::today(&asking.desk);
+    let day = prices::today(&client.desk);
     let read =
         move |connection: &Connection| Ok(prices::cost_alike(connection, &channel, &currency_code, day, [&old, &new])?);
-    if asking.desk.readers.read(read).await? {
+    if client.desk.readers.read(read).await? {
         return Ok(());
     }
     Err(Reject::new(Reason::ExchangeNotPriced, message).field("price"))
@@ -114,18 +114,18 @@ fn goods(exchange: &Exchange, quote: &QuoteOrderResponse) -> NewGoods {
 ///
 /// # Errors
 /// The refusal that the exchange would get.
-pub async fn preview(asking: &Asking, request: &ExchangeGoodsRequest) -> Result<api::Exchange, Reject> {
+pub async fn preview(client: &ServiceClient, request: &ExchangeGoodsRequest) -> Result<api::Exchange, Reject> {
     // The id need not be new: nothing is ordered.
-    let (exchange, _) = arranged(asking, request, "preview").await?;
+    let (exchange, _) = arranged(client, request, "preview").await?;
     let message = QuoteOrderRequest {
         order: Some(exchange.order.clone()),
         compute_taxes: false,
         amendment: None,
         check_placement: false,
     };
-    let quote = ask!(asking, coordinator, OrderStreamServiceClient::quote_order, message).await?;
+    let quote = ask!(client, coordinator, OrderStreamServiceClient::quote_order, message).await?;
     let old = request.order_id.clone();
-    let takes_card = asking.desk.readers.read(move |connection| Ok(payments::has_card(connection, &old)?)).await?;
+    let takes_card = client.desk.readers.read(move |connection| Ok(payments::has_card(connection, &old)?)).await?;
     let price_minor = exchange.price_minor();
     let (due_minor, back_minor) = difference(exchange.credit_minor, price_minor);
     Ok(api::Exchange {
@@ -155,15 +155,15 @@ fn content(request: &ExchangeGoodsRequest) -> Vec<u8> {
 ///
 /// # Errors
 /// `REQUEST_ID_REUSED` for a request that began no exchange of the order; see [`exchange`].
-pub async fn resume(asking: &Asking, order_id: &str, request_id: &str) -> Result<api::Exchange, Reject> {
+pub async fn resume(client: &ServiceClient, order_id: &str, request_id: &str) -> Result<api::Exchange, Reject> {
     let asked = request_id.to_owned();
     let kept =
-        asking.desk.readers.read(move |connection: &Connection| Ok(tables::of_request(connection, &asked)?)).await?;
+        client.desk.readers.read(move |connection: &Connection| Ok(tables::of_request(connection, &asked)?)).await?;
     let kept = kept.filter(|kept| kept.order_id == order_id).ok_or_else(|| {
         let message = format!("the request began no exchange of order {order_id}");
         Reject::new(Reason::RequestIdReused, message).field("request_id")
     })?;
-    go_on(asking, kept).await.map(|kept| kept.view())
+    go_on(client, kept).await.map(|kept| kept.view())
 }
 
 /// Arranges an exchange. A repeated request resumes the exchange that it began.
@@ -171,37 +171,37 @@ pub async fn resume(asking: &Asking, order_id: &str, request_id: &str) -> Result
 /// # Errors
 /// The coordinator's refusal, which leaves nothing of the exchange. `NO_ANSWER`: the desk continues in the background. `REQUEST_ID_REUSED`: the
 /// request began another exchange.
-pub async fn exchange(asking: &Asking, request: &ExchangeGoodsRequest) -> Result<api::Exchange, Reject> {
+pub async fn exchange(client: &ServiceClient, request: &ExchangeGoodsRequest) -> Result<api::Exchange, Reject> {
     let request_id = RequestId::new(&request.request_id).map_err(|reject| reject.field("request_id"))?.to_string();
     let (asked, id) = (request_id.clone(), request.order_id.clone());
     let read = move |connection: &Connection| {
         Ok((tables::of_request(connection, &asked)?, tables::next_id(connection, &id, &asked)?))
     };
-    let (begun, new_order_id) = asking.desk.readers.read(read).await?;
+    let (begun, new_order_id) = client.desk.readers.read(read).await?;
     let kept = match begun {
         Some(kept) => kept,
-        None => begin(asking, request, &request_id, &new_order_id).await?,
+        None => begin(client, request, &request_id, &new_order_id).await?,
     };
     if kept.order_id != request.order_id || !(kept.asked.is_empty() || kept.asked == content(request)) {
         let message = format!("the request began another exchange, of order {}", kept.order_id);
         return Err(Reject::new(Reason::RequestIdReused, message).field("request_id"));
     }
-    go_on(asking, kept).await.map(|kept| kept.view())
+    go_on(client, kept).await.map(|kept| kept.view())
 }
 
 /// Stores an exchange before any call is made. If the same request has stored an exchange meanwhile, that exchange is used.
 async fn begin(
-    asking: &Asking,
+    client: &ServiceClient,
     request: &ExchangeGoodsRequest,
     request_id: &str,
     new_order_id: &str,
 ) -> Result<ExchangeRow, Reject> {
-    let (Exchange { basis, credit_minor, order }, old) = arranged(asking, request, new_order_id).await?;
+    let (Exchange { basis, credit_minor, order }, old) = arranged(client, request, new_order_id).await?;
     let replaced = Replaced { line: request.line, units: request.quantity, credit_minor };
     for goods in &order.lines {
-        prices::count_markdown(asking, request_id, &old, goods, Some(replaced)).await?;
+        prices::count_markdown(client, request_id, &old, goods, Some(replaced)).await?;
     }
-    let (credentials, now) = (asking.credentials(), now_ms());
+    let (credentials, now) = (client.credentials(), now_ms());
     let by = credentials.caller.principal().clone();
     let kept = ExchangeRow {
         request: request_id.to_owned(),
@@ -221,7 +221,7 @@ async fn begin(
         next_ms: now + LEFT_MS,
         asked: content(request),
     };
-    let desk = Arc::clone(&asking.desk);
+    let desk = Arc::clone(&client.desk);
     let write = move |connection: &Connection| {
         let (begun, is_new) = tables::begin(connection, kept)?;
         if is_new {
@@ -230,36 +230,36 @@ async fn begin(
         }
         Ok(begun)
     };
-    asking.desk.writer.run(write).await
+    client.desk.writer.run(write).await
 }
 
-async fn save(asking: &Asking, kept: &ExchangeRow) -> Result<(), Reject> {
+async fn save(client: &ServiceClient, kept: &ExchangeRow) -> Result<(), Reject> {
     let kept = kept.clone();
-    asking.desk.writer.run(move |connection| Ok(tables::put(connection, &kept)?)).await
+    client.desk.writer.run(move |connection| Ok(tables::put(connection, &kept)?)).await
 }
 
 /// Runs steps until the exchange is done or has to wait.
 ///
 /// # Errors
 /// The refusal that ended the exchange, or a service that does not answer.
-pub async fn go_on(asking: &Asking, mut kept: ExchangeRow) -> Result<ExchangeRow, Reject> {
+pub async fn go_on(client: &ServiceClient, mut kept: ExchangeRow) -> Result<ExchangeRow, Reject> {
     let mut refusal = None;
     loop {
         let next = match kept.step {
-            Step::Place => place(asking, &kept).await,
-            Step::Expect => expect(asking, &kept).await,
+            Step::Place => place(client, &kept).await,
+            Step::Expect => expect(client, &kept).await,
             Step::Return => {
                 // Facts that come from now on wake it again.
                 kept.next_ms = NEVER;
-                save(asking, &kept).await?;
-                match is_back(asking, &kept).await {
+                save(client, &kept).await?;
+                match is_back(client, &kept).await {
                     Ok(None) => return Ok(kept),
                     answer => answer.map(|next| next.unwrap_or(Step::Return)),
                 }
             }
-            Step::Credit => credit(asking, &mut kept).await,
-            Step::Pay => pay(asking, &kept).await,
-            Step::Undo => undo(asking, &kept).await,
+            Step::Credit => credit(client, &mut kept).await,
+            Step::Pay => pay(client, &kept).await,
+            Step::Undo => undo(client, &kept).await,
             Step::Done | Step::Refused => return refusal.map_or(Ok(kept), Err),
         };
         match next {
@@ -268,11 +268,11 @@ pub async fn go_on(asking: &Asking, mut kept: ExchangeRow) -> Result<ExchangeRow
                 if refusal.is_none() && next != Step::Refused {
                     kept.trouble.clear();
                 }
-                save(asking, &kept).await?;
+                save(client, &kept).await?;
             }
             Err(reject) if retry_delay(reject.reason).is_some() => {
                 (kept.trouble, kept.next_ms) = (reject.message.clone(), now_ms() + AGAIN_MS);
-                save(asking, &kept).await?;
+                save(client, &kept).await?;
                 return Err(reject);
             }
             Err(reject) if kept.step == Step::Place => {
@@ -281,18 +281,18 @@ pub async fn go_on(asking: &Asking, mut kept: ExchangeRow) -> Result<ExchangeRow
                     customers::forget_recipient(connection, &id, None)?;
                     Ok(tables::remove(connection, &request)?)
                 };
-                asking.desk.writer.run(forget).await?;
+                client.desk.writer.run(forget).await?;
                 return Err(reject);
             }
             // Its person may not do this any more: somebody else goes on.
             Err(reject) if kept.step == Step::Undo || is_later(&kept) => {
                 (kept.trouble, kept.next_ms) = (reject.message.clone(), NEVER);
-                save(asking, &kept).await?;
+                save(client, &kept).await?;
                 return Err(reject);
             }
             Err(reject) => {
                 (kept.step, kept.trouble) = (Step::Undo, reject.message.clone());
-                save(asking, &kept).await?;
+                save(client, &kept).await?;
                 refusal = Some(reject);
             }
         }
@@ -309,16 +309,16 @@ fn is_prepaid(kept: &ExchangeRow) -> bool {
 }
 
 /// Orders the new goods. Nothing ships until the old goods, plus a payment if needed, cover the price.
-async fn place(asking: &Asking, kept: &ExchangeRow) -> Result<Step, Reject> {
+async fn place(client: &ServiceClient, kept: &ExchangeRow) -> Result<Step, Reject> {
     let holds = if is_prepaid(kept) { vec![HoldReason::Payment.into()] } else { Vec::new() };
     let message = PlaceOrderRequest { order: Some(kept.order.clone()), holds, ..PlaceOrderRequest::default() };
-    ask!(asking, coordinator, OrderServiceClient::place_order, message).await?;
+    ask!(client, coordinator, OrderServiceClient::place_order, message).await?;
     let (id, credit_minor) = (kept.order.order_id.clone(), is_prepaid(kept).then_some(kept.credit_minor));
     let placed = move |connection: &Connection| {
         customers::set_placed(connection, &id)?;
         Ok(credit_minor.map_or(Ok(()), |minor| payments::expect_credit(connection, &id, minor))?)
     };
-    asking.desk.writer.run(placed).await?;
+    client.desk.writer.run(placed).await?;
     Ok(if kept.basis.expects_return() { Step::Expect } else { Step::Credit })
 }
 
@@ -330,7 +330,7 @@ fn once<T>(answer: Result<T, Reject>, also: &[Reason]) -> Result<(), Reject> {
     }
 }
 
-async fn expect(asking: &Asking, kept: &ExchangeRow) -> Result<Step, Reject> {
+async fn expect(client: &ServiceClient, kept: &ExchangeRow) -> Result<Step, Reject> {
     let line = ReturnAuthorisationLine { line: kept.line, quantity: kept.units, received: 0 };
     let authorisation = ReturnAuthorisation {
         authorisation_id: return_number(&kept.request),
@@ -339,7 +339,7 @@ async fn expect(asking: &Asking, kept: &ExchangeRow) -> Result<Step, Reject> {
         ..ReturnAuthorisation::default()
     };
     let message = AuthoriseReturnRequest { request_id: new_request_id(), authorisation: Some(authorisation) };
-    let answer = ask!(asking, coordinator, RefundServiceClient::authorise_return, message).await;
+    let answer = ask!(client, coordinator, RefundServiceClient::authorise_return, message).await;
     // The customer may have been told before that they may send the goods back.
     once(answer, &[Reason::ExceedsReturnable])?;
     let waits = kept.basis == Basis::Awaited;
@@ -347,16 +347,16 @@ async fn expect(asking: &Asking, kept: &ExchangeRow) -> Result<Step, Reject> {
 }
 
 /// Whether the old goods are back and inspected; `None`: not yet.
-async fn is_back(asking: &Asking, kept: &ExchangeRow) -> Result<Option<Step>, Reject> {
+async fn is_back(client: &ServiceClient, kept: &ExchangeRow) -> Result<Option<Step>, Reject> {
     let message = GetOrderRequest { order_id: kept.order.order_id.clone() };
-    let new = ask!(asking, coordinator, OrderServiceClient::get_order, message).await?.status.unwrap_or_default();
+    let new = ask!(client, coordinator, OrderServiceClient::get_order, message).await?.status.unwrap_or_default();
     if new.state() == OrderState::Cancelled {
         // Returned goods are refunded as usual.
         return Ok(Some(Step::Refused));
     }
     let (id, line) = (kept.order_id.clone(), kept.line);
-    let inspected = asking.desk.readers.read(move |connection| Ok(inspected(&facts(connection, &id)?, line))).await?;
-    let standing = known(asking, &kept.order_id).await?.standing;
+    let inspected = client.desk.readers.read(move |connection| Ok(inspected(&facts(connection, &id)?, line))).await?;
+    let standing = known(client, &kept.order_id).await?.standing;
     let refunds = standing.refunds.lines.iter().find(|of| of.line == kept.line).copied().unwrap_or_default();
     if inspected < refunds.refunded_with_return + kept.units {
         return Ok(None);
@@ -369,7 +369,7 @@ async fn is_back(asking: &Asking, kept: &ExchangeRow) -> Result<Option<Step>, Re
 }
 
 /// The refund of the old goods pays for the new ones.
-async fn credit(asking: &Asking, kept: &mut ExchangeRow) -> Result<Step, Reject> {
+async fn credit(client: &ServiceClient, kept: &mut ExchangeRow) -> Result<Step, Reject> {
     // Nothing is left of the price of the old goods.
     if kept.credit_minor == 0 {
         return Ok(Step::Pay);
@@ -386,7 +386,7 @@ async fn credit(asking: &Asking, kept: &mut ExchangeRow) -> Result<Step, Reject>
         reason: kept.reason.clone(),
         ..RequestRefundRequest::default()
     };
-    match ask!(asking, coordinator, RefundServiceClient::request_refund, message).await {
+    match ask!(client, coordinator, RefundServiceClient::request_refund, message).await {
         Ok(answer) => {
             let amount = answer.refund.and_then(|refund| refund.amount);
             kept.credit_minor = amount.map_or(kept.credit_minor, |amount| amount.minor);
@@ -396,7 +396,7 @@ async fn credit(asking: &Asking, kept: &mut ExchangeRow) -> Result<Step, Reject>
         answer => {
             once(answer, &[])?;
             // It was granted before, and the answer got lost. A fee may have lowered the amount.
-            let granted = known(asking, &kept.order_id).await?.standing.refunds.refunds;
+            let granted = known(client, &kept.order_id).await?.standing.refunds.refunds;
             let amount =
                 granted.into_iter().find(|refund| refund.refund_id == refund_id).and_then(|refund| refund.amount);
             kept.credit_minor = amount.map_or(kept.credit_minor, |amount| amount.minor);
@@ -406,26 +406,26 @@ async fn credit(asking: &Asking, kept: &mut ExchangeRow) -> Result<Step, Reject>
 }
 
 /// Charges the difference to the card that paid for the old goods. Without such a card, the customer owes the difference and the new order waits.
-async fn pay(asking: &Asking, kept: &ExchangeRow) -> Result<Step, Reject> {
+async fn pay(client: &ServiceClient, kept: &ExchangeRow) -> Result<Step, Reject> {
     let (due_minor, old, new) = (kept.due_minor(), kept.order_id.clone(), kept.order.order_id.clone());
     if due_minor > 0 && is_prepaid(kept) {
-        let by = asking.credentials().caller.principal().clone();
+        let by = client.credentials().caller.principal().clone();
         let write = move |connection: &Connection| payments::take_over(connection, (&old, &new), due_minor, &by);
-        asking.desk.writer.run(write).await?;
+        client.desk.writer.run(write).await?;
     }
     Ok(Step::Done)
 }
 
 /// Cancels the new order, and the expected return unless its goods were refunded.
-async fn undo(asking: &Asking, kept: &ExchangeRow) -> Result<Step, Reject> {
+async fn undo(client: &ServiceClient, kept: &ExchangeRow) -> Result<Step, Reject> {
     let order_id = kept.order.order_id.clone();
     let message = CancelOrderRequest { request_id: new_request_id(), order_id, lines: Vec::new() };
-    let answer = ask!(asking, coordinator, OrderServiceClient::cancel_order, message).await;
+    let answer = ask!(client, coordinator, OrderServiceClient::cancel_order, message).await;
     once(answer, &[Reason::OrderClosed, Reason::UnknownOrder])?;
     if kept.basis.expects_return() {
         let authorisation_id = return_number(&kept.request);
         let message = CancelReturnAuthorisationRequest { request_id: new_request_id(), authorisation_id };
-        let answer = ask!(asking, coordinator, RefundServiceClient::cancel_return_authorisation, message).await;
+        let answer = ask!(client, coordinator, RefundServiceClient::cancel_return_authorisation, message).await;
         once(answer, &[Reason::AuthorisationEnded, Reason::UnknownAuthorisation, Reason::ReturnRefunded])?;
     }
     Ok(Step::Refused)

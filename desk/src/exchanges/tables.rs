@@ -1,12 +1,11 @@
 //! Rows of exchanges.
 
+use kit::store::{Connection, StoreError, columns, from_row, params};
 use prost::Message;
 use stockmesh_desk_core::exchanges::{Basis, difference};
 use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::desk::v1 as api;
 use stockmesh_proto::prices::order_total_minor;
-
-use crate::store::{Connection, StoreError, columns, from_row, params};
 
 pub const MIGRATIONS: &[&str] = &[
     "

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kit::Desk;
+use kit::web::service_client::ServiceClient;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 use tokio::sync::watch;
 
 use super::steps::go_on;
 use super::tables::due;
-use crate::capability::Desk;
 use crate::people::present;
-use crate::web::asking::Asking;
 
 /// Polling interval.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -24,7 +24,7 @@ async fn look(desk: &Arc<Desk>) -> Result<(), Reject> {
         // Somebody who may not do it any more is refused, and another person goes on.
         let credentials = present(desk, &kept.asked_by, &kept.roles).await?;
         let new_order = kept.order.order_id.clone();
-        if let Err(reject) = go_on(&Asking::of(desk, credentials), kept).await {
+        if let Err(reject) = go_on(&ServiceClient::of(desk, credentials), kept).await {
             tracing::info!(order = new_order, %reject, "an exchange waits");
         }
     }

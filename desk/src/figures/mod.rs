@@ -6,15 +6,14 @@
 mod chart;
 mod pages;
 mod rows;
+mod texts;
 
 use std::sync::Arc;
 
 use axum::Router;
-use tonic::service::RoutesBuilder;
+use kit::web::page::Destination;
+use kit::{Capability, Desk};
 
-use crate::capability::{Capability, Desk};
-
-/// The capability.
 pub struct Figures;
 
 /// Anyone who may call this method may see the page.
@@ -25,13 +24,11 @@ impl Capability for Figures {
         "figures"
     }
 
-    fn migrations(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    fn methods(&self, _: &Arc<Desk>, _: &mut RoutesBuilder) {}
-
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         pages::routes(desk)
+    }
+
+    fn destinations(&self) -> &'static [Destination] {
+        &[Destination { path: "/sites", title: "Sites", method: SHOW, rank: 30, search: None }]
     }
 }

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kit::web::locale::Locale;
 use stockmesh_proto::finance::v1::{GetMetricsResponse, MetricDefinition, MetricValue};
 
-use crate::web::locale::Locale;
-use crate::web::words::figures as say;
+use super::texts as say;
 
 /// A row of the page.
 #[derive(Clone, Debug, Default, PartialEq)]

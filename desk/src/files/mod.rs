@@ -10,6 +10,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures::future::join_all;
+use kit::store::Connection;
+use kit::{Capability, Desk};
 use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::convert::check_price;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
@@ -24,25 +26,18 @@ use stockmesh_types::{Reason, Reject};
 use tonic::service::RoutesBuilder;
 use tonic::{Request, Response, Status};
 
-use crate::capability::{Capability, Desk};
 use crate::customers;
-use crate::store::Connection;
 
 /// Maximum orders, and maximum items, per request.
 pub const AT_ONCE: usize = 200;
 /// Concurrent requests to the coordinator.
 const TOGETHER: usize = 16;
 
-/// The capability.
 pub struct Files;
 
 impl Capability for Files {
     fn name(&self) -> &'static str {
         "files"
-    }
-
-    fn migrations(&self) -> &'static [&'static str] {
-        &[]
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use kit::store::{Connection, StoreError};
 use stockmesh_formats::orders::State;
 use stockmesh_proto::common::v1::{Order, OrderLine};
 use stockmesh_proto::convert::money_text;
@@ -12,7 +13,6 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::prices::order_total_minor;
 
 use crate::orders;
-use crate::store::{Connection, StoreError};
 
 /// Units by item. `cancelled`: units to leave out, by line.
 fn units<'a>(lines: &'a [OrderLine], cancelled: &BTreeMap<u32, i64>) -> BTreeMap<&'a str, i64> {

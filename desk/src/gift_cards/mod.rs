@@ -7,6 +7,10 @@
 
 use std::sync::Arc;
 
+use kit::config::Section;
+use kit::keys::Keys;
+use kit::store::{Connection, Stop, StoreError, params};
+use kit::{Capability, Desk};
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::desk::v1::gift_card_service_server::{GiftCardService, GiftCardServiceServer};
@@ -15,10 +19,6 @@ use stockmesh_service::status::to_status;
 use stockmesh_types::{Reason, Reject};
 use tonic::service::RoutesBuilder;
 use tonic::{Request, Response, Status};
-
-use crate::capability::{Capability, Desk};
-use crate::keys::Keys;
-use crate::store::{Connection, Stop, StoreError, params};
 
 const MIGRATIONS: &[&str] = &["
 -- Gift cards.
@@ -39,7 +39,6 @@ pub struct Settings {
     pub refuse_unknown: bool,
 }
 
-/// The capability.
 pub struct GiftCards;
 
 impl Capability for GiftCards {
@@ -49,6 +48,10 @@ impl Capability for GiftCards {
 
     fn migrations(&self) -> &'static [&'static str] {
         MIGRATIONS
+    }
+
+    fn settings(&self) -> Option<Section> {
+        Some(Section::new::<Settings>("gift_cards", |_| Ok(())))
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
@@ -140,8 +143,10 @@ impl GiftCardService for Handler {
 
 #[cfg(test)]
 mod tests {
+    use kit::store::Store;
+
     use super::*;
-    use crate::store::Store;
+    use crate::CAPABILITIES;
 
     #[test]
     fn no_more_than_the_end_of_a_number_is_shown() {
@@ -152,7 +157,7 @@ mod tests {
     #[test]
     fn a_card_pays_as_much_as_is_left_on_it() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let (connection, keys) = (store.connection(), Keys::open(&dir.path().join("key")).unwrap());
         let money = |minor, code: &str| Money { currency_code: code.into(), minor };
         let card = GiftCard { number: "GC-7001".into(), program: "Main".into(), balance: Some(money(2_500, "GBP")) };

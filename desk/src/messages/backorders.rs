@@ -7,6 +7,8 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use kit::Desk;
+use kit::store::{Connection, StoreError, from_row, params};
 use stockmesh_desk_core::messages::{Backorder, expected_day};
 use stockmesh_proto::coordinator::v1::GetOrderRequest;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
@@ -16,8 +18,6 @@ use stockmesh_types::Reject;
 use tonic::Code;
 
 use super::tables;
-use crate::capability::Desk;
-use crate::store::{Connection, StoreError, from_row, params};
 
 pub const MIGRATION: &str = "
 -- Order lines that wait for stock.
@@ -168,15 +168,16 @@ impl Round {
 
 #[cfg(test)]
 mod tests {
+    use kit::store::Store;
     use stockmesh_desk_core::messages::{Kind, Written};
 
     use super::*;
-    use crate::store::Store;
+    use crate::CAPABILITIES;
 
     #[test]
     fn a_line_keeps_its_first_day_and_each_change_has_its_order_checked() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         let answer = |day: &str, now_ms| {
             tables::put_look(connection, "o-1", None).unwrap();
@@ -199,7 +200,7 @@ mod tests {
     #[test]
     fn orders_that_waited_under_an_earlier_release_are_followed() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         for (order_id, days) in [("o-1", "1="), ("o-2", "1=2026-12-10"), ("o-3", "1= 2=2026-12-10")] {
             let written = Written { kind: Kind::Ordered, about: String::new(), days: days.into(), waits: true };

@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::store::Connection;
+use kit::web::locale::Locale;
 use stockmesh_desk_core::messages::{Kind, Letter, Value, Values, days_of, expected_days_of, write};
 use stockmesh_desk_core::payments::refund_cause;
 use stockmesh_desk_core::story::Told;
@@ -10,15 +13,13 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{PickupStaged, RefundCommitted};
 use stockmesh_types::Reject;
 
-use super::outlet::Mail;
 use super::pickups;
 use super::tables::{MessageRow, Text, texts};
-use crate::capability::Desk;
-use crate::orders::{Stories, facts};
-use crate::store::Connection;
-use crate::web::locale::Locale;
-use crate::web::words::messages::{units, units_by, units_expected};
-use crate::{customers, exchanges, own_order};
+use super::texts::{units, units_by, units_expected};
+use crate::mail::Mail;
+use crate::orders::facts;
+use crate::stories::Stories;
+use crate::{customer_portal, customers, exchanges};
 
 /// A message with its receiver.
 pub struct Addressed {
@@ -116,7 +117,7 @@ pub async fn letter(stories: &Stories, mail: &Mail, row: &MessageRow) -> Result<
     let (desk, order, customer) = (Arc::clone(&stories.desk), row.order_id.clone(), story.customer_id.clone());
     let read = move |connection: &Connection| {
         let details = customers::details(connection, &desk.keys, &customer)?;
-        let link = own_order::link(connection, &desk, &order)?;
+        let link = customer_portal::link(connection, &desk, &order)?;
         let exchange = exchanges::of_order(connection, &order)?.into_iter().find(|one| one.new_order_id == order);
         Ok((details, facts(connection, &order)?, texts(connection)?, link, exchange))
     };

@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::store::{Connection, Stop, audit};
+use kit::web::locale::Locale;
 use stockmesh_desk_core::messages::{Kind, Letter, Written, check, write};
 use stockmesh_proto::desk::v1::message_service_server::MessageService;
 use stockmesh_proto::desk::v1::{
@@ -18,13 +21,10 @@ use stockmesh_service::status::to_status;
 use stockmesh_types::{OrderId, Principal, Reason, Reject};
 use tonic::{Request, Response, Status};
 
-use super::outlet::{Draft, Mail};
+use super::content;
 use super::tables::{self, MessageRow, Text};
-use super::{content, html};
-use crate::capability::Desk;
-use crate::store::{Connection, Stop, audit};
-use crate::web::locale::Locale;
-use crate::{orders, own_order};
+use crate::mail::{Draft, Mail, html};
+use crate::{customer_portal, orders};
 
 /// Kind of the list's page tokens.
 const LIST: &str = "desk-messages";
@@ -108,7 +108,7 @@ pub async fn switch(desk: &Desk, by: Principal, kind: Kind, is_on: bool) -> Resu
 
 /// Renders the letter for a sample customer.
 pub fn preview(desk: &Desk, kind: Kind, subject: &str, text: &str) -> Result<Letter, Reject> {
-    let values = content::invented(&Locale::new(&desk.config), desk.mail.as_ref(), now_ms());
+    let values = content::invented(&Locale::new(&desk.config), Mail::of(desk), now_ms());
     write(kind, subject, text, &values)
 }
 
@@ -118,9 +118,9 @@ pub async fn repeat(desk: &Arc<Desk>, by: Principal, number: u64) -> Result<Mess
     let change = move |connection: &Connection| {
         let unknown = || Reject::new(Reason::UnknownMessage, format!("there is no message {number}")).field("number");
         let row = tables::repeat(connection, number, now_ms())?.ok_or_else(unknown)?;
-        if let Some(mail) = &with.mail {
+        if let Some(mail) = Mail::of(&with) {
             let days = mail.settings.link_days;
-            own_order::open_link(connection, &with.keys, &row.order_id, days, now_ms())?;
+            customer_portal::open_link(connection, &with.keys, &row.order_id, days, now_ms())?;
         }
         audit::record(connection, &by, "message.repeated", &row.order_id)?;
         Ok(row)
@@ -134,7 +134,7 @@ pub async fn replace_link(desk: &Arc<Desk>, by: Principal, order_id: &str) -> Re
     let (with, days) = (Arc::clone(desk), mail_of(desk)?.settings.link_days);
     let change = move |connection: &Connection| {
         orders::check_known(connection, &order_id)?;
-        let number = own_order::replace_link(connection, &with.keys, &order_id, days, now_ms())?;
+        let number = customer_portal::replace_link(connection, &with.keys, &order_id, days, now_ms())?;
         audit::record(connection, &by, "order.link_replaced", &order_id)?;
         if !text_of(connection, Kind::Linked)?.is_on {
             return Ok(None);
@@ -149,7 +149,7 @@ pub async fn replace_link(desk: &Arc<Desk>, by: Principal, order_id: &str) -> Re
 /// Outgoing mail, if configured.
 pub fn mail_of(desk: &Desk) -> Result<&Mail, Reject> {
     let none = || Reject::new(Reason::NoMailServer, "the settings of the desk name no mail server: see [mail]");
-    desk.mail.as_ref().ok_or_else(none)
+    Mail::of(desk).ok_or_else(none)
 }
 
 impl Handlers {

@@ -6,6 +6,10 @@
 
 use std::collections::BTreeSet;
 
+use kit::Desk;
+use kit::keys::Keys;
+use kit::standby::file_name;
+use kit::store::{Connection, StoreError, facts_after};
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::messages::{Due, Kind, Terms, due};
 use stockmesh_desk_core::story::Told;
@@ -15,15 +19,10 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
 use super::backorders;
-use super::outlet::Mail;
-use super::settings::Settings;
 use super::tables::{self, Head, Text};
-use crate::capability::Desk;
-use crate::copy::file_name;
-use crate::keys::Keys;
+use crate::mail::{Mail, Settings};
 use crate::orders::{facts, order_of};
-use crate::store::{Connection, StoreError, facts_after};
-use crate::{customers, exchanges, own_order, payments};
+use crate::{customer_portal, customers, exchanges, payments};
 
 /// Maximum facts per pass.
 const FACTS: usize = 500;
@@ -144,7 +143,7 @@ pub async fn look(desk: &std::sync::Arc<Desk>, mail: &Mail) -> Result<bool, Reje
                 tables::add(connection, order_id, message, now_ms())?;
             }
             if !messages.is_empty() {
-                own_order::open_link(connection, &with.keys, order_id, days, now_ms())?;
+                customer_portal::open_link(connection, &with.keys, order_id, days, now_ms())?;
             }
             tables::put_look(connection, order_id, *look_ms)?;
             backorders::put_waiting(connection, order_id, waiting)?;

@@ -1,7 +1,7 @@
 //! Messages to customers by mail: ordered, ready for pickup, late, shipped, refunded.
 //!
 //! ```text
-//!   kept facts ── look ──▶ messages that wait ── content ──▶ letter ── html, outlet ──▶ mail server, or a folder
+//!   kept facts ── look ──▶ messages that wait ── content ──▶ letter ────── mail ──────▶ mail server, or a folder
 //!                              ▲                                          │
 //!                              └────────── delivery outcome ◀─────────────┘
 //! ```
@@ -13,50 +13,35 @@
 
 mod backorders;
 mod content;
-#[cfg(test)]
-mod fake;
 mod grpc;
-mod html;
 mod look;
-mod outlet;
 mod pages;
 pub mod pickups;
-mod settings;
 mod tables;
-#[cfg(test)]
-mod tests;
+pub mod texts;
 mod work;
 
 use std::sync::Arc;
 
 use axum::Router;
+use kit::keys::Keys;
+use kit::store::{Connection, StoreError};
+use kit::web::page::Destination;
+use kit::{Capability, Desk, Work};
 use stockmesh_desk_core::messages::Kind;
 use stockmesh_proto::desk::v1::message_service_server::MessageServiceServer;
+use stockmesh_service::metrics::Figure;
 use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk, Work};
-use crate::keys::Keys;
-use crate::store::{Connection, StoreError};
+use crate::mail::Mail;
 
-pub use html::part as html_of;
-pub use outlet::{Draft, Mail, MailError, Outcome, Session, Trouble};
 pub use pages::link_form;
-pub use settings::{Settings, Tls};
 
-/// The capability.
 pub struct Messages;
 
 /// Anyone who may call this method may see the page of templates.
 pub const SHOW: &str = "stockmesh.desk.v1.MessageService/SetMessageText";
-
-/// Number of queued messages.
-///
-/// # Errors
-/// See [`StoreError`].
-pub fn waiting(connection: &Connection) -> Result<u64, StoreError> {
-    tables::waiting(connection)
-}
 
 /// Whether a customer gets a pickup code by message. Otherwise the site's staff issue the code.
 ///
@@ -92,5 +77,14 @@ impl Capability for Messages {
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         pages::routes(desk)
+    }
+
+    fn destinations(&self) -> &'static [Destination] {
+        &[Destination { path: "/messages", title: "Messages", method: SHOW, rank: 50, search: None }]
+    }
+
+    fn metrics(&self, connection: &Connection) -> Result<Vec<Figure>, StoreError> {
+        let help = "Messages to customers that wait to be sent";
+        Ok(vec![Figure::new("stockmesh_desk_messages_waiting", help, tables::waiting(connection)?)])
     }
 }

@@ -6,6 +6,14 @@ use axum::Router;
 use axum::extract::{Path, Request, State};
 use axum::response::Response;
 use axum::routing::{get, post};
+use kit::Desk;
+use kit::store::Connection;
+use kit::web::flash::{FLASH, Flash};
+use kit::web::locale::Locale;
+use kit::web::page::{page, redirect};
+use kit::web::problem::refuse;
+use kit::web::request::{Form, Visitor, encoded};
+use kit::web::service_client::ServiceClient;
 use maud::{Markup, html};
 use stockmesh_desk_core::messages::Kind;
 use stockmesh_service::principal::Credentials;
@@ -14,16 +22,8 @@ use stockmesh_types::Reject;
 
 use super::grpc::{kind_of, preview, repeat, replace_link, set_text, switch};
 use super::tables::{self, MessageRow, Text};
-use super::{SHOW, html as part};
-use crate::capability::Desk;
-use crate::store::Connection;
-use crate::web::asking::Asking;
-use crate::web::locale::Locale;
-use crate::web::page::{page, redirect};
-use crate::web::problem::refuse;
-use crate::web::request::{Form, Visitor, encoded};
-use crate::web::said::{Answer, SAID};
-use crate::web::words::messages as say;
+use super::{SHOW, texts as say};
+use crate::mail::{Mail, html as part};
 
 /// Method behind the button that revokes a link.
 const REPLACE_LINK: &str = "stockmesh.desk.v1.MessageService/ReplaceOrderLink";
@@ -38,9 +38,9 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .with_state(Arc::clone(desk))
 }
 
-fn told(desk: &Desk, visitor: &Visitor, path: &str, request: &str, answer: Answer) -> Response {
-    desk.said.keep(request, visitor, answer);
-    redirect(&format!("{path}?{SAID}={request}"))
+fn told(desk: &Desk, visitor: &Visitor, path: &str, request: &str, answer: Flash) -> Response {
+    desk.flashes.keep(request, visitor, answer);
+    redirect(&format!("{path}?{FLASH}={request}"))
 }
 
 fn by(credentials: &Credentials) -> stockmesh_types::Principal {
@@ -53,13 +53,13 @@ async fn list(State(desk): State<Arc<Desk>>, visitor: Visitor, request: Request)
         |connection: &Connection| Ok((tables::texts(connection)?, tables::list(connection, "", true, None, LISTED)?));
     let (texts, unsent) = desk.readers.read(read).await.map_err(|reject| refuse(visitor.wants, &reject))?;
     let locale = Locale::new(&desk.config);
-    let trouble = desk.mail.as_ref().and_then(super::Mail::trouble);
+    let trouble = Mail::of(&desk).and_then(Mail::trouble);
     let main = html! {
         h1 { (say::MESSAGES) }
-        (desk.said.strip(request.uri(), &visitor))
-        @if desk.mail.is_none() { p.said role="status" { span.care { (say::NO_MAIL) } } }
+        (desk.flashes.strip(request.uri(), &visitor))
+        @if Mail::of(&desk).is_none() { p.said role="status" { span.care { (say::NO_MAIL) } } }
         @if let Some(trouble) = trouble {
-            p.said role="status" { span.stop { (crate::web::page::sentence(&trouble.why)) } " " (locale.time(trouble.since_ms)) }
+            p.said role="status" { span.stop { (kit::web::page::sentence(&trouble.why)) } " " (locale.time(trouble.since_ms)) }
         }
         div.two {
             section {
@@ -113,17 +113,17 @@ async fn again(State(desk): State<Arc<Desk>>, visitor: Visitor, form: Form) -> R
     let request = form.request().map_err(|reject| refuse(visitor.wants, &reject))?;
     let repeated = repeat(&desk, by(&visitor.credentials), form.number("number").unwrap_or(0)).await;
     let answer = match repeated {
-        Ok(_) => Answer::done(say::done::REPEATED),
-        Err(reject) => Answer::refused(say::done::NOT_DONE, &reject),
+        Ok(_) => Flash::done(say::done::REPEATED),
+        Err(reject) => Flash::refused(say::done::NOT_DONE, &reject),
     };
     Ok(told(&desk, &visitor, "/messages", &request, answer))
 }
 
 /// The button that revokes the link to the customer's order page; `None`: there is no link, or the person lacks permission.
 #[must_use]
-pub fn link_form(order_id: &str, asking: &Asking) -> Option<Markup> {
-    let has_link = asking.desk.mail.as_ref().is_some_and(|mail| mail.settings.url.is_some());
-    (has_link && asking.may(REPLACE_LINK)).then(|| {
+pub fn link_form(order_id: &str, client: &ServiceClient) -> Option<Markup> {
+    let has_link = Mail::of(&client.desk).is_some_and(|mail| mail.settings.url.is_some());
+    (has_link && client.may(REPLACE_LINK)).then(|| {
         html! {
             div.acts {
                 details name="act" {
@@ -149,9 +149,9 @@ async fn new_link(
     visitor.may(REPLACE_LINK)?;
     let request = form.request().map_err(|reject| refuse(visitor.wants, &reject))?;
     let answer = match replace_link(&desk, by(&visitor.credentials), &id).await {
-        Ok(Some(_)) => Answer::done(say::done::LINKED),
-        Ok(None) => Answer::done(say::done::UNLINKED),
-        Err(reject) => Answer::refused(say::done::NOT_DONE, &reject),
+        Ok(Some(_)) => Flash::done(say::done::LINKED),
+        Ok(None) => Flash::done(say::done::UNLINKED),
+        Err(reject) => Flash::refused(say::done::NOT_DONE, &reject),
     };
     Ok(told(&desk, &visitor, &format!("/orders/{}", encoded(&id)), &request, answer))
 }
@@ -170,7 +170,7 @@ async fn show(
 ) -> Result<Response, Response> {
     visitor.may(SHOW)?;
     let text = known(&desk, &word).await.map_err(|reject| refuse(visitor.wants, &reject))?;
-    let strip = desk.said.strip(request.uri(), &visitor);
+    let strip = desk.flashes.strip(request.uri(), &visitor);
     Ok(page(&visitor, say::kind(text.kind), "/messages", "", editor(&desk, &text, &strip)))
 }
 
@@ -200,7 +200,7 @@ fn editor(desk: &Desk, text: &Text, strip: &Markup) -> Markup {
                 h2 { (say::AS_CUSTOMERS_SEE_IT) }
                 @match &shown {
                     Ok(letter) => div.letter { p { b { (letter.subject) } } (part::preview(letter)) },
-                    Err(reject) => p { span.stop { (crate::web::page::sentence(&reject.message)) } },
+                    Err(reject) => p { span.stop { (kit::web::page::sentence(&reject.message)) } },
                 }
             }
         }
@@ -234,10 +234,10 @@ async fn change(
         Ok(_) if done.is_empty() => {
             Ok(page(&visitor, say::kind(kind), "/messages", "", editor(&desk, &tried, &html! {})))
         }
-        Ok(_) => Ok(told(&desk, &visitor, &format!("/messages/{}", kind.word()), &request, Answer::done(done))),
+        Ok(_) => Ok(told(&desk, &visitor, &format!("/messages/{}", kind.word()), &request, Flash::done(done))),
         // Typed text is not lost.
         Err(reject) => {
-            let strip = Answer::refused(say::done::NOT_DONE, &reject).strip();
+            let strip = Flash::refused(say::done::NOT_DONE, &reject).strip();
             Ok(page(&visitor, say::kind(kind), "/messages", "", editor(&desk, &tried, &strip)))
         }
     }

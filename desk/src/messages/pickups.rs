@@ -1,10 +1,9 @@
 //! Pickup codes of customers. They are derived from the desk's key, the order and the site, so none is stored. The customer's message and the order's
 //! page show the code. The site fetches the code's hash together with the order's recipient, not through a feed.
 
+use kit::keys::Keys;
 use stockmesh_proto::common::v1::PickupCode;
 use stockmesh_types::pickup_code_hash;
-
-use crate::keys::Keys;
 
 /// Bytes of the salt.
 const SALT: usize = 16;

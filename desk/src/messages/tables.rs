@@ -1,9 +1,8 @@
 //! Tables of messages: people's templates, the messages written for each order, and the cursor over facts. No name, no address and no text
 //! of a message is kept.
 
+use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_desk_core::messages::{Kind, Written, usual};
-
-use crate::store::{Connection, StoreError, columns, from_row, params};
 
 pub const MIGRATION: &str = "
 -- Kinds of messages that people changed; the others are sent with their usual text.

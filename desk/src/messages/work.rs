@@ -6,17 +6,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kit::Desk;
 use stockmesh_desk_core::webhooks::DELAYS_MS;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::watch;
 
 use super::backorders::Round;
-use super::outlet::{Draft, Mail, Outcome, Session};
 use super::tables::{self, LATE, MessageRow, NOBODY, REFUSED, SENT};
-use super::{content, html, look};
-use crate::capability::Desk;
-use crate::orders::Stories;
+use super::{content, look};
+use crate::mail::{Draft, Mail, Outcome, Session, html};
+use crate::stories::Stories;
 
 /// Interval for polling new facts and due messages.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -35,7 +35,7 @@ const TIDYING_MS: i64 = 3_600_000;
 
 /// Runs until the desk shuts down. A mail in flight is finished first.
 pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
-    if desk.mail.is_none() {
+    if Mail::of(&desk).is_none() {
         return;
     }
     let (stories, mut tidied_ms, mut round) = (Stories::new(&desk), 0, Round::default());
@@ -60,7 +60,7 @@ async fn turn(
     round: &mut Round,
 ) -> Result<bool, Reject> {
     let desk = &stories.desk;
-    let Some(mail) = &desk.mail else { return Ok(false) };
+    let Some(mail) = Mail::of(desk) else { return Ok(false) };
     let now_ms = now_ms();
     if now_ms - *tidied_ms > TIDYING_MS {
         *tidied_ms = now_ms;

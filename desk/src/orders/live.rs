@@ -12,7 +12,7 @@ use stockmesh_proto::desk::v1::OrderStory;
 use stockmesh_service::Cluster;
 
 /// Total timeout of the queries for one view.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a description is cached.
 const FRESH: Duration = Duration::from_secs(3_600);
 /// Maximum cached descriptions. Beyond that, the cache is cleared.
@@ -52,7 +52,7 @@ impl Names {
             }
         };
         // Answers that came until then are shown.
-        let _ = tokio::time::timeout(PATIENCE, asking).await;
+        let _ = tokio::time::timeout(TIMEOUT, asking).await;
         self.known(&items)
     }
 }
@@ -64,7 +64,7 @@ pub async fn expect(coordinator: &Cluster, story: &mut OrderStory) {
     }
     let request = &GetOrderRequest { order_id: story.order_id.clone() };
     let ask = |channel| async move { OrderServiceClient::new(channel).get_order(request.clone()).await };
-    let Ok(Ok(answer)) = tokio::time::timeout(PATIENCE, coordinator.call(ask)).await else { return };
+    let Ok(Ok(answer)) = tokio::time::timeout(TIMEOUT, coordinator.call(ask)).await else { return };
     for status in answer.status.iter().flat_map(|status| &status.lines) {
         let days = status.expectations.iter().map(|expected| &expected.expected_date);
         // The last of them: then all of it is there.

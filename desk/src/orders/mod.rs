@@ -1,46 +1,31 @@
-//! Orders: each order's story and account, and people's actions on it. Orders are found by number, customer or tracking number.
+//! The read model of orders that other capabilities use: each order's facts, and its current state at the coordinator.
 //!
-//! Only the facts are stored, by order. `stockmesh_desk_core::story` rebuilds the story for each request.
-//! Must not know: sign-in; customers' tables (it asks [`crate::customers`]).
+//! Only the facts are stored, by order.
+//! Must not know: other capabilities. `stories` and `order_pages` join orders with them.
 
-mod amend;
-mod deeds;
-mod grpc;
 mod live;
-mod money;
-mod pages;
-mod show;
 mod standing;
 mod tables;
 mod taxes;
+pub(crate) mod texts;
 
-use std::sync::Arc;
-
-use axum::Router;
+use kit::Capability;
+use kit::store::{Arrived, Connection, StoreError, columns, params};
 use stockmesh_desk_core::about::{Of, about};
-use stockmesh_proto::desk::v1::order_story_service_server::OrderStoryServiceServer;
+use stockmesh_proto::desk::v1::GetDeskStatusResponse;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, OrderPlaced};
-use stockmesh_service::MAX_MESSAGE_BYTES;
-use tonic::service::RoutesBuilder;
+use stockmesh_service::metrics::Figure;
 
-use crate::capability::{Capability, Desk};
-use crate::store::{Arrived, Connection, StoreError, columns, params};
+pub(crate) use live::{Names, expect};
+pub(crate) use standing::{LiveOrder, known, waiting_refunds};
+pub use tables::{
+    any_of_customer, check_known, customer_and_channel, customer_of, facts, is_open, of_customer, placed_between,
+    unknown,
+};
+pub(crate) use taxes::tax_by_class;
 
-pub use grpc::{Stories, place_of};
-pub use live::Names;
-pub use standing::{known, waiting_refunds};
-pub use tables::{any_of_customer, check_known, counts, customer_and_channel, customer_of, placed_between, story_of};
-pub use tables::{facts, is_open, of_customer};
-pub use taxes::tax_by_class;
-
-/// The capability.
-pub struct Orders;
-
-/// Anyone who may call this method may see the order lists.
-pub const FIND: &str = "stockmesh.desk.v1.OrderStoryService/FindOrders";
-/// Anyone who may call this method may see a single order.
-const GET: &str = "stockmesh.desk.v1.OrderStoryService/GetOrderStory";
+pub(crate) struct Orders;
 
 const MIGRATIONS: &[&str] = &["
 -- Orders that were placed.
@@ -81,7 +66,7 @@ BEGIN UPDATE placed_count SET orders = orders + 1; END;
 "];
 
 /// Normalises a tracking number.
-fn tracking(text: &str) -> String {
+pub(crate) fn tracking(text: &str) -> String {
     text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase).collect()
 }
 
@@ -151,12 +136,13 @@ impl Capability for Orders {
         connection.execute_batch(sql)
     }
 
-    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        let service = OrderStoryServiceServer::new(grpc::Stories::new(desk));
-        routes.add_service(service.max_decoding_message_size(MAX_MESSAGE_BYTES));
+    fn metrics(&self, connection: &Connection) -> Result<Vec<Figure>, StoreError> {
+        let help = "Orders that the desk knows";
+        Ok(vec![Figure::new("stockmesh_desk_orders", help, tables::count(connection)?)])
     }
 
-    fn pages(&self, desk: &Arc<Desk>) -> Router {
-        pages::routes(desk)
+    fn status(&self, connection: &Connection, status: &mut GetDeskStatusResponse) -> Result<(), StoreError> {
+        status.orders = tables::count(connection)?;
+        Ok(())
     }
 }

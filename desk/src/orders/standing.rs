@@ -1,5 +1,6 @@
 //! An order's current state at the coordinator, shown beside its story: lines, account, refunds. Fetched on behalf of the viewer.
 
+use kit::web::service_client::{ServiceClient, ask, soon};
 use stockmesh_desk_core::effects::Standing;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
@@ -9,38 +10,36 @@ use stockmesh_proto::coordinator::v1::{
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_types::Reject;
 
-use crate::web::asking::{Asking, ask, soon};
-
 /// An order, and refunds of it that wait for a second person.
 #[derive(Clone, Debug, Default)]
-pub struct Known {
+pub struct LiveOrder {
     pub standing: Standing,
     pub pending: Vec<PendingRefund>,
 }
 
 /// Fetches all parts concurrently.
-pub async fn known(asking: &Asking, order_id: &str) -> Result<Known, Reject> {
+pub async fn known(client: &ServiceClient, order_id: &str) -> Result<LiveOrder, Reject> {
     let order_id = order_id.to_owned();
     let order = GetOrderRequest { order_id: order_id.clone() };
     let refunds = GetRefundsRequest { order_id: order_id.clone() };
     let (order, refunds, mut pending) = soon(async {
         tokio::try_join!(
-            ask!(asking, coordinator, OrderServiceClient::get_order, order),
-            ask!(asking, coordinator, RefundServiceClient::get_refunds, refunds),
-            waiting_refunds(asking),
+            ask!(client, coordinator, OrderServiceClient::get_order, order),
+            ask!(client, coordinator, RefundServiceClient::get_refunds, refunds),
+            waiting_refunds(client),
         )
     })
     .await?;
     pending.retain(|refund| refund.order_id == order_id);
-    Ok(Known { standing: Standing { status: order.status.unwrap_or_default(), refunds }, pending })
+    Ok(LiveOrder { standing: Standing { status: order.status.unwrap_or_default(), refunds }, pending })
 }
 
 /// Refunds that wait for a second person: the first thousand.
-pub async fn waiting_refunds(asking: &Asking) -> Result<Vec<PendingRefund>, Reject> {
+pub async fn waiting_refunds(client: &ServiceClient) -> Result<Vec<PendingRefund>, Reject> {
     let message = ListPendingRefundsRequest {
         page_size: i32::try_from(MAX_PAGE_SIZE).unwrap_or(i32::MAX),
         page_token: String::new(),
         state: PendingRefundState::Waiting.into(),
     };
-    Ok(ask!(asking, coordinator, RefundServiceClient::list_pending_refunds, message).await?.refunds)
+    Ok(ask!(client, coordinator, RefundServiceClient::list_pending_refunds, message).await?.refunds)
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
 use stockmesh_proto::feed::v1::feed_service_server::FeedService;
 use stockmesh_proto::feed::v1::{PullRequest, PullResponse, PushRequest, PushResponse};
 use stockmesh_service::Caller;
@@ -11,8 +12,8 @@ use stockmesh_types::{FeedId, PrincipalKind, Reason, Reject};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
+use super::Links;
 use super::links::Source;
-use crate::capability::Desk;
 
 /// The service.
 pub struct Feeds(pub Arc<Desk>);
@@ -31,7 +32,7 @@ fn open(desk: &Arc<Desk>, caller: &Caller, feed: &FeedId) -> Result<Arc<Source>,
         return Err(refused(Reason::NotAllowed, format!("{} is not whose feed this is: {feed}", caller.principal())));
     }
     let unknown = || refused(Reason::UnknownFeed, format!("{feed} is not known yet: report to the desk first"));
-    let known = desk.links.known(&feed.destination).ok_or_else(unknown)?;
+    let known = desk.get::<Links>().known(&feed.destination).ok_or_else(unknown)?;
     if known.feed != *feed {
         let message = format!("{feed} is over: the desk goes on with {}", known.feed);
         return Err(refused(Reason::IncarnationOver, message));

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use kit::Desk;
+use kit::store::Connection;
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedEntry;
 use stockmesh_service::link::{FeedSource, LinkError};
@@ -11,8 +13,6 @@ use stockmesh_types::{FeedId, Reason, Reject};
 use tokio::sync::watch;
 
 use super::tables::{Sent, confirm, read};
-use crate::capability::Desk;
-use crate::store::Connection;
 
 /// A feed as its links see it.
 pub(super) struct Known {

@@ -14,16 +14,15 @@ mod tables;
 
 use std::sync::Arc;
 
+use kit::config::Config;
+use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_proto::feed::v1::feed_service_server::FeedServiceServer;
 use stockmesh_service::MAX_MESSAGE_BYTES;
 use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk};
-
 pub use links::Links;
 pub use tables::{Sent, append, destinations, open, standing};
 
-/// The capability.
 pub struct Outbox;
 
 impl Capability for Outbox {
@@ -33,6 +32,11 @@ impl Capability for Outbox {
 
     fn migrations(&self) -> &'static [&'static str] {
         tables::MIGRATIONS
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(Links::default());
+        Ok(())
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

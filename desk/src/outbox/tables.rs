@@ -1,14 +1,13 @@
 //! Tables of the desk's feeds.
 
 use bytes::Bytes;
+use kit::standby;
+use kit::store::{Connection, Stop, StoreError, columns, params};
 use prost::Message;
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{ChainHash, FeedId, Reason, Reject};
-
-use crate::copy;
-use crate::store::{Connection, Stop, StoreError, columns, params};
 
 pub const MIGRATIONS: &[&str] = &["
 -- Life of the feeds: a file that goes on from a backup, or on another machine, begins them anew. One row.
@@ -50,7 +49,7 @@ pub struct Sent {
 }
 
 fn life(connection: &Connection) -> Result<Option<u64>, StoreError> {
-    connection.optional("SELECT epoch FROM sent_life WHERE file = ?1", params![copy::life(connection)?])
+    connection.optional("SELECT epoch FROM sent_life WHERE file = ?1", params![standby::life(connection)?])
 }
 
 /// The epoch of this file's feeds. Epochs grow with the clock, so a new incarnation never reuses the epoch of an incarnation unknown to this file.
@@ -60,7 +59,7 @@ fn epoch(connection: &Connection) -> Result<u64, StoreError> {
     }
     let before: Option<u64> = connection.optional("SELECT epoch FROM sent_life", params![])?;
     let epoch = u64::try_from(now_ms() / 1_000).unwrap_or(0).max(before.unwrap_or_default() + 1);
-    connection.upsert("sent_life", &["id"], columns! { id: 1, file: copy::life(connection)?, epoch })?;
+    connection.upsert("sent_life", &["id"], columns! { id: 1, file: standby::life(connection)?, epoch })?;
     Ok(epoch)
 }
 
@@ -178,8 +177,10 @@ pub(super) fn confirm(connection: &Connection, desk: &str, feed: &FeedId, cursor
 
 #[cfg(test)]
 mod tests {
+    use kit::store::Store;
+
     use super::*;
-    use crate::store::Store;
+    use crate::CAPABILITIES;
 
     const NODE: &str = "node/store-1";
 
@@ -195,7 +196,7 @@ mod tests {
     #[test]
     fn entries_stay_until_their_destination_has_them() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         assert_eq!(standing(connection, "main", NODE).unwrap(), None);
         for time_ms in 1..=3 {
@@ -218,7 +219,7 @@ mod tests {
         assert!(matches!(refused, Err(Stop::Reject(reject)) if reject.reason == Reason::FeedForked));
 
         // The file goes on from a backup.
-        copy::name_anew(connection).unwrap();
+        standby::name_anew(connection).unwrap();
         assert_eq!(standing(connection, "main", NODE).unwrap(), None);
         let anew = open(connection, "main", NODE).unwrap();
         assert!(anew.feed.epoch > sent.feed.epoch, "{anew:?}");

@@ -1,10 +1,10 @@
 //! Outcome of a file, derived from the outcomes of its documents.
 
+use kit::store::Connection;
 use stockmesh_types::Reject;
 
 use super::Partner;
 use super::tables::files::{File, Line, State, put_line, verdict};
-use crate::store::Connection;
 
 /// Longest cause that is kept, characters.
 const MAX_WHY: usize = 2_000;

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use kit::store::Connection;
+use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::partners::stock::{differences, ours};
 use stockmesh_desk_core::partners::work::allocation;
 use stockmesh_proto::desk::v1::CountStockDifferenceResponse;
@@ -14,8 +16,6 @@ use stockmesh_types::{Reason, Reject};
 use super::Partner;
 use super::site::Site;
 use super::tables::{orders, stock};
-use crate::store::Connection;
-use crate::web::asking::Asking;
 
 impl Partner {
     /// Compares the stock, if there is a report.
@@ -30,7 +30,7 @@ impl Partner {
             Ok((is_there, stock::reported(connection, &partner)?, stock::moved_since(connection, &partner)?))
         };
         let (true, reported, moved) = self.desk.readers.read(read).await? else { return Ok(()) };
-        let site = Site { cluster, node: &warehouse.node, asking: self.own_asking() };
+        let site = Site { cluster, node: &warehouse.node, client: self.own_client() };
         // Reports of what can be sold may leave out open orders.
         let open = if reported.values().any(|theirs| theirs.on_hand.is_none()) {
             self.open(&site).await?
@@ -71,7 +71,7 @@ impl Partner {
                 format!("the last report of {} agrees with the stock of {item}, or does not have it", self.name);
             Reject::new(Reason::NoStockDifference, message).field("item")
         })?;
-        let person = Site { cluster, node: &warehouse.node, asking: Asking::of(&self.desk, credentials) };
+        let person = Site { cluster, node: &warehouse.node, client: ServiceClient::of(&self.desk, credentials) };
         let mut levels = person.stock(item).await?;
         levels.retain(|level| level.stock_key.as_ref().is_some_and(|key| key.item == item));
         let several = || {
@@ -88,7 +88,7 @@ impl Partner {
         }
         let reference = format!("stock report of {}, {}", self.name, difference.reported);
         let count_id = person.request_count(&key, reference).await?;
-        let counter = Site { cluster, node: &warehouse.node, asking: self.own_asking() };
+        let counter = Site { cluster, node: &warehouse.node, client: self.own_client() };
         let state = match counter.count(&count_id, counted).await? {
             CountState::Approved => "approved",
             _ => "in review",

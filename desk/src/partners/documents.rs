@@ -3,6 +3,8 @@
 //! Valid documents are booked. A document that can't be booked, or that differs from the books, waits for a person. So does a file of
 //! unknown format. After review, the person has the file booked in their own name, differences included.
 
+use kit::store::Connection;
+use kit::web::service_client::refusal;
 use stockmesh_formats::kept::Kept;
 use stockmesh_formats::orders::{Handlings, ShopOrder, State as ShopState};
 use stockmesh_formats::{Content, Options, Understood, Unread, read_with_handling};
@@ -17,8 +19,6 @@ use super::Partner;
 use super::booked::{Booked, keep_lines};
 use super::settings::Kind;
 use super::tables::files::{Fate, File, Line, State};
-use crate::store::Connection;
-use crate::web::asking::refusal;
 use crate::{customers, files};
 
 fn kind_of(content: &Content) -> Kind {
@@ -124,12 +124,12 @@ async fn place(
 async fn books(partner: &Partner, file: &File) -> Result<Books, Reject> {
     let credentials = partner.credentials(file).await?;
     let principal = credentials.caller.principal();
-    let books = Books::new(partner.desk.books.clone(), principal.id.clone());
+    let books = Books::new(partner.desk.finance.clone(), principal.id.clone());
     // Nobody is authenticated: finance takes the name.
     if matches!(partner.desk.security, Security::InsecureDev) {
         return Ok(books);
     }
-    let token = partner.desk.gate.token_of(principal, now_ms()).map(|token| token.to_string()).unwrap_or_default();
+    let token = partner.desk.token_of(principal).map(|token| token.to_string()).unwrap_or_default();
     Ok(books.asked_by(credentials, token))
 }
 

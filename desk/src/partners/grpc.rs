@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kit::Desk;
+use kit::store::{Connection, Stop, audit, params};
 use stockmesh_proto::desk::v1::partner_service_server::PartnerService;
 use stockmesh_proto::desk::v1::{
     BookPartnerFileRequest, BookPartnerFileResponse, CountStockDifferenceRequest, CountStockDifferenceResponse,
@@ -18,14 +20,13 @@ use stockmesh_service::status::to_status;
 use stockmesh_types::{Reason, Reject};
 use tonic::{Request, Response, Status};
 
-use super::Partner;
 use super::tables::files::{self, File, State};
 use super::tables::orders::{self, State as OrderState};
 use super::tables::{standing, steps, stock};
-use crate::capability::Desk;
-use crate::orders::{check_known, place_of};
+use super::{Partner, PartnerSettings};
+use crate::orders::check_known;
 use crate::people::words;
-use crate::store::{Connection, Stop, audit, params};
+use crate::stories::place_of;
 
 /// Kinds of the lists' page tokens.
 const FILES: &str = "partner-files";
@@ -102,7 +103,7 @@ impl Handlers {
 
 impl PartnerService for Handlers {
     async fn list_partners(&self, _: Request<ListPartnersRequest>) -> Result<Response<ListPartnersResponse>, Status> {
-        let partners = self.0.config.partners.clone();
+        let partners = self.0.config.get::<PartnerSettings>().clone();
         let read = move |connection: &Connection| {
             let state = |(name, settings): (&String, &super::settings::Settings)| {
                 let standing = standing(connection, name)?;
@@ -247,7 +248,7 @@ impl PartnerService for Handlers {
         let mut differences = self.0.readers.read(read).await.map_err(refused)?;
         self.check_listed(&name, &differences)?;
         for one in &mut differences {
-            let settings = self.0.config.partners.get(&one.partner);
+            let settings = self.0.config.get::<PartnerSettings>().get(&one.partner);
             let warehouse = settings.and_then(|settings| settings.warehouse.as_ref());
             one.node = warehouse.map(|warehouse| warehouse.node.clone()).unwrap_or_default();
         }

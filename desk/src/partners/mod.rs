@@ -28,6 +28,10 @@ mod watch;
 use std::sync::Arc;
 use std::time::Duration;
 
+use kit::config::Section;
+use kit::web::locale::Locale;
+use kit::web::service_client::ServiceClient;
+use kit::{Capability, Desk, Work};
 use stockmesh_proto::desk::v1::partner_service_server::PartnerServiceServer;
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::{Cluster, Dialer, MAX_MESSAGE_BYTES};
@@ -35,17 +39,14 @@ use stockmesh_types::{Principal, Reason, Reject};
 use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk, Work};
 use crate::orders::Names;
 use crate::people::present;
-use crate::web::asking::Asking;
-use crate::web::locale::Locale;
 use place::Trouble;
 use settings::{Settings, Warehouse};
 use tables::files::File;
 
 pub use problems::{exceptions, problems};
-pub use settings::{Partners as Config, check};
+pub use settings::PartnerSettings;
 
 /// Partners' exceptions are shown to anyone who may call this method.
 pub const LIST: &str = "stockmesh.desk.v1.PartnerService/ListPartnerFiles";
@@ -54,7 +55,6 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// Refusal reason for an unusable folder.
 const SILENT: Reason = Reason::PartnerSilent;
 
-/// The capability.
 pub struct Partners;
 
 /// A partner, with all that its work needs.
@@ -75,7 +75,7 @@ fn silent(trouble: Trouble) -> Reject {
 impl Partner {
     /// Looks up a configured partner.
     fn of(desk: &Arc<Desk>, name: &str) -> Option<Self> {
-        let settings = desk.config.partners.get(name)?.clone();
+        let settings = desk.config.get::<PartnerSettings>().get(name)?.clone();
         let dial = |warehouse: &Warehouse| {
             Cluster::new(Dialer::new(desk.security.clone()), warehouse.address.clone(), PATIENCE)
         };
@@ -101,8 +101,8 @@ impl Partner {
         }
     }
 
-    fn own_asking(&self) -> Asking {
-        Asking::of(&self.desk, self.settings.credentials(&self.name))
+    fn own_client(&self) -> ServiceClient {
+        ServiceClient::of(&self.desk, self.settings.credentials(&self.name))
     }
 }
 
@@ -115,13 +115,18 @@ impl Capability for Partners {
         tables::MIGRATIONS
     }
 
+    fn settings(&self) -> Option<Section> {
+        Some(Section::new("partners", settings::check))
+    }
+
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         let service = PartnerServiceServer::new(grpc::Handlers(Arc::clone(desk)));
         routes.add_service(service.max_encoding_message_size(MAX_MESSAGE_BYTES));
     }
 
     fn work(&self, desk: &Arc<Desk>, stopping: tokio::sync::watch::Receiver<bool>) -> Option<Work> {
-        let partners: Vec<Partner> = desk.config.partners.keys().filter_map(|name| Partner::of(desk, name)).collect();
+        let partners: Vec<Partner> =
+            desk.config.get::<PartnerSettings>().keys().filter_map(|name| Partner::of(desk, name)).collect();
         if partners.is_empty() {
             return None;
         }

@@ -1,12 +1,12 @@
 //! Partner problems that need a person: unreachable folders, waiting files, unanswered shipping orders and stock differences.
 
+use kit::store::{Connection, StoreError};
 use stockmesh_proto::coordinator::v1::NetworkException;
 use stockmesh_types::ExceptionCode;
 
-use super::settings::Partners;
+use super::settings::PartnerSettings;
 use super::tables::orders::{self, Order, State};
 use super::tables::{files, standing, stock};
-use crate::store::{Connection, StoreError};
 
 /// How long a folder must stay unreachable, or an order unwritten, to raise an exception, milliseconds.
 const LONG_MS: i64 = 15 * 60_000;
@@ -49,7 +49,7 @@ fn about(order: &Order, acknowledge_ms: i64, now_ms: i64) -> Option<(String, i64
 ///
 /// # Errors
 /// See [`StoreError`].
-pub fn problems(connection: &Connection, partners: &Partners, now_ms: i64) -> Result<Vec<Problem>, StoreError> {
+pub fn problems(connection: &Connection, partners: &PartnerSettings, now_ms: i64) -> Result<Vec<Problem>, StoreError> {
     let mut all = Vec::new();
     for (name, settings) in partners {
         let node = settings.warehouse.as_ref().map(|warehouse| warehouse.node.clone()).unwrap_or_default();
@@ -101,7 +101,7 @@ pub fn problems(connection: &Connection, partners: &Partners, now_ms: i64) -> Re
 /// See [`StoreError`].
 pub fn exceptions(
     connection: &Connection,
-    partners: &Partners,
+    partners: &PartnerSettings,
     now_ms: i64,
 ) -> Result<Vec<NetworkException>, StoreError> {
     let found = problems(connection, partners, now_ms)?.into_iter().map(|problem| {
@@ -123,25 +123,27 @@ pub fn exceptions(
 
 #[cfg(test)]
 mod tests {
+    use kit::store::Store;
+    use kit::testing::config_of;
     use stockmesh_formats::x12::Purpose;
 
     use super::*;
-    use crate::config::config_of;
+    use crate::CAPABILITIES;
     use crate::partners::tables::files::{Found, State as FileState, register, update};
     use crate::partners::tables::looked;
-    use crate::store::Store;
 
     #[test]
     fn everything_that_needs_a_person_is_told_until_it_is_settled() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         let config = config_of(
             "listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n[partners.np]\nfolder = \"a\"\nout = \"b\"\nkinds = [\"shipments\"]\nroles = []\n\
              [partners.np.warehouse]\nnode = \"dc-np\"\naddress = [\"127.0.0.1:1\"]\nus = \"US\"\nthem = \"NP\"\nacknowledge_minutes = 60\n",
+            CAPABILITIES,
         );
         let texts = |now_ms| -> Vec<String> {
-            problems(connection, &config.partners, now_ms).unwrap().into_iter().map(|problem| problem.text).collect()
+            problems(connection, config.get(), now_ms).unwrap().into_iter().map(|problem| problem.text).collect()
         };
         let order = Order {
             partner: "np".into(),

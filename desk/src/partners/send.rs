@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kit::store::Connection;
 use stockmesh_desk_core::partners::work::{Told, allocation, change, number, parts, untold};
 use stockmesh_formats::orders::Person;
 use stockmesh_formats::x12::{Envelope, Goods, Interchange, Purpose, ShippingOrder, acknowledgements, written};
@@ -21,7 +22,6 @@ use super::tables::draw_control;
 use super::tables::orders::{self, Order, State};
 use crate::customers;
 use crate::orders::customer_of;
-use crate::store::Connection;
 
 /// Maximum shipping orders written per poll.
 const MOST: usize = 200;
@@ -71,7 +71,7 @@ impl Partner {
     /// The node does not answer.
     pub async fn find_work(&self, settling: &mut Settling) -> Result<(), Reject> {
         let Some((warehouse, cluster)) = self.warehouse() else { return Ok(()) };
-        let site = Site { cluster, node: &warehouse.node, asking: self.own_asking() };
+        let site = Site { cluster, node: &warehouse.node, client: self.own_client() };
         let open = site.tasks("", true).await?;
         let (partner, names) = (self.name.clone(), open.iter().map(allocation).collect::<Vec<_>>());
         let told = self.desk.readers.read(move |connection| Ok(orders::told(connection, &partner, &names)?)).await?;
@@ -116,7 +116,7 @@ impl Partner {
         let read = move |connection: &Connection| {
             let live = orders::live(connection, &partner)?.into_iter();
             let with_parts = live.map(|order| Ok((orders::parts(connection, &partner, &order.number)?, order)));
-            Ok(with_parts.collect::<Result<Vec<_>, crate::store::StoreError>>()?)
+            Ok(with_parts.collect::<Result<Vec<_>, kit::store::StoreError>>()?)
         };
         let open: BTreeMap<String, &Task> = open.iter().map(|task| (allocation(task), task)).collect();
         for (told, order) in self.desk.readers.read(read).await? {
@@ -165,7 +165,7 @@ impl Partner {
             self.desk.writer.run(done).await?;
         }
         let Some((warehouse, cluster)) = self.warehouse() else { return Ok(()) };
-        let site = Site { cluster, node: &warehouse.node, asking: self.own_asking() };
+        let site = Site { cluster, node: &warehouse.node, client: self.own_client() };
         let partner = self.name.clone();
         let read = move |connection: &Connection| Ok(orders::unwritten(connection, &partner, MOST)?);
         for order in self.desk.readers.read(read).await? {

@@ -13,7 +13,7 @@ use stockmesh_service::principal::{Caller, Credentials};
 use stockmesh_types::{Currency, NodeId, Principal, PrincipalKind, Reason, Reject, RoleGrant};
 
 /// Partners by name.
-pub type Partners = BTreeMap<String, Settings>;
+pub type PartnerSettings = BTreeMap<String, Settings>;
 
 /// Longest polling interval, seconds.
 const MAX_EVERY: u32 = 3_600;
@@ -284,7 +284,7 @@ impl Settings {
 ///
 /// # Errors
 /// The field at fault.
-pub fn check(partners: &Partners) -> Result<(), Reject> {
+pub fn check(partners: &PartnerSettings) -> Result<(), Reject> {
     let mut nodes = BTreeSet::new();
     for (name, settings) in partners {
         let within = |reject: Reject| reject.within(name);
@@ -305,21 +305,23 @@ pub fn check(partners: &Partners) -> Result<(), Reject> {
 
 #[cfg(test)]
 mod tests {
-    use crate::config::config_of;
+    use kit::testing::config_of;
+
+    use crate::CAPABILITIES;
 
     const GOOD: &str = "[partners.np]\nfolder = \"/srv/np/from\"\nout = \"/srv/np/to\"\nkinds = [\"shipments\", \"stock\"]\nroles = [\"associate@dc-np\"]\n\
                         [partners.np.warehouse]\nnode = \"dc-np\"\naddress = [\"127.0.0.1:7201\"]\nus = \"ZZ:SHOP\"\nthem = \"NP\"\n";
 
     fn checked(text: &str) -> Result<(), String> {
-        let config = config_of(&format!("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n{text}"));
+        let config = config_of(&format!("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n{text}"), CAPABILITIES);
         config.check().map_err(|reject| reject.field)
     }
 
     #[test]
     fn a_partner_says_what_it_brings_and_in_whose_name() {
         checked(GOOD).unwrap();
-        let config = config_of(&format!("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n{GOOD}"));
-        let by = config.partners["np"].credentials("np");
+        let config = config_of(&format!("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n{GOOD}"), CAPABILITIES);
+        let by = config.get::<super::PartnerSettings>()["np"].credentials("np");
         assert_eq!(
             (by.caller.principal().to_string(), by.roles[0].to_string()),
             ("system/np".into(), "associate@dc-np".into())

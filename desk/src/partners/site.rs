@@ -1,5 +1,6 @@
 //! The node that represents a partner's warehouse: an ordinary node, called in the name of the partner's system or of a person.
 
+use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::partners::Command;
 use stockmesh_proto::common::v1::StockKey;
 use stockmesh_proto::feed::v1::{CountScope, CountState};
@@ -19,19 +20,17 @@ use stockmesh_service::status::retry_delay;
 use stockmesh_service::{Cluster, MAX_MESSAGE_BYTES};
 use stockmesh_types::Reject;
 
-use crate::web::asking::Asking;
-
 /// The node, for one caller.
 pub struct Site<'a> {
     pub cluster: &'a Cluster,
     pub node: &'a str,
-    pub asking: Asking,
+    pub client: ServiceClient,
 }
 
 /// Calls a method of the node: `ask!(site, NodeServiceClient::list_tasks, request)`.
 macro_rules! ask {
     ($site:expr, $client:ident :: $method:ident, $message:expr) => {
-        $site.asking.call($site.cluster, $message, |channel, request| async move {
+        $site.client.call($site.cluster, $message, |channel, request| async move {
             $client::new(channel)
                 .max_decoding_message_size(MAX_MESSAGE_BYTES)
                 .max_encoding_message_size(MAX_MESSAGE_BYTES)

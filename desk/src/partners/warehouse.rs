@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kit::store::Connection;
+use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::partners::stock::Theirs;
 use stockmesh_desk_core::partners::work::allocation;
 use stockmesh_desk_core::partners::{self as core, Command, Context, Plan};
@@ -21,8 +23,6 @@ use super::tables::files::{BESIDE, Fate, File, Line, State, booked, put_line};
 use super::tables::orders::{self, State as OrderState};
 use super::tables::steps::{self, Outcome, StepRow, renewed};
 use super::tables::stock;
-use crate::store::Connection;
-use crate::web::asking::Asking;
 
 /// One document with its context.
 struct Part<'a> {
@@ -88,8 +88,8 @@ pub async fn book(partner: &Partner, file: &File, all: &[Interchange]) -> Result
     if let Some(why) = all.iter().find_map(|of| stranger(warehouse, of)) {
         return Ok(Booked::new(State::Refused, &format, why));
     }
-    let asking = Asking::of(&partner.desk, partner.credentials(file).await?);
-    let site = Site { cluster, node: &warehouse.node, asking };
+    let client = ServiceClient::of(&partner.desk, partner.credentials(file).await?);
+    let site = Site { cluster, node: &warehouse.node, client };
     for ((of, set), part) in sets(all).into_iter().zip(1_u32..) {
         Part { partner, site: &site, file, part, stamp: &of.stamp, set }.book().await?;
     }
@@ -100,7 +100,7 @@ impl Part<'_> {
     /// Runs work in the desk's file.
     async fn keep<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&Connection) -> Result<T, crate::store::StoreError> + Send + 'static,
+        work: impl FnOnce(&Connection) -> Result<T, kit::store::StoreError> + Send + 'static,
     ) -> Result<T, Reject> {
         self.partner.desk.writer.run(move |connection| Ok(work(connection)?)).await
     }

@@ -9,6 +9,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use kit::keys::hex;
+use kit::store::Connection;
 use ring::digest::{SHA256, digest};
 use stockmesh_desk_core::partners::files::{Mark, complete, taken_name};
 use stockmesh_formats::x12::{self, Interchange};
@@ -25,8 +27,6 @@ use super::site::is_later;
 use super::tables::files::{self, File, Found, State};
 use super::tables::looked;
 use super::{Partner, documents, silent, warehouse};
-use crate::keys::hex;
-use crate::store::Connection;
 
 /// Maximum files booked per poll.
 const MOST: usize = 100;

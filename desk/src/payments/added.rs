@@ -3,6 +3,7 @@
 //!
 //! Must not know: how the person collects.
 
+use kit::store::{Arrived, Connection, StoreError, columns, params};
 use stockmesh_proto::common::v1::{OrderLine, PrincipalKind};
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -12,8 +13,7 @@ use stockmesh_types::{Charge, ExceptionCode, Terms};
 use super::look::{claims_of, currency_of};
 use super::outside::{is_replayed, is_unpaid};
 use super::tables;
-use crate::store::{Arrived, Connection, StoreError, columns, params};
-use crate::{orders, shops};
+use crate::{orders, shop_orders};
 
 /// Begins the warning in the task of a refund whose order has goods that nobody collected.
 pub const PAID_ONLY: &str = "Pay back only what the customer paid";
@@ -49,7 +49,7 @@ pub(super) fn take_addition(
     if arrived.body.principal.as_ref().is_some_and(|by| by.kind() == PrincipalKind::System)
         || is_replayed(connection, arrived)?
         || tables::followed(connection, order_id)?.is_some()
-        || shops::has_order(connection, order_id)?
+        || shop_orders::has_order(connection, order_id)?
     {
         return Ok(());
     }

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_desk_core::payments::{Command, Outcome, Payment, Verb, waiver_refund};
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
@@ -14,10 +16,8 @@ use stockmesh_types::{Reason, Reject};
 use tonic::Status;
 
 use super::provider::Task;
-use crate::capability::Desk;
 use crate::orders::known;
 use crate::people::present;
-use crate::web::asking::{Asking, ask};
 
 /// Final refusals. `Err`: the coordinator can't answer now.
 fn refused(status: &Status) -> Result<Outcome, String> {
@@ -73,8 +73,8 @@ async fn hold(coordinator: &Cluster, command: &Command) -> Result<Outcome, Strin
 async fn lower_price(desk: &Arc<Desk>, command: &Command, payment: &Payment) -> Result<Outcome, String> {
     let told = |reject: Reject| reject.to_string();
     let refuse = |why: String| Ok(Outcome::Refused { why });
-    let asking = Asking::of(desk, present(desk, &payment.approved_by, &payment.roles).await.map_err(told)?);
-    let standing = known(&asking, &command.order_id).await.map_err(told)?.standing;
+    let client = ServiceClient::of(desk, present(desk, &payment.approved_by, &payment.roles).await.map_err(told)?);
+    let standing = known(&client, &command.order_id).await.map_err(told)?.standing;
     // Lines that an earlier attempt lowered are repeated: the coordinator knows their refunds by id.
     let before = |line: u32| {
         let id = waiver_refund(&command.key, line);
@@ -103,7 +103,7 @@ async fn lower_price(desk: &Arc<Desk>, command: &Command, payment: &Payment) -> 
             cashier: payment.asked_by.split_once('/').map(|(_, name)| name.to_owned()).unwrap_or_default(),
             ..RequestRefundRequest::default()
         };
-        match ask!(asking, coordinator, RefundServiceClient::request_refund, message).await {
+        match ask!(client, coordinator, RefundServiceClient::request_refund, message).await {
             Ok(_) => {}
             Err(reject) if reject.reason == Reason::DocumentIdReused => {}
             // The refund waits at the coordinator. Other lines are lowered all the same.

@@ -4,16 +4,16 @@
 
 use std::time::Duration;
 
+use kit::Desk;
+use kit::store::{Connection, StoreError, params};
 use stockmesh_desk_core::payments::{Payment, Refund, SETTLED_BY_DISPUTE, Step};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
 use super::events::hear;
 use super::moves;
-use super::provider::News;
+use super::provider::{Gateway, News};
 use super::tables::{self, New};
-use crate::capability::Desk;
-use crate::store::{Connection, StoreError, params};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(3_600);
 
@@ -56,7 +56,7 @@ pub async fn poll(desk: &Desk) {
 
 async fn refresh(desk: &Desk) -> Result<(), Reject> {
     for payment in desk.readers.read(|connection| Ok(undecided(connection)?)).await? {
-        let Ok(provider) = desk.payments.provider_of(Some(&payment)) else { continue };
+        let Ok(provider) = desk.get::<Gateway>().provider_of(Some(&payment)) else { continue };
         match provider.disputes(&payment.reference).await {
             Ok(disputes) if disputes == payment.amounts.disputes => {}
             Ok(disputes) => {

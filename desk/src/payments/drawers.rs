@@ -3,6 +3,7 @@
 //! The message is stored in the transaction that changes the payment, and travels in the desk's feed to the node.
 //! Must not know: which drawers a site has.
 
+use kit::store::{Connection, StoreError, params};
 use stockmesh_desk_core::payments::{Amounts, Payment, drawer_cash};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::site_decision::About;
@@ -10,7 +11,6 @@ use stockmesh_proto::feed::v1::{EntryBody, SiteDecision, SiteDecisionMade};
 use stockmesh_service::clock::now_ms;
 
 use crate::outbox::{self, Sent};
-use crate::store::{Connection, StoreError, params};
 
 /// How long the message waits for a site that is offline. Cash that arrives after a count offsets that count's gain at the next one.
 const LASTS_MS: i64 = 30 * 24 * 3_600_000;

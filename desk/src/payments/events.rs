@@ -1,12 +1,12 @@
 //! Events of the payment provider. An event only signals a change; the desk then asks the provider for the state of its commands.
 
+use kit::store::{Connection, StoreError, params};
 use stockmesh_desk_core::payments::{Command, Refund, Step, Verb};
 
 use super::moves;
 use super::provider::News;
 use super::send::hurry;
 use super::tables::{New, add_command, by_reference, find, note_news, update_command, waiting_commands};
-use crate::store::{Connection, StoreError, params};
 
 /// Applies an event. A duplicate or late event changes nothing.
 pub fn hear(connection: &Connection, provider: &str, news: &News, now_ms: i64) -> Result<(), StoreError> {
@@ -65,12 +65,15 @@ fn doubt_refund(connection: &Connection, reference: &str, now_ms: i64) -> Result
 
 #[cfg(test)]
 mod tests {
+    use kit::testing::History;
+
     use super::*;
-    use crate::store::history::History;
+    use crate::CAPABILITIES;
 
     #[test]
     fn a_failed_refund_is_found_without_reading_all_commands() {
         let history = History::of(
+            CAPABILITIES,
             "INSERT INTO payment_command SELECT n, 'o-' || n, 'p-' || n, 'refund', 1, 0, '', 'done', 'k', 're_' || n, 1, 0, '', 0 \
              FROM series;",
         );

@@ -3,6 +3,8 @@
 //! The coordinator keeps the sums that limits apply to, so the desk has it count each amount first, in the person's name. Amounts are totals
 //! under an id: a repeat counts nothing twice. An amount above a limit stays where it waits, until somebody with a higher limit acts.
 
+use kit::store::{Connection, Stop, StoreError, params};
+use kit::web::service_client::{ServiceClient, ask, is_down, soon};
 use stockmesh_desk_core::payments::{Command, OVERPAID, Step, Verb, Wanted};
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
@@ -14,8 +16,6 @@ use stockmesh_types::{NodeId, Reason, Reject};
 use super::look::{claims_of, plan_pay_back};
 use super::tables;
 use crate::sites;
-use crate::store::{Connection, Stop, StoreError, params};
-use crate::web::asking::{Asking, ask, is_down, soon};
 
 /// Money or credit that reaches a customer without a refund of its own.
 #[derive(Debug, PartialEq, Eq)]
@@ -28,14 +28,14 @@ pub(crate) struct Disbursement {
 
 impl Disbursement {
     /// Counts it against the person's limits.
-    pub async fn count(&self, asking: &Asking) -> Result<(), Reject> {
+    pub async fn count(&self, client: &ServiceClient) -> Result<(), Reject> {
         let message = CountDisbursementRequest {
             request_id: new_request_id(),
             order_id: self.order_id.clone(),
             disbursement_id: self.id.clone(),
             total_minor: self.total_minor,
         };
-        ask!(asking, coordinator, RefundServiceClient::count_disbursement, message).await.map(drop)
+        ask!(client, coordinator, RefundServiceClient::count_disbursement, message).await.map(drop)
     }
 }
 
@@ -84,11 +84,11 @@ pub(super) fn of_confirmation(
     }))
 }
 
-async fn is_registered(asking: &Asking, site: &NodeId) -> Result<bool, Reject> {
+async fn is_registered(client: &ServiceClient, site: &NodeId) -> Result<bool, Reject> {
     let mut page_token = String::new();
     loop {
         let message = ListNodesRequest { page_size: 1_000, page_token };
-        let page = ask!(asking, coordinator, NetworkServiceClient::list_nodes, message).await?;
+        let page = ask!(client, coordinator, NetworkServiceClient::list_nodes, message).await?;
         let is_found = page.nodes.iter().any(|node| node.node == site.as_str());
         if is_found || page.next_page_token.is_empty() {
             return Ok(is_found);
@@ -103,15 +103,15 @@ fn has_payments(connection: &Connection, site: &NodeId) -> Result<bool, StoreErr
 }
 
 /// Refuses a till's payment at a site that is not the caller's, or that does not exist.
-pub(super) async fn check_till(asking: &Asking, site: &str, reach: &Site) -> Result<(), Reject> {
+pub(super) async fn check_till(client: &ServiceClient, site: &str, reach: &Site) -> Result<(), Reject> {
     let site = NodeId::new(site).map_err(|reject| reject.field("site"))?;
     reach.check(&site).map_err(|reject| reject.field("site"))?;
-    match soon(is_registered(asking, &site)).await {
+    match soon(is_registered(client, &site)).await {
         Ok(true) => Ok(()),
         Ok(false) => Err(Reject::new(Reason::UnknownNode, format!("there is no site {site}")).field("site")),
         // Tills go on while the coordinator is down, at sites that the desk has heard of.
         Err(down) if is_down(&down) => {
-            let is_known = asking.desk.readers.read(move |connection| {
+            let is_known = client.desk.readers.read(move |connection| {
                 Ok(sites::has_orders(connection, site.as_str())? || has_payments(connection, &site)?)
             });
             if is_known.await? { Ok(()) } else { Err(down) }

@@ -3,13 +3,13 @@
 //! A card's number is as good as money, so a payment stores only the number's keyed hash and last characters. Pages, finance and backups never have
 //! the full number.
 
+use kit::store::{Connection, Stop, StoreError, params};
 use stockmesh_desk_core::payments::{Kind, Payment, Problem};
 use stockmesh_proto::convert::money_text;
 use stockmesh_types::{ExceptionCode, Principal, Reason, Reject};
 
 use super::{grpc, tables};
 use crate::gift_cards;
-use crate::store::{Connection, Stop, StoreError, params};
 
 /// The hash of a payment's gift card; `None`: the payment named no card.
 fn card_of(connection: &Connection, payment_id: &str) -> Result<Option<Vec<u8>>, StoreError> {

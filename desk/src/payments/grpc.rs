@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::store::{Connection, Stop, StoreError, audit, params};
+use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::payments::{
     Amounts, Claims, Command, Kind, Outcome, Payment, Refund, Step, Verb, command_view, payment_view, unpaid_minor,
 };
@@ -27,10 +30,7 @@ use tonic::{Request, Response, Status};
 use super::look::{MOST_WAITING, authorise, claims_of, currency_of, forward, problems};
 use super::reuse::follow;
 use super::{money_of, moves, pay_back, tables};
-use crate::capability::Desk;
-use crate::store::{Connection, Stop, StoreError, audit, params};
-use crate::web::asking::Asking;
-use crate::{gift_cards, own_order};
+use crate::{customer_portal, gift_cards};
 
 /// Kinds of the lists' page tokens.
 const PAYMENTS: &str = "payments";
@@ -237,9 +237,9 @@ impl Handlers {
         Ok(credentials.caller.principal().clone())
     }
 
-    fn asking<T>(&self, request: &Request<T>) -> Result<Asking, Status> {
+    fn client<T>(&self, request: &Request<T>) -> Result<ServiceClient, Status> {
         let credentials = Credentials::of(request, &self.0.security).map_err(refused)?;
-        Ok(Asking::of(&self.0, Credentials::clone(&credentials)))
+        Ok(ServiceClient::of(&self.0, Credentials::clone(&credentials)))
     }
 
     async fn write<T: Send + 'static>(
@@ -259,7 +259,7 @@ impl Handlers {
 
 impl PaymentService for Handlers {
     async fn add_payment(&self, request: Request<AddPaymentRequest>) -> Result<Response<AddPaymentResponse>, Status> {
-        let payment = super::add(&self.asking(&request)?, request.get_ref()).await.map_err(refused)?;
+        let payment = super::add(&self.client(&request)?, request.get_ref()).await.map_err(refused)?;
         Ok(Response::new(AddPaymentResponse { payment: Some(payment_view(&payment)) }))
     }
 
@@ -356,10 +356,10 @@ impl PaymentService for Handlers {
         &self,
         request: Request<ConfirmPaymentCommandRequest>,
     ) -> Result<Response<ConfirmPaymentCommandResponse>, Status> {
-        let asking = self.asking(&request)?;
+        let client = self.client(&request)?;
         let ConfirmPaymentCommandRequest { number, reference } = request.into_inner();
         check_text(&reference, "reference").map_err(refused)?;
-        let command = super::confirm(&asking, number, reference).await.map_err(refused)?;
+        let command = super::confirm(&client, number, reference).await.map_err(refused)?;
         Ok(Response::new(ConfirmPaymentCommandResponse { command: Some(command) }))
     }
 
@@ -367,8 +367,8 @@ impl PaymentService for Handlers {
         &self,
         request: Request<PayBackOverpaymentRequest>,
     ) -> Result<Response<PayBackOverpaymentResponse>, Status> {
-        let (asking, order_id) = (self.asking(&request)?, request.into_inner().order_id);
-        let amount_minor = pay_back(&asking, &order_id).await.map_err(refused)?;
+        let (client, order_id) = (self.client(&request)?, request.into_inner().order_id);
+        let amount_minor = pay_back(&client, &order_id).await.map_err(refused)?;
         let money = money_of(&self.0, &order_id).await.map_err(refused)?;
         Ok(Response::new(PayBackOverpaymentResponse { amount_minor, money: Some(money) }))
     }
@@ -386,7 +386,7 @@ impl PaymentService for Handlers {
         &self,
         request: Request<ApproveWaiverRequest>,
     ) -> Result<Response<ApproveWaiverResponse>, Status> {
-        let payment = super::approve_waiver(&self.asking(&request)?, &request.get_ref().payment_id).await;
+        let payment = super::approve_waiver(&self.client(&request)?, &request.get_ref().payment_id).await;
         let payment = payment.map_err(refused)?;
         Ok(Response::new(ApproveWaiverResponse { payment: Some(payment_view(&payment)) }))
     }
@@ -397,7 +397,7 @@ impl PaymentService for Handlers {
     ) -> Result<Response<MakePaymentLinkResponse>, Status> {
         let order_id = request.into_inner().order_id;
         let money = money_of(&self.0, &order_id).await.map_err(refused)?;
-        let url = own_order::fresh_link(&self.0, &money.order_id).await.map_err(refused)?;
+        let url = customer_portal::fresh_link(&self.0, &money.order_id).await.map_err(refused)?;
         let amount_minor = if money.by_terms { 0 } else { unpaid_minor(&money) };
         Ok(Response::new(MakePaymentLinkResponse { url, amount_minor, currency_code: money.currency_code }))
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kit::store::{Connection, StoreError, from_row, params};
 use stockmesh_desk_core::payments::{
     Amounts, Claims, Command, Kind, Payment, Plan, Problem, Refund, Step, Verb, Wanted, claims as claims_from,
     forwarded, money, pay_back, plan,
@@ -14,7 +15,6 @@ use super::tables::{
 };
 use super::{disputes, gift_card, moves, outside};
 use crate::orders;
-use crate::store::{Connection, StoreError, from_row, params};
 
 /// Maximum pending commands. Above this number, orders are processed later.
 pub const MOST_WAITING: u64 = 10_000;

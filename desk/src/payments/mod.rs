@@ -39,6 +39,10 @@ mod work;
 use std::sync::Arc;
 
 use axum::Router;
+use kit::config::{Config, Section};
+use kit::store::{Arrived, Connection, StoreError, audit, columns, params};
+use kit::web::service_client::ServiceClient;
+use kit::{Capability, Desk, StartError, TypeMap, Work};
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::payments::{Kind, Payment, Step, Verb, forwarded_cause, refund_cause};
 use stockmesh_proto::convert::WAIVER_PREFIX;
@@ -49,14 +53,13 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::MAX_MESSAGE_BYTES;
 use stockmesh_service::access::judge;
 use stockmesh_service::clock::now_ms;
+use stockmesh_service::metrics::Figure;
 use stockmesh_types::{OrderId, Principal, Reason, Reject};
 use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk, Work};
 use crate::gift_cards;
-use crate::store::{Arrived, Connection, StoreError, audit, columns, params};
-use crate::web::asking::Asking;
+use provider::Gateway;
 
 pub use added::PAID_ONLY;
 pub(crate) use gate::Disbursement;
@@ -75,7 +78,6 @@ pub const CONFIRM: &str = "stockmesh.desk.v1.PaymentService/ConfirmPaymentComman
 /// The method that refunds an overpayment.
 pub const PAY_BACK: &str = "stockmesh.desk.v1.PaymentService/PayBackOverpayment";
 
-/// The capability.
 pub struct Payments;
 
 /// An order's charged, authorised, captured, refunded and owed amounts. For an order without payments, they follow from its terms.
@@ -96,12 +98,12 @@ pub async fn money_of(desk: &Desk, order: &str) -> Result<OrderMoney, Reject> {
 ///
 /// # Errors
 /// Refusals of `PayBackOverpayment`.
-pub async fn pay_back(asking: &Asking, order: &str) -> Result<i64, Reject> {
-    let (reach, by) = (judge(PAY_BACK, asking.credentials())?, asking.credentials().caller.principal().clone());
+pub async fn pay_back(client: &ServiceClient, order: &str) -> Result<i64, Reject> {
+    let (reach, by) = (judge(PAY_BACK, client.credentials())?, client.credentials().caller.principal().clone());
     let id = OrderId::new(order).map_err(|reject| reject.field("order_id"))?.to_string();
     let plan = move |connection: &Connection| gate::of_pay_back(connection, &id, &reach);
-    let Some(counted) = asking.desk.writer.run(plan.clone()).await? else { return Ok(0) };
-    counted.count(asking).await?;
+    let Some(counted) = client.desk.writer.run(plan.clone()).await? else { return Ok(0) };
+    counted.count(client).await?;
     let work = move |connection: &Connection| {
         if plan(connection)?.is_some_and(|now| now.total_minor > counted.total_minor) {
             let message = "the order got another payment meanwhile: look at it, and pay back again";
@@ -113,40 +115,40 @@ pub async fn pay_back(asking: &Asking, order: &str) -> Result<i64, Reject> {
         }
         Ok(minor)
     };
-    asking.desk.writer.run(work).await
+    client.desk.writer.run(work).await
 }
 
 /// Confirms a refund that waits for a person.
 ///
 /// # Errors
 /// Refusals of `ConfirmPaymentCommand`.
-pub async fn confirm(asking: &Asking, number: u64, reference: String) -> Result<PaymentCommand, Reject> {
-    let (reach, by) = (judge(CONFIRM, asking.credentials())?, asking.credentials().caller.principal().clone());
-    let released = asking.desk.readers.read(move |connection| gate::of_confirmation(connection, number, &reach));
+pub async fn confirm(client: &ServiceClient, number: u64, reference: String) -> Result<PaymentCommand, Reject> {
+    let (reach, by) = (judge(CONFIRM, client.credentials())?, client.credentials().caller.principal().clone());
+    let released = client.desk.readers.read(move |connection| gate::of_confirmation(connection, number, &reach));
     if let Some(released) = released.await? {
-        released.count(asking).await?;
+        released.count(client).await?;
     }
-    asking.desk.writer.run(move |connection| grpc::confirm(connection, number, &reference, &by)).await
+    client.desk.writer.run(move |connection| grpc::confirm(connection, number, &reference, &by)).await
 }
 
 /// Adds a payment.
 ///
 /// # Errors
 /// Refusals of `AddPayment`.
-pub async fn add(asking: &Asking, request: &AddPaymentRequest) -> Result<Payment, Reject> {
-    let (reach, by) = (judge(ADD, asking.credentials())?, asking.credentials().caller.principal().clone());
-    let desk = &asking.desk;
-    let provider = desk.payments.provider().map(|provider| provider.name()).unwrap_or_default();
+pub async fn add(client: &ServiceClient, request: &AddPaymentRequest) -> Result<Payment, Reject> {
+    let (reach, by) = (judge(ADD, client.credentials())?, client.credentials().caller.principal().clone());
+    let desk = &client.desk;
+    let provider = desk.get::<Gateway>().provider().map(|provider| provider.name()).unwrap_or_default();
     let payment = grpc::read(request, provider, now_ms())?;
     if payment.kind.is_at_site() {
-        gate::check_till(asking, &payment.site, &reach).await?;
+        gate::check_till(client, &payment.site, &reach).await?;
     }
     // It lifts the payment hold although nobody has paid, so it needs as much as lifting that hold.
     if payment.kind == Kind::Account {
         reach.check_everywhere("a payment on account").map_err(|reject| reject.field("kind"))?;
     }
     let card = (payment.kind == Kind::GiftCard).then(|| gift_cards::hash(&desk.keys, &payment.reference));
-    let refuses_unknown = desk.config.gift_cards.refuse_unknown;
+    let refuses_unknown = desk.config.get::<gift_cards::Settings>().refuse_unknown;
     let work = move |connection: &Connection| match card {
         Some(card) => {
             if refuses_unknown {
@@ -172,15 +174,15 @@ pub async fn waive(desk: &Desk, request: WaivePaymentRequest, by: &Principal) ->
 ///
 /// # Errors
 /// Refusals of `ApproveWaiver`.
-pub async fn approve_waiver(asking: &Asking, payment_id: &str) -> Result<Payment, Reject> {
-    let (payment_id, credentials) = (payment_id.to_owned(), asking.credentials().clone());
+pub async fn approve_waiver(client: &ServiceClient, payment_id: &str) -> Result<Payment, Reject> {
+    let (payment_id, credentials) = (payment_id.to_owned(), client.credentials().clone());
     let (id, by) = (payment_id.clone(), credentials.caller.principal().clone());
-    let waiver = asking.desk.readers.read(move |connection| waive::approvable(connection, &id, &by)).await?;
+    let waiver = client.desk.readers.read(move |connection| waive::approvable(connection, &id, &by)).await?;
     if waiver.awaits_waiver() {
         let (id, total_minor) = (format!("{WAIVER_PREFIX}{payment_id}"), waiver.amounts.asked_minor);
-        gate::Disbursement { order_id: waiver.order_id, id, total_minor }.count(asking).await?;
+        gate::Disbursement { order_id: waiver.order_id, id, total_minor }.count(client).await?;
     }
-    asking.desk.writer.run(move |connection| waive::approve(connection, &payment_id, &credentials)).await
+    client.desk.writer.run(move |connection| waive::approve(connection, &payment_id, &credentials)).await
 }
 
 /// Releases a card's authorisation, or rejects a waiver.
@@ -217,14 +219,6 @@ pub fn troubles(connection: &Connection) -> Result<Vec<(String, String, i64)>, S
         .all_with(sql, params![], |row| Ok((row.get("provider")?, row.get("trouble")?, row.get("since_ms")?)))?;
     troubles.dedup_by(|later, earliest| later.0 == earliest.0);
     Ok(troubles)
-}
-
-/// Number of commands that wait for the provider or for a person.
-///
-/// # Errors
-/// See [`StoreError`].
-pub fn waiting(connection: &Connection) -> Result<u64, StoreError> {
-    tables::waiting(connection)
 }
 
 /// Whether the money of a refund, named by its cause, is on its way to the customer. An order without payments at this desk is paid back
@@ -297,6 +291,15 @@ impl Capability for Payments {
         tables::MIGRATIONS
     }
 
+    fn settings(&self) -> Option<Section> {
+        Some(Section::optional("payments", provider::Settings::check))
+    }
+
+    fn open(&self, config: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(Gateway::open(config.get::<Option<provider::Settings>>().as_ref())?);
+        Ok(())
+    }
+
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
         // Transfers have no customer.
         order_of(fact).is_some() && about(participant, fact).is_some()
@@ -341,5 +344,10 @@ impl Capability for Payments {
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         pages::routes(desk)
+    }
+
+    fn metrics(&self, connection: &Connection) -> Result<Vec<Figure>, StoreError> {
+        let help = "Commands that wait for the payment provider or for a person";
+        Ok(vec![Figure::new("stockmesh_desk_payments_waiting", help, tables::waiting(connection)?)])
     }
 }

@@ -4,6 +4,8 @@
 //! Finance pulls a feed from this desk. The feed keeps every entry, so that books restored from a backup can read them again. Payments of orders
 //! unknown to the desk are not reported, because customers pay for some orders that are never placed.
 
+use kit::Desk;
+use kit::store::{Connection, StoreError, params};
 use prost::Message;
 use stockmesh_desk_core::payments::{Amounts, Command, Outcome, Payment, Refund, followed, moves, restated};
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -13,9 +15,7 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_types::{LogTime, Reject};
 
 use super::{drawers, statements, tables};
-use crate::capability::Desk;
-use crate::outbox::{self, Sent};
-use crate::store::{Connection, StoreError, params};
+use crate::outbox::{self, Links, Sent};
 
 /// Movements that are handed over in one transaction.
 const AT_ONCE: usize = 500;
@@ -124,20 +124,22 @@ pub async fn follow(desk: &Desk, finance: &str, books_gift_cards: bool) -> Resul
         Ok(outbox::open(connection, &id, &destination)?)
     };
     let sent = desk.writer.run(subscribe).await?;
-    desk.links.tell(&sent);
+    desk.get::<Links>().tell(&sent);
     Ok(sent)
 }
 
 #[cfg(test)]
 mod tests {
+    use kit::store::Store;
+
     use super::super::reuse::follow;
     use super::*;
-    use crate::store::Store;
+    use crate::CAPABILITIES;
 
     #[test]
     fn movements_wait_for_order_and_finance_and_are_handed_over_once() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         let mut payment = Payment { payment_id: "p-1".into(), order_id: "o-1".into(), ..Payment::default() };
         follow(connection, "o-1").unwrap();
@@ -161,7 +163,7 @@ mod tests {
     #[test]
     fn movements_wait_while_nobody_follows() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         follow(connection, "o-1").unwrap();
         begin(connection, "o-1").unwrap();

@@ -1,16 +1,16 @@
 //! Online payment: customers pay the amount owed by card, on a page hosted by the payment provider.
 
+use kit::Desk;
+use kit::store::{Connection, StoreError};
 use stockmesh_desk_core::payments::{Amounts, Payment, unpaid_minor};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
 use super::look::{authorise, money_of};
-use super::provider::PaymentPage;
+use super::provider::{Gateway, PaymentPage};
 use super::reuse::follow;
 use super::tables;
-use crate::capability::Desk;
-use crate::store::{Connection, StoreError};
 
 /// Ids of such payments begin with this.
 const ONLINE: &str = "online-";
@@ -44,7 +44,7 @@ fn wanted(connection: &Connection, order_id: &str) -> Result<Option<Payment>, St
 /// # Errors
 /// `NO_PAYMENT_PROVIDER`, `PAYMENT_NOT_TAKEN` if nothing is owed, `NO_ANSWER`.
 pub async fn pay_online(desk: &Desk, order_id: &str, back: &str) -> Result<String, Reject> {
-    let provider = desk.payments.provider().ok_or_else(|| {
+    let provider = desk.get::<Gateway>().provider().ok_or_else(|| {
         Reject::new(Reason::NoPaymentProvider, "the settings of the desk name no payment provider: it takes no cards")
     })?;
     let (order, name) = (order_id.to_owned(), provider.name().to_owned());

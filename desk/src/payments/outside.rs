@@ -3,6 +3,7 @@
 //!
 //! Must not know: how the person pays.
 
+use kit::store::{Arrived, Connection, StoreError, params};
 use stockmesh_desk_core::payments::{Claims, Command, Step, Verb, refund_cause};
 use stockmesh_proto::common::v1::PrincipalKind;
 use stockmesh_proto::convert::money_text;
@@ -13,8 +14,7 @@ use super::added::refund_warning;
 use super::look::claims_of;
 use super::reuse::follow;
 use super::tables::{self, New};
-use crate::shops;
-use crate::store::{Arrived, Connection, StoreError, params};
+use crate::shop_orders;
 
 /// Whether a command is a refund that no payment of the desk pays.
 pub(super) fn is_outside(command: &Command) -> bool {
@@ -29,7 +29,7 @@ fn about(number: u64) -> String {
 fn has_payer(connection: &Connection, arrived: &Arrived<'_>, refund: &RefundCommitted) -> Result<bool, StoreError> {
     let asked_by = refund.people.as_ref().and_then(|people| people.asked_by.as_ref());
     let by_system = asked_by.or(arrived.body.principal.as_ref()).is_some_and(|by| by.kind() == PrincipalKind::System);
-    Ok((by_system && refund.node.is_empty()) || shops::has_order(connection, &refund.order_id)?)
+    Ok((by_system && refund.node.is_empty()) || shop_orders::has_order(connection, &refund.order_id)?)
 }
 
 /// Whether a rebuild replays a fact that an earlier release showed as settled.

@@ -8,12 +8,13 @@ use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
+use kit::Desk;
+use kit::web::problem::{Wants, refuse};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
 
 use super::events::hear;
-use crate::capability::Desk;
-use crate::web::problem::{Wants, refuse};
+use super::provider::Gateway;
 
 /// Maximum size of an event, bytes.
 const MAX_EVENT: usize = 1024 * 1024;
@@ -30,7 +31,7 @@ async fn take(State(desk): State<Arc<Desk>>, request: Request) -> Response {
 
 async fn take_event(desk: &Desk, request: Request) -> Result<(), Reject> {
     let provider = desk
-        .payments
+        .get::<Gateway>()
         .provider()
         .ok_or_else(|| Reject::new(Reason::NoPaymentProvider, "the settings of the desk name no payment provider"))?;
     let signature = request.headers().get("stripe-signature").and_then(|value| value.to_str().ok());

@@ -1,12 +1,12 @@
 //! Lets an order's card pay for the new order of an exchange, when the new goods cost more than the old goods.
 
+use kit::store::{Connection, Stop, StoreError, params};
 use stockmesh_desk_core::payments::{Amounts, Kind, Payment};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Principal;
 
 use super::grpc::add;
 use super::tables::{note_news, of_order};
-use crate::store::{Connection, Stop, StoreError, params};
 
 /// An order's latest card that the provider can charge again without the customer.
 fn card(connection: &Connection, order_id: &str) -> Result<Option<Payment>, StoreError> {

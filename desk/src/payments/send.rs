@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use kit::store::{Connection, StoreError, params};
 use stockmesh_desk_core::payments::{Command, Outcome, Refund, Step, Verb};
 
 use super::moves;
 use super::provider::Task;
 use super::tables::{command_numbered, commands_of, find, note_news, update_command, waiting_commands};
-use crate::store::{Connection, StoreError, params};
 
 /// How long a command in flight is not resent, milliseconds. This is longer than an attempt takes.
 const UNDER_WAY_MS: i64 = 60_000;

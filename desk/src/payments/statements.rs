@@ -4,11 +4,11 @@
 //! Both begin when finance says that it understands them.
 //! Must not know: accounts.
 
+use kit::store::{Connection, StoreError, params};
 use stockmesh_desk_core::payments::{cards_totalled, restatement};
 use stockmesh_proto::feed::v1::PaymentMoved;
 
 use super::{moves, tables};
-use crate::store::{Connection, StoreError, params};
 
 /// Orders that are restated in one transaction.
 const AT_ONCE: usize = 200;

@@ -1,12 +1,11 @@
 //! Rows of payments, their commands and their exceptions.
 
+use kit::keys::{hex, random};
+use kit::store::{Connection, StoreError, columns, damaged, from_row, params};
 use ring::digest::{SHA256, digest};
 use stockmesh_desk_core::payments::{
     Amounts, Command, Credit, Disputes, Kind, Payment, Step, Verb, credits as credits_of,
 };
-
-use crate::keys::{hex, random};
-use crate::store::{Connection, StoreError, columns, damaged, from_row, params};
 
 pub(super) const MIGRATIONS: &[&str] = &[
     "

@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use kit::keys::Keys;
+use kit::store::{Connection, Stop, Store, params, rebuild, take_entries};
+use kit::testing::config_of;
 use stockmesh_desk_core::payments::{Kind, Outcome, Payment, Step, Verb, waiver_refund};
 use stockmesh_proto::common::v1::{HoldReason, LinePrice, Money, Order, OrderHold, OrderLine, PaymentTerms};
 use stockmesh_proto::desk::v1::{AddPaymentRequest, GiftCard, OrderMoney, WaivePaymentRequest};
@@ -22,10 +25,7 @@ use super::provider::{Gateway, News, PaymentProvider, Task};
 use super::send::{Receiver, begin, finish, resume};
 use super::tables::{self, commands_of};
 use super::{expect_credit, gift_card, grpc, waive};
-use crate::config::config_of;
-use crate::gift_cards;
-use crate::keys::Keys;
-use crate::store::{Connection, Stop, Store, params, rebuild, take_entries};
+use crate::{CAPABILITIES, gift_cards};
 
 mod books;
 mod disputes;
@@ -42,7 +42,7 @@ struct Shop {
 
 fn simulated() -> Gateway {
     let text = "listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n[payments]\nprovider = \"simulated\"\n";
-    Gateway::open(config_of(text).payments.as_ref()).unwrap()
+    Gateway::open(config_of(text, CAPABILITIES).get::<Option<super::provider::Settings>>().as_ref()).unwrap()
 }
 
 fn placed(order_id: &str, terms: PaymentTerms) -> Fact {
@@ -78,7 +78,7 @@ fn refund(order_id: &str, refund_id: &str, minor: i64) -> RefundCommitted {
 impl Shop {
     fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let store = Some(Store::open(dir.path(), "main").unwrap());
+        let store = Some(Store::open(dir.path(), "main", CAPABILITIES).unwrap());
         Self { dir, store, head: Head::START, now_ms: stockmesh_service::clock::now_ms() }
     }
 
@@ -90,7 +90,7 @@ impl Shop {
         let feed = FeedId { participant: "coordinator/1".into(), destination: "desk/main".into(), epoch: 1 };
         let body = EntryBody { time_ms: self.now_ms, fact: Some(fact), ..EntryBody::default() };
         let entry = self.head.append(&feed, &body);
-        take_entries(self.connection(), &feed, &[entry]).unwrap();
+        take_entries(self.connection(), CAPABILITIES, &feed, &[entry]).unwrap();
     }
 
     fn pay(&self, payment_id: &str, order_id: &str, kind: Kind, method: &str, provider: &str, minor: i64) {
@@ -175,8 +175,8 @@ async fn a_shipment_captures_a_refund_pays_back_and_a_rebuild_repeats_nothing() 
     assert_eq!(verbs, [(Verb::Authorise, 5_000), (Verb::Capture, 2_500), (Verb::Refund, 700), (Verb::Void, 0)]);
 
     shop.store = None;
-    assert_eq!(rebuild(shop.dir.path()).unwrap(), 4);
-    shop.store = Some(Store::open(shop.dir.path(), "main").unwrap());
+    assert_eq!(rebuild(shop.dir.path(), CAPABILITIES).unwrap(), 4);
+    shop.store = Some(Store::open(shop.dir.path(), "main", CAPABILITIES).unwrap());
     shop.work(&*provider).await;
     assert_eq!((shop.verbs("o-1"), shop.figures("o-1")), (verbs, [5_000, 0, 2_500, 700, 0]));
 }

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kit::store::{Connection, StoreError};
 use stockmesh_desk_core::payments::{Command, Payment, Source, Step, Verb, forwarded_cause, forwarded_from};
 
 use super::disputes;
 use super::look::claims_of;
 use super::outside::is_outside;
 use super::tables::{commands_of, find};
-use crate::store::{Connection, StoreError};
 
 /// Destination of a refund.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,6 +1,7 @@
 //! Waivers: amounts that a customer need not pay. One person requests a waiver, and a second person decides. The amount then counts as
 //! paid, and lowers the price of the goods once they have shipped.
 
+use kit::store::{Connection, Stop, audit};
 use stockmesh_desk_core::payments::{Amounts, Kind, Payment, Refund, unpaid_minor};
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::desk::v1::{OrderMoney, WaivePaymentRequest};
@@ -12,7 +13,6 @@ use super::look::money_of;
 use super::reuse::follow;
 use super::{moves, tables};
 use crate::people::words;
-use crate::store::{Connection, Stop, audit};
 
 /// Longest reason.
 const MAX_REASON: usize = 200;

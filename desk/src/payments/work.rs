@@ -8,18 +8,19 @@ use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};
+use kit::Desk;
+use kit::store::Connection;
 use stockmesh_desk_core::payments::{Outcome, Verb};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 use tokio::sync::watch;
 
 use super::look::{self, look};
-use super::provider::{PaymentProvider, Task};
+use super::provider::{Gateway, PaymentProvider, Task};
 use super::send::{self, Receiver, begin, finish, note_fee, resume};
 use super::statements::{self, Totals};
 use super::{coordinator, disputes, drawers, moves};
-use crate::capability::Desk;
-use crate::store::Connection;
+use crate::outbox::Links;
 
 /// Interval for polling changed orders.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -53,7 +54,7 @@ pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
             Ok(moves::open(connection, &id)?)
         };
         let resumed = worker.desk.writer.run(begin).await;
-        resumed.iter().flatten().for_each(|sent| worker.desk.links.tell(sent));
+        resumed.iter().flatten().for_each(|sent| worker.desk.get::<Links>().tell(sent));
         if let Err(reject) = resumed {
             tracing::debug!(%reject, "payments of before wait");
         }
@@ -97,7 +98,7 @@ impl Worker {
         if moved {
             let id = self.desk.config.id.clone();
             let hand_over = move |connection: &Connection| Ok(moves::hand_over(connection, &id)?);
-            self.desk.writer.run(hand_over).await?.iter().for_each(|sent| self.desk.links.tell(sent));
+            self.desk.writer.run(hand_over).await?.iter().for_each(|sent| self.desk.get::<Links>().tell(sent));
         }
         if looks {
             let id = self.desk.config.id.clone();
@@ -106,7 +107,7 @@ impl Worker {
                 // Each change of a payment leads here, so its cash reaches the site at once.
                 Ok(drawers::unconfirmed(connection, &id)?)
             };
-            self.desk.writer.run(look).await?.iter().for_each(|sent| self.desk.links.tell(sent));
+            self.desk.writer.run(look).await?.iter().for_each(|sent| self.desk.get::<Links>().tell(sent));
         }
         if looks || sends {
             self.send().await?;
@@ -156,7 +157,7 @@ impl Worker {
         };
         let (payments, orders) = self.desk.writer.run(take).await?;
         for task in payments {
-            let provider = self.desk.payments.provider_of(task.payment.as_ref());
+            let provider = self.desk.get::<Gateway>().provider_of(task.payment.as_ref());
             let desk = Arc::clone(&self.desk);
             self.to_provider.push(Box::pin(async move {
                 let provider = match provider {

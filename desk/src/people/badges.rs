@@ -5,13 +5,13 @@
 
 use std::collections::BTreeSet;
 
+use kit::keys::{KeyError, Keys, hex, random};
+use kit::store::{Connection, Stop, StoreError, columns, damaged, from_row, params};
 use stockmesh_proto::desk::v1::{FetchBadgesResponse, SiteBadge};
 use stockmesh_service::access::secret::Costs;
 use stockmesh_types::{NodeId, Reason, Reject, RoleGrant};
 
 use super::tables;
-use crate::keys::{KeyError, Keys, hex, random};
-use crate::store::{Connection, Stop, StoreError, columns, damaged, from_row, params};
 
 pub const MIGRATION: &str = "
 -- Badges of people.
@@ -145,9 +145,11 @@ pub fn of_node(
 
 #[cfg(test)]
 mod tests {
+    use kit::store::Store;
+
     use super::*;
+    use crate::CAPABILITIES;
     use crate::people::tables::{AccountRow, put};
-    use crate::store::Store;
 
     fn account(name: &str, roles: &[&str], closed: bool) -> AccountRow {
         AccountRow {
@@ -169,7 +171,7 @@ mod tests {
     fn a_node_gets_the_badges_of_its_own_people_with_their_roles_there() {
         let dir = tempfile::tempdir().unwrap();
         let keys = Keys::open(&dir.path().join("key")).unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         for (name, roles, closed) in [
             ("ann", &["associate@store-1", "store-manager@store-2", "buyer"][..], false),

@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::keys::{hex, random};
+use kit::store::{Connection, audit};
 use stockmesh_desk_core::accounts::{check_badge_code, check_name, check_password, check_pin, roles};
 use stockmesh_proto::desk::v1::account_service_server::AccountService;
 use stockmesh_proto::desk::v1::{
@@ -18,12 +21,9 @@ use stockmesh_types::{Principal, Reason, Reject};
 use tonic::{Request, Response, Status};
 
 use super::badges::{self, HashedPin};
-use super::revoked::{Revocation, record};
+use super::revoked::{self, Revocation, record};
 use super::sessions::hash_random;
 use super::tables::{self, AccountRow};
-use crate::capability::Desk;
-use crate::keys::{hex, random};
-use crate::store::{Connection, audit};
 
 /// Kind of the list's page tokens.
 const ACTIONS: &str = "desk-actions";
@@ -115,7 +115,7 @@ impl AccountService for Accounts {
         };
         // An unset `closed` reads as false, so only a request that asks for nothing else reopens.
         let reopens = !closed && roles.is_empty() && secret.is_none();
-        let list = self.0.config.revoked();
+        let list = revoked::list(&self.0.config);
         let work = move |connection: &Connection| {
             let before = tables::account(connection, &name)?.ok_or_else(|| unknown(&name))?;
             let mut kept = before.clone();
@@ -178,7 +178,7 @@ impl AccountService for Accounts {
                 badges::give(connection, &name, &code_hash(desk.keys.badges(), &code), &hashed)?;
             }
             if had_badge {
-                record(connection, &desk.config.revoked(), &by, &name, &[Revocation::Badge])?;
+                record(connection, &revoked::list(&desk.config), &by, &name, &[Revocation::Badge])?;
             }
             Ok(code)
         };
@@ -188,7 +188,7 @@ impl AccountService for Accounts {
 
     async fn take_badge(&self, request: Request<TakeBadgeRequest>) -> Result<Response<TakeBadgeResponse>, Status> {
         let by = self.by(&request)?;
-        let (name, list) = (request.into_inner().name, self.0.config.revoked());
+        let (name, list) = (request.into_inner().name, revoked::list(&self.0.config));
         let work = move |connection: &Connection| {
             tables::account(connection, &name)?.ok_or_else(|| unknown(&name))?;
             if badges::take_back(connection, &name)? {

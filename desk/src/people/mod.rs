@@ -17,14 +17,15 @@ mod tables;
 use std::sync::Arc;
 
 use axum::Router;
+use kit::config::{Config, Section};
+use kit::keys::Keys;
+use kit::store::Connection;
+use kit::{Authenticator, Capability, Desk, StartError, TypeMap};
 use stockmesh_proto::desk::v1::account_service_server::AccountServiceServer;
 use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk};
-
 pub use present::{present, words};
 
-/// The capability.
 pub struct People;
 
 const MIGRATIONS: &[&str] = &[
@@ -67,6 +68,25 @@ impl Capability for People {
 
     fn migrations(&self) -> &'static [&'static str] {
         MIGRATIONS
+    }
+
+    fn settings(&self) -> Option<Section> {
+        Some(Section::optional("pages.provider", provider::Settings::check))
+    }
+
+    fn open(&self, config: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        let provider = config.get::<Option<provider::Settings>>().as_ref();
+        resources.insert(provider.map(provider::Provider::open).transpose()?);
+        resources.insert(sessions::SignInState::default());
+        resources.insert::<Box<dyn Authenticator>>(Box::new(sessions::Sessions));
+        Ok(())
+    }
+
+    fn recover(&self, connection: &Connection, config: &Config, _: &Keys) -> Result<(), StartError> {
+        for revoked in revoked::apply_revoked(connection, &revoked::list(config))? {
+            tracing::warn!(revoked, "this file is older than a revocation of access: it is revoked again");
+        }
+        Ok(())
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

@@ -7,15 +7,15 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{AppendHeaders, IntoResponse, Response};
 use axum::routing::{get, post};
+use kit::Desk;
+use kit::web::page::{bare, redirect, sentence};
+use kit::web::problem::nothing_there;
+use kit::web::request::{Form, From, SESSION, cookie, encoded, query, token};
 use maud::{Markup, html};
 use stockmesh_types::Reject;
 
 use super::provider::{Begun, DONE, FLOW_S, Provider};
 use super::sessions::{SESSION_MS, sign_in, sign_in_vouched, sign_out};
-use crate::capability::Desk;
-use crate::web::page::{bare, redirect, sentence};
-use crate::web::problem::nothing_there;
-use crate::web::request::{Form, From, SESSION, cookie, encoded, query, token};
 
 /// Cookie of a sign-in that is under way at the provider.
 const FLOW: &str = "desk_sign_in";
@@ -62,7 +62,7 @@ fn form(provider: Option<&Provider>, Shown { wrong, name, then }: &Shown<'_>) ->
 }
 
 fn refused(desk: &Desk, shown: &Shown<'_>) -> Response {
-    (StatusCode::FORBIDDEN, bare("Sign in", form(desk.provider.as_ref(), shown))).into_response()
+    (StatusCode::FORBIDDEN, bare("Sign in", form(Provider::of(desk), shown))).into_response()
 }
 
 /// Validates the redirect target: a path on this desk, never another host. Browsers strip tabs and line breaks from a URL.
@@ -79,7 +79,7 @@ fn kept(desk: &Desk, name: &str, value: &str, path: &str, seconds: i64) -> (&'st
 
 async fn ask(State(desk): State<Arc<Desk>>, request: Request) -> Response {
     let then = query(request.uri(), "then").unwrap_or_default();
-    bare("Sign in", form(desk.provider.as_ref(), &Shown { then: path(&then), ..Shown::default() }))
+    bare("Sign in", form(Provider::of(&desk), &Shown { then: path(&then), ..Shown::default() }))
 }
 
 async fn enter(State(desk): State<Arc<Desk>>, From(from): From, form_of: Form) -> Response {
@@ -95,7 +95,7 @@ async fn enter(State(desk): State<Arc<Desk>>, From(from): From, form_of: Form) -
 }
 
 async fn leave_for_provider(State(desk): State<Arc<Desk>>, request: Request) -> Response {
-    let Some(provider) = &desk.provider else { return nothing_there(request).await };
+    let Some(provider) = Provider::of(&desk) else { return nothing_there(request).await };
     let then = query(request.uri(), "then").filter(|then| then.len() <= MAX_THEN).unwrap_or_default();
     let then = path(&then);
     match provider.begin(&desk.keys, then).await {
@@ -107,7 +107,7 @@ async fn leave_for_provider(State(desk): State<Arc<Desk>>, request: Request) -> 
 }
 
 async fn come_back(State(desk): State<Arc<Desk>>, From(from): From, request: Request) -> Response {
-    let Some(provider) = &desk.provider else { return nothing_there(request).await };
+    let Some(provider) = Provider::of(&desk) else { return nothing_there(request).await };
     let flow = cookie(request.headers(), FLOW).unwrap_or_default();
     match sign_in_vouched(&desk, provider, &flow, request.uri(), from).await {
         Ok((token, then)) => {

@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::store::{Connection, StoreError};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::{Caller, Credentials};
 use stockmesh_types::{Principal, PrincipalKind, Reject, RoleGrant};
 
 use super::tables;
-use crate::capability::Desk;
-use crate::store::{Connection, StoreError};
 
 /// Roles in the form that deferred work stores.
 #[must_use]
@@ -49,14 +49,16 @@ fn present_roles(
 
 #[cfg(test)]
 mod tests {
+    use kit::store::Store;
+
     use super::*;
+    use crate::CAPABILITIES;
     use crate::people::tables::{AccountRow, Session, begin_session, put};
-    use crate::store::Store;
 
     #[test]
     fn roles_are_those_of_now() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         let grants = |words: &str| words.split(',').filter_map(RoleGrant::parse).collect::<Vec<_>>();
         let roles = |by: &str| {

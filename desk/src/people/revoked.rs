@@ -4,15 +4,16 @@
 //! it again. The list holds no secrets and grants nothing: a password or badge that was replaced since the backup has to be given anew.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use kit::config::Config;
+use kit::store::lists::{ListError, append, read};
+use kit::store::{Connection, StoreError, audit};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Principal, RoleGrant};
 
 use super::badges;
 use super::tables::{self, AccountRow};
-use crate::store::lists::{ListError, append, read};
-use crate::store::{Connection, StoreError, audit};
 
 /// Action that logs a revocation.
 const ACTION: &str = "access.revoked";
@@ -83,6 +84,11 @@ impl Revocation {
     }
 }
 
+/// File of the list: beside the list of erasures, with the ending `.access.txt`.
+pub fn list(config: &Config) -> PathBuf {
+    config.erased().with_extension("access.txt")
+}
+
 /// Logs and lists revocations. Call it last in their transaction: a listed revocation takes effect at the next start, even if it was rolled back.
 pub(super) fn record(
     connection: &Connection,
@@ -126,8 +132,10 @@ pub fn apply_revoked(connection: &Connection, list: &Path) -> Result<Vec<String>
 
 #[cfg(test)]
 mod tests {
+    use kit::store::Store;
+
     use super::*;
-    use crate::store::Store;
+    use crate::CAPABILITIES;
 
     fn person(secret: &[u8]) -> AccountRow {
         AccountRow {
@@ -144,7 +152,7 @@ mod tests {
     #[test]
     fn a_replaced_password_stays_dead_after_a_take_over_and_a_restore() {
         let dir = tempfile::tempdir().unwrap();
-        let open = |file: &str| Store::open(&dir.path().join(file), "main").unwrap();
+        let open = |file: &str| Store::open(&dir.path().join(file), "main", CAPABILITIES).unwrap();
         let (desk, backup) = (open("desk"), open("backup"));
         let (first_list, second_list) = (dir.path().join("first.txt"), dir.path().join("second.txt"));
         let secret = |store: &Store| tables::account(store.connection(), "ann").unwrap().unwrap().secret;

@@ -6,6 +6,9 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use axum::http::Uri;
+use kit::keys::{KeyError, hex, random};
+use kit::store::{Connection, audit};
+use kit::{Authenticator, Desk};
 use ring::digest::{SHA256, digest};
 use stockmesh_desk_core::accounts::Attempts;
 use stockmesh_service::Caller;
@@ -17,9 +20,6 @@ use tokio::sync::Semaphore;
 
 use super::provider::{Provider, Vouched};
 use super::tables::{self, Proven, Session};
-use crate::capability::Desk;
-use crate::keys::{KeyError, hex, random};
-use crate::store::{Connection, audit};
 
 /// How long a session lasts: a working day.
 pub const SESSION_MS: i64 = 12 * 3_600_000;
@@ -38,20 +38,20 @@ pub fn hash_random(secret: &str) -> Vec<u8> {
 }
 
 /// Sign-in attempts, and the signed tokens of signed-in people.
-pub struct Gate {
+pub struct SignInState {
     attempts: Mutex<BTreeMap<String, Attempts>>,
     hashing: Arc<Semaphore>,
     /// The identity provider's tokens by name, with their expiry. Sessions also store them, encrypted.
     tokens: Mutex<BTreeMap<String, (Arc<str>, i64)>>,
 }
 
-impl Default for Gate {
+impl Default for SignInState {
     fn default() -> Self {
         Self { attempts: Mutex::default(), hashing: Arc::new(Semaphore::new(AT_ONCE)), tokens: Mutex::default() }
     }
 }
 
-impl Gate {
+impl SignInState {
     fn check(&self, who: &[String], now_ms: i64) -> Result<(), Reject> {
         let attempts = self.attempts.lock().unwrap_or_else(PoisonError::into_inner);
         let wait = who.iter().filter_map(|who| attempts.get(who)).map(|of| of.wait_ms(now_ms)).max().unwrap_or(0);
@@ -62,9 +62,7 @@ impl Gate {
         Err(Reject::new(Reason::TooManyAttempts, message))
     }
 
-    /// The identity provider's token that accompanies a person's calls; `None`: they signed in without a token, or it has expired.
-    #[must_use]
-    pub fn token_of(&self, person: &Principal, now_ms: i64) -> Option<Arc<str>> {
+    fn token_of(&self, person: &Principal, now_ms: i64) -> Option<Arc<str>> {
         let tokens = self.tokens.lock().unwrap_or_else(PoisonError::into_inner);
         let token = tokens.get(&person.id).filter(|_| person.kind == PrincipalKind::User);
         token.filter(|(_, until_ms)| *until_ms > now_ms).map(|(token, _)| Arc::clone(token))
@@ -120,7 +118,7 @@ async fn begin(
         until_ms = until_ms.min(*end_ms);
         // Only the browser has the salt: a stolen file opens none.
         sealed = Some(desk.keys.seal(token.as_bytes(), VOUCHED, vouched.as_bytes()).map_err(failed)?);
-        desk.gate.keep_token(&name, vouched, until_ms);
+        desk.get::<SignInState>().keep_token(&name, vouched, until_ms);
     }
     let how = if roles.is_some() { "by the identity provider" } else { "" };
     let session = Session { token: hash_random(&token), name, roles, vouched: sealed, until_ms };
@@ -145,9 +143,9 @@ pub async fn sign_in_vouched(
 ) -> Result<(String, String), Reject> {
     // Each attempt may cost a question to the provider.
     let who = [format!("provider {from}")];
-    desk.gate.check(&who, now_ms())?;
+    desk.get::<SignInState>().check(&who, now_ms())?;
     let vouched = provider.finish(&desk.keys, cookie, uri).await;
-    desk.gate.note(&who, vouched.is_ok(), now_ms());
+    desk.get::<SignInState>().note(&who, vouched.is_ok(), now_ms());
     let Vouched { name, roles, then, token } = vouched?;
     let wanted = name.clone();
     let account = desk.readers.read(move |connection| Ok(tables::account(connection, &wanted)?)).await?;
@@ -165,7 +163,7 @@ pub async fn sign_in(desk: &Arc<Desk>, name: &str, password: &str, from: IpAddr)
     // Longer ones are nobody's, and would only be work.
     let name: String = name.trim().chars().take(64).collect();
     let who = [format!("name {}", name.to_lowercase()), format!("address {from}")];
-    desk.gate.check(&who, now_ms())?;
+    desk.get::<SignInState>().check(&who, now_ms())?;
     let wanted = name.clone();
     let account = desk.readers.read(move |connection| Ok(tables::account(connection, &wanted)?)).await?;
     let account = account.filter(|account| !account.system && !account.closed);
@@ -173,9 +171,9 @@ pub async fn sign_in(desk: &Arc<Desk>, name: &str, password: &str, from: IpAddr)
     let salt = account.as_ref().map_or_else(|| b"nobody has this salt".to_vec(), |account| account.salt.clone());
     let password = password.to_owned();
     let busy = |_| Reject::new(Reason::ShuttingDown, "the desk is going down");
-    let permit = Arc::clone(&desk.gate.hashing).acquire_owned().await.map_err(busy)?;
+    let permit = Arc::clone(&desk.get::<SignInState>().hashing).acquire_owned().await.map_err(busy)?;
     // Wrong ones that were ahead of this one count as well.
-    desk.gate.check(&who, now_ms())?;
+    desk.get::<SignInState>().check(&who, now_ms())?;
     let hashed = tokio::task::spawn_blocking(move || {
         let _permit = permit;
         hash(&password, &salt, Costs::USUAL)
@@ -184,7 +182,7 @@ pub async fn sign_in(desk: &Arc<Desk>, name: &str, password: &str, from: IpAddr)
     let hashed = hashed.await.map_err(|_| Reject::new(Reason::ShuttingDown, "the desk is going down"))?;
     let hashed = hashed.map_err(failed)?;
     let account = account.filter(|account| same(&account.secret, &hashed));
-    desk.gate.note(&who, account.is_some(), now_ms());
+    desk.get::<SignInState>().note(&who, account.is_some(), now_ms());
     let Some(account) = account else {
         tracing::warn!(%from, "wrong password");
         return Err(wrong());
@@ -201,41 +199,47 @@ pub async fn sign_out(desk: &Desk, token: &str) -> Result<(), Reject> {
     desk.writer.run(move |connection| Ok(tables::end_session(connection, &hashed)?)).await
 }
 
-/// The owner of a session; `None`: the session has ended.
-///
-/// # Errors
-/// `SHUTTING_DOWN`.
-pub async fn of_session(desk: &Desk, token: &str) -> Result<Option<Credentials>, Reject> {
-    let hashed = hash_random(token);
-    let read = move |connection: &Connection| {
-        let Some(proven) = tables::signed_in(connection, &hashed, now_ms())? else { return Ok(None) };
-        Ok(Some((proven, tables::vouched(connection, &hashed)?)))
-    };
-    let Some((proven, vouched)) = desk.readers.read(read).await? else { return Ok(None) };
-    let credentials = credentials(proven);
-    // After a restart, and for a person with several sessions.
-    if let Some((sealed, until_ms)) = vouched
-        && desk.gate.token_of(credentials.caller.principal(), now_ms()).is_none()
-        && let Some(text) = desk.keys.open_sealed(token.as_bytes(), VOUCHED, &sealed)
-    {
-        desk.gate.keep_token(&credentials.caller.principal().id, &String::from_utf8_lossy(&text), until_ms);
-    }
-    Ok(Some(credentials))
-}
+/// Identifies visitors by their sessions and keys.
+pub struct Sessions;
 
-/// The system with this key.
-///
-/// # Errors
-/// `WRONG_PASSWORD`, `TOO_MANY_ATTEMPTS`.
-pub async fn of_key(desk: &Desk, key: &str, from: IpAddr) -> Result<Credentials, Reject> {
-    let hashed = hash_random(key);
-    let found = desk.readers.read(move |connection| Ok(tables::system(connection, &hashed)?)).await?;
-    if let Some(system) = found {
-        // A system with an old key, behind the same address, does not keep others out.
-        return Ok(credentials(system.into()));
+#[tonic::async_trait]
+impl Authenticator for Sessions {
+    async fn of_key(&self, desk: &Desk, key: &str, from: IpAddr) -> Result<Credentials, Reject> {
+        let hashed = hash_random(key);
+        let found = desk.readers.read(move |connection| Ok(tables::system(connection, &hashed)?)).await?;
+        if let Some(system) = found {
+            // A system with an old key, behind the same address, does not keep others out.
+            return Ok(credentials(system.into()));
+        }
+        let who = [format!("key {from}")];
+        desk.get::<SignInState>().check(&who, now_ms())?;
+        desk.get::<SignInState>().note(&who, false, now_ms());
+        Err(Reject::new(Reason::WrongPassword, "no system has this key"))
     }
-    let who = [format!("key {from}")];
-    desk.gate.check(&who, now_ms())?;
-    desk.gate.note(&who, false, now_ms());
-    Err(Reject::new(Reason::WrongPassword, "no system has this key"))
+
+    async fn of_session(&self, desk: &Desk, token: &str) -> Result<Option<Credentials>, Reject> {
+        let hashed = hash_random(token);
+        let read = move |connection: &Connection| {
+            let Some(proven) = tables::signed_in(connection, &hashed, now_ms())? else { return Ok(None) };
+            Ok(Some((proven, tables::vouched(connection, &hashed)?)))
+        };
+        let Some((proven, vouched)) = desk.readers.read(read).await? else { return Ok(None) };
+        let credentials = credentials(proven);
+        // After a restart, and for a person with several sessions.
+        if let Some((sealed, until_ms)) = vouched
+            && desk.token_of(credentials.caller.principal()).is_none()
+            && let Some(text) = desk.keys.open_sealed(token.as_bytes(), VOUCHED, &sealed)
+        {
+            desk.get::<SignInState>().keep_token(
+                &credentials.caller.principal().id,
+                &String::from_utf8_lossy(&text),
+                until_ms,
+            );
+        }
+        Ok(Some(credentials))
+    }
+
+    fn token_of(&self, desk: &Desk, principal: &Principal) -> Option<Arc<str>> {
+        desk.get::<SignInState>().token_of(principal, now_ms())
+    }
 }

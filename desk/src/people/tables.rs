@@ -1,8 +1,7 @@
 //! Tables of accounts and sessions.
 
+use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_types::RoleGrant;
-
-use crate::store::{Connection, StoreError, columns, from_row, params};
 
 /// A stored account.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
+use kit::Desk;
 use stockmesh_proto::coordinator::v1::catalog_service_client::CatalogServiceClient;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
 use stockmesh_proto::coordinator::v1::{GetItemRequest, ListItemsRequest};
@@ -11,8 +12,6 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_service::status::{explain, known_reason, reject_of, to_status};
 use stockmesh_types::{Reason, Reject};
 use tonic::Status;
-
-use crate::capability::Desk;
 
 /// Maximum items looked up one by one. For more, the whole catalog is read.
 const ONE_BY_ONE: usize = 200;

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::store::{Connection, Stop, StoreError, audit, decode};
 use stockmesh_desk_core::prices::{ApprovedPrices, Changed, MOST, Wanted, change as put_into, needs_second};
 use stockmesh_proto::desk::v1::{ChangePricesRequest, ChangePricesResponse, PriceChange, PriceChangeState, PriceFault};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
 use stockmesh_types::{BusinessDate, Principal, Reason, Reject, RequestId, is_second_person};
 
-use super::{catalog, holds, tables, today};
-use crate::capability::Desk;
-use crate::store::{Connection, Stop, StoreError, audit, decode};
+use super::{Settings, catalog, holds, tables, today};
 
 /// Maximum differences in a response.
 pub const SHOWN: usize = 200;
@@ -170,7 +170,7 @@ pub async fn change(
     if let Some((at, reject)) = faults.into_iter().next() {
         return Err(reject.within(&field(&request, at)));
     }
-    let limit_ppm = desk.config.prices.limit_ppm();
+    let limit_ppm = desk.config.get::<Settings>().limit_ppm();
     let take = move |connection: &Connection| take(connection, &request, &wanted, &by, limit_ppm);
     Ok(ChangePricesResponse { change: Some(desk.writer.run(take).await?), faults: Vec::new() })
 }

@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::store::{Connection, Stop};
+use kit::web::service_client::soon;
 use stockmesh_desk_core::prices::counting;
 use stockmesh_pricing::price::check_channel;
 use stockmesh_proto::desk::v1::price_service_server::PriceService;
@@ -19,9 +22,6 @@ use stockmesh_types::{BusinessDate, ItemId, Reason, Reject};
 use tonic::{Request, Response, Status};
 
 use super::{catalog, change, quote, sites, tables, today};
-use crate::capability::Desk;
-use crate::store::{Connection, Stop};
-use crate::web::asking::soon;
 
 /// Kinds of the lists' page tokens.
 const ITEMS: &str = "prices";

@@ -7,6 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt as _;
+use kit::Desk;
+use kit::store::{Connection, StoreError, params};
 use stockmesh_desk_core::prices::orders::{HeldOrder, Verdict};
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
@@ -20,10 +22,8 @@ use stockmesh_service::status::{explain, known_reason, retry_delay};
 use stockmesh_types::Reject;
 use tokio::sync::watch;
 
-use super::{day_of, tables};
-use crate::capability::Desk;
+use super::{Settings, day_of, tables};
 use crate::orders;
-use crate::store::{Connection, StoreError, params};
 
 /// Interval for polling orders.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -112,7 +112,7 @@ pub fn judge(desk: &Desk, connection: &Connection, order_id: &str) -> Result<Ver
     };
     let items = held.lines.values().flatten().filter_map(|line| line.stock_key.as_ref()).map(|key| key.item.as_str());
     let list = tables::list_of(connection, items)?;
-    Ok(held.judge(&list, &|time_ms| day_of(desk, time_ms), desk.config.prices.discount_ppm()))
+    Ok(held.judge(&list, &|time_ms| day_of(desk, time_ms), desk.config.get::<Settings>().discount_ppm()))
 }
 
 /// Outcome of a verdict.

@@ -24,11 +24,16 @@ mod sites;
 mod tables;
 #[cfg(test)]
 mod tests;
-mod words;
+mod texts;
 
 use std::sync::Arc;
 
 use axum::Router;
+use kit::config::Section;
+use kit::store::{Arrived, Connection, StoreError};
+use kit::web::locale::Locale;
+use kit::web::page::Destination;
+use kit::{Capability, Desk, Work};
 use stockmesh_pricing::Market;
 use stockmesh_proto::desk::v1::price_service_server::PriceServiceServer;
 use stockmesh_proto::desk::v1::site_price_service_server::SitePriceServiceServer;
@@ -39,16 +44,11 @@ use stockmesh_types::{BusinessDate, Currency, LogTime};
 use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk, Work};
-use crate::store::{Arrived, Connection, StoreError};
-use crate::web::locale::Locale;
-
 pub use markdown::count_markdown;
 pub use quote::public_key;
 pub use settings::Settings;
 
-/// The capability.
-pub struct Prices;
+pub(crate) struct Prices;
 
 /// Anyone who may call this method may see the pages.
 pub const SHOW: &str = "stockmesh.desk.v1.PriceService/ListPrices";
@@ -93,6 +93,10 @@ impl Capability for Prices {
         tables::MIGRATIONS
     }
 
+    fn settings(&self) -> Option<Section> {
+        Some(Section::new("prices", Settings::check))
+    }
+
     fn uses(&self, _: &str, fact: &Fact) -> bool {
         holds::uses(fact)
     }
@@ -108,7 +112,7 @@ impl Capability for Prices {
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         let service = PriceServiceServer::new(grpc::Handlers(Arc::clone(desk)));
         routes.add_service(service.max_decoding_message_size(MAX_CHANGE_BYTES));
-        routes.add_service(SitePriceServiceServer::new(sites::Road(Arc::clone(desk))));
+        routes.add_service(SitePriceServiceServer::new(sites::SitePrices(Arc::clone(desk))));
     }
 
     fn work(&self, desk: &Arc<Desk>, stopping: watch::Receiver<bool>) -> Option<Work> {
@@ -117,5 +121,9 @@ impl Capability for Prices {
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         pages::routes(desk)
+    }
+
+    fn destinations(&self) -> &'static [Destination] {
+        &[Destination { path: "/prices", title: "Prices", method: SHOW, rank: 60, search: None }]
     }
 }

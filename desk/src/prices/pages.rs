@@ -7,6 +7,14 @@ use axum::Router;
 use axum::extract::{FromRef, Request, State};
 use axum::response::Response;
 use axum::routing::{get, post};
+use kit::Desk;
+use kit::web::flash::{FLASH, Flash, Tone};
+use kit::web::locale::Locale;
+use kit::web::page::{download, export, page, redirect};
+use kit::web::problem::refuse;
+use kit::web::request::{Form, Visitor, encoded};
+use kit::web::service_client::ServiceClient;
+use kit::web::upload::{self, Upload};
 use maud::{Markup, html};
 use stockmesh_proto::desk::v1::{
     ChangePricesRequest, ListPricesRequest, ListedPrice, Price, PriceChange, PriceChangeState, PriceDifference,
@@ -20,16 +28,8 @@ use stockmesh_sheets::prices::Defaults;
 use stockmesh_tables::Faults;
 use stockmesh_types::{Currency, Principal, Reason, Reject, is_person};
 
-use super::{SHOW, change, file, grpc, sites, tables, words as say};
-use crate::capability::Desk;
+use super::{SHOW, change, file, grpc, sites, tables, texts as say};
 use crate::orders::Names;
-use crate::web::asking::Asking;
-use crate::web::locale::Locale;
-use crate::web::page::{download, export, page, redirect};
-use crate::web::problem::refuse;
-use crate::web::request::{Form, Visitor, encoded};
-use crate::web::said::{Answer, SAID, Tone};
-use crate::web::upload::{self, Upload};
 
 /// Method that the forms call.
 const CHANGE: &str = "stockmesh.desk.v1.PriceService/ChangePrices";
@@ -137,7 +137,7 @@ impl Pages {
         }
     }
 
-    fn waiting(&self, asking: &Asking, changes: &[PriceChange]) -> Markup {
+    fn waiting(&self, client: &ServiceClient, changes: &[PriceChange]) -> Markup {
         html! {
             @if !changes.is_empty() {
                 section.stack {
@@ -146,9 +146,9 @@ impl Pages {
                         div {
                             p { b { (say::asked(&person(&change.by), change.differing, &change.reason)) } " " (self.locale.since(change.time_ms, now_ms())) }
                             (self.differences(&change.differences, change.differing))
-                            @if Principal::parse(&change.by).is_some_and(|first| !asking.is_second_to(&first)) {
+                            @if Principal::parse(&change.by).is_some_and(|first| !client.is_second_to(&first)) {
                                 p { small { (say::YOURS) } }
-                            } @else if asking.may(CHANGE) {
+                            } @else if client.may(CHANGE) {
                                 form.go method="post" action="/prices/act" {
                                     (hidden("approve"))
                                     input type="hidden" name="change" value=(change.change_id);
@@ -258,14 +258,20 @@ impl Pages {
         found.map(|(_, draft)| draft.clone()).ok_or_else(lost)
     }
 
-    async fn act(&self, asking: &Asking, visitor: &Visitor, request_id: &str, form: &Form) -> Result<Answer, Reject> {
+    async fn act(
+        &self,
+        client: &ServiceClient,
+        visitor: &Visitor,
+        request_id: &str,
+        form: &Form,
+    ) -> Result<Flash, Reject> {
         let reason = form.get("reason").to_owned();
         let request =
             ChangePricesRequest { request_id: request_id.to_owned(), reason, ..ChangePricesRequest::default() };
         let request = match form.get("do") {
             "approve" | "reject" => {
                 let (change_id, approve) = (form.get("change").to_owned(), form.get("do") == "approve");
-                let change = grpc::decide(&self.desk, asking.credentials(), change_id, approve).await?;
+                let change = grpc::decide(&self.desk, client.credentials(), change_id, approve).await?;
                 return Ok(answer(&change));
             }
             "set" => ChangePricesRequest { prices: vec![self.read(form)?], ..request },
@@ -284,16 +290,16 @@ impl Pages {
             "book" => self.draft(form.get("change"), visitor)?,
             _ => return Err(Reject::new(Reason::MissingField, "say what is to be done").field("do")),
         };
-        let done = change::change(&self.desk, asking.credentials(), request).await?;
+        let done = change::change(&self.desk, client.credentials(), request).await?;
         Ok(answer(&done.change.unwrap_or_default()))
     }
 }
 
-fn answer(change: &PriceChange) -> Answer {
+fn answer(change: &PriceChange) -> Flash {
     match change.state() {
-        PriceChangeState::Waiting => Answer { tone: Tone::Care, ..Answer::done(say::waits(change.differing)) },
-        PriceChangeState::Rejected => Answer::done(say::NOT_SET),
-        _ => Answer::done(say::changed(change.differing)),
+        PriceChangeState::Waiting => Flash { tone: Tone::Care, ..Flash::done(say::waits(change.differing)) },
+        PriceChangeState::Rejected => Flash::done(say::NOT_SET),
+        _ => Flash::done(say::changed(change.differing)),
     }
 }
 
@@ -345,7 +351,7 @@ async fn show(State(pages): State<Pages>, visitor: Visitor, request: Request) ->
     }
     let items = found.prices.iter().filter_map(|listed| listed.price.as_ref()).map(|price| price.item.clone());
     let names = pages.names(items).await;
-    let asking = Asking::new(&pages.desk, &visitor);
+    let client = ServiceClient::new(&pages.desk, &visitor);
     let waiting = grpc::waiting(&pages.desk, WAITING).await.map_err(refused)?;
     let overrides = pages.desk.readers.read(|connection| Ok(sites::overrides(connection, i64::MAX, OVERRIDES)?)).await;
     let overrides = overrides.map_err(refused)?;
@@ -359,7 +365,7 @@ async fn show(State(pages): State<Pages>, visitor: Visitor, request: Request) ->
     );
     let main = html! {
         h1 { (say::on(&pages.locale.day(&date))) }
-        (pages.desk.said.strip(request.uri(), &visitor))
+        (pages.desk.flashes.strip(request.uri(), &visitor))
         form.filter action="/prices" {
             span.field { label for="q" { (say::ITEM) } input id="q" type="search" name="q" value=(wanted.query); }
             span.field { label for="channel" { (say::CHANNEL) } input id="channel" name="channel" value=(wanted.channel) size="12"; }
@@ -367,7 +373,7 @@ async fn show(State(pages): State<Pages>, visitor: Visitor, request: Request) ->
             button { (say::SHOW) }
             a.last href=(format!("{here}&export=csv")) { (say::EXPORT_ALL) }
         }
-        (pages.waiting(&asking, &waiting))
+        (pages.waiting(&client, &waiting))
         @if found.prices.is_empty() { p { (say::NOTHING) } } @else {
             table {
                 thead { tr { th { (say::ITEM) } th { (say::CHANNEL) } th.number { (say::PRICE) } th { (say::TAXES) } th { (say::DAYS) } } }
@@ -377,7 +383,7 @@ async fn show(State(pages): State<Pages>, visitor: Visitor, request: Request) ->
         @if !found.next_page_token.is_empty() {
             p { a href=(format!("{here}&page_token={}", encoded(&found.next_page_token))) { (say::MORE) } }
         }
-        @if asking.may(CHANGE) { (pages.forms("", &currency)) }
+        @if client.may(CHANGE) { (pages.forms("", &currency)) }
         @if !overrides.is_empty() {
             section {
                 h2 { (say::OVERRIDES) }
@@ -402,15 +408,15 @@ async fn show_item(State(pages): State<Pages>, visitor: Visitor, request: Reques
     let item = form.get("item").trim();
     let found = grpc::of_item(&pages.desk, item).await.map_err(|reject| refuse(visitor.wants, &reject))?;
     let names = pages.names(std::iter::once(item.to_owned())).await;
-    let asking = Asking::new(&pages.desk, &visitor);
-    let may = asking.may(CHANGE);
+    let client = ServiceClient::new(&pages.desk, &visitor);
+    let may = client.may(CHANGE);
     let currency = match found.prices.first() {
         Some(price) => price.currency_code.clone(),
         None => pages.currency().await.map_err(|reject| refuse(visitor.wants, &reject))?,
     };
     let main = html! {
         h1 { (item) " " small { (names.get(item).map_or("", String::as_str)) } }
-        (pages.desk.said.strip(request.uri(), &visitor))
+        (pages.desk.flashes.strip(request.uri(), &visitor))
         section {
             h2 { (say::ALL_PRICES) }
             @if found.prices.is_empty() { p { (say::NOTHING) } } @else {
@@ -467,15 +473,15 @@ async fn show_item(State(pages): State<Pages>, visitor: Visitor, request: Reques
 async fn take(State(pages): State<Pages>, visitor: Visitor, form: Form) -> Result<Response, Response> {
     visitor.may(CHANGE)?;
     let request = form.request().map_err(|reject| refuse(visitor.wants, &reject))?;
-    let asking = Asking::new(&pages.desk, &visitor);
-    let acted = pages.act(&asking, &visitor, &request, &form).await;
-    let answer = acted.unwrap_or_else(|reject| Answer::refused(say::NOT_SET, &reject));
-    pages.desk.said.keep(&request, &visitor, answer);
+    let client = ServiceClient::new(&pages.desk, &visitor);
+    let acted = pages.act(&client, &visitor, &request, &form).await;
+    let answer = acted.unwrap_or_else(|reject| Flash::refused(say::NOT_SET, &reject));
+    pages.desk.flashes.keep(&request, &visitor, answer);
     let place = match form.get("item").trim() {
         "" => "/prices?".to_owned(),
         item => format!("/prices/item?item={}&", encoded(item)),
     };
-    Ok(redirect(&format!("{place}{SAID}={request}")))
+    Ok(redirect(&format!("{place}{FLASH}={request}")))
 }
 
 /// Previews a file's changes, and keeps the file for the button that applies them.
@@ -508,9 +514,9 @@ async fn take_file(State(pages): State<Pages>, visitor: Visitor, upload: Upload)
         check_only: true,
         ..ChangePricesRequest::default()
     };
-    let asking = Asking::new(&pages.desk, &visitor);
+    let client = ServiceClient::new(&pages.desk, &visitor);
     let look =
-        |prices| change::change(&pages.desk, asking.credentials(), ChangePricesRequest { prices, ..request.clone() });
+        |prices| change::change(&pages.desk, client.credentials(), ChangePricesRequest { prices, ..request.clone() });
     let downloads = upload.get("bad_rows") == "download";
     let checked = file::checked(&mut sheet, downloads || upload.get("skip") == "yes", look).await.map_err(refused)?;
     if downloads {

@@ -4,6 +4,9 @@
 
 use std::collections::BTreeSet;
 
+use kit::Desk;
+use kit::keys::{Keys, hex};
+use kit::store::Connection;
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
 use stockmesh_pricing::price::check_channel;
 use stockmesh_pricing::{Market, Priced, Signature, Wanted, price_basket, signature};
@@ -12,10 +15,7 @@ use stockmesh_proto::desk::v1::{QuoteLine, QuotePricesRequest, QuotePricesRespon
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Currency, Reason, Reject};
 
-use super::{tables, today};
-use crate::capability::Desk;
-use crate::keys::{Keys, hex};
-use crate::store::Connection;
+use super::{Settings, tables, today};
 
 /// Maximum lines of a basket, the same as for an order.
 const MAX_LINES: usize = 2_000;
@@ -78,7 +78,7 @@ pub async fn quote(desk: &Desk, request: QuotePricesRequest) -> Result<QuotePric
         price: Some(priced.price.clone()),
         ..OrderLine::default()
     });
-    let until_time_ms = now_ms() + i64::from(desk.config.prices.quote_minutes) * 60_000;
+    let until_time_ms = now_ms() + i64::from(desk.config.get::<Settings>().quote_minutes) * 60_000;
     let price_signature = sign(&desk.keys, &market, until_time_ms, &ordered.collect::<Vec<_>>())?;
     let quoted = wanted.iter().zip(&priced).map(|(wanted, priced)| QuotedLine {
         item: wanted.item.to_owned(),

@@ -5,6 +5,8 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::store::{Connection, StoreError, params};
 use prost::Message;
 use stockmesh_pricing::price::check_channel;
 use stockmesh_proto::desk::v1::site_price_service_server::SitePriceService;
@@ -14,8 +16,7 @@ use stockmesh_service::status::to_status;
 use stockmesh_types::{NodeId, PrincipalKind, Reason, Reject};
 use tonic::{Request, Response, Status};
 
-use crate::capability::Desk;
-use crate::store::{Connection, StoreError, params};
+use super::Settings;
 
 /// Prices in one answer.
 const AT_ONCE: usize = 2_000;
@@ -104,9 +105,9 @@ pub fn overrides(
 }
 
 /// The service for nodes.
-pub struct Road(pub Arc<Desk>);
+pub struct SitePrices(pub Arc<Desk>);
 
-impl Road {
+impl SitePrices {
     /// Identifies the calling node by its certificate.
     fn check(&self, request: &Request<FetchPricesRequest>) -> Result<NodeId, Reject> {
         let caller = Caller::of(request, &self.0.security)?;
@@ -131,14 +132,14 @@ impl Road {
     }
 }
 
-impl SitePriceService for Road {
+impl SitePriceService for SitePrices {
     async fn fetch_prices(
         &self,
         request: Request<FetchPricesRequest>,
     ) -> Result<Response<FetchPricesResponse>, Status> {
         let node = self.check(&request).map_err(|reject| to_status(&reject))?;
         let FetchPricesRequest { channel, position, overrides, .. } = request.into_inner();
-        let (desk, needs_reason) = (&self.0, self.0.config.prices.governed);
+        let (desk, needs_reason) = (&self.0, self.0.config.get::<Settings>().governed);
         if !overrides.is_empty() {
             let keep = move |connection: &Connection| Ok(keep(connection, &node, &overrides)?);
             desk.writer.run(keep).await.map_err(|reject| to_status(&reject))?;

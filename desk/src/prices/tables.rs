@@ -5,14 +5,13 @@
 
 use std::collections::BTreeSet;
 
+use kit::store::{Connection, Row, StoreError, columns, containing, damaged, from_row, params};
 use prost::Message;
 use ring::digest::{SHA256, digest};
 use stockmesh_desk_core::prices::{ApprovedPrices, Changed};
 use stockmesh_pricing::{Price, PriceList};
 use stockmesh_proto::desk::v1 as wire;
 use stockmesh_types::BusinessDate;
-
-use crate::store::{Connection, Row, StoreError, columns, containing, damaged, from_row, params};
 
 pub const MIGRATIONS: &[&str] = &[
     "

@@ -1,5 +1,6 @@
 //! Tests of the price list against its tables: changes, second-person approval, order holds and sites.
 
+use kit::store::{Connection, Stop, Store, rebuild, take_entries};
 use stockmesh_proto::common::v1::{HoldReason, LinePrice, Order, OrderHold, OrderLine, StockKey};
 use stockmesh_proto::desk::v1 as wire;
 use stockmesh_proto::entry::Head;
@@ -12,7 +13,7 @@ use tempfile::TempDir;
 use super::change::{decide, take};
 use super::holds::{Due, Told, begin, finish};
 use super::{sites, tables};
-use crate::store::{Connection, Stop, Store, rebuild, take_entries};
+use crate::CAPABILITIES;
 
 struct Shop {
     dir: TempDir,
@@ -49,7 +50,7 @@ fn refused<T: std::fmt::Debug>(outcome: Result<T, Stop>) -> Reason {
 impl Shop {
     fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
-        Self { store: Some(Store::open(dir.path(), "main").unwrap()), dir, head: Head::START }
+        Self { store: Some(Store::open(dir.path(), "main", CAPABILITIES).unwrap()), dir, head: Head::START }
     }
 
     fn connection(&self) -> &Connection {
@@ -77,7 +78,7 @@ impl Shop {
     fn tell(&mut self, fact: Fact) {
         let feed = FeedId { participant: "coordinator/1".into(), destination: "desk/main".into(), epoch: 1 };
         let entry = self.head.append(&feed, &EntryBody { fact: Some(fact), ..EntryBody::default() });
-        take_entries(self.connection(), &feed, &[entry]).unwrap();
+        take_entries(self.connection(), CAPABILITIES, &feed, &[entry]).unwrap();
     }
 
     fn due(&self, now_ms: i64) -> Vec<Due> {
@@ -327,8 +328,8 @@ fn an_order_on_hold_is_compared_once_and_again_when_it_or_the_list_changes() {
 
     // The same follows from the facts alone.
     drop(shop.store.take());
-    rebuild(shop.dir.path()).unwrap();
-    shop.store = Some(Store::open(shop.dir.path(), "main").unwrap());
+    rebuild(shop.dir.path(), CAPABILITIES).unwrap();
+    shop.store = Some(Store::open(shop.dir.path(), "main", CAPABILITIES).unwrap());
     assert_eq!(shop.due(4_000).len(), 1);
     let lifted = OrderHoldLifted { order_id: "o-1".into(), reason: HoldReason::Price.into(), judged: true };
     shop.tell(Fact::OrderHoldLifted(lifted));

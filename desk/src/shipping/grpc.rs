@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::store::{Connection, Stop, audit, params};
 use stockmesh_proto::desk::v1::parcel_service_server::ParcelService;
 use stockmesh_proto::desk::v1::{
     CloseParcelProblemRequest, CloseParcelProblemResponse, ListParcelsRequest, ListParcelsResponse, Parcel,
@@ -13,11 +15,10 @@ use stockmesh_service::status::to_status;
 use stockmesh_types::{Principal, Reason, Reject};
 use tonic::{Request, Response, Status};
 
+use super::carrier::Gateway;
 use super::tables::{self, State};
 use super::track;
-use crate::capability::Desk;
 use crate::orders;
-use crate::store::{Connection, Stop, audit, params};
 
 /// Kind of the list's page tokens.
 const PARCELS: &str = "parcels";
@@ -81,7 +82,7 @@ impl ParcelService for Handlers {
     async fn void_parcel(&self, request: Request<VoidParcelRequest>) -> Result<Response<VoidParcelResponse>, Status> {
         let (by, number) = (self.by(&request)?, request.get_ref().number);
         let parcel = self.0.readers.read(move |connection| find(connection, number)).await.map_err(refused)?;
-        let carrier = self.0.shipping.carrier().filter(|carrier| carrier.name() == parcel.provider);
+        let carrier = self.0.get::<Gateway>().carrier().filter(|carrier| carrier.name() == parcel.provider);
         if parcel.state != State::Voided {
             if parcel.state != State::Labelled {
                 let message = format!("parcel {number} has no label: it is {}", parcel.state.word());

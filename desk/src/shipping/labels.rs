@@ -7,6 +7,9 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use kit::keys::random;
+use kit::store::{Connection, Stop, StoreError, damaged};
+use kit::writer::Writer;
 use stockmesh_desk_core::shipping::{promised_day, sscc};
 use stockmesh_desk_core::story::Told;
 use stockmesh_proto::desk::v1::{CustomerDetails, ParcelLabel, RequestLabelRequest, RequestLabelResponse};
@@ -14,9 +17,6 @@ use stockmesh_types::{BusinessDate, OrderId, Reason, Reject};
 
 use super::carrier::{Bought, Carrier, Consignment, Files, Gateway, Trouble};
 use super::tables::{self, Parcel, State};
-use crate::keys::random;
-use crate::store::{Connection, Stop, StoreError, damaged};
-use crate::writer::Writer;
 
 /// A node's label request, with the desk's data about the order.
 #[derive(Clone, Debug)]

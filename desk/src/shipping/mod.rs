@@ -12,7 +12,7 @@
 //! (`node/src/recipients/labels.rs`).
 //!
 //! The rules are in `stockmesh_desk_core::shipping`. Tables hold no names: labels are fetched from the carrier when they are wanted.
-//! Must not know: customers' tables.
+//! Must not know: customers.
 
 pub mod carrier;
 mod grpc;
@@ -26,39 +26,27 @@ mod track;
 use std::sync::Arc;
 
 use axum::Router;
+use kit::config::{Config, Section};
+use kit::store::{Arrived, Connection, StoreError};
+use kit::{Capability, Desk, StartError, TypeMap, Work};
 use stockmesh_desk_core::about::about;
-use stockmesh_desk_core::story::Track;
 use stockmesh_proto::coordinator::v1::NetworkException;
 use stockmesh_proto::desk::v1::parcel_service_server::ParcelServiceServer;
-use stockmesh_proto::desk::v1::{RequestLabelRequest, RequestLabelResponse};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::MAX_MESSAGE_BYTES;
-use stockmesh_service::clock::now_ms;
-use stockmesh_types::Reject;
+use stockmesh_service::metrics::Figure;
 use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk, Work};
-use crate::store::{Arrived, Connection, StoreError};
-use crate::web::locale::Locale;
-use crate::{customers, orders};
-use labels::{Question, answer, days_left};
+use carrier::Gateway;
 
-pub use tables::{is_refused, orders_with, waiting};
+pub use labels::{Question, answer, days_left};
+pub use tables::{is_refused, orders_with, tracks};
 
-/// The capability.
 pub struct Shipping;
 
 /// Parcel exceptions are shown to anyone who may call this method.
 pub const LIST: &str = "stockmesh.desk.v1.ParcelService/ListParcels";
-
-/// Tracking data of an order's parcels, for its story.
-///
-/// # Errors
-/// See [`StoreError`].
-pub fn tracks(connection: &Connection, order_id: &str) -> Result<Vec<Track>, StoreError> {
-    tables::tracks(connection, order_id)
-}
 
 /// Parcel exceptions in the form of coordinator exceptions, without a coordinator number. They close by themselves, or by `parcel close`.
 ///
@@ -80,30 +68,6 @@ pub fn problems(connection: &Connection, size: usize) -> Result<Vec<NetworkExcep
     Ok(tables::in_trouble(connection, "", i64::MAX, size)?.iter().filter_map(problem).collect())
 }
 
-/// A parcel's label, for its node. The order must concern that node.
-///
-/// # Errors
-/// [`stockmesh_types::Reason::CarrierRefuses`], with the carrier's words.
-pub async fn label(desk: &Arc<Desk>, request: RequestLabelRequest) -> Result<RequestLabelResponse, Reject> {
-    let own = RequestLabelResponse { own: true, ..RequestLabelResponse::default() };
-    if desk.shipping.carrier().is_none() {
-        return Ok(own);
-    }
-    let question = Question::read(request)?;
-    let (order_id, reading) = (question.order_id.to_string(), Arc::clone(desk));
-    let read = move |connection: &Connection| {
-        let Some(customer) = orders::customer_of(connection, &order_id)? else { return Ok(None) };
-        let to = customers::recipient(connection, &reading.keys, &order_id, &customer)?;
-        Ok(Some((to, orders::facts(connection, &order_id)?)))
-    };
-    let Some((to, facts)) = desk.readers.read(read).await? else { return Ok(RequestLabelResponse::default()) };
-    // Carriers need an address. The node prints what it knows.
-    let Some(to) = to.filter(|to| to.address.is_some()) else { return Ok(own) };
-    let now = now_ms();
-    let days = days_left(&facts, &question.node, &Locale::new(&desk.config).date(now));
-    answer(&desk.writer, &desk.shipping, Question { to, days, ..question }, now).await
-}
-
 impl Capability for Shipping {
     fn name(&self) -> &'static str {
         "shipping"
@@ -111,6 +75,15 @@ impl Capability for Shipping {
 
     fn migrations(&self) -> &'static [&'static str] {
         tables::MIGRATIONS
+    }
+
+    fn settings(&self) -> Option<Section> {
+        Some(Section::optional("shipping", carrier::Settings::check))
+    }
+
+    fn open(&self, config: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(Gateway::open(config.get::<Option<carrier::Settings>>().as_ref())?);
+        Ok(())
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
@@ -140,5 +113,10 @@ impl Capability for Shipping {
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         pages::routes(desk)
+    }
+
+    fn metrics(&self, connection: &Connection) -> Result<Vec<Figure>, StoreError> {
+        let help = "Parcels that a carrier has not given a label";
+        Ok(vec![Figure::new("stockmesh_desk_labels_waiting", help, tables::waiting(connection)?)])
     }
 }

@@ -8,13 +8,14 @@ use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
+use kit::Desk;
+use kit::store::Connection;
+use kit::web::problem::{Wants, refuse};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
 
+use super::carrier::Gateway;
 use super::{tables, track};
-use crate::capability::Desk;
-use crate::store::Connection;
-use crate::web::problem::{Wants, refuse};
 
 /// Maximum size of an event, bytes.
 const MAX_EVENT: usize = 1024 * 1024;
@@ -31,7 +32,7 @@ async fn take(State(desk): State<Arc<Desk>>, request: Request) -> Response {
 
 async fn take_event(desk: &Desk, request: Request) -> Result<(), Reject> {
     let none = || Reject::new(Reason::NoCarrier, "the settings of the desk name no carrier");
-    let carrier = desk.shipping.carrier().ok_or_else(none)?;
+    let carrier = desk.get::<Gateway>().carrier().ok_or_else(none)?;
     let signature = request.headers().get("x-hmac-signature").and_then(|value| value.to_str().ok());
     let signature = signature.unwrap_or_default().to_owned();
     let body = to_bytes(request.into_body(), MAX_EVENT).await;

@@ -1,11 +1,10 @@
 //! Rows of parcels and of their scans. Nothing in them is personal: names and addresses go to the carrier, and stay out of here.
 
+use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_desk_core::shipping::{Delivery, Scan};
 use stockmesh_desk_core::story::Track;
 use stockmesh_proto::desk::v1 as api;
 use stockmesh_types::ExceptionCode;
-
-use crate::store::{Connection, StoreError, columns, from_row, params};
 
 pub(super) const MIGRATIONS: &[&str] = &["
 -- Parcels for which nodes asked for a carrier's label.

@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use kit::readers::Readers;
+use kit::store::{Connection, FILE_NAME, Row, Store, params};
+use kit::writer::{self, Writer};
 use stockmesh_desk_core::shipping::{Delivery, Tracked};
 use stockmesh_proto::desk::v1::{Event, ParcelLabel, RequestLabelRequest, RequestLabelResponse};
 use stockmesh_types::{ExceptionCode, Reason, Reject};
@@ -15,9 +18,7 @@ use super::carrier::tests::{open, to, with};
 use super::labels::{Question, answer};
 use super::tables::{self, State};
 use super::{problems, track};
-use crate::readers::Readers;
-use crate::store::{Connection, FILE_NAME, Row, Store, params};
-use crate::writer::{self, Writer};
+use crate::CAPABILITIES;
 
 const MINUTE: i64 = 60_000;
 
@@ -36,7 +37,7 @@ struct Desk {
 impl Desk {
     async fn start() -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let (writer, _) = writer::start(store, || {}).unwrap();
         let (fake, carrier, stop) = open().await;
         let gateway = Gateway::of(Some(Arc::new(carrier)), BTreeMap::new(), "0614141");

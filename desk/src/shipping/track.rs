@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt as _;
+use kit::Desk;
+use kit::store::{Connection, StoreError};
 use stockmesh_desk_core::shipping::{Delivery, Tracked, turns};
 use stockmesh_proto::desk::v1::DeliveryData;
 use stockmesh_proto::desk::v1::event::Data;
@@ -14,11 +16,9 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::watch;
 
-use super::carrier::{Carrier, Trouble};
+use super::carrier::{Carrier, Gateway, Trouble};
 use super::tables::{self, Parcel, State, due, set_scans, update};
-use crate::capability::Desk;
 use crate::orders;
-use crate::store::{Connection, StoreError};
 use crate::webhooks;
 
 /// Interval for finding parcels that are due.
@@ -96,7 +96,7 @@ fn has_left(connection: &Connection, parcel: &Parcel) -> Result<bool, StoreError
 async fn ask(desk: &Desk, carrier: &dyn Carrier, parcel: Parcel) -> Result<(), Reject> {
     let now = now_ms();
     let answer = carrier.track(&parcel.reference).await;
-    desk.shipping.health().note_tracking(&answer, now_ms());
+    desk.get::<Gateway>().health().note_tracking(&answer, now_ms());
     if let Err(Trouble::Silent { why, .. }) = &answer {
         tracing::debug!(parcel = parcel.number, why, "a carrier does not say where a parcel is");
     }
@@ -152,7 +152,7 @@ pub async fn void(desk: &Desk, carrier: &dyn Carrier, parcel: Parcel) -> Result<
 }
 
 async fn turn(desk: &Arc<Desk>, carrier: &dyn Carrier) -> Result<(), Reject> {
-    if !desk.shipping.health().is_open(now_ms()) {
+    if !desk.get::<Gateway>().health().is_open(now_ms()) {
         return Ok(());
     }
     let name = carrier.name();
@@ -173,7 +173,7 @@ async fn turn(desk: &Arc<Desk>, carrier: &dyn Carrier) -> Result<(), Reject> {
 
 /// Polls carriers for tracking data until the desk shuts down.
 pub async fn follow(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
-    let Some(carrier) = desk.shipping.carrier() else { return };
+    let Some(carrier) = desk.get::<Gateway>().carrier() else { return };
     let following = async {
         loop {
             if let Err(reject) = turn(&desk, &*carrier).await {

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use kit::Desk;
+use kit::store::{Connection, Stop, audit};
 use stockmesh_proto::desk::v1::shop_service_server::ShopService;
 use stockmesh_proto::desk::v1::{
     CloseShopProblemRequest, CloseShopProblemResponse, ListShopOrdersRequest, ListShopOrdersResponse, ListShopsRequest,
@@ -14,10 +16,8 @@ use stockmesh_service::status::to_status;
 use stockmesh_types::{Principal, Reason, Reject};
 use tonic::{Request, Response, Status};
 
-use super::Door;
-use super::tables::{self, NEVER, ShopOrderRow};
-use crate::capability::Desk;
-use crate::store::{Connection, Stop, audit};
+use super::{ShopConnection, ShopConnections};
+use crate::shop_orders::tables::{self, NEVER, ShopOrderRow};
 
 /// Kind of the list's page tokens.
 const ORDERS: &str = "shop-orders";
@@ -49,11 +49,11 @@ fn find(connection: &Connection, shop: &str, id: &str) -> Result<ShopOrderRow, S
     Ok(tables::find(connection, shop, id)?.ok_or_else(unknown)?)
 }
 
-fn shop(connection: &Connection, door: &Door, now_ms: i64) -> Result<Shop, Stop> {
-    let standing = tables::standing(connection, &door.name)?;
-    let [orders, waiting, problems] = tables::counts(connection, &door.name, now_ms)?;
+fn shop(connection: &Connection, link: &ShopConnection, now_ms: i64) -> Result<Shop, Stop> {
+    let standing = tables::standing(connection, &link.name)?;
+    let [orders, waiting, problems] = tables::counts(connection, &link.name, now_ms)?;
     let (trouble, heard_time_ms) = standing.map(|of| (of.trouble, of.heard_ms)).unwrap_or_default();
-    let (name, channel) = (door.name.clone(), door.channel().to_owned());
+    let (name, channel) = (link.name.clone(), link.channel().to_owned());
     Ok(Shop { name, channel, trouble, heard_time_ms, orders, waiting, problems })
 }
 
@@ -87,7 +87,10 @@ impl ShopService for Handlers {
         let desk = Arc::clone(&self.0);
         let read = move |connection: &Connection| {
             let now = now_ms();
-            desk.shops.values().map(|door| shop(connection, door, now)).collect::<Result<Vec<_>, Stop>>()
+            desk.get::<ShopConnections>()
+                .values()
+                .map(|link| shop(connection, link, now))
+                .collect::<Result<Vec<_>, Stop>>()
         };
         let shops = self.0.readers.read(read).await.map_err(refused)?;
         Ok(Response::new(ListShopsResponse { shops }))
@@ -104,7 +107,7 @@ impl ShopService for Handlers {
         let read = move |connection: &Connection| Ok(tables::list(connection, &shop, &after, problems, size)?);
         let found = self.0.readers.read(read).await.map_err(refused)?;
         // One that left the settings still has its orders.
-        if found.is_empty() && !name.is_empty() && !self.0.shops.contains_key(&name) {
+        if found.is_empty() && !name.is_empty() && !self.0.get::<ShopConnections>().contains_key(&name) {
             let message = format!("the settings name no shop {name:?}");
             return Err(refused(Reject::new(Reason::InvalidValue, message).field("shop")));
         }

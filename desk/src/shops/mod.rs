@@ -16,17 +16,16 @@ mod orders;
 pub mod port;
 mod sold;
 mod stock;
-mod tables;
 #[cfg(test)]
 mod tests;
-
-pub use tables::has_order;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use kit::config::{Config, Section};
+use kit::store::{Connection, StoreError};
+use kit::{Capability, Desk, StartError, TypeMap, Work};
 use stockmesh_proto::desk::v1::shop_service_server::ShopServiceServer;
-use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::Caller;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
@@ -34,20 +33,18 @@ use stockmesh_types::{Principal, PrincipalKind, Role, RoleGrant};
 use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk, Work};
-use crate::store::{Arrived, Connection, StoreError};
-use port::{Settings, Shop, ShopError};
+use crate::shop_orders::tables;
+use port::{Settings, Shop};
 
 /// How long a shop must be unreachable to raise an exception, milliseconds.
 const LONG_MS: i64 = 15 * 60_000;
 /// Maximum order exceptions listed per shop.
 const MOST: usize = 500;
 
-/// The capability.
 pub struct Shops;
 
 /// A configured shop.
-pub struct Door {
+pub struct ShopConnection {
     name: String,
     settings: Settings,
     shop: Arc<dyn Shop>,
@@ -57,7 +54,7 @@ pub struct Door {
     touched: Mutex<BTreeSet<String>>,
 }
 
-impl Door {
+impl ShopConnection {
     fn new(name: &str, settings: &Settings, shop: Arc<dyn Shop>) -> Self {
         let principal = Principal { kind: PrincipalKind::System, id: name.to_owned() };
         let roles = vec![RoleGrant { role: Role::OrderRouter, node: None }];
@@ -79,19 +76,10 @@ impl Door {
     }
 }
 
+/// `[shops.NAME]` of the desk's settings.
+type ShopSettings = BTreeMap<String, Settings>;
 /// Configured shops, by name.
-pub type Doors = BTreeMap<String, Arc<Door>>;
-
-/// Sets up the configured shops.
-///
-/// # Errors
-/// See [`ShopError`].
-pub fn open(settings: &BTreeMap<String, Settings>) -> Result<Doors, ShopError> {
-    let door = |(name, settings): (&String, &Settings)| {
-        Ok((name.clone(), Arc::new(Door::new(name, settings, port::open(name, settings)?))))
-    };
-    settings.iter().map(door).collect()
-}
+type ShopConnections = BTreeMap<String, Arc<ShopConnection>>;
 
 /// Exceptions for unreachable shops and for orders that wait for a person: name, cause, and since when.
 ///
@@ -119,29 +107,22 @@ pub fn troubles(connection: &Connection, now_ms: i64) -> Result<Vec<(String, Str
 
 impl Capability for Shops {
     fn name(&self) -> &'static str {
-        "shops"
+        "shop_connections"
     }
 
-    fn migrations(&self) -> &'static [&'static str] {
-        tables::MIGRATIONS
+    fn settings(&self) -> Option<Section> {
+        Some(Section::new("shops", |shops: &ShopSettings| {
+            shops.iter().try_for_each(|(name, shop)| shop.check(name).map_err(|reject| reject.within(name)))
+        }))
     }
 
-    fn uses(&self, _: &str, fact: &Fact) -> bool {
-        matches!(fact, Fact::OrderLineCancelled(_) | Fact::ShipmentDispatched(_) | Fact::RefundCommitted(_))
-    }
-
-    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
-        match arrived.fact {
-            Fact::OrderLineCancelled(of) => tables::note_news(connection, &of.order_id),
-            Fact::ShipmentDispatched(of) => tables::note_news(connection, &of.order_id),
-            Fact::RefundCommitted(of) => tables::note_news(connection, &of.order_id),
-            _ => Ok(()),
+    fn open(&self, config: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        let mut links = ShopConnections::new();
+        for (name, settings) in config.get::<ShopSettings>() {
+            links.insert(name.clone(), Arc::new(ShopConnection::new(name, settings, port::open(name, settings)?)));
         }
-    }
-
-    /// Shops' orders are not derived from facts, so they stay and are checked again.
-    fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
-        tables::look_at_all(connection)
+        resources.insert(links);
+        Ok(())
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
@@ -151,17 +132,17 @@ impl Capability for Shops {
     fn work(&self, desk: &Arc<Desk>, mut stopping: watch::Receiver<bool>) -> Option<Work> {
         let desk = Arc::clone(desk);
         Some(Box::pin(async move {
-            let names: Vec<String> = desk.shops.keys().cloned().collect();
+            let names: Vec<String> = desk.get::<ShopConnections>().keys().cloned().collect();
             let begin = move |connection: &Connection| Ok(tables::follow(connection, &names, now_ms())?);
             if let Err(reject) = desk.writer.run(begin).await {
                 tracing::debug!(%reject, "no shop is followed");
                 return;
             }
-            let doors = desk.shops.values().map(|door| {
-                let (desk, door) = (Arc::clone(&desk), Arc::clone(door));
-                async move { tokio::join!(orders::follow(&desk, &door), stock::follow(&desk, &door)) }
+            let links = desk.get::<ShopConnections>().values().map(|link| {
+                let (desk, link) = (Arc::clone(&desk), Arc::clone(link));
+                async move { tokio::join!(orders::follow(&desk, &link), stock::follow(&desk, &link)) }
             });
-            let all = futures::future::join_all(doors);
+            let all = futures::future::join_all(links);
             tokio::select! {
                 _ = all => {}
                 _ = stopping.wait_for(|down| *down) => {}

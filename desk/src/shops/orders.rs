@@ -8,6 +8,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::stream::{self, StreamExt};
+use kit::Desk;
+use kit::keys::Keys;
+use kit::store::{Connection, StoreError};
 use stockmesh_desk_core::shops::{InShop, Next, ShopCancelled, Sold, next};
 use stockmesh_desk_core::story::Words;
 use stockmesh_formats::orders::Person;
@@ -25,14 +28,11 @@ use stockmesh_service::status::{explain, known_reason, retry_delay};
 use stockmesh_types::{Reason, Reject, Terms};
 use tonic::Status;
 
-use super::port::{Changed, Placed, State, Trouble};
-use super::tables::{self, Cancelling, NEVER, ShopOrderRow};
-use super::{Door, sold};
-use crate::capability::Desk;
-use crate::keys::Keys;
-use crate::orders::story_of;
+use super::port::{Placed, State, Trouble};
+use super::{ShopConnection, sold};
 use crate::payments::claims_of;
-use crate::store::{Connection, StoreError};
+use crate::shop_orders::tables::{self, Cancelling, Changed, NEVER, ShopOrderRow};
+use crate::stories::story_of;
 
 /// Interval at which a shop is asked for changes.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -105,10 +105,10 @@ impl From<Status> for Failure {
 
 /// Calls the coordinator for a shop.
 macro_rules! ask {
-    ($desk:expr, $door:expr, $client:ident, $method:ident, $message:expr) => {{
+    ($desk:expr, $link:expr, $client:ident, $method:ident, $message:expr) => {{
         let message = &$message;
         let call = |channel| {
-            let request = $desk.asked_by(&$door.credentials, message.clone());
+            let request = $desk.asked_by(&$link.credentials, message.clone());
             async move {
                 let request = request.map_err(|reject| stockmesh_service::status::to_status(&reject))?;
                 let mut client = $client::new(channel).max_decoding_message_size(stockmesh_service::MAX_MESSAGE_BYTES);
@@ -121,22 +121,22 @@ macro_rules! ask {
 pub(super) use ask;
 
 /// Follows the orders of a shop.
-pub async fn follow(desk: &Arc<Desk>, door: &Door) {
+pub async fn follow(desk: &Arc<Desk>, link: &ShopConnection) {
     let (mut pause, mut kept, mut told) = (INTERVAL, None::<Instant>, None::<(String, Instant)>);
     loop {
-        let trouble = match turn(desk, door).await {
+        let trouble = match turn(desk, link).await {
             Ok(true) => continue,
             Ok(false) => String::new(),
             Err(Failure::Order(why) | Failure::Shop(why)) => why,
             Err(Failure::Network(why)) => {
-                tracing::debug!(shop = door.name, why, "orders of a shop wait");
+                tracing::debug!(shop = link.name, why, "orders of a shop wait");
                 tokio::time::sleep(INTERVAL).await;
                 continue;
             }
         };
         // The table says it when it changes, and now and then how long ago the shop answered.
         if told.as_ref().is_none_or(|(last, since)| *last != trouble || since.elapsed() > KEEPING) {
-            let (name, trouble) = (door.name.clone(), trouble.clone());
+            let (name, trouble) = (link.name.clone(), trouble.clone());
             if !trouble.is_empty() {
                 tracing::info!(shop = name, trouble, "a shop does not answer: it is tried again");
             }
@@ -149,7 +149,7 @@ pub async fn follow(desk: &Arc<Desk>, door: &Door) {
         } else {
             if kept.is_none_or(|since| since.elapsed() > KEEPING) {
                 kept = Some(Instant::now());
-                keep_all(desk, door).await;
+                keep_all(desk, link).await;
             }
             pause = (pause * 2).min(LONGEST);
         }
@@ -158,12 +158,12 @@ pub async fn follow(desk: &Arc<Desk>, door: &Door) {
 }
 
 /// Reads changes, and checks the orders that are due. Returns whether there are more.
-async fn turn(desk: &Arc<Desk>, door: &Door) -> Result<bool, Failure> {
-    read_changes(desk, door).await?;
-    let name = door.name.clone();
+async fn turn(desk: &Arc<Desk>, link: &ShopConnection) -> Result<bool, Failure> {
+    read_changes(desk, link).await?;
+    let name = link.name.clone();
     let due = desk.readers.read(move |connection| Ok(tables::due(connection, &name, now_ms(), PAGE)?)).await?;
     let is_full = due.len() == PAGE;
-    let mut looks = stream::iter(due).map(|order| look(desk, door, order)).buffer_unordered(AT_ONCE);
+    let mut looks = stream::iter(due).map(|order| look(desk, link, order)).buffer_unordered(AT_ONCE);
     while let Some(answers) = looks.next().await {
         if !answers? {
             // The next turn finds out whether the shop answers at all.
@@ -173,20 +173,20 @@ async fn turn(desk: &Arc<Desk>, door: &Door) -> Result<bool, Failure> {
     Ok(is_full)
 }
 
-async fn read_changes(desk: &Arc<Desk>, door: &Door) -> Result<(), Failure> {
-    let name = door.name.clone();
+async fn read_changes(desk: &Arc<Desk>, link: &ShopConnection) -> Result<(), Failure> {
+    let name = link.name.clone();
     let standing = desk.readers.read(move |connection| Ok(tables::standing(connection, &name)?)).await?;
     let mut cursor_ms = standing.map_or(0, |standing| standing.cursor_ms);
     let (mut from, mut has_more) = ((cursor_ms - OVERLAP_MS, 0), true);
     while has_more {
         let changed;
-        (changed, has_more) = door.shop.changed(from.0, from.1).await?;
+        (changed, has_more) = link.shop.changed(from.0, from.1).await?;
         from = onward(from, &changed);
         cursor_ms = changed.iter().map(|one| one.changed_ms).fold(cursor_ms, i64::max);
-        let name = door.name.clone();
+        let name = link.name.clone();
         let unknown = desk.readers.read(move |connection| Ok(tables::unknown(connection, &name, changed)?)).await?;
         if !unknown.is_empty() {
-            let name = door.name.clone();
+            let name = link.name.clone();
             let note = move |connection: &Connection| Ok(tables::note_changes(connection, &name, &unknown, cursor_ms)?);
             desk.writer.run(note).await?;
         }
@@ -204,8 +204,8 @@ pub(super) fn onward((since_ms, skip): (i64, usize), changed: &[Changed]) -> (i6
 }
 
 /// Checks an order, and schedules its next check. Returns whether the shop answered.
-async fn look(desk: &Arc<Desk>, door: &Door, mut order: ShopOrderRow) -> Result<bool, Failure> {
-    let looked = steps(desk, door, &mut order).await;
+async fn look(desk: &Arc<Desk>, link: &ShopConnection, mut order: ShopOrderRow) -> Result<bool, Failure> {
+    let looked = steps(desk, link, &mut order).await;
     let (now, answers) = (now_ms(), !matches!(looked, Err(Failure::Shop(_))));
     match looked {
         Ok(None) => {
@@ -254,21 +254,21 @@ async fn keep(desk: &Desk, order: &ShopOrderRow) -> Result<(), Reject> {
 }
 
 /// Takes steps until the shop and the network agree. Returns the time of the next check; `None`: the shop has no such order.
-async fn steps(desk: &Arc<Desk>, door: &Door, order: &mut ShopOrderRow) -> Result<Option<i64>, Failure> {
+async fn steps(desk: &Arc<Desk>, link: &ShopConnection, order: &mut ShopOrderRow) -> Result<Option<i64>, Failure> {
     for _ in 0..STEPS {
         if order.state == tables::State::Taken && !is_told(desk, order).await? {
             return Ok(Some(now_ms() + SOON_MS));
         }
-        let Some((placed, shop)) = door.shop.order(&order.id).await? else {
+        let Some((placed, shop)) = link.shop.order(&order.id).await? else {
             if order.state == tables::State::Taken {
                 return Err(Failure::Order("the shop has no such order any more".to_owned()));
             }
             return Ok(None);
         };
         if order.state != tables::State::Taken {
-            return begin(desk, door, order, &placed).await.map(Some);
+            return begin(desk, link, order, &placed).await.map(Some);
         }
-        if let Some(due_ms) = step(desk, door, order, &placed, &shop).await? {
+        if let Some(due_ms) = step(desk, link, order, &placed, &shop).await? {
             return Ok(Some(due_ms));
         }
     }
@@ -282,13 +282,18 @@ async fn is_told(desk: &Desk, order: &ShopOrderRow) -> Result<bool, Reject> {
 }
 
 /// Places an order that the network lacks, if the network should ship it. Returns the time of the next check.
-async fn begin(desk: &Arc<Desk>, door: &Door, order: &mut ShopOrderRow, placed: &Placed) -> Result<i64, Failure> {
+async fn begin(
+    desk: &Arc<Desk>,
+    link: &ShopConnection,
+    order: &mut ShopOrderRow,
+    placed: &Placed,
+) -> Result<i64, Failure> {
     order.state = tables::State::New;
     match &placed.state {
         State::Over => {
             order.state = tables::State::Over;
             // Nobody buys its units. Where this fails, they are free when their time is over.
-            let _ = release(desk, door, &placed.reservation_id).await;
+            let _ = release(desk, link, &placed.reservation_id).await;
             Ok(NEVER)
         }
         State::Wrong(why) => Err(Failure::Order(why.clone())),
@@ -297,23 +302,28 @@ async fn begin(desk: &Arc<Desk>, door: &Door, order: &mut ShopOrderRow, placed: 
             let age_ms = now - placed.placed_ms;
             if age_ms > LONG_MS {
                 // A reservation that is over is no failure: the order takes other units then.
-                let _ = extend(desk, door, &placed.reservation_id).await;
+                let _ = extend(desk, link, &placed.reservation_id).await;
             }
             let pause_ms = PAUSES_MS.iter().find(|(until_ms, _)| age_ms < *until_ms);
             Ok(pause_ms.map_or(NEVER, |(_, pause_ms)| now + pause_ms))
         }
         State::Open => {
-            place(desk, door, order, placed).await?;
+            place(desk, link, order, placed).await?;
             order.state = tables::State::Taken;
             Ok(now_ms() + SOON_MS)
         }
     }
 }
 
-async fn place(desk: &Arc<Desk>, door: &Door, order: &mut ShopOrderRow, placed: &Placed) -> Result<(), Failure> {
-    let request = sold::request(placed, &door.name, &door.settings).map_err(Failure::Order)?;
+async fn place(
+    desk: &Arc<Desk>,
+    link: &ShopConnection,
+    order: &mut ShopOrderRow,
+    placed: &Placed,
+) -> Result<(), Failure> {
+    let request = sold::request(placed, &link.name, &link.settings).map_err(Failure::Order)?;
     // An attempt without an answer may have placed it. Since then the shop may have changed it, or taken its money.
-    if !order.lines.is_empty() && is_placed(desk, door, order, placed).await? {
+    if !order.lines.is_empty() && is_placed(desk, link, order, placed).await? {
         return Ok(());
     }
     order.order_id = request.order.as_ref().map(|order| order.order_id.clone()).unwrap_or_default();
@@ -321,10 +331,10 @@ async fn place(desk: &Arc<Desk>, door: &Door, order: &mut ShopOrderRow, placed: 
     order.recipient = sold::checksum(&placed.recipient, &desk.keys);
     // Its facts may arrive before the answer.
     keep(desk, order).await?;
-    let answer = match crate::customers::place(desk, &door.credentials, request.clone()).await {
+    let answer = match crate::customers::place(desk, &link.credentials, request.clone()).await {
         Err(status) if is_about_reservation(&status) => {
             let request = PlaceOrderForCustomerRequest { reservation_id: String::new(), ..request };
-            crate::customers::place(desk, &door.credentials, request).await
+            crate::customers::place(desk, &link.credentials, request).await
         }
         answer => answer,
     };
@@ -337,12 +347,12 @@ fn is_about_reservation(status: &Status) -> bool {
     known_reason(status).is_some_and(|reason| reasons.contains(&reason))
 }
 
-async fn is_placed(desk: &Desk, door: &Door, order: &ShopOrderRow, placed: &Placed) -> Result<bool, Failure> {
+async fn is_placed(desk: &Desk, link: &ShopConnection, order: &ShopOrderRow, placed: &Placed) -> Result<bool, Failure> {
     let request = GetOrderRequest { order_id: order.order_id.clone() };
-    match ask!(desk, door, OrderServiceClient, get_order, request) {
+    match ask!(desk, link, OrderServiceClient, get_order, request) {
         Ok(answer) => {
             let known = answer.status.and_then(|status| status.order).unwrap_or_default();
-            Ok(known.channel == door.channel() && known.placed_time_ms == placed.placed_ms)
+            Ok(known.channel == link.channel() && known.placed_time_ms == placed.placed_ms)
         }
         Err(status) if known_reason(&status) == Some(Reason::UnknownOrder) => Ok(false),
         Err(status) => Err(status.into()),
@@ -352,13 +362,13 @@ async fn is_placed(desk: &Desk, door: &Door, order: &ShopOrderRow, placed: &Plac
 /// Takes the next step for an order that both sides have. If there is no step, returns the time of the next check.
 async fn step(
     desk: &Arc<Desk>,
-    door: &Door,
+    link: &ShopConnection,
     order: &mut ShopOrderRow,
     placed: &Placed,
     shop: &InShop,
 ) -> Result<Option<i64>, Failure> {
     if let Some(cancelling) = order.request.clone() {
-        cancel(desk, door, order, cancelling).await?;
+        cancel(desk, link, order, cancelling).await?;
         return Ok(None);
     }
     let (known, shop, with, recipient) = (order.clone(), shop.clone(), Arc::clone(desk), placed.recipient.clone());
@@ -368,9 +378,9 @@ async fn step(
         Next::Later(due_ms) => Ok(Some(due_ms)),
         Next::Differs(why) => Err(Failure::Order(why)),
         Next::Tell(news) => {
-            door.shop.tell(&order.id, &news).await?;
+            link.shop.tell(&order.id, &news).await?;
             // The shop changed its own count with it.
-            door.touch(placed.goods.iter().map(|goods| goods.item.clone()));
+            link.touch(placed.goods.iter().map(|goods| goods.item.clone()));
             Ok(None)
         }
         Next::Cancel(lines) => {
@@ -382,7 +392,7 @@ async fn step(
             // It is repeated under its id after a crash.
             order.request = Some(cancelling.clone());
             keep(desk, order).await?;
-            cancel(desk, door, order, cancelling).await?;
+            cancel(desk, link, order, cancelling).await?;
             Ok(None)
         }
     }
@@ -418,11 +428,16 @@ fn is_open(story: &OrderStory) -> bool {
 }
 
 /// Cancels units in the network. If that is refused for good, the goods ship, and a person is told then.
-async fn cancel(desk: &Desk, door: &Door, order: &mut ShopOrderRow, cancelling: Cancelling) -> Result<(), Failure> {
+async fn cancel(
+    desk: &Desk,
+    link: &ShopConnection,
+    order: &mut ShopOrderRow,
+    cancelling: Cancelling,
+) -> Result<(), Failure> {
     let Cancelling { request_id, units, in_all } = cancelling;
     let lines = units.into_iter().map(|(line, quantity)| CancelLine { line, quantity }).collect();
     let request = CancelOrderRequest { request_id, order_id: order.order_id.clone(), lines };
-    if let Err(status) = ask!(desk, door, OrderServiceClient, cancel_order, request) {
+    if let Err(status) = ask!(desk, link, OrderServiceClient, cancel_order, request) {
         match Failure::from(status) {
             Failure::Order(why) => {
                 tracing::info!(order = order.order_id, why, "a cancellation of a shop is refused");
@@ -436,17 +451,17 @@ async fn cancel(desk: &Desk, door: &Door, order: &mut ShopOrderRow, cancelling: 
 }
 
 /// Open reservations that the shop made.
-pub async fn reservations(desk: &Desk, door: &Door) -> Result<Vec<Reservation>, Status> {
+pub async fn reservations(desk: &Desk, link: &ShopConnection) -> Result<Vec<Reservation>, Status> {
     let (mut found, mut page_token) = (Vec::new(), String::new());
     loop {
         let request = ListReservationsRequest {
             page_size: i32::try_from(MAX_PAGE_SIZE).unwrap_or(i32::MAX),
             page_token,
             state: ReservationState::Open.into(),
-            channel: door.channel().to_owned(),
+            channel: link.channel().to_owned(),
         };
-        let page = ask!(desk, door, ReservationServiceClient, list_reservations, request)?;
-        found.extend(page.reservations.into_iter().filter(|one| door.shop.made(&one.reservation_id)));
+        let page = ask!(desk, link, ReservationServiceClient, list_reservations, request)?;
+        found.extend(page.reservations.into_iter().filter(|one| link.shop.made(&one.reservation_id)));
         page_token = page.next_page_token;
         if page_token.is_empty() {
             return Ok(found);
@@ -454,7 +469,7 @@ pub async fn reservations(desk: &Desk, door: &Door) -> Result<Vec<Reservation>, 
     }
 }
 
-async fn extend(desk: &Desk, door: &Door, reservation_id: &str) -> Result<(), Status> {
+async fn extend(desk: &Desk, link: &ShopConnection, reservation_id: &str) -> Result<(), Status> {
     if reservation_id.is_empty() {
         return Ok(());
     }
@@ -463,27 +478,27 @@ async fn extend(desk: &Desk, door: &Door, reservation_id: &str) -> Result<(), St
         reservation_id: reservation_id.to_owned(),
         hold_seconds: KEPT_SECONDS,
     };
-    ask!(desk, door, ReservationServiceClient, extend_reservation, request).map(drop)
+    ask!(desk, link, ReservationServiceClient, extend_reservation, request).map(drop)
 }
 
-async fn release(desk: &Desk, door: &Door, reservation_id: &str) -> Result<(), Status> {
+async fn release(desk: &Desk, link: &ShopConnection, reservation_id: &str) -> Result<(), Status> {
     if reservation_id.is_empty() {
         return Ok(());
     }
     let request = ReleaseReservationRequest { request_id: new_request_id(), reservation_id: reservation_id.to_owned() };
-    ask!(desk, door, ReservationServiceClient, release_reservation, request).map(drop)
+    ask!(desk, link, ReservationServiceClient, release_reservation, request).map(drop)
 }
 
 /// Extends the reservations of an unreachable shop.
-async fn keep_all(desk: &Desk, door: &Door) {
+async fn keep_all(desk: &Desk, link: &ShopConnection) {
     let kept = async {
-        for one in reservations(desk, door).await? {
+        for one in reservations(desk, link).await? {
             // One that ended meanwhile needs nothing.
-            let _ = extend(desk, door, &one.reservation_id).await;
+            let _ = extend(desk, link, &one.reservation_id).await;
         }
         Ok::<_, Status>(())
     };
     if let Err(status) = kept.await {
-        tracing::debug!(shop = door.name, error = explain(&status), "reservations of a shop can't be kept now");
+        tracing::debug!(shop = link.name, error = explain(&status), "reservations of a shop can't be kept now");
     }
 }

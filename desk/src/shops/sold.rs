@@ -1,6 +1,8 @@
 //! Converts a shop's order to a request of the network. The price of each line, and the delivery charge, are exactly what the customer paid. The
 //! taxes are the shop's.
 
+use kit::keys::{Keys, hex};
+use kit::store::{Connection, StoreError};
 use prost::Message;
 use stockmesh_formats::orders::{Paid, Person};
 use stockmesh_proto::common::v1 as wire;
@@ -8,11 +10,9 @@ use stockmesh_proto::desk::v1::PlaceOrderForCustomerRequest;
 use stockmesh_types::{ItemId, OrderId};
 
 use super::port::{Amount, Goods, Placed, Settings};
-use super::tables::ShopOrderRow;
 use crate::customers;
 use crate::files::order::{details, price_of};
-use crate::keys::{Keys, hex};
-use crate::store::{Connection, StoreError};
+use crate::shop_orders::tables::ShopOrderRow;
 
 /// Longest postal code.
 const MAX_POSTAL_CODE: usize = 16;

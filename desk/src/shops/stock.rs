@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use kit::Desk;
 use stockmesh_proto::common::v1::{Grade, StockKey};
 use stockmesh_proto::coordinator::v1::availability_stream_service_client::AvailabilityStreamServiceClient;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
@@ -21,10 +22,10 @@ use stockmesh_service::status::{explain, known_reason};
 use stockmesh_types::{ItemId, Reason};
 use tonic::Status;
 
+use super::ShopConnection;
 use super::orders::{OVERLAP_MS, ask, onward, reservations};
 use super::port::{Level, Shop, Trouble};
-use super::{Door, tables};
-use crate::capability::Desk;
+use crate::shop_orders::tables;
 
 /// Changes are gathered for this long, milliseconds.
 const GATHERED_MS: u32 = 500;
@@ -116,11 +117,11 @@ impl From<Status> for Failure {
 }
 
 /// Follows stock for a shop.
-pub async fn follow(desk: &Arc<Desk>, door: &Door) {
+pub async fn follow(desk: &Arc<Desk>, link: &ShopConnection) {
     let mut pause = REST;
     loop {
         let begun = Instant::now();
-        let ended = watch(desk, door).await;
+        let ended = watch(desk, link).await;
         if begun.elapsed() > LONGEST {
             pause = REST;
         }
@@ -128,28 +129,28 @@ pub async fn follow(desk: &Arc<Desk>, door: &Door) {
             Ok(()) => "the stream ended".to_owned(),
             Err(Failure::Network(status)) => explain(&status),
             Err(Failure::Shop(Trouble::Refused(why) | Trouble::Silent(why))) => {
-                hear(desk, door, &why).await;
+                hear(desk, link, &why).await;
                 pause = (pause * 2).min(LONGEST);
                 why
             }
         };
-        tracing::debug!(shop = door.name, why, "stock of a shop is followed anew");
+        tracing::debug!(shop = link.name, why, "stock of a shop is followed anew");
         tokio::time::sleep(pause).await;
     }
 }
 
 /// Notes whether the stock of a shop is right.
-async fn hear(desk: &Desk, door: &Door, trouble: &str) {
-    let (name, trouble) = (door.name.clone(), trouble.to_owned());
+async fn hear(desk: &Desk, link: &ShopConnection, trouble: &str) {
+    let (name, trouble) = (link.name.clone(), trouble.to_owned());
     // The desk is going down where this is refused.
     let _ = desk.writer.run(move |connection| Ok(tables::hear_stock(connection, &name, &trouble, now_ms())?)).await;
 }
 
 /// Sets the stock of all items, and then of each item that changes.
-async fn watch(desk: &Arc<Desk>, door: &Door) -> Result<(), Failure> {
+async fn watch(desk: &Arc<Desk>, link: &ShopConnection) -> Result<(), Failure> {
     let request =
-        WatchAvailabilityRequest { interval_ms: GATHERED_MS, channel: door.channel().to_owned(), ..Default::default() };
-    let mut totals = ask!(desk, door, AvailabilityStreamServiceClient, watch_availability, request)?;
+        WatchAvailabilityRequest { interval_ms: GATHERED_MS, channel: link.channel().to_owned(), ..Default::default() };
+    let mut totals = ask!(desk, link, AvailabilityStreamServiceClient, watch_availability, request)?;
     // The first totals are those of all items.
     let mut wanted = Wanted::all();
     while totals.message().await?.is_some_and(|message| message.cursor.is_none() && !message.totals.is_empty()) {}
@@ -168,7 +169,7 @@ async fn watch(desk: &Arc<Desk>, door: &Door) -> Result<(), Failure> {
             }
             () = tokio::time::sleep(pause) => {}
         }
-        wanted.add(door.take_touched());
+        wanted.add(link.take_touched());
         if rested.elapsed() > REST {
             rested = Instant::now();
             wanted.add(std::mem::take(&mut again));
@@ -178,15 +179,15 @@ async fn watch(desk: &Arc<Desk>, door: &Door) -> Result<(), Failure> {
         }
         let items: Vec<String> = wanted.items.iter().take(AT_ONCE).cloned().collect();
         if !items.is_empty() {
-            again.extend(set(desk, door, &items, &mut ordered).await?);
+            again.extend(set(desk, link, &items, &mut ordered).await?);
             items.iter().for_each(|item| _ = wanted.items.remove(item));
         } else if let Some(from) = wanted.from {
-            let (levels, has_more) = door.shop.all_levels(from).await?;
+            let (levels, has_more) = link.shop.all_levels(from).await?;
             wanted.from = has_more.then_some(from + levels.len());
             wanted.add(levels.into_iter().map(|level| level.item));
         } else if !is_right {
             is_right = true;
-            hear(desk, door, "").await;
+            hear(desk, link, "").await;
         }
     }
 }
@@ -197,45 +198,50 @@ fn is_plain(key: &StockKey) -> bool {
 }
 
 /// Sets the stock of items. Returns the items that customers are paying for.
-async fn set(desk: &Desk, door: &Door, items: &[String], ordered: &mut Ordered) -> Result<BTreeSet<String>, Failure> {
+async fn set(
+    desk: &Desk,
+    link: &ShopConnection,
+    items: &[String],
+    ordered: &mut Ordered,
+) -> Result<BTreeSet<String>, Failure> {
     let items: Vec<String> = items.iter().filter(|item| ItemId::check(item).is_ok()).cloned().collect();
     let key = |item: &String| StockKey { item: item.clone(), ..StockKey::default() };
     let request = BatchGetAvailabilityRequest {
         stock_keys: items.iter().map(key).collect(),
         // A replica that is behind asks the leader.
         max_staleness_ms: 1,
-        channel: door.channel().to_owned(),
+        channel: link.channel().to_owned(),
     };
     let mut units: BTreeMap<String, i64> = BTreeMap::new();
     if !items.is_empty() {
-        let known = ask!(desk, door, AvailabilityStreamServiceClient, batch_get_availability, request)?;
+        let known = ask!(desk, link, AvailabilityStreamServiceClient, batch_get_availability, request)?;
         units.extend(items.iter().cloned().zip(known.available_to_fulfill));
     }
     let mut paying = BTreeSet::new();
-    let open = reservations(desk, door).await?;
-    for line in ordered.paying(&*door.shop, open).await?.into_iter().flat_map(|one| one.lines) {
+    let open = reservations(desk, link).await?;
+    for line in ordered.paying(&*link.shop, open).await?.into_iter().flat_map(|one| one.lines) {
         let item = line.stock_key.unwrap_or_default().item;
         if let Some(units) = units.get_mut(&item) {
             *units += line.held.iter().map(|held| held.units).sum::<i64>();
             paying.insert(item);
         }
     }
-    let levels = door.shop.levels(&items).await?;
+    let levels = link.shop.levels(&items).await?;
     let mut changed: Vec<(Level, i64)> = Vec::new();
     for (level, wanted) in levels.into_iter().filter_map(|level| change(level, &units)) {
         // Goods that the catalog does not have are none of ours.
-        if units[&level.item] > 0 || is_item(desk, door, &level.item).await? {
+        if units[&level.item] > 0 || is_item(desk, link, &level.item).await? {
             changed.push((level, wanted));
         }
     }
     if !changed.is_empty() {
-        door.shop.put_levels(&changed).await?;
+        link.shop.put_levels(&changed).await?;
     }
     Ok(paying)
 }
 
-async fn is_item(desk: &Desk, door: &Door, item: &str) -> Result<bool, Status> {
-    match ask!(desk, door, ItemServiceClient, get_item, GetItemRequest { item: item.to_owned() }) {
+async fn is_item(desk: &Desk, link: &ShopConnection, item: &str) -> Result<bool, Status> {
+    match ask!(desk, link, ItemServiceClient, get_item, GetItemRequest { item: item.to_owned() }) {
         Ok(_) => Ok(true),
         Err(status) if known_reason(&status) == Some(Reason::UnknownItem) => Ok(false),
         Err(status) => Err(status),

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use kit::keys::Keys;
+use kit::store::{Store, take_entries};
 use serde_json::{Value, json};
 use stockmesh_desk_core::customers::check;
 use stockmesh_desk_core::shops::{InShop, News, Next};
@@ -13,15 +15,12 @@ use stockmesh_proto::prices::order_total_minor;
 use stockmesh_types::{Charge, FeedId};
 
 use super::orders::{delay_ms, next_of, onward, recheck_ms};
-use super::port::Changed;
 use super::port::fake::order;
 use super::port::tests::{read, settings};
-use super::tables::{self, NEVER, ShopOrderRow, State};
 use super::{sold, troubles};
-use crate::customers;
 use crate::files::order::details;
-use crate::keys::Keys;
-use crate::store::{Store, take_entries};
+use crate::shop_orders::tables::{self, Changed, NEVER, ShopOrderRow, State};
+use crate::{CAPABILITIES, customers};
 
 const SHOP: &str = "web";
 
@@ -96,7 +95,8 @@ fn what_customers_write_stays_text_on_one_line() {
 #[test]
 fn an_address_that_the_shop_changed_is_told_until_it_is_changed_here() {
     let dir = tempfile::tempdir().unwrap();
-    let (store, keys) = (Store::open(dir.path(), "main").unwrap(), Keys::open(&dir.path().join("key")).unwrap());
+    let (store, keys) =
+        (Store::open(dir.path(), "main", CAPABILITIES).unwrap(), Keys::open(&dir.path().join("key")).unwrap());
     let connection = store.connection();
     let mut shop = order(3, "captured", &[("LAMP", 1)]);
     let request = sold::request(&read(&shop), SHOP, &settings("https://shop.example")).unwrap();
@@ -106,7 +106,7 @@ fn an_address_that_the_shop_changed_is_told_until_it_is_changed_here() {
     let fact = Some(Fact::OrderPlaced(OrderPlaced { order: Some(placed), adds: false }));
     let mut head = Head::START;
     let entry = head.append(&feed, &EntryBody { time_ms: 2_000, fact, ..EntryBody::default() });
-    take_entries(connection, &feed, &[entry]).unwrap();
+    take_entries(connection, CAPABILITIES, &feed, &[entry]).unwrap();
 
     tables::follow(connection, &[SHOP.to_owned()], 1_000).unwrap();
     tables::note_changes(connection, SHOP, &changed("o-1", "a"), 5_000).unwrap();
@@ -126,13 +126,14 @@ fn an_address_that_the_shop_changed_is_told_until_it_is_changed_here() {
 #[test]
 fn the_shop_hears_of_no_refund_that_pays_for_another_order() {
     let dir = tempfile::tempdir().unwrap();
-    let (store, keys) = (Store::open(dir.path(), "main").unwrap(), Keys::open(&dir.path().join("key")).unwrap());
+    let (store, keys) =
+        (Store::open(dir.path(), "main", CAPABILITIES).unwrap(), Keys::open(&dir.path().join("key")).unwrap());
     let connection = store.connection();
     let feed = FeedId { participant: "coordinator/1".into(), destination: "desk/main".into(), epoch: 1 };
     let mut head = Head::START;
     let mut tell = |fact: Fact| {
         let entry = head.append(&feed, &EntryBody { time_ms: 2_000, fact: Some(fact), ..EntryBody::default() });
-        take_entries(connection, &feed, &[entry]).unwrap();
+        take_entries(connection, CAPABILITIES, &feed, &[entry]).unwrap();
     };
     let shop = read(&order(3, "captured", &[("LAMP", 1)]));
     let first = sold::request(&shop, SHOP, &settings("https://shop.example")).unwrap().order.unwrap();
@@ -186,7 +187,7 @@ fn changed(id: &str, mark: &str) -> Vec<Changed> {
 #[test]
 fn news_during_a_look_bring_about_another_one() {
     let dir = tempfile::tempdir().unwrap();
-    let store = Store::open(dir.path(), "main").unwrap();
+    let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
     let connection = store.connection();
     tables::follow(connection, &[SHOP.to_owned()], 1_000).unwrap();
     tables::note_changes(connection, SHOP, &changed("o-1", "a"), 5_000).unwrap();
@@ -222,7 +223,7 @@ fn news_during_a_look_bring_about_another_one() {
 #[test]
 fn an_order_that_fails_twice_and_a_silent_shop_are_exceptions() {
     let dir = tempfile::tempdir().unwrap();
-    let store = Store::open(dir.path(), "main").unwrap();
+    let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
     let connection = store.connection();
     tables::follow(connection, &[SHOP.to_owned()], 1_000).unwrap();
     tables::note_changes(connection, SHOP, &changed("o-1", "a"), 5_000).unwrap();

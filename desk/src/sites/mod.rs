@@ -1,24 +1,12 @@
-//! The desk's service for sites. A node dials the desk to fetch the names and addresses for its own orders, and the badges of its staff. The node
-//! also reports its "matters": requests at the site that await a second person's approval.
+//! The orders that concern each site. An order concerns a node once it was promised at that node, or the node accepted it.
 //!
-//! An order concerns a node once the order was promised at that node, or the node accepted it. Names and addresses stay out of feeds, because feeds
-//! are permanent. A node deletes names and addresses in due course, and at once when the desk reports that a customer was erased.
-//! Must not know: tables of customers, orders, people and decisions (it asks [`crate::customers`] and the others).
+//! Must not know: other capabilities.
 
-mod grpc;
-
-use std::sync::Arc;
-
+use kit::Capability;
+use kit::store::{Arrived, Connection, StoreError, params};
 use stockmesh_desk_core::about::about;
-use stockmesh_proto::desk::v1::site_service_server::SiteServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_service::MAX_MESSAGE_BYTES;
-use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk};
-use crate::store::{Arrived, Connection, StoreError, params};
-
-/// The capability.
 pub struct Sites;
 
 const MIGRATIONS: &[&str] = &["
@@ -31,7 +19,7 @@ CREATE TABLE site_order (
 "];
 
 /// Whether an order concerns a node.
-fn concerns(connection: &Connection, order_id: &str, node: &str) -> Result<bool, StoreError> {
+pub fn concerns(connection: &Connection, order_id: &str, node: &str) -> Result<bool, StoreError> {
     connection.exists("SELECT 1 FROM site_order WHERE order_id = ?1 AND node = ?2", params![order_id, node])
 }
 
@@ -77,10 +65,5 @@ impl Capability for Sites {
 
     fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
         connection.execute_batch("DELETE FROM site_order")
-    }
-
-    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        let service = SiteServiceServer::new(grpc::Road(Arc::clone(desk)));
-        routes.add_service(service.max_encoding_message_size(MAX_MESSAGE_BYTES));
     }
 }

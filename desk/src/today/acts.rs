@@ -2,6 +2,9 @@
 //! Each call has an id, so a form that is sent twice takes effect once.
 
 use futures::StreamExt as _;
+use kit::web::flash::{Flash, Tone, Undo};
+use kit::web::request::Form;
+use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_desk_core::cases::{Subject, nth_request};
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
@@ -14,11 +17,8 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_types::{Reason, Reject};
 
+use super::texts as say;
 use crate::payments::pay_back;
-use crate::web::asking::{Asking, ask};
-use crate::web::request::Form;
-use crate::web::said::{Answer, Tone, Undo};
-use crate::web::words::today as say;
 
 /// Maximum subjects per form.
 pub const MOST: usize = 200;
@@ -74,41 +74,41 @@ impl Act {
         })
     }
 
-    async fn on(&self, asking: &Asking, request_id: String, subject: &Subject) -> Result<(), Reject> {
+    async fn on(&self, client: &ServiceClient, request_id: String, subject: &Subject) -> Result<(), Reject> {
         let order_id = subject.order_id.clone();
         match self {
             Self::Release(HoldReason::Credit) => {
                 let message = ApproveCreditRequest { request_id, order_id, judged_lines: 0 };
-                ask!(asking, coordinator, OrderHoldServiceClient::approve_credit, message).await.map(drop)
+                ask!(client, coordinator, OrderHoldServiceClient::approve_credit, message).await.map(drop)
             }
             Self::Release(HoldReason::Price) => {
                 let message = ApprovePricesRequest { request_id, order_id, judged_lines: 0 };
-                ask!(asking, coordinator, OrderHoldServiceClient::approve_prices, message).await.map(drop)
+                ask!(client, coordinator, OrderHoldServiceClient::approve_prices, message).await.map(drop)
             }
             Self::Release(reason) => {
                 let message = LiftHoldRequest { request_id, order_id, reason: (*reason).into() };
-                ask!(asking, coordinator, OrderHoldServiceClient::lift_hold, message).await.map(drop)
+                ask!(client, coordinator, OrderHoldServiceClient::lift_hold, message).await.map(drop)
             }
             Self::Move { from } => {
                 let message = MoveOrderRequest { request_id, order_id, from_node: from.clone(), delivery: None };
-                ask!(asking, coordinator, AmendmentServiceClient::move_order, message).await.map(drop)
+                ask!(client, coordinator, AmendmentServiceClient::move_order, message).await.map(drop)
             }
             Self::Cancel => {
                 let line = CancelLine { line: subject.line, quantity: subject.units };
                 let lines = if subject.line == 0 { Vec::new() } else { vec![line] };
                 let message = CancelOrderRequest { request_id, order_id, lines };
-                ask!(asking, coordinator, OrderServiceClient::cancel_order, message).await.map(drop)
+                ask!(client, coordinator, OrderServiceClient::cancel_order, message).await.map(drop)
             }
-            Self::PayBack => pay_back(asking, &order_id).await.map(drop),
+            Self::PayBack => pay_back(client, &order_id).await.map(drop),
             Self::Close(words) => {
                 let (exception_number, resolution) = (subject.exception, words.clone());
                 let message = ResolveExceptionRequest { request_id, exception_number, resolution };
-                ask!(asking, coordinator, ExceptionServiceClient::resolve_exception, message).await.map(drop)
+                ask!(client, coordinator, ExceptionServiceClient::resolve_exception, message).await.map(drop)
             }
             Self::Reopen => {
                 let (exception_number, reason) = (subject.exception, say::TAKEN_BACK.to_owned());
                 let message = ReopenExceptionRequest { request_id, exception_number, reason };
-                ask!(asking, coordinator, ExceptionServiceClient::reopen_exception, message).await.map(drop)
+                ask!(client, coordinator, ExceptionServiceClient::reopen_exception, message).await.map(drop)
             }
         }
     }
@@ -129,28 +129,28 @@ impl Act {
 ///
 /// # Errors
 /// The form requests no valid action.
-pub async fn act(asking: &Asking, request: &str, form: &Form) -> Result<Answer, Reject> {
+pub async fn act(client: &ServiceClient, request: &str, form: &Form) -> Result<Flash, Reject> {
     let act = &Act::read(form)?;
     let subjects: Vec<Subject> = form.all("of").filter_map(read).take(MOST).collect();
     if subjects.is_empty() {
         return Err(Reject::new(Reason::MissingField, say::NOTHING_TICKED).field("of"));
     }
-    let calls = subjects.iter().enumerate().map(|(n, subject)| act.on(asking, nth_request(request, n), subject));
+    let calls = subjects.iter().enumerate().map(|(n, subject)| act.on(client, nth_request(request, n), subject));
     let calls: Vec<_> = calls.collect();
     let answers: Vec<Result<(), Reject>> = futures::stream::iter(calls).buffered(AT_ONCE).collect().await;
     let answer = ended(&answers, |count| act.done(count));
     let can_undo = matches!(act, Act::Close(_)) && answer.tone == Tone::Fine;
-    Ok(Answer { undo: can_undo.then(|| undo(request, &subjects)), ..answer })
+    Ok(Flash { undo: can_undo.then(|| undo(request, &subjects)), ..answer })
 }
 
 /// Summarises the results of several calls. `done`: the text for a given number of successes.
-pub fn ended(answers: &[Result<(), Reject>], done: impl Fn(usize) -> String) -> Answer {
+pub fn ended(answers: &[Result<(), Reject>], done: impl Fn(usize) -> String) -> Flash {
     let count = answers.iter().filter(|end| end.is_ok()).count();
     match answers.iter().find_map(|end| end.as_ref().err()) {
-        None => Answer::done(done(count)),
-        Some(reject) if count == 0 => Answer::refused(say::NOT_DONE, reject),
+        None => Flash::done(done(count)),
+        Some(reject) if count == 0 => Flash::refused(say::NOT_DONE, reject),
         Some(reject) => {
-            let answer = Answer { tone: Tone::Care, ..Answer::done(done(count)) };
+            let answer = Flash { tone: Tone::Care, ..Flash::done(done(count)) };
             answer.with(say::others_not(answers.len() - count, &reject.message))
         }
     }

@@ -1,18 +1,17 @@
 //! Approvals that wait for a second person, at the coordinator and in finance. The requester sees that an approval is pending, but is never
 //! offered to approve it.
 
+use kit::web::request::encoded;
+use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_proto::convert::{principal, principal_text};
 use stockmesh_proto::finance::v1::journal_service_client::JournalServiceClient;
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::{JournalState, ListJournalsRequest, ListPaymentsRequest, PaymentState};
 use stockmesh_types::Reject;
 
-use super::matters::matters;
-use super::transfers;
+use super::site_approvals::matters;
+use super::{texts as say, transfers};
 use crate::orders::waiting_refunds;
-use crate::web::asking::{Asking, ask};
-use crate::web::request::encoded;
-use crate::web::words::today as say;
 
 const REFUNDS: &str = "stockmesh.coordinator.v1.RefundService/ApproveRefund";
 const JOURNALS: &str = "stockmesh.finance.v1.JournalService/ApproveJournal";
@@ -36,11 +35,11 @@ pub struct Approval {
     pub page: String,
 }
 
-async fn refunds(asking: &Asking) -> Result<Vec<Approval>, Reject> {
-    if !asking.may(REFUNDS) {
+async fn refunds(client: &ServiceClient) -> Result<Vec<Approval>, Reject> {
+    if !client.may(REFUNDS) {
         return Ok(Vec::new());
     }
-    Ok(waiting_refunds(asking)
+    Ok(waiting_refunds(client)
         .await?
         .into_iter()
         .map(|refund| {
@@ -52,20 +51,20 @@ async fn refunds(asking: &Asking) -> Result<Vec<Approval>, Reject> {
                 currency: amount.currency_code,
                 by: principal_text(by),
                 since_ms: refund.created_time_ms,
-                is_own: by.and_then(principal).is_some_and(|by| !asking.is_second_to(&by)),
+                is_own: by.and_then(principal).is_some_and(|by| !client.is_second_to(&by)),
                 page: format!("/today/refund?id={}", encoded(&refund.refund_id)),
             }
         })
         .collect())
 }
 
-async fn journals(asking: &Asking) -> Result<Vec<Approval>, Reject> {
-    if !asking.may(JOURNALS) {
+async fn journals(client: &ServiceClient) -> Result<Vec<Approval>, Reject> {
+    if !client.may(JOURNALS) {
         return Ok(Vec::new());
     }
     let message =
         ListJournalsRequest { page_size: MOST, state: JournalState::Pending.into(), ..ListJournalsRequest::default() };
-    let found = ask!(asking, books, JournalServiceClient::list_journals, message).await?;
+    let found = ask!(client, finance, JournalServiceClient::list_journals, message).await?;
     Ok(found
         .journals
         .into_iter()
@@ -77,7 +76,7 @@ async fn journals(asking: &Asking) -> Result<Vec<Approval>, Reject> {
                 what: say::journal(&journal.reason),
                 minor: journal.lines.iter().map(|line| line.amount_minor.max(0)).sum(),
                 currency: journal.currency_code,
-                is_own: !asking.is_second_to_named(&waits.prepared_by),
+                is_own: !client.is_second_to_named(&waits.prepared_by),
                 by: waits.prepared_by,
                 since_ms: waits.prepared_time_ms,
                 page,
@@ -86,13 +85,13 @@ async fn journals(asking: &Asking) -> Result<Vec<Approval>, Reject> {
         .collect())
 }
 
-async fn payments(asking: &Asking) -> Result<Vec<Approval>, Reject> {
-    if !asking.may(PAYMENTS) {
+async fn payments(client: &ServiceClient) -> Result<Vec<Approval>, Reject> {
+    if !client.may(PAYMENTS) {
         return Ok(Vec::new());
     }
     let message =
         ListPaymentsRequest { page_size: MOST, state: PaymentState::Pending.into(), ..ListPaymentsRequest::default() };
-    let found = ask!(asking, books, PayableServiceClient::list_payments, message).await?;
+    let found = ask!(client, finance, PayableServiceClient::list_payments, message).await?;
     Ok(found
         .payments
         .into_iter()
@@ -103,7 +102,7 @@ async fn payments(asking: &Asking) -> Result<Vec<Approval>, Reject> {
                 what: say::payment(&waits.supplier),
                 minor: waits.total_minor,
                 currency: waits.currency_code,
-                is_own: !asking.is_second_to_named(&waits.prepared_by),
+                is_own: !client.is_second_to_named(&waits.prepared_by),
                 by: waits.prepared_by,
                 since_ms: waits.prepared_time_ms,
                 page,
@@ -113,9 +112,9 @@ async fn payments(asking: &Asking) -> Result<Vec<Approval>, Reject> {
 }
 
 /// All pending approvals, the oldest first. Approvals of a service that does not answer are left out.
-pub async fn approvals(asking: &Asking) -> Vec<Approval> {
+pub async fn approvals(client: &ServiceClient) -> Vec<Approval> {
     let (refunds, journals, payments, at_sites, transfers) =
-        tokio::join!(refunds(asking), journals(asking), payments(asking), matters(asking), transfers::waiting(asking));
+        tokio::join!(refunds(client), journals(client), payments(client), matters(client), transfers::waiting(client));
     let found = [refunds, journals, payments, at_sites, transfers].into_iter().flat_map(Result::unwrap_or_default);
     let mut all: Vec<_> = found.collect();
     all.sort_by_key(|one| one.since_ms);

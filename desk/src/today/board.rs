@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::StreamExt as _;
+use kit::store::{Connection, StoreError};
+use kit::web::service_client::{ServiceClient, ask, soon};
 use stockmesh_desk_core::cases::{Case, Subject, cases, urgency};
 use stockmesh_desk_core::story::Words;
 use stockmesh_proto::common::v1 as common;
@@ -20,13 +22,12 @@ use tokio::time::Instant;
 
 use super::approvals::{Approval, approvals};
 use super::due::{Departure, departures, orders_at};
-use super::ways::{Way, propose};
+use super::resolutions::{Way, propose};
 use crate::alerts::{Failing, OF_BOOKS, failing, of_books, silent as silent_ways};
 use crate::files::order::waits_for_day;
-use crate::orders::story_of;
+use crate::partners::PartnerSettings;
 use crate::payments::problems;
-use crate::store::{Connection, StoreError};
-use crate::web::asking::{Asking, ask, soon};
+use crate::stories::story_of;
 
 /// Maximum orders examined per silent site.
 const OF_SITE: usize = 40;
@@ -176,9 +177,9 @@ fn most() -> i32 {
     i32::try_from(MAX_PAGE_SIZE).unwrap_or(i32::MAX)
 }
 
-async fn held(asking: &Asking) -> Result<Vec<OrderStatus>, Reject> {
+async fn held(client: &ServiceClient) -> Result<Vec<OrderStatus>, Reject> {
     let message = ListHeldOrdersRequest { page_size: most(), ..ListHeldOrdersRequest::default() };
-    let mut orders = ask!(asking, coordinator, OrderHoldServiceClient::list_held_orders, message).await?.orders;
+    let mut orders = ask!(client, coordinator, OrderHoldServiceClient::list_held_orders, message).await?.orders;
     hide_not_due(&mut orders, LogTime(now_ms()).date());
     Ok(orders)
 }
@@ -193,21 +194,21 @@ fn hide_not_due(orders: &mut [OrderStatus], today: BusinessDate) {
     }
 }
 
-async fn raised(asking: &Asking) -> Result<(Vec<NetworkException>, bool), Reject> {
+async fn raised(client: &ServiceClient) -> Result<(Vec<NetworkException>, bool), Reject> {
     let message = ListExceptionsRequest { page_size: most(), ..ListExceptionsRequest::default() };
-    let found = ask!(asking, coordinator, ExceptionServiceClient::list_exceptions, message).await?;
+    let found = ask!(client, coordinator, ExceptionServiceClient::list_exceptions, message).await?;
     Ok((found.exceptions, !found.next_page_token.is_empty() || found.forgotten > 0))
 }
 
-async fn sites(asking: &Asking) -> Result<Vec<stockmesh_proto::coordinator::v1::Node>, Reject> {
+async fn sites(client: &ServiceClient) -> Result<Vec<stockmesh_proto::coordinator::v1::Node>, Reject> {
     let message = ListNodesRequest { page_size: most(), page_token: String::new() };
-    Ok(ask!(asking, coordinator, NetworkServiceClient::list_nodes, message).await?.nodes)
+    Ok(ask!(client, coordinator, NetworkServiceClient::list_nodes, message).await?.nodes)
 }
 
 /// Whether a case is this person's: it names their role, or they may apply its proposal for customers right away.
-fn is_theirs(asking: &Asking, case: &Case, way: &Way, is_allowed: bool) -> bool {
+fn is_theirs(client: &ServiceClient, case: &Case, way: &Way, is_allowed: bool) -> bool {
     let owner = Role::named(&case.owner);
-    let of_role = asking.credentials().roles.iter().any(|grant| {
+    let of_role = client.credentials().roles.iter().any(|grant| {
         let at = grant.node.as_ref().is_none_or(|node| case.node.is_empty() || node.as_str() == case.node);
         Some(grant.role) == owner && at
     });
@@ -225,9 +226,9 @@ fn with_orders(case: &mut Case, orders: &[String]) {
 ///
 /// # Errors
 /// The coordinator refuses, or does not answer. Figures that finance does not supply are left out.
-pub async fn look(asking: &Asking) -> Result<Board, Reject> {
-    let network = soon(async { tokio::try_join!(held(asking), raised(asking), sites(asking)) });
-    let second = soon(async { Ok(approvals(asking).await) });
+pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
+    let network = soon(async { tokio::try_join!(held(client), raised(client), sites(client)) });
+    let second = soon(async { Ok(approvals(client).await) });
     let (network, approvals) = tokio::join!(network, second);
     let (held, (mut raised, has_more), nodes) = network?;
     let unreachable = raised.iter().filter(|one| one.code() == common::ExceptionCode::NodeUnreachable);
@@ -240,21 +241,21 @@ pub async fn look(asking: &Asking) -> Result<Board, Reject> {
         })
         .collect();
     let names: Vec<String> = silent.iter().map(|site| site.node.clone()).collect();
-    let (with_payments, ways) = (asking.may(crate::payments::LIST), silent_ways(&asking.desk));
+    let (with_payments, ways) = (client.may(crate::payments::LIST), silent_ways(&client.desk));
     let read = move |connection: &Connection| Ok(own(connection, ways, &names, with_payments)?);
-    let mut own = asking.desk.readers.read(read).await?;
+    let mut own = client.desk.readers.read(read).await?;
     raised.append(&mut own.here);
-    if asking.may(crate::shipping::LIST) {
+    if client.may(crate::shipping::LIST) {
         let read = |connection: &Connection| Ok(crate::shipping::problems(connection, MAX_PAGE_SIZE)?);
-        raised.extend(asking.desk.readers.read(read).await?);
+        raised.extend(client.desk.readers.read(read).await?);
     }
-    if asking.may(OF_BOOKS) {
-        raised.extend(asking.desk.readers.read(|connection| Ok(of_books(connection)?)).await?);
+    if client.may(OF_BOOKS) {
+        raised.extend(client.desk.readers.read(|connection| Ok(of_books(connection)?)).await?);
     }
-    if asking.may(crate::partners::LIST) {
-        let partners = asking.desk.config.partners.clone();
+    if client.may(crate::partners::LIST) {
+        let partners = client.desk.config.get::<PartnerSettings>().clone();
         let read = move |connection: &Connection| Ok(crate::partners::exceptions(connection, &partners, now_ms())?);
-        raised.extend(asking.desk.readers.read(read).await?);
+        raised.extend(client.desk.readers.read(read).await?);
     }
     let mut cases = cases(&held, &raised);
     for case in cases.iter_mut().filter(|case| case.is(ExceptionCode::NodeUnreachable)) {
@@ -271,12 +272,12 @@ pub async fn look(asking: &Asking) -> Result<Board, Reject> {
     let until = Instant::now() + PATIENCE;
     let proposed = cases.into_iter().enumerate().map(|(n, mut case)| async move {
         let way = if n < PROPOSED {
-            tokio::time::timeout_at(until, propose(asking, &mut case)).await.unwrap_or(Way::Look)
+            tokio::time::timeout_at(until, propose(client, &mut case)).await.unwrap_or(Way::Look)
         } else {
             Way::Look
         };
-        let is_allowed = way.is_allowed(asking, &case);
-        Open { is_theirs: is_theirs(asking, &case, &way, is_allowed), case, way, is_allowed }
+        let is_allowed = way.is_allowed(client, &case);
+        Open { is_theirs: is_theirs(client, &case, &way, is_allowed), case, way, is_allowed }
     });
     let proposed: Vec<_> = proposed.collect();
     let mut open: Vec<Open> = futures::stream::iter(proposed).buffered(AT_ONCE).collect().await;
@@ -295,8 +296,10 @@ pub async fn look(asking: &Asking) -> Result<Board, Reject> {
 
 #[cfg(test)]
 mod tests {
+    use kit::store::{Store, params};
+
     use super::*;
-    use crate::store::{Store, params};
+    use crate::CAPABILITIES;
 
     #[test]
     fn an_order_that_must_not_ship_yet_is_no_case_until_its_day() {
@@ -313,7 +316,7 @@ mod tests {
     #[test]
     fn payments_are_shown_to_people_who_may_list_them() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let sql = "INSERT INTO payment_problem VALUES ('o-1', 'REFUND_NOT_PAID', 'r-1', '5.00 GBP are owed', 1, 0)";
         store.connection().execute(sql, params![]).unwrap();
         let seen = |with_payments| own(store.connection(), Vec::new(), &[], with_payments).unwrap().here.len();

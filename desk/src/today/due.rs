@@ -1,9 +1,8 @@
 //! Parts of orders that sites still have to ship, and units that wait for stock. Both are derived from facts, so they are known even when a site is
 //! silent.
 
+use kit::store::{Connection, StoreError, from_row, params};
 use stockmesh_proto::feed::v1::{OrderPromised, ShipmentDispatched};
-
-use crate::store::{Connection, StoreError, from_row, params};
 
 pub const MIGRATIONS: &[&str] = &["
 -- Units of an order at a site: open are those that were promised and have not left. Both feeds may come first.

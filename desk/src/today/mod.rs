@@ -8,22 +8,21 @@ mod acts;
 mod approvals;
 mod board;
 mod due;
-mod matters;
 mod pages;
+mod resolutions;
+mod site_approvals;
+mod texts;
 mod transfers;
-mod ways;
 
 use std::sync::Arc;
 
 use axum::Router;
+use kit::store::{Arrived, Connection, StoreError};
+use kit::web::page::Destination;
+use kit::{Capability, Desk};
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk};
-use crate::store::{Arrived, Connection, StoreError};
-
-/// The capability.
 pub struct Today;
 
 /// Anyone who may call this method may see the page.
@@ -58,9 +57,11 @@ impl Capability for Today {
         connection.execute_batch("DELETE FROM due_part")
     }
 
-    fn methods(&self, _: &Arc<Desk>, _: &mut RoutesBuilder) {}
-
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         pages::routes(desk)
+    }
+
+    fn destinations(&self) -> &'static [Destination] {
+        &[Destination { path: "/today", title: "Today", method: SHOW, rank: 10, search: None }]
     }
 }

@@ -1,6 +1,10 @@
 //! Lists requested transfers, for a planner to release or reject. Releasing a transfer allocates its stock, and sends the work to the source node.
 
 use futures::StreamExt as _;
+use kit::web::flash::Flash;
+use kit::web::locale::Locale;
+use kit::web::request::Form;
+use kit::web::service_client::{ServiceClient, ask};
 use maud::{Markup, html};
 use stockmesh_desk_core::cases::nth_request;
 use stockmesh_proto::convert::principal_text;
@@ -13,18 +17,15 @@ use stockmesh_types::{Reason, Reject};
 
 use super::acts::{AT_ONCE, MOST, ended};
 use super::approvals::Approval;
-use crate::web::asking::{Asking, ask};
-use crate::web::locale::Locale;
-use crate::web::request::Form;
-use crate::web::said::Answer;
-use crate::web::words::{orders as order_words, today as say};
+use super::texts as say;
+use crate::orders::texts as order_texts;
 
 /// Address of the page.
 pub const ADDRESS: &str = "/today/transfers";
 const RELEASE: &str = "stockmesh.coordinator.v1.TransferService/ReleaseTransfer";
 
-async fn drafts(asking: &Asking) -> Result<Vec<Transfer>, Reject> {
-    if !asking.may(RELEASE) {
+async fn drafts(client: &ServiceClient) -> Result<Vec<Transfer>, Reject> {
+    if !client.may(RELEASE) {
         return Ok(Vec::new());
     }
     let message = ListTransfersRequest {
@@ -32,7 +33,7 @@ async fn drafts(asking: &Asking) -> Result<Vec<Transfer>, Reject> {
         state: TransferState::Draft.into(),
         ..ListTransfersRequest::default()
     };
-    Ok(ask!(asking, coordinator, TransferServiceClient::list_transfers, message).await?.transfers)
+    Ok(ask!(client, coordinator, TransferServiceClient::list_transfers, message).await?.transfers)
 }
 
 fn units(transfer: &Transfer) -> i64 {
@@ -45,8 +46,8 @@ fn goods(transfer: &Transfer) -> Vec<(i64, &str)> {
 }
 
 /// The transfers as one entry of the approvals list, because a plan has many.
-pub async fn waiting(asking: &Asking) -> Result<Vec<Approval>, Reject> {
-    let drafts = drafts(asking).await?;
+pub async fn waiting(client: &ServiceClient) -> Result<Vec<Approval>, Reject> {
+    let drafts = drafts(client).await?;
     let oldest = drafts.iter().min_by_key(|draft| draft.created_time_ms);
     let approval = |oldest: &Transfer| Approval {
         what: say::transfers(drafts.len()),
@@ -64,8 +65,8 @@ pub async fn waiting(asking: &Asking) -> Result<Vec<Approval>, Reject> {
 ///
 /// # Errors
 /// The coordinator refuses, or does not answer.
-pub async fn page(asking: &Asking, locale: &Locale, now_ms: i64) -> Result<Markup, Reject> {
-    let drafts = drafts(asking).await?;
+pub async fn page(client: &ServiceClient, locale: &Locale, now_ms: i64) -> Result<Markup, Reject> {
+    let drafts = drafts(client).await?;
     if drafts.is_empty() {
         return Ok(html! { h1 { (say::GONE) } p { a href="/today" { (say::BACK) } } });
     }
@@ -82,7 +83,7 @@ pub async fn page(asking: &Asking, locale: &Locale, now_ms: i64) -> Result<Marku
                             small { (say::goods(&goods(draft))) }
                         }
                         small { (principal_text(draft.created_by.as_ref())) ", " (locale.since(draft.created_time_ms, now_ms)) }
-                        b { (order_words::units(units(draft))) }
+                        b { (order_texts::units(units(draft))) }
                     }
                 }
             }
@@ -96,23 +97,23 @@ pub async fn page(asking: &Asking, locale: &Locale, now_ms: i64) -> Result<Marku
     })
 }
 
-async fn one(asking: &Asking, releases: bool, request_id: String, transfer_id: String) -> Result<(), Reject> {
+async fn one(client: &ServiceClient, releases: bool, request_id: String, transfer_id: String) -> Result<(), Reject> {
     if releases {
         let message = ReleaseTransferRequest { request_id, transfer_id, allow_partial: false };
-        return ask!(asking, coordinator, TransferServiceClient::release_transfer, message).await.map(drop);
+        return ask!(client, coordinator, TransferServiceClient::release_transfer, message).await.map(drop);
     }
     let message = CancelTransferRequest { request_id, transfer_id };
-    ask!(asking, coordinator, TransferServiceClient::cancel_transfer, message).await.map(drop)
+    ask!(client, coordinator, TransferServiceClient::cancel_transfer, message).await.map(drop)
 }
 
 /// Releases or cancels the ticked transfers.
 ///
 /// # Errors
 /// Nothing was ticked.
-pub async fn decide(asking: &Asking, request: &str, form: &Form) -> Result<Answer, Reject> {
+pub async fn decide(client: &ServiceClient, request: &str, form: &Form) -> Result<Flash, Reject> {
     let releases = form.get("do") != "cancel";
     let calls = form.all("of").take(MOST).enumerate();
-    let calls: Vec<_> = calls.map(|(n, id)| one(asking, releases, nth_request(request, n), id.to_owned())).collect();
+    let calls: Vec<_> = calls.map(|(n, id)| one(client, releases, nth_request(request, n), id.to_owned())).collect();
     if calls.is_empty() {
         return Err(Reject::new(Reason::MissingField, say::NOTHING_TICKED).field("of"));
     }

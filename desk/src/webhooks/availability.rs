@@ -4,6 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kit::Desk;
+use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_proto::common::v1::{Grade, StockKey};
 use stockmesh_proto::coordinator::v1::availability_stream_service_client::AvailabilityStreamServiceClient;
 use stockmesh_proto::coordinator::v1::{
@@ -17,8 +19,6 @@ use tokio::sync::watch;
 use tonic::Status;
 
 use super::log;
-use crate::capability::Desk;
-use crate::store::{Connection, StoreError, columns, from_row, params};
 
 /// Tables of the follower.
 pub const MIGRATION: &str = "

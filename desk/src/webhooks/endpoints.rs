@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_desk_core::webhooks::{Lane, Line};
-
-use crate::store::{Connection, StoreError, columns, from_row, params};
 
 /// Tables of endpoints.
 pub const MIGRATION: &str = "

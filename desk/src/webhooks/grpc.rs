@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::http::Uri;
+use kit::Desk;
+use kit::store::{Connection, Stop, StoreError, audit};
 use stockmesh_desk_core::webhooks::{Line, TYPES};
 use stockmesh_proto::desk::v1::event_service_server::EventService;
 use stockmesh_proto::desk::v1::webhook_service_server::WebhookService;
@@ -24,9 +26,7 @@ use super::endpoints::{self, ACTIVE, Endpoint};
 use super::log::{self, Cursor};
 use super::send::{Sender, reach};
 use super::sign;
-use crate::capability::Desk;
 use crate::orders;
-use crate::store::{Connection, Stop, StoreError, audit};
 
 /// Maximum number of endpoints.
 const MOST: usize = 100;
@@ -309,14 +309,16 @@ impl WebhookService for Endpoints {
 
 #[cfg(test)]
 mod tests {
+    use kit::testing::{History, ROWS};
+
     use super::*;
-    use crate::store::history::{History, ROWS};
+    use crate::CAPABILITIES;
 
     #[test]
     fn rare_events_are_all_found_in_bounded_pages() {
         const RARE: [u64; 4] = [log::EXAMINED, log::EXAMINED + 1, log::EXAMINED + 2, ROWS - 1];
         let numbers = RARE.map(|number| number.to_string()).join(", ");
-        let history = History::of(&format!(
+        let history = History::of(CAPABILITIES, &format!(
             "INSERT INTO event SELECT n, NULL, iif(n IN ({numbers}), 'rare', 'usual'), 'item ' || n, n / 7, x'' FROM series;
              UPDATE event_head SET number = {ROWS}, heard_ms = {ROWS} / 7;"
         ));

@@ -4,6 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kit::Desk;
+use kit::store::{Connection, StoreError, columns, params};
 use stockmesh_proto::coordinator::v1::catalog_service_client::CatalogServiceClient;
 use stockmesh_proto::coordinator::v1::{Item, ListItemsRequest, ListItemsResponse};
 use stockmesh_proto::desk::v1::ItemData;
@@ -14,8 +16,6 @@ use tokio::sync::watch;
 use tonic::Status;
 
 use super::log;
-use crate::capability::Desk;
-use crate::store::{Connection, StoreError, columns, params};
 
 /// Tables of the follower.
 pub const MIGRATION: &str = "

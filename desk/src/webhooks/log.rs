@@ -1,5 +1,6 @@
 //! The log of events: each event's fact, its subject, and when the desk received it.
 
+use kit::store::{Arrived, Connection, Row, StoreError, damaged, decode, from_row, params, to_json};
 use prost::Message;
 use stockmesh_desk_core::webhooks::{TellsPromise, data_of, name_items, type_of};
 use stockmesh_proto::desk::v1::Event;
@@ -9,8 +10,6 @@ use stockmesh_proto::feed::v1::{EntryBody, OrderPromised};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::moment;
 use stockmesh_types::FeedId;
-
-use crate::store::{Arrived, Connection, Row, StoreError, damaged, decode, from_row, params, to_json};
 
 /// Tables of the log.
 pub const MIGRATION: &str = "
@@ -283,12 +282,13 @@ pub fn waiting(connection: &Connection, number: u64, types: &[String], limit: us
 
 #[cfg(test)]
 mod tests {
+    use kit::store::{Store, take_entries};
     use stockmesh_proto::common::v1::{Order, OrderHold, OrderLine, StockKey};
     use stockmesh_proto::entry::Head as FeedHead;
     use stockmesh_proto::feed::v1::{OrderHeld, OrderPlaced, PromisedPart, PromisedUnits, WaitingUnits};
 
     use super::*;
-    use crate::store::{Store, take_entries};
+    use crate::CAPABILITIES;
 
     fn facts() -> [Fact; 4] {
         let order_id = "W-1".to_owned();
@@ -323,13 +323,13 @@ mod tests {
     #[test]
     fn facts_stand_in_the_log_as_the_events_that_others_get() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let feed = FeedId { participant: "coordinator/1".to_owned(), destination: "desk/main".to_owned(), epoch: 1 };
         let mut head = FeedHead::START;
         let body = |fact| EntryBody { time_ms: 1_795_368_600_000, fact: Some(fact), ..EntryBody::default() };
         let entries: Vec<_> = facts().into_iter().map(|fact| head.append(&feed, &body(fact))).collect();
         let connection = store.connection();
-        take_entries(connection, &feed, &entries).map_err(|stop| format!("{stop:?}")).unwrap();
+        take_entries(connection, CAPABILITIES, &feed, &entries).map_err(|stop| format!("{stop:?}")).unwrap();
 
         let told = |types: &[&str]| -> Vec<Event> {
             let types: Vec<_> = types.iter().map(|name| (*name).to_owned()).collect();

@@ -23,6 +23,10 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use kit::config::Section;
+use kit::http::Proxy;
+use kit::store::{Arrived, Connection, StoreError};
+use kit::{Capability, Desk, Work};
 use serde::Deserialize;
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::webhooks::may_tell;
@@ -33,14 +37,10 @@ use stockmesh_service::MAX_MESSAGE_BYTES;
 use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
-use crate::capability::{Capability, Desk, Work};
-use crate::http::Proxy;
 use crate::orders::order_of;
-use crate::store::{Arrived, Connection, StoreError};
 
 pub use log::tell;
 
-/// The capability.
 pub struct Webhooks;
 
 /// `[webhooks]` of the desk's settings.
@@ -82,6 +82,10 @@ impl Capability for Webhooks {
 
     fn migrations(&self) -> &'static [&'static str] {
         &[log::MIGRATION, endpoints::MIGRATION, availability::MIGRATION, items::MIGRATION]
+    }
+
+    fn settings(&self) -> Option<Section> {
+        Some(Section::new::<Settings>("webhooks", |_| Ok(())))
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {

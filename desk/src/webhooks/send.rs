@@ -8,6 +8,10 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use axum::http::{HeaderMap, StatusCode, header};
+use kit::Desk;
+use kit::http::{Client, Reach};
+use kit::keys::random;
+use kit::store::Connection;
 use stockmesh_desk_core::webhooks::Line;
 use stockmesh_proto::desk::v1::event::Data;
 use stockmesh_proto::desk::v1::{Event, TestData, TestWebhookResponse};
@@ -18,12 +22,8 @@ use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 
 use super::endpoints::{self, ACTIVE, DISABLED, Endpoint, PAUSED};
-use super::{availability, items, log, sign};
+use super::{Settings, availability, items, log, sign};
 use crate::api::json_of;
-use crate::capability::Desk;
-use crate::http::{Client, Reach};
-use crate::keys::random;
-use crate::store::Connection;
 
 /// Longest wait for the answer of an endpoint.
 const PATIENCE: Duration = Duration::from_secs(15);
@@ -40,7 +40,7 @@ const MAX_TROUBLE: usize = 300;
 
 /// Hosts that events may be sent to.
 pub fn reach(desk: &Desk) -> Reach {
-    Reach::Public(desk.config.webhooks.private_hosts.clone())
+    Reach::Public(desk.config.get::<Settings>().private_hosts.clone())
 }
 
 /// Brings events to endpoints. Cheap to clone.
@@ -74,7 +74,7 @@ impl Sender {
     }
 
     fn client(&self) -> &Client {
-        let settings = &self.desk.config.webhooks;
+        let settings = self.desk.config.get::<Settings>();
         self.client.get_or_init(|| {
             let client = Client::new(reach(&self.desk), settings.ca.as_deref(), settings.proxy.clone());
             client.with_timeout(PATIENCE)

@@ -5,10 +5,10 @@ use axum::http::header::CONTENT_TYPE;
 use axum::http::{Error, Request};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use kit::keys::{KeyError, Keys, random};
 use ring::hmac;
 
 use super::endpoints::Endpoint;
-use crate::keys::{KeyError, Keys, random};
 
 /// Salt of the key that secrets are encrypted with.
 const SALT: &[u8] = b"webhook secrets";

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use stockmesh_desk::store::open_reader;
+use kit::store::open_reader;
 
 use crate::facts::stories;
 use crate::network::Network;

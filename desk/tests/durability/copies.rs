@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use stockmesh_desk::store::open_reader;
+use kit::store::open_reader;
 use stockmesh_proto::desk::v1::HandOverRequest;
 use stockmesh_proto::desk::v1::desk_copy_service_client::DeskCopyServiceClient;
 

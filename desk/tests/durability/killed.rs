@@ -5,7 +5,8 @@
 
 use std::time::Duration;
 
-use stockmesh_desk::store::{Store, open_reader, take_entries};
+use kit::store::{Store, open_reader, take_entries};
+use stockmesh_desk::CAPABILITIES;
 
 use crate::facts::stories;
 use crate::network::Network;
@@ -41,10 +42,10 @@ async fn stories_have_the_same_bytes_however_often_the_desk_is_killed() {
 
     // Feeds one after the other, and not as they came.
     let undisturbed = dir.path().join("undisturbed");
-    let store = Store::open(&undisturbed, "main").unwrap();
+    let store = Store::open(&undisturbed, "main", CAPABILITIES).unwrap();
     let transaction = store.connection().transaction().unwrap();
     for (feed, entries) in network.followed().into_iter().rev() {
-        take_entries(&transaction, &feed, &entries).map_err(|stop| format!("{stop:?}")).unwrap();
+        take_entries(&transaction, CAPABILITIES, &feed, &entries).map_err(|stop| format!("{stop:?}")).unwrap();
     }
     transaction.commit().unwrap();
     let theirs = stories(store.connection());

@@ -4,7 +4,7 @@
 mod backups;
 mod copies;
 mod facts;
-#[path = "../../src/messages/fake.rs"]
+#[path = "../../src/mail/fake.rs"]
 mod fake_mail;
 #[path = "../../src/payments/provider/fake.rs"]
 mod fake_stripe;

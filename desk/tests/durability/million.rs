@@ -5,9 +5,10 @@
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
+use kit::keys::Keys;
+use kit::store::{FILE_NAME, Store, take_entries};
+use stockmesh_desk::CAPABILITIES;
 use stockmesh_desk::customers::put;
-use stockmesh_desk::keys::Keys;
-use stockmesh_desk::store::{FILE_NAME, Store, take_entries};
 use stockmesh_proto::desk::v1::order_story_service_client::OrderStoryServiceClient;
 use stockmesh_proto::desk::v1::{CustomerDetails, FindOrdersRequest};
 use stockmesh_proto::entry::Head;
@@ -46,7 +47,7 @@ fn details(n: u64) -> CustomerDetails {
 
 fn fill(machine: &Machine, orders: u64) {
     let keys = Keys::open(&machine.dir.join("customers.key")).unwrap();
-    let store = Store::open(&machine.data(), "main").unwrap();
+    let store = Store::open(&machine.data(), "main", CAPABILITIES).unwrap();
     let mut heads = std::collections::BTreeMap::new();
     for first in (0..orders).step_by(usize::try_from(BATCH).unwrap()) {
         let mut feeds = std::collections::BTreeMap::<_, Vec<_>>::new();
@@ -56,7 +57,7 @@ fn fill(machine: &Machine, orders: u64) {
         }
         let transaction = store.connection().transaction().unwrap();
         for (feed, entries) in feeds {
-            take_entries(&transaction, &feed, &entries).map_err(|stop| format!("{stop:?}")).unwrap();
+            take_entries(&transaction, CAPABILITIES, &feed, &entries).map_err(|stop| format!("{stop:?}")).unwrap();
         }
         for n in first..orders.min(first + BATCH) {
             put(&transaction, &keys, &customer(n), &details(n), 1).unwrap();

@@ -6,10 +6,10 @@
 use std::time::{Duration, Instant};
 
 use axum::http::Request;
+use kit::http::{Client, Reach};
+use kit::store::open_reader;
+use kit::web;
 use serde_json::{Value, json};
-use stockmesh_desk::http::{Client, Reach};
-use stockmesh_desk::store::open_reader;
-use stockmesh_desk::web;
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, RefundCommitted};

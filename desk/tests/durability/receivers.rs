@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use stockmesh_desk::store::open_reader;
+use kit::store::open_reader;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpListener;
 

@@ -3,8 +3,8 @@
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
+use kit::store::open_reader;
 use stockmesh_desk::orders::facts;
-use stockmesh_desk::store::open_reader;
 use stockmesh_proto::feed::v1::EntryBody;
 use stockmesh_types::FeedId;
 

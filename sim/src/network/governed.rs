@@ -4,7 +4,7 @@ use std::fs::OpenOptions;
 use std::io::Write;
 use std::path::Path;
 
-use stockmesh_desk::keys::Keys;
+use kit::keys::Keys;
 use stockmesh_desk::prices::public_key;
 
 use super::config::{DESK_PROCESS, Planned};

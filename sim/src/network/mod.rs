@@ -73,7 +73,7 @@ pub enum NetworkError {
     Config(#[from] toml::ser::Error),
     /// The desk's key.
     #[error("the desk's key can't be made: {0}")]
-    Key(#[from] stockmesh_desk::keys::KeyError),
+    Key(#[from] kit::keys::KeyError),
     /// No process of this name.
     #[error("no process is called {0:?}")]
     UnknownProcess(String),

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use kit::store::{Connection, Row, StoreError, columns, from_row, params};
 use stockmesh_proto::desk::v1 as api;
 use stockmesh_service::moment;
 
 use crate::partners::place::{REFUSED, TAKEN};
-use crate::store::{Connection, Row, StoreError, columns, from_row, params};
 
 pub const MIGRATION: &str = "
 -- Files that partners brought.
@@ -352,8 +352,10 @@ pub fn waiting(connection: &Connection, partner: &str) -> Result<u32, StoreError
 
 #[cfg(test)]
 mod tests {
+    use kit::store::Store;
+
     use super::*;
-    use crate::store::Store;
+    use crate::CAPABILITIES;
 
     fn found(name: &str, hash: &str, control: &str) -> Found {
         let controls = if control.is_empty() { Vec::new() } else { vec![format!("ZZ:NP {control}")] };
@@ -364,7 +366,7 @@ mod tests {
     #[test]
     fn a_file_is_taken_once_whatever_its_name() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         let take = |of: &Found| register(connection, of).unwrap();
         let first = take(&found("a.edi", "h1", "7"));
@@ -393,7 +395,7 @@ mod tests {
     #[test]
     fn a_file_waits_for_its_documents_and_is_refused_when_all_are() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         let line = |place, fate, why: &str| Line { place, about: format!("line {place}"), fate, why: why.into() };
         let verdict = || verdict(connection, 1).unwrap();
@@ -410,7 +412,7 @@ mod tests {
     #[test]
     fn a_name_that_gets_other_content_before_it_is_taken_loses_nothing_silently() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let first = register(store.connection(), &found("a.edi", "h1", "7")).unwrap();
         let second = register(store.connection(), &found("a.edi", "h2", "8")).unwrap();
         let lost = numbered(store.connection(), first.number).unwrap().unwrap();

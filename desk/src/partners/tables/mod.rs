@@ -5,7 +5,7 @@ pub mod orders;
 pub mod steps;
 pub mod stock;
 
-use crate::store::{Connection, StoreError, from_row, params};
+use kit::store::{Connection, StoreError, from_row, params};
 
 pub const MIGRATIONS: &[&str] = &[
     files::MIGRATION,
@@ -68,14 +68,16 @@ pub fn draw_control(connection: &Connection, partner: &str, now_ms: i64) -> Resu
 
 #[cfg(test)]
 mod tests {
+    use kit::store::Store;
+    use kit::testing::History;
+
     use super::*;
-    use crate::store::Store;
-    use crate::store::history::History;
+    use crate::CAPABILITIES;
 
     #[test]
     fn trouble_keeps_its_beginning_and_control_numbers_grow() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         looked(connection, "other", 5, "down").unwrap();
         assert_eq!(standing(connection, "other").unwrap().looked_ms, 0, "nobody has seen it yet");
@@ -93,6 +95,7 @@ mod tests {
     #[test]
     fn a_poll_reads_little_of_a_partners_history() {
         let history = History::of(
+            CAPABILITIES,
             "INSERT INTO partner_order SELECT 'np', 'O-' || n, 'o-' || n, n, 0, \
              CASE n WHEN 7 THEN 'writing' WHEN 8 THEN 'sent' WHEN 9 THEN 'acknowledged' ELSE 'shipped' END, '', 1, 0 FROM series;
              INSERT INTO partner_order VALUES ('ab', 'O-0', 'o-0', 50, 0, 'shipped', '', 1, 0);

@@ -4,12 +4,12 @@
 
 use std::collections::BTreeSet;
 
+use kit::store::{Connection, StoreError, columns, damaged, from_row, params};
 use stockmesh_desk_core::partners::work::Told;
 use stockmesh_formats::x12::Purpose;
 use stockmesh_proto::desk::v1 as api;
 
 use super::draw_control;
-use crate::store::{Connection, StoreError, columns, damaged, from_row, params};
 
 pub const MIGRATION: &str = "
 -- Shipping orders to partners' warehouses.
@@ -310,8 +310,10 @@ pub fn view(order: Order) -> api::ShippingOrder {
 
 #[cfg(test)]
 mod tests {
+    use kit::store::Store;
+
     use super::*;
-    use crate::store::Store;
+    use crate::CAPABILITIES;
 
     fn order(purpose: Purpose, state: State) -> Order {
         Order {
@@ -330,7 +332,7 @@ mod tests {
     #[test]
     fn an_order_is_acknowledged_by_its_control_number() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         put(connection, &order(Purpose::New, State::Sent)).unwrap();
         let part = Told { allocation: "k1-1-0".into(), item: "MUG-1".into(), units: 2 };
@@ -354,7 +356,7 @@ mod tests {
     #[test]
     fn an_order_that_is_written_again_is_known_by_its_earlier_file() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         let again = |state, purpose| {
             let order = write_again(connection, order(Purpose::New, state), purpose, 0).unwrap();
@@ -372,7 +374,7 @@ mod tests {
     #[test]
     fn an_order_that_was_never_written_follows_its_work() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         let unsent = Order { sent_ms: 0, ..order(Purpose::New, State::Writing) };
         put(connection, &unsent).unwrap();
@@ -386,7 +388,7 @@ mod tests {
     #[test]
     fn a_change_is_written_though_a_part_left_before() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         let after = |purpose, state| {
             put(connection, &order(purpose, State::Writing)).unwrap();
@@ -401,7 +403,7 @@ mod tests {
     #[test]
     fn an_answer_is_written_once() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         answer(connection, "np", 3, 0, 12, "ISA").unwrap();
         answer(connection, "np", 3, 0, 13, "other").unwrap();

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use kit::store::{Connection, StoreError, columns, damaged, decode, params};
 use prost::Message;
 use stockmesh_desk_core::partners::{Command, Step};
 use stockmesh_service::request::new_request_id;
-
-use crate::store::{Connection, StoreError, columns, damaged, decode, params};
 
 pub const MIGRATION: &str = "
 -- Documents of warehouses' files, as they are booked. The order in a file counts.
@@ -154,15 +153,16 @@ pub fn forget(connection: &Connection, file: u64) -> Result<(), StoreError> {
 mod tests {
     use std::collections::BTreeMap;
 
+    use kit::store::Store;
     use stockmesh_proto::node::v1 as node;
 
     use super::*;
-    use crate::store::Store;
+    use crate::CAPABILITIES;
 
     #[test]
     fn commands_are_kept_with_their_request() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         let commands = [
             Command::Ship(node::ShipItemsRequest { shipment_id: "S-1".into(), ..Default::default() }),

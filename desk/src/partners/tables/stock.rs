@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_desk_core::partners::stock::{Difference, Theirs};
 use stockmesh_proto::desk::v1 as api;
-
-use crate::store::{Connection, StoreError, columns, from_row, params};
 
 pub const MIGRATION: &str = "
 -- Last stock report of a warehouse.
@@ -136,13 +135,15 @@ pub fn differences(connection: &Connection, partner: &str) -> Result<Vec<api::St
 
 #[cfg(test)]
 mod tests {
+    use kit::store::Store;
+
     use super::*;
-    use crate::store::Store;
+    use crate::CAPABILITIES;
 
     #[test]
     fn a_report_takes_the_place_of_an_earlier_one() {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main").unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
         let connection = store.connection();
         let items = |items: &[(&str, i64)]| -> BTreeMap<String, Theirs> {
             let theirs = |units| Theirs { on_hand: Some(units), available: None };

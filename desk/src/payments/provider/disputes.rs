@@ -51,7 +51,7 @@ mod tests {
 
     fn dispute(status: &str, case_type: &str, transactions: &[i64]) -> Dispute {
         let transactions: Vec<_> = transactions.iter().map(|amount| json!({ "amount": amount })).collect();
-        crate::http::json::from_value(json!({
+        kit::http::json::from_value(json!({
             "amount": 900, "currency": "gbp", "status": status, "balance_transactions": transactions,
             "payment_method_details": { "card": { "case_type": case_type } },
         }))

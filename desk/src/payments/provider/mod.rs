@@ -17,11 +17,11 @@ pub(super) mod tests;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use kit::http::{Proxy, TrustError, is_secured};
 use serde::Deserialize;
 use stockmesh_desk_core::payments::{Command, Disputes, Outcome, Payment};
 use stockmesh_types::{Reason, Reject};
 
-use crate::http::{Proxy, TrustError, is_secured};
 use simulated::Simulated;
 use stripe::Stripe;
 

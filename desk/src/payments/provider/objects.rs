@@ -2,9 +2,8 @@
 //!
 //! Must not know: the desk's payments.
 
+use kit::http::json::lenient;
 use serde::Deserialize;
-
-use crate::http::json::lenient;
 
 #[derive(Deserialize)]
 pub(super) struct List<T> {

@@ -1,8 +1,7 @@
 //! Event signatures: HMAC-SHA256 over timestamp and body. The timestamp must be close to the current time.
 
+use kit::keys::from_hex;
 use ring::hmac;
-
-use crate::keys::from_hex;
 
 /// Longest difference between the time of an event and now, seconds.
 const TOLERANCE_S: i64 = 300;
@@ -29,7 +28,7 @@ pub fn is_signed(header: &str, body: &[u8], secrets: &[String], now_s: i64) -> b
 pub fn sign(body: &[u8], secret: &str, time_s: i64) -> String {
     let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
     let signed = [time_s.to_string().as_bytes(), b".", body].concat();
-    crate::keys::hex(hmac::sign(&key, &signed).as_ref())
+    kit::keys::hex(hmac::sign(&key, &signed).as_ref())
 }
 
 #[cfg(test)]

@@ -5,6 +5,8 @@
 //! parameters that the public test double `localstripe` supports, unless the payment or the settings need more.
 
 use axum::http::{Method, Request, StatusCode, header};
+use kit::http::{Client, form, json};
+use kit::web::request::encoded;
 use serde::de::DeserializeOwned;
 use stockmesh_desk_core::payments::{Authorised, Command, Disputes, Outcome, Payment, Verb};
 use stockmesh_types::{Reason, Reject};
@@ -13,8 +15,6 @@ use super::amounts::{ours, theirs};
 use super::objects::{Dispute, Error, ErrorBody, Event, EventObject, Intent, List, Refund, Session};
 use super::signature::is_signed;
 use super::{GatewayError, News, PaymentPage, PaymentProvider, Settings, Task, disputes};
-use crate::http::{Client, form, json};
-use crate::web::request::encoded;
 
 /// Version of the API whose answers are read here. Before 2025-03-31, a partial capture was booked as a whole capture and a refund, each with a fee.
 /// This version added the dispute status `prevented`.

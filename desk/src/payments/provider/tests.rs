@@ -2,6 +2,7 @@
 
 use std::sync::PoisonError;
 
+use kit::web;
 use serde_json::{Value, json};
 use stockmesh_desk_core::payments::{Amounts, Command, Disputes, Outcome, Payment, Step, Verb};
 use stockmesh_types::Reason;
@@ -12,7 +13,6 @@ use super::fake::{FakeStripe, Intent, MULTICAPTURE, Shared, router};
 use super::signature::sign;
 use super::stripe::Stripe;
 use super::{Name, News, PaymentProvider, Settings, Task};
-use crate::web;
 
 /// Serves a fake Stripe, and opens the adapter for it. The server stops with the returned sender.
 pub async fn open() -> (Shared, Stripe, watch::Sender<bool>) {

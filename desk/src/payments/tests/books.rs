@@ -57,8 +57,8 @@ impl Shop {
 
     fn rebuild(&mut self) {
         self.store = None;
-        rebuild(self.dir.path()).unwrap();
-        self.store = Some(Store::open(self.dir.path(), "main").unwrap());
+        rebuild(self.dir.path(), CAPABILITIES).unwrap();
+        self.store = Some(Store::open(self.dir.path(), "main", CAPABILITIES).unwrap());
     }
 }
 

@@ -79,8 +79,8 @@ async fn goods_that_were_exchanged_twice_are_refunded_to_the_first_card() {
     };
     check(&shop);
     shop.store = None;
-    rebuild(shop.dir.path()).unwrap();
-    shop.store = Some(Store::open(shop.dir.path(), "main").unwrap());
+    rebuild(shop.dir.path(), CAPABILITIES).unwrap();
+    shop.store = Some(Store::open(shop.dir.path(), "main", CAPABILITIES).unwrap());
     shop.work(&*provider).await;
     check(&shop);
 }

@@ -10,6 +10,7 @@
 //! OpenID Connect crates bring a second HTTP client and second implementations of the signatures.
 //! Must not know: sessions, pages.
 
+mod settings;
 #[cfg(test)]
 mod tests;
 
@@ -17,6 +18,9 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use axum::http::{Uri, header};
+use kit::Desk;
+use kit::keys::{KeyError, Keys, from_hex, hex, random};
+use kit::web::request::{encoded, query};
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use stockmesh_service::access::provider::claims::{Expected, Mapping, check, end_s, person, roles_by_value};
@@ -28,9 +32,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject, RoleGrant};
 use tokio::sync::Mutex;
 
-use crate::config;
-use crate::keys::{KeyError, Keys, from_hex, hex, random};
-use crate::web::request::{encoded, query};
+pub use settings::Settings;
 
 /// Longest duration of a sign-in, seconds.
 pub const FLOW_S: i64 = 600;
@@ -109,7 +111,7 @@ pub struct Vouched {
 
 /// The provider.
 pub struct Provider {
-    settings: config::Provider,
+    settings: Settings,
     mapping: Mapping,
     secret: Option<String>,
     client: Client,
@@ -125,11 +127,16 @@ fn no_random(error: &KeyError) -> Reject {
 }
 
 impl Provider {
+    /// The desk's identity provider, if its settings name one.
+    pub fn of(desk: &Desk) -> Option<&Self> {
+        desk.get::<Option<Self>>().as_ref()
+    }
+
     /// Sets up the provider from its settings.
     ///
     /// # Errors
     /// See [`ProviderError`].
-    pub fn open(settings: &config::Provider) -> Result<Self, ProviderError> {
+    pub fn open(settings: &Settings) -> Result<Self, ProviderError> {
         let secret = settings.client_secret.as_ref().map(|path| {
             let text = std::fs::read_to_string(path);
             text.map(|text| text.trim().to_owned()).map_err(|error| ProviderError::Secret { path: path.clone(), error })

@@ -9,6 +9,9 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
+use kit::config::Config;
+use kit::web;
+use kit::web::request::{encoded, query};
 use ring::digest::{SHA256, digest};
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
@@ -19,10 +22,6 @@ use stockmesh_service::clock::now_ms;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
-
-use crate::config::Config;
-use crate::web;
-use crate::web::request::{encoded, query};
 
 const SECRET: &str = "s3cret: with a colon";
 
@@ -164,9 +163,7 @@ fn settings(dir: &Path, listen: u16, pages: u16, issuer: &str) -> Config {
          [pages.provider.roles]\nservice = [\"customer-service\"]\n",
         dir.display()
     );
-    let file = dir.join("desk.toml");
-    std::fs::write(&file, text).unwrap();
-    let config: Config = stockmesh_service::config::load_toml(&file).unwrap();
+    let config = kit::testing::config_of(&text, crate::CAPABILITIES);
     config.check().unwrap();
     config
 }
@@ -180,7 +177,7 @@ async fn people_of_the_company_sign_in_without_an_account_here() {
     let config = settings(dir.path(), listen, pages, &small.issuer);
     // The thread ends with the test's process.
     let desk = std::thread::spawn(move || {
-        tokio::runtime::Runtime::new().unwrap().block_on(crate::serve::run(config, Security::InsecureDev))
+        tokio::runtime::Runtime::new().unwrap().block_on(kit::serve::run(config, Security::InsecureDev))
     });
     let desk_at = format!("http://127.0.0.1:{pages}");
     while TcpStream::connect(("127.0.0.1", pages)).await.is_err() {

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use axum::http::{HeaderMap, StatusCode, header};
+use kit::http::json::{self, required};
 use stockmesh_desk_core::shipping::{Delivery, Rate, Scan, Tracked, allows_carrier, price_of};
 use stockmesh_service::moment;
 
 use super::objects::{Error, ErrorBody, FieldError, Shipment, Tracker, TrackingDetail};
 use super::{Bought, Trouble};
-use crate::http::json::{self, required};
 
 /// Scans of a parcel that are kept.
 const MOST_SCANS: usize = 100;

@@ -3,6 +3,9 @@
 //! A label is created as a PNG image, which EasyPost converts to ZPL and PDF. A label created as ZPL would have no PDF version.
 
 use axum::http::{Method, Request, StatusCode};
+use kit::http::{Client, FetchError, json};
+use kit::keys::from_hex;
+use kit::web::request::encoded;
 use ring::hmac;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -13,9 +16,6 @@ use stockmesh_types::{Reason, Reject};
 use super::answers::{bought, is_outage, no_rate, rates, tracked, trouble, unreadable};
 use super::objects::{Event, EventObject, Label, NewShipment, Shipment, TrackedShipment, Tracker};
 use super::{Bought, Carrier, Consignment, Files, GatewayError, Settings, Trouble};
-use crate::http::{Client, FetchError, json};
-use crate::keys::from_hex;
-use crate::web::request::encoded;
 
 /// Beginning of the header that signs an event.
 const SIGNED: &str = "hmac-sha256-hex=";

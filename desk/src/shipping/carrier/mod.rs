@@ -22,6 +22,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use kit::http::{Proxy, TrustError, is_secured};
 use serde::Deserialize;
 use stockmesh_desk_core::customers::impersonal;
 use stockmesh_desk_core::shipping::{Delivery, Tracked, is_prefix};
@@ -29,7 +30,6 @@ use stockmesh_proto::desk::v1::{CustomerDetails, PostalAddress};
 use stockmesh_types::{NodeId, Reason, Reject};
 use tokio::sync::Semaphore;
 
-use crate::http::{Proxy, TrustError, is_secured};
 use easypost::EasyPost;
 use health::Health;
 use simulated::Simulated;

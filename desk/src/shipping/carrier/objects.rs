@@ -2,9 +2,8 @@
 //!
 //! Must not know: the desk's parcels.
 
+use kit::http::json::lenient;
 use serde::Deserialize;
-
-use crate::http::json::lenient;
 
 /// A shipment that was just made.
 #[derive(Deserialize)]

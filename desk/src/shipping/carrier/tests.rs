@@ -2,6 +2,8 @@
 
 use std::sync::PoisonError;
 
+use kit::testing::config_of;
+use kit::web;
 use serde_json::json;
 use stockmesh_desk_core::shipping::Delivery;
 use stockmesh_proto::desk::v1::{CustomerDetails, PostalAddress};
@@ -12,8 +14,7 @@ use tokio::sync::watch;
 use super::easypost::EasyPost;
 use super::fake::{FakeEasyPost, Shared, router};
 use super::{Bought, Carrier, Consignment, Name, Settings, Trouble};
-use crate::config::config_of;
-use crate::web;
+use crate::CAPABILITIES;
 
 /// Serves a fake EasyPost, and opens the adapter for it. The server stops with the returned sender.
 pub async fn open() -> (Shared, EasyPost, watch::Sender<bool>) {
@@ -30,7 +31,10 @@ pub async fn open() -> (Shared, EasyPost, watch::Sender<bool>) {
 
 /// Settings of a file with these lines below `[shipping]`.
 fn shipping(lines: &str) -> Settings {
-    config_of(&format!("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n[shipping]\n{lines}")).shipping.unwrap()
+    config_of(&format!("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n[shipping]\n{lines}"), CAPABILITIES)
+        .get::<Option<Settings>>()
+        .clone()
+        .unwrap()
 }
 
 pub fn with<T>(fake: &Shared, change: impl FnOnce(&mut FakeEasyPost) -> T) -> T {

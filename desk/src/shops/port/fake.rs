@@ -10,9 +10,8 @@ use axum::body::to_bytes;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use kit::web::request::pairs;
 use serde_json::{Value, json};
-
-use crate::web::request::pairs;
 
 const NOW: &str = "2026-12-25T08:00:00.000Z";
 

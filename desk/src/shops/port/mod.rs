@@ -13,29 +13,17 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use kit::http::{Proxy, TrustError, is_secured};
 use serde::Deserialize;
 use stockmesh_desk_core::shops::{InShop, News};
 use stockmesh_formats::orders::{Paid, Person, ShopTax};
 use stockmesh_types::{Currency, OrderId, Reason, Reject};
 
-use crate::http::{Proxy, TrustError, is_secured};
+use crate::shop_orders::tables::Changed;
 use medusa::Medusa;
 
 /// Maximum length of a shop's name, which is also its channel unless the settings name another.
 const MAX_NAME: usize = 32;
-
-/// An order that changed in a shop.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Changed {
-    /// The shop's id of the order.
-    pub id: String,
-    /// Text that differs after each change.
-    pub mark: String,
-    /// When it changed, milliseconds since 1970-01-01T00:00:00Z, by the shop's clock.
-    pub changed_ms: i64,
-    /// Reservation of its checkout; empty: none is named yet.
-    pub reservation_id: String,
-}
 
 /// An amount that a customer pays for goods or for delivery, minor units, with its taxes in it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

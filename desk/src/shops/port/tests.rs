@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::PoisonError;
 
+use kit::testing::config_of;
+use kit::web;
 use serde_json::{Value, json};
 use stockmesh_desk_core::shops::{InShop, News, ShopParcel};
 use stockmesh_formats::orders::Paid;
@@ -14,15 +16,14 @@ use super::super::stock::Ordered;
 use super::fake::{FakeMedusa, Shared, order, router};
 use super::medusa::{Medusa, placed};
 use super::{Placed, Settings, Shop, State, Trouble};
-use crate::config::config_of;
-use crate::web;
+use crate::CAPABILITIES;
 
 /// Settings of a shop.
 pub fn settings(url: &str) -> Settings {
     let text = format!(
         "listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n[shops.web]\nkind = \"medusa\"\nkey = \"x\"\nurl = \"{url}\"\n"
     );
-    config_of(&text).shops.remove("web").unwrap()
+    config_of(&text, CAPABILITIES).get::<crate::shops::ShopSettings>()["web"].clone()
 }
 
 /// Serves a fake Medusa, and opens the adapter for it. The server stops with the returned sender.

@@ -10,6 +10,8 @@ mod parcels;
 use std::collections::BTreeMap;
 
 use axum::http::{Method, StatusCode};
+use kit::http::{Client, TrustError, json};
+use kit::web::request::encoded;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 use stockmesh_desk_core::shops::{InShop, News};
@@ -18,9 +20,8 @@ use stockmesh_service::moment;
 use stockmesh_types::{Currency, Money};
 use tokio::sync::OnceCell;
 
-use super::{Changed, Level, Placed, Settings, Shop, State, Trouble};
-use crate::http::{Client, TrustError, json};
-use crate::web::request::encoded;
+use super::{Level, Placed, Settings, Shop, State, Trouble};
+use crate::shop_orders::tables::Changed;
 use objects::{
     Edit, InventoryItem, InventoryItems, ListedOrder, Order, OrderChange, OrderChanges, Orders, StockLocations,
 };

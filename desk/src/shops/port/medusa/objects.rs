@@ -3,10 +3,9 @@
 //! Lists are required: an order without its `refunds` or `fulfillments` would be refunded or shipped twice.
 //! Must not know: the network's orders.
 
+use kit::http::json::lenient;
 use serde::Deserialize;
 use serde_json::Value;
-
-use crate::http::json::lenient;
 
 /// Orders stay unread here, so that one of them can't spoil the others.
 #[derive(Deserialize)]

@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use kit::web::request::encoded;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use stockmesh_desk_core::shops::ShopParcel;
 
 use super::objects::{Fulfillment, Reference};
 use super::{Medusa, Trouble};
-use crate::web::request::encoded;
 
 /// Fields of an order that are read.
 const FIELDS: &str = "id,items.id,items.variant.product.shipping_profile.id,shipping_methods.shipping_option_id,fulfillments.id,\

@@ -1,0 +1,117 @@
+//! A capability is one feature of the desk: a folder with its own tables, rules, methods, pages and tests.
+//!
+//! It registers everything through [`Capability`]. `docs/develop/desk.md` explains how to add one.
+
+use std::sync::Arc;
+
+use axum::Router;
+use stockmesh_proto::desk::v1::GetDeskStatusResponse;
+use stockmesh_proto::feed::v1::EntryBody;
+use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_service::metrics::Figure;
+use tonic::service::RoutesBuilder;
+
+use crate::config::{Config, Section};
+use crate::keys::Keys;
+use crate::store::{Arrived, Connection, StoreError};
+use crate::web::page::Destination;
+use crate::{Desk, TypeMap};
+
+/// The capabilities of a desk. The kit calls them in this order, so each stands after those that it uses.
+pub type Capabilities = &'static [&'static dyn Capability];
+
+/// A capability's reason for which the desk can't start. The operator reads its text.
+pub type StartError = Box<dyn std::error::Error + Send + Sync>;
+
+/// A background task.
+pub type Work = futures::future::BoxFuture<'static, ()>;
+
+/// A feature of the desk. Only its name is required.
+pub trait Capability: Send + Sync {
+    /// Name under which the capability's migrations are counted. Never changes, and is neither `frame` nor `copy`.
+    fn name(&self) -> &'static str;
+
+    /// Migrations that create the tables, oldest first. Never change a released migration: add another. Checksums enforce it.
+    fn migrations(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// Its table of the settings file, which [`Config::get`] returns.
+    fn settings(&self) -> Option<Section> {
+        None
+    }
+
+    /// Sets up its resources, such as clients of other systems, which [`Desk::get`] returns. A standby calls this too and drops them, to find out at
+    /// once whether it could serve. So it must change nothing outside the process.
+    fn open(&self, _config: &Config, _resources: &mut TypeMap) -> Result<(), StartError> {
+        Ok(())
+    }
+
+    /// Checks and repairs its tables at each start, before anything else reads or writes them. The file may come from a backup.
+    fn recover(&self, _connection: &Connection, _config: &Config, _keys: &Keys) -> Result<(), StartError> {
+        Ok(())
+    }
+
+    /// Prepares a standby's machine to become the desk. After an error it stays a standby.
+    fn take_over(&self, _connection: &Connection, _config: &Config, _keys: &Keys) -> Result<(), StartError> {
+        Ok(())
+    }
+
+    /// Whether the capability uses a fact of this writer. Only used facts are stored.
+    fn uses(&self, _participant: &str, _fact: &Fact) -> bool {
+        false
+    }
+
+    /// Applies a used fact to the tables, in the transaction that moves the feed's cursor.
+    ///
+    /// # Errors
+    /// A fault: the desk stops.
+    fn apply(&self, _connection: &Connection, _arrived: &Arrived<'_>) -> Result<(), StoreError> {
+        Ok(())
+    }
+
+    /// Whether the capability has applied this entry from another feed. After a restore of the group, the coordinator's facts can arrive both in its
+    /// feed to the desk and in its feed to finance.
+    ///
+    /// # Errors
+    /// A fault.
+    fn has_applied(&self, _connection: &Connection, _participant: &str, _body: &EntryBody) -> Result<bool, StoreError> {
+        Ok(false)
+    }
+
+    /// Empties the tables that [`Self::apply`] fills. All stored facts are replayed afterwards.
+    ///
+    /// # Errors
+    /// A fault.
+    fn reset(&self, _connection: &Connection) -> Result<(), StoreError> {
+        Ok(())
+    }
+
+    /// Adds its gRPC services.
+    fn methods(&self, _desk: &Arc<Desk>, _routes: &mut RoutesBuilder) {}
+
+    /// The background task, which runs until the desk shuts down; `None`: there is none.
+    fn work(&self, _desk: &Arc<Desk>, _stopping: tokio::sync::watch::Receiver<bool>) -> Option<Work> {
+        None
+    }
+
+    /// Its pages and its JSON.
+    fn pages(&self, _desk: &Arc<Desk>) -> Router {
+        Router::new()
+    }
+
+    /// Its entries of the navigation bar.
+    fn destinations(&self) -> &'static [Destination] {
+        &[]
+    }
+
+    /// Its metrics. Each scrape calls this, so it must read little.
+    fn metrics(&self, _connection: &Connection) -> Result<Vec<Figure>, StoreError> {
+        Ok(Vec::new())
+    }
+
+    /// Fills in its fields of the desk's status. The kit's fields are set already.
+    fn status(&self, _connection: &Connection, _status: &mut GetDeskStatusResponse) -> Result<(), StoreError> {
+        Ok(())
+    }
+}

@@ -1,0 +1,100 @@
+//! The running desk, as capabilities see it.
+//!
+//! Must not know: the resources of capabilities, which it holds by type.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use stockmesh_service::access::{ask_for, carry_token};
+use stockmesh_service::principal::Credentials;
+use stockmesh_service::{Cluster, Security};
+use stockmesh_types::{Principal, Reject};
+
+use crate::TypeMap;
+use crate::config::Config;
+use crate::feeds::Following;
+use crate::keys::Keys;
+use crate::readers::Readers;
+use crate::standby::{Changes, Retiring};
+use crate::web::flash::Flashes;
+use crate::web::page::Destination;
+use crate::writer::Writer;
+
+/// Shared resources that the kit gives to capabilities.
+pub struct Desk {
+    /// Settings of the kit and of all capabilities.
+    pub config: Config,
+    /// Changes the database.
+    pub writer: Writer,
+    /// Reads the database.
+    pub readers: Readers,
+    /// Security of the service's connections.
+    pub security: Security,
+    /// The coordinator group.
+    pub coordinator: Cluster,
+    /// The finance service.
+    pub finance: Cluster,
+    /// Keys of personal data.
+    pub keys: Keys,
+    /// Changes that the standby lacks.
+    pub changes: Arc<Changes>,
+    /// Outcomes of submitted forms.
+    pub flashes: Flashes,
+    /// Becomes true when the process shuts down.
+    pub stopping: tokio::sync::watch::Receiver<bool>,
+    pub(crate) following: Arc<Following>,
+    pub(crate) retiring: Arc<Retiring>,
+    /// Entries of the navigation bar, by rank.
+    pub(crate) destinations: Arc<[&'static Destination]>,
+    pub(crate) resources: TypeMap,
+}
+
+/// Identifies the visitors of pages and JSON. One capability provides it, as the resource `Box<dyn Authenticator>`.
+#[tonic::async_trait]
+pub trait Authenticator: Send + Sync {
+    /// The system that has this API key. A wrong key is refused.
+    async fn of_key(&self, desk: &Desk, key: &str, from: IpAddr) -> Result<Credentials, Reject>;
+
+    /// The owner of a session's cookie; `None`: the session has ended.
+    async fn of_session(&self, desk: &Desk, cookie: &str) -> Result<Option<Credentials>, Reject>;
+
+    /// See [`Desk::token_of`].
+    fn token_of(&self, desk: &Desk, principal: &Principal) -> Option<Arc<str>>;
+}
+
+impl Desk {
+    /// A resource that a capability registered in [`Capability::open`](crate::Capability::open).
+    ///
+    /// # Panics
+    /// When no capability registers this type.
+    #[must_use]
+    #[track_caller]
+    pub fn get<T: Send + Sync + 'static>(&self) -> &T {
+        self.resources.get()
+    }
+
+    pub(crate) fn authenticator(&self) -> &dyn Authenticator {
+        self.get::<Box<dyn Authenticator>>().as_ref()
+    }
+
+    /// The identity provider's token that accompanies a person's calls; `None`: they signed in without a token, or it has expired.
+    #[must_use]
+    pub fn token_of(&self, principal: &Principal) -> Option<Arc<str>> {
+        self.authenticator().token_of(self, principal)
+    }
+
+    /// Builds a request to another service on behalf of the person or system that called the desk.
+    ///
+    /// # Errors
+    /// `INVALID_ID` for a name that can't be passed on.
+    pub fn asked_by<T>(&self, credentials: &Credentials, message: T) -> Result<tonic::Request<T>, Reject> {
+        let mut request = tonic::Request::new(message);
+        if matches!(self.security, Security::Mtls(_)) {
+            ask_for(&mut request, credentials)?;
+            if let Some(token) = self.token_of(credentials.caller.principal()) {
+                carry_token(&mut request, &token)?;
+            }
+        }
+        Ok(request)
+    }
+}

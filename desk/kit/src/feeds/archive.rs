@@ -1,0 +1,245 @@
+//! Reads nodes' facts from finance's archive, feed by feed, starting at the desk's own cursors.
+//!
+//! It also reads those parts of the coordinator's feeds to finance that the desk's own feed lacks:
+//!
+//! ```text
+//!   one incarnation of the group:   | resent | before the desk was added | the desk has these | after the desk's cursor |
+//!                                     read     read                        skipped              read, once it is over
+//! ```
+//!
+//! A restored group resends only what the desk had not confirmed at the group's backup. A desk that was behind, or was itself restored, finds the
+//! rest here. Where the parts overlap, the store recognises entries by their content.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use stockmesh_proto::entry::Head;
+use stockmesh_proto::feed::v1::{EntryBody, FeedEntry, FeedPosition, FeedRef};
+use stockmesh_proto::finance::v1::feed_archive_service_client::FeedArchiveServiceClient;
+use stockmesh_proto::finance::v1::{ArchivedFeed, ListFeedsRequest, ReadFeedRequest, ReadFeedResponse};
+use stockmesh_service::link::FeedSink;
+use stockmesh_service::page::MAX_PAGE_SIZE;
+use stockmesh_service::status::explain;
+use stockmesh_service::{Cluster, Dialer, MAX_MESSAGE_BYTES, Security};
+use stockmesh_types::{FeedId, Reject};
+use tokio::sync::watch;
+use tonic::Status;
+use tonic::transport::Channel;
+
+use super::{ArchiveStatus, Following, Sink};
+use crate::config::Config;
+use crate::store::{ALL, Connection, cursors, decode, last_fact_ms, open_feeds, trust};
+
+/// Interval for polling the archive.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// Timeout of a request.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Reads until the desk goes down.
+pub async fn follow_archive(
+    config: Config,
+    security: Security,
+    sink: Sink,
+    following: Arc<Following>,
+    mut stopping: watch::Receiver<bool>,
+) {
+    if config.finance.is_empty() {
+        tracing::warn!("no finance is configured: facts of nodes will not arrive");
+        return;
+    }
+    let mut reading = Reading {
+        finance: Cluster::new(Dialer::new(security), config.finance, TIMEOUT),
+        sink,
+        coordinator: format!("coordinator/{}", config.group),
+        desk: format!("desk/{}", config.id),
+        resent_read: BTreeSet::new(),
+    };
+    loop {
+        let round = async {
+            let trouble = reading.round().await.err().unwrap_or_default();
+            let status = ArchiveStatus { up: trouble.is_empty(), trouble };
+            if following.note(status.clone()) && !status.up {
+                tracing::info!(error = status.trouble, "finance's archive is not read to its end: tried again");
+            }
+            tokio::time::sleep(INTERVAL).await;
+        };
+        tokio::select! {
+            () = round => {}
+            _ = stopping.wait_for(|down| *down) => return,
+        }
+    }
+}
+
+struct Reading {
+    finance: Cluster,
+    sink: Sink,
+    /// Writer and destination of the desk's own feed.
+    coordinator: String,
+    desk: String,
+    /// Feeds of the coordinator whose resent entries are all read.
+    resent_read: BTreeSet<FeedId>,
+}
+
+/// Why a feed is not read further.
+enum FeedError {
+    /// Finance or the desk's file does not answer: the round ends.
+    Down(String),
+    /// An entry was refused: the other feeds go on.
+    Refused(String),
+}
+
+fn down(reject: Reject) -> FeedError {
+    FeedError::Down(reject.to_string())
+}
+
+/// A feed in the archive, and how far the desk has read it.
+struct Progress {
+    feed: FeedId,
+    first_seq: u64,
+    last_seq: u64,
+    cursor_seq: u64,
+}
+
+fn client(channel: Channel) -> FeedArchiveServiceClient<Channel> {
+    FeedArchiveServiceClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES)
+}
+
+impl Reading {
+    /// Catches up on every feed that has new entries.
+    async fn round(&mut self) -> Result<(), String> {
+        let read = |connection: &Connection| Ok((cursors(connection)?, open_feeds(connection)?));
+        let (known, limits) = self.sink.0.run(read).await.map_err(|reject| reject.to_string())?;
+        let limits: BTreeMap<FeedId, u64> = limits.into_iter().collect();
+        let own = known.keys().filter(|feed| feed.participant == self.coordinator && feed.destination == self.desk);
+        let incarnation = own.map(|feed| feed.epoch).max().unwrap_or(1);
+        let feeds = self.feeds().await.map_err(|status| explain(&status))?;
+        let mut refused = None;
+        for ArchivedFeed { feed, head, first_seq, .. } in feeds {
+            let (Some(feed), Some(head)) = (feed, head) else { continue };
+            let feed = FeedId::from(&feed);
+            let cursor_seq = known.get(&feed).map_or(0, |cursor| cursor.seq);
+            let mut progress = Progress { feed, first_seq, last_seq: head.seq, cursor_seq };
+            let read = if progress.feed.participant.starts_with("node/") {
+                self.read(&mut progress, ALL, |_| true).await
+            } else if progress.feed.participant == self.coordinator {
+                let before_desk = limits.get(&progress.feed).copied().unwrap_or(0);
+                self.read_coordinator(&mut progress, before_desk, incarnation).await
+            } else {
+                continue;
+            };
+            match read {
+                Ok(()) => {}
+                Err(FeedError::Refused(why)) => refused = Some(why),
+                Err(FeedError::Down(why)) => return Err(why),
+            }
+        }
+        refused.map_or(Ok(()), Err)
+    }
+
+    /// Reads what the desk lacks of a feed to finance. `before_desk`: its last entry before the desk was added.
+    async fn read_coordinator(
+        &mut self,
+        progress: &mut Progress,
+        before_desk: u64,
+        incarnation: u64,
+    ) -> Result<(), FeedError> {
+        self.read(progress, before_desk, |_| true).await?;
+        // Not before the desk's own feed has left the epochs that these entries come from: it might still bring them.
+        if (2..=incarnation).contains(&progress.feed.epoch) && !self.resent_read.contains(&progress.feed) {
+            self.read(progress, ALL, |entry| decode::<EntryBody>(&entry.body).is_ok_and(|body| body.carried_seq > 0))
+                .await?;
+            if progress.cursor_seq < progress.last_seq {
+                self.resent_read.insert(progress.feed.clone());
+            }
+        }
+        if progress.feed.epoch < incarnation && progress.cursor_seq < progress.last_seq {
+            self.skip_known(progress).await?;
+            self.read(progress, ALL, |_| true).await?;
+        }
+        Ok(())
+    }
+
+    /// Moves the cursor past the entries that are older than the last fact of the desk's own feed. Time never runs backwards in a feed, so a binary
+    /// search finds them.
+    async fn skip_known(&self, progress: &mut Progress) -> Result<(), FeedError> {
+        let own = FeedId { destination: self.desk.clone(), ..progress.feed.clone() };
+        let known_ms = self.sink.0.run(move |connection| Ok(last_fact_ms(connection, &own)?)).await.map_err(down)?;
+        let Some(known_ms) = known_ms else { return Ok(()) };
+        let (mut low, mut high) = (progress.cursor_seq.max(progress.first_seq.saturating_sub(1)), progress.last_seq);
+        let mut last_older = None;
+        while low < high {
+            let middle = low.midpoint(high);
+            let entry = self.page(&progress.feed, middle, 1).await?.entries.into_iter().next();
+            match entry.filter(|entry| decode::<EntryBody>(&entry.body).is_ok_and(|body| body.time_ms < known_ms)) {
+                Some(older) => (low, last_older) = (middle + 1, Some(older)),
+                None => high = middle,
+            }
+        }
+        match last_older {
+            Some(entry) => self.start_after(progress, entry).await,
+            None => Ok(()),
+        }
+    }
+
+    async fn feeds(&self) -> Result<Vec<ArchivedFeed>, Status> {
+        let (mut feeds, mut page_token) = (Vec::new(), String::new());
+        loop {
+            let page_size = i32::try_from(MAX_PAGE_SIZE).unwrap_or(i32::MAX);
+            let request = &ListFeedsRequest { page_size, page_token, participant: String::new() };
+            let list = |channel| async move { client(channel).list_feeds(request.clone()).await };
+            let page = self.finance.call(list).await?;
+            feeds.extend(page.feeds);
+            if page.next_page_token.is_empty() {
+                return Ok(feeds);
+            }
+            page_token = page.next_page_token;
+        }
+    }
+
+    async fn page(&self, feed: &FeedId, after_seq: u64, page_size: i32) -> Result<ReadFeedResponse, FeedError> {
+        let request = &ReadFeedRequest { feed: Some(FeedRef::from(feed)), after_seq, page_size };
+        let read = |channel| async move { client(channel).read_feed(request.clone()).await };
+        self.finance.call(read).await.map_err(|status| FeedError::Down(explain(&status)))
+    }
+
+    /// Sets the cursor to an entry without applying it.
+    async fn start_after(&self, progress: &mut Progress, entry: FeedEntry) -> Result<(), FeedError> {
+        let feed = progress.feed.clone();
+        let head = Head::from_wire(&FeedPosition { seq: entry.seq, hash: entry.hash });
+        let head =
+            head.ok_or_else(|| FeedError::Refused(format!("entry {} of {feed} has no valid hash", entry.seq)))?;
+        self.sink.0.run(move |connection| Ok(trust(connection, &feed, head)?)).await.map_err(down)?;
+        progress.cursor_seq = head.seq;
+        Ok(())
+    }
+
+    /// Reads a feed up to entry `until`, or to the first entry that is not wanted.
+    async fn read(
+        &self,
+        progress: &mut Progress,
+        until: u64,
+        is_wanted: impl Fn(&FeedEntry) -> bool,
+    ) -> Result<(), FeedError> {
+        let page_size = i32::try_from(MAX_PAGE_SIZE).unwrap_or(i32::MAX);
+        while progress.cursor_seq < progress.last_seq.min(until) {
+            // Books that an earlier release began lack the first entries: what follows them is believed.
+            let begins_late = progress.cursor_seq + 1 < progress.first_seq;
+            let after_seq = if begins_late { progress.first_seq - 1 } else { progress.cursor_seq };
+            let page = self.page(&progress.feed, after_seq, page_size).await?;
+            let wanted = page.entries.into_iter().take_while(|entry| entry.seq <= until && is_wanted(entry));
+            let mut entries: Vec<FeedEntry> = wanted.collect();
+            if begins_late && !entries.is_empty() {
+                self.start_after(progress, entries.remove(0)).await?;
+            }
+            if !entries.is_empty() {
+                let applied = self.sink.apply(&progress.feed, entries).await;
+                progress.cursor_seq = applied.map_err(|reject| FeedError::Refused(reject.to_string()))?.seq;
+            }
+            if progress.cursor_seq <= after_seq {
+                break;
+            }
+        }
+        Ok(())
+    }
+}

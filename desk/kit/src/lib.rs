@@ -1,0 +1,32 @@
+//! The desk's frame: a database file, the network's facts, settings, gRPC, pages, and a standby on another machine.
+//!
+//! A feature of the desk implements [`Capability`], and works with a [`Desk`].
+//!
+//! ```text
+//!   coordinator ── Pull ──▶ feeds ─┐                       ┌─ store (SQLite; cursor and effect in one transaction)
+//!   finance's archive ─ read ─────▶┤ writer (one thread) ──┤
+//!   people, systems ── gRPC, web ──┘   capabilities        └─ readers ──▶ pages, JSON, command line
+//! ```
+//!
+//! Reading order: [`Capability`], [`Desk`], [`config`], [`store`], [`writer`], [`feeds`], [`web`], [`standby`], [`serve`].
+//! Must not know: any capability.
+
+mod capability;
+pub mod config;
+mod desk;
+pub mod feeds;
+pub mod http;
+pub mod keys;
+pub mod readers;
+pub mod serve;
+pub mod standby;
+pub mod status;
+pub mod store;
+pub mod testing;
+mod type_map;
+pub mod web;
+pub mod writer;
+
+pub use capability::{Capabilities, Capability, StartError, Work};
+pub use desk::{Authenticator, Desk};
+pub use type_map::TypeMap;

@@ -1,0 +1,111 @@
+//! Read connections. Each read runs on its own snapshot.
+
+use std::any::Any;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use stockmesh_types::{Reason, Reject};
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+
+use crate::store::{Connection, Stop, open_reader, params};
+
+/// Reads at a time; more wait.
+const READERS: usize = 8;
+
+/// A read, and its result.
+type Read = Box<dyn FnOnce(&Connection) -> Result<Found, Stop> + Send>;
+type Found = Box<dyn Any + Send>;
+
+fn failed(error: &dyn std::fmt::Display) -> Reject {
+    tracing::error!(%error, "the desk's file can't be read");
+    Reject::new(Reason::ShuttingDown, "the desk can't read its file: its log says why")
+}
+
+/// Readers of the desk's file. Cheap to clone.
+#[derive(Clone)]
+pub struct Readers {
+    path: PathBuf,
+    idle: Arc<Mutex<Vec<Connection>>>,
+    reads: Arc<Semaphore>,
+}
+
+impl Readers {
+    /// Over a file.
+    #[must_use]
+    pub fn new(path: PathBuf) -> Self {
+        Self { path, idle: Arc::default(), reads: Arc::new(Semaphore::new(READERS)) }
+    }
+
+    /// Runs a read on a thread of its own.
+    ///
+    /// # Errors
+    /// The refusal of `read`; `SHUTTING_DOWN` after a fault, which is in the log.
+    pub async fn read<T, F>(&self, read: F) -> Result<T, Reject>
+    where
+        T: Send + 'static,
+        F: FnOnce(&Connection) -> Result<T, Stop> + Send + 'static,
+    {
+        // All else is compiled once, not for each read.
+        let found = self.run(Box::new(move |connection| Ok(Box::new(read(connection)?)))).await?;
+        found.downcast().map(|found| *found).map_err(|_| failed(&"a read found something of another type"))
+    }
+
+    /// Queues a read in its own task. Otherwise a caller that stopped polling would hold the turn, blocking all other reads and its own next read.
+    async fn run(&self, read: Read) -> Result<Found, Reject> {
+        // A read that still waits ends with its caller.
+        let mut task = JoinSet::new();
+        task.spawn(self.clone().in_turn(read));
+        let ended = task.join_next().await.ok_or_else(|| failed(&"a read is gone"))?;
+        ended.map_err(|error| failed(&error))?
+    }
+
+    async fn in_turn(self, read: Read) -> Result<Found, Reject> {
+        let Self { path, idle, reads } = self;
+        let permit = reads.acquire_owned().await.map_err(|error| failed(&error))?;
+        let work = tokio::task::spawn_blocking(move || {
+            let kept = idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
+            let connection = kept.map_or_else(|| open_reader(&path), Ok)?;
+            let snapshot = |sql| connection.execute(sql, params![]);
+            snapshot("BEGIN")?;
+            let result = read(&connection);
+            snapshot("COMMIT")?;
+            idle.lock().unwrap_or_else(PoisonError::into_inner).push(connection);
+            drop(permit);
+            result
+        });
+        match work.await.map_err(|error| failed(&error))? {
+            Ok(value) => Ok(value),
+            Err(Stop::Reject(reject)) => Err(reject),
+            Err(Stop::Fault(fault)) => Err(failed(&fault)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::RwLock;
+    use std::time::Duration;
+
+    use futures::stream::FuturesUnordered;
+    use futures::{FutureExt, StreamExt};
+
+    use super::*;
+    use crate::store::Store;
+
+    #[tokio::test]
+    async fn reads_that_nobody_polls_keep_no_other_read_waiting() {
+        let dir = tempfile::tempdir().unwrap();
+        let _store = Store::open(dir.path(), "main", &[]).unwrap();
+        let (readers, gate) = (Readers::new(dir.path().to_owned()), Arc::new(RwLock::new(())));
+        let behind_gate = |gate: Arc<RwLock<()>>| readers.read(move |_: &Connection| Ok(gate.read().is_ok()));
+        let mut parked: FuturesUnordered<_> = (0..2 * READERS).map(|_| behind_gate(Arc::clone(&gate))).collect();
+        {
+            let _closed = gate.write().unwrap();
+            assert!(parked.next().now_or_never().is_none());
+        }
+        let next = tokio::time::timeout(Duration::from_secs(60), readers.read(|_| Ok(7))).await;
+        assert_eq!(next.expect("the read never gets its turn").unwrap(), 7);
+        assert_eq!(parked.count().await, 2 * READERS);
+    }
+}

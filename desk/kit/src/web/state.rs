@@ -1,0 +1,39 @@
+//! State of pages that query other services. Such a page shows its last content while a service does not answer.
+
+use std::sync::Arc;
+
+use axum::extract::FromRef;
+
+use super::locale::Locale;
+use super::stale_cache::StaleCache;
+use crate::Desk;
+
+/// State of such pages, with content `T`. Cheap to clone.
+pub struct Pages<T> {
+    /// The desk's shared resources.
+    pub desk: Arc<Desk>,
+    /// Form of numbers, money and times.
+    pub locale: Locale,
+    /// Last content.
+    pub cache: Arc<StaleCache<T>>,
+}
+
+impl<T> Pages<T> {
+    /// Creates the state, without content.
+    #[must_use]
+    pub fn new(desk: &Arc<Desk>) -> Self {
+        Self { desk: Arc::clone(desk), locale: Locale::new(&desk.config), cache: Arc::default() }
+    }
+}
+
+impl<T> Clone for Pages<T> {
+    fn clone(&self) -> Self {
+        Self { desk: Arc::clone(&self.desk), locale: self.locale.clone(), cache: Arc::clone(&self.cache) }
+    }
+}
+
+impl<T> FromRef<Pages<T>> for Arc<Desk> {
+    fn from_ref(pages: &Pages<T>) -> Self {
+        Self::clone(&pages.desk)
+    }
+}

@@ -1,0 +1,34 @@
+//! Outgoing mail: the settings, the HTML part, and delivery to a mail server or a folder.
+//!
+//! Must not know: recipients, or when a mail is due.
+
+#[cfg(test)]
+mod fake;
+pub mod html;
+mod outlet;
+mod settings;
+#[cfg(test)]
+mod tests;
+
+use kit::config::{Config, Section};
+use kit::{Capability, StartError, TypeMap};
+
+pub use outlet::{Draft, Mail, Outcome, Session};
+pub use settings::Settings;
+
+pub struct OutgoingMail;
+
+impl Capability for OutgoingMail {
+    fn name(&self) -> &'static str {
+        "mail"
+    }
+
+    fn settings(&self) -> Option<Section> {
+        Some(Section::optional("mail", Settings::check))
+    }
+
+    fn open(&self, config: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(Mail::open(config.get::<Option<Settings>>().as_ref())?);
+        Ok(())
+    }
+}

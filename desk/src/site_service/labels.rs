@@ -1,0 +1,38 @@
+//! Answers a node's request for a label: finds the parcel's recipient and its deadline, and asks the carrier.
+
+use std::sync::Arc;
+
+use kit::Desk;
+use kit::store::Connection;
+use kit::web::locale::Locale;
+use stockmesh_proto::desk::v1::{RequestLabelRequest, RequestLabelResponse};
+use stockmesh_service::clock::now_ms;
+use stockmesh_types::Reject;
+
+use crate::shipping::carrier::Gateway;
+use crate::shipping::{Question, answer, days_left};
+use crate::{customers, orders};
+
+/// A parcel's label, for its node. The order must concern that node.
+///
+/// # Errors
+/// [`stockmesh_types::Reason::CarrierRefuses`], with the carrier's words.
+pub async fn label(desk: &Arc<Desk>, request: RequestLabelRequest) -> Result<RequestLabelResponse, Reject> {
+    let own = RequestLabelResponse { own: true, ..RequestLabelResponse::default() };
+    if desk.get::<Gateway>().carrier().is_none() {
+        return Ok(own);
+    }
+    let question = Question::read(request)?;
+    let (order_id, reading) = (question.order_id.to_string(), Arc::clone(desk));
+    let read = move |connection: &Connection| {
+        let Some(customer) = orders::customer_of(connection, &order_id)? else { return Ok(None) };
+        let to = customers::recipient(connection, &reading.keys, &order_id, &customer)?;
+        Ok(Some((to, orders::facts(connection, &order_id)?)))
+    };
+    let Some((to, facts)) = desk.readers.read(read).await? else { return Ok(RequestLabelResponse::default()) };
+    // Carriers need an address. The node prints what it knows.
+    let Some(to) = to.filter(|to| to.address.is_some()) else { return Ok(own) };
+    let now = now_ms();
+    let days = days_left(&facts, &question.node, &Locale::new(&desk.config).date(now));
+    answer(&desk.writer, desk.get(), Question { to, days, ..question }, now).await
+}

@@ -1,0 +1,29 @@
+//! The desk's service for sites. A node dials the desk to fetch the names and addresses for its own orders, labels, and the badges of its staff.
+//! The node also reports its "matters": requests at the site that await a second person's approval.
+//!
+//! Names and addresses stay out of feeds, because feeds are permanent. A node deletes them in due course, and at once when the desk reports that a
+//! customer was erased.
+//! Must not know: tables.
+
+mod grpc;
+mod labels;
+
+use std::sync::Arc;
+
+use kit::{Capability, Desk};
+use stockmesh_proto::desk::v1::site_service_server::SiteServiceServer;
+use stockmesh_service::MAX_MESSAGE_BYTES;
+use tonic::service::RoutesBuilder;
+
+pub struct SiteApi;
+
+impl Capability for SiteApi {
+    fn name(&self) -> &'static str {
+        "site_service"
+    }
+
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        let service = SiteServiceServer::new(grpc::Handlers(Arc::clone(desk)));
+        routes.add_service(service.max_encoding_message_size(MAX_MESSAGE_BYTES));
+    }
+}

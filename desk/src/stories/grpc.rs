@@ -1,0 +1,132 @@
+//! gRPC methods for stories, and the code that they share with pages and JSON.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::extract::FromRef;
+use kit::Desk;
+use kit::store::Connection;
+use kit::web::locale::Locale;
+use stockmesh_desk_core::story::{Told, Track, Words, items_of, story, track};
+use stockmesh_proto::desk::v1::order_story_service_server::OrderStoryService;
+use stockmesh_proto::desk::v1::{
+    FindOrdersRequest, FindOrdersResponse, FoundOrder, GetOrderStoryRequest, GetOrderStoryResponse, OrderStory,
+};
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::page::{decode_token, encode_token, page_size};
+use stockmesh_service::status::to_status;
+use stockmesh_types::{OrderId, Reason, Reject};
+use tonic::{Request, Response, Status};
+
+use super::queries::{OrderRow, find, story_of};
+use crate::customers;
+use crate::orders::{Names, expect, facts, unknown};
+
+/// Kind of the list's page tokens.
+const LIST: &str = "desk-orders";
+
+/// The service. Cheap to clone.
+#[derive(Clone)]
+pub struct Stories {
+    /// The desk's shared resources.
+    pub desk: Arc<Desk>,
+    names: Arc<Names>,
+    /// Locale for pages and for days in a story.
+    pub locale: Locale,
+}
+
+impl FromRef<Stories> for Arc<Desk> {
+    fn from_ref(stories: &Stories) -> Self {
+        Self::clone(&stories.desk)
+    }
+}
+
+impl Stories {
+    /// Starts without item descriptions, which are fetched on demand.
+    #[must_use]
+    pub fn new(desk: &Arc<Desk>) -> Self {
+        let locale = Locale::new(&desk.config);
+        Self { desk: Arc::clone(desk), names: Arc::default(), locale }
+    }
+
+    /// Builds a story as of now.
+    fn tell(&self, facts: Vec<Told>, tracks: &[Track], items: &BTreeMap<String, String>) -> Option<OrderStory> {
+        let words = Words { items, day_of: &|time_ms| self.locale.date(time_ms) };
+        let mut told = story(facts, &words)?;
+        track(&mut told, tracks, &words, &self.locale.date(now_ms()));
+        Some(told)
+    }
+
+    /// An order's story, with live data from the coordinator.
+    ///
+    /// # Errors
+    /// `UNKNOWN_ORDER`.
+    pub async fn story(&self, order_id: &str) -> Result<OrderStory, Reject> {
+        let id = OrderId::new(order_id).map_err(|reject| reject.field("order_id"))?;
+        let wanted = id.to_string();
+        let read = move |connection: &Connection| {
+            Ok((facts(connection, &wanted)?, crate::shipping::tracks(connection, &wanted)?))
+        };
+        let (facts, tracks) = self.desk.readers.read(read).await?;
+        let items = self.names.of(&self.desk.coordinator, items_of(&facts)).await;
+        let told = self.tell(facts, &tracks, &items);
+        let mut told = told.ok_or_else(|| unknown(&id))?;
+        expect(&self.desk.coordinator, &mut told).await;
+        Ok(told)
+    }
+
+    /// Orders that match a query, the latest first.
+    ///
+    /// # Errors
+    /// `INVALID_PAGE_TOKEN`.
+    pub async fn find(&self, request: FindOrdersRequest) -> Result<FindOrdersResponse, Reject> {
+        let FindOrdersRequest { query, page_size: size, page_token } = request;
+        let size = page_size(size)?;
+        let before = decode_token::<String>(LIST, &page_token)?.map(|text| place_of(&text)).transpose()?;
+        let desk = Arc::clone(&self.desk);
+        let read = move |connection: &Connection| {
+            let mut rows = find(connection, &desk.keys, &query, before.as_ref(), size + 1)?;
+            let more = rows.len() > size;
+            rows.truncate(size);
+            let next = rows.last().filter(|_| more).map(|row| format!("{}\t{}", row.placed_ms, row.order_id));
+            let mut orders = Vec::with_capacity(rows.len());
+            for OrderRow { order_id, placed_ms, channel, customer } in rows {
+                let (items, day_of) = (BTreeMap::new(), |_| String::new());
+                let told = story_of(connection, &order_id, &Words { items: &items, day_of: &day_of })?;
+                orders.push(FoundOrder {
+                    state: told.map(|told| told.state).unwrap_or_default(),
+                    order_id,
+                    placed_time_ms: placed_ms,
+                    channel,
+                    customer_name: customers::name(connection, &desk.keys, &customer)?,
+                    customer_id: customer,
+                });
+            }
+            let next_page_token = next.map(|next| encode_token(LIST, next)).unwrap_or_default();
+            Ok(FindOrdersResponse { orders, next_page_token })
+        };
+        self.desk.readers.read(read).await
+    }
+}
+
+/// The number and the name in a page token.
+pub fn place_of(text: &str) -> Result<(i64, String), Reject> {
+    let read = text.split_once('\t').and_then(|(time, id)| Some((time.parse().ok()?, id.to_owned())));
+    read.ok_or_else(|| {
+        Reject::new(Reason::InvalidPageToken, "the page token is not one of this list").field("page_token")
+    })
+}
+
+impl OrderStoryService for Stories {
+    async fn get_order_story(
+        &self,
+        request: Request<GetOrderStoryRequest>,
+    ) -> Result<Response<GetOrderStoryResponse>, Status> {
+        let story = self.story(&request.into_inner().order_id).await.map_err(|reject| to_status(&reject))?;
+        Ok(Response::new(GetOrderStoryResponse { story: Some(story) }))
+    }
+
+    async fn find_orders(&self, request: Request<FindOrdersRequest>) -> Result<Response<FindOrdersResponse>, Status> {
+        self.find(request.into_inner()).await.map(Response::new).map_err(|reject| to_status(&reject))
+    }
+}
