@@ -14,7 +14,9 @@ use tonic::service::RoutesBuilder;
 use crate::config::{Config, Section};
 use crate::keys::Keys;
 use crate::store::{Arrived, Connection, StoreError};
+use crate::web::Search;
 use crate::web::page::Destination;
+use crate::web::request::Visitor;
 use crate::{Desk, TypeMap};
 
 /// The capabilities of a desk. The kit calls them in this order, so each stands after those that it uses.
@@ -103,6 +105,11 @@ pub trait Capability: Send + Sync {
     /// Its entries of the navigation bar.
     fn destinations(&self) -> &'static [Destination] {
         &[]
+    }
+
+    /// Its part of the one search; `None`: it has none, or not for this visitor.
+    fn search<'a>(&self, _visitor: &'a Visitor, _text: &'a str) -> Option<Search<'a>> {
+        None
     }
 
     /// Its metrics. Each scrape calls this, so it must read little.

@@ -1,6 +1,7 @@
 //! Carries out people's decisions about the books. Each decision calls a method of finance. A form that is submitted twice takes effect once.
 
-use kit::web::flash::{Flash, Tone};
+use kit::web::Tone;
+use kit::web::flash::Flash;
 use kit::web::request::Form;
 use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_desk_core::cases::nth_request;

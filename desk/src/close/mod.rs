@@ -15,6 +15,7 @@ mod texts;
 use std::sync::Arc;
 
 use axum::Router;
+use kit::web::Icon;
 use kit::web::page::Destination;
 use kit::{Capability, Desk};
 
@@ -33,6 +34,6 @@ impl Capability for Close {
     }
 
     fn destinations(&self) -> &'static [Destination] {
-        &[Destination { path: "/books", title: "Books", method: SHOW, rank: 40, search: None }]
+        &[Destination { path: "/books", title: "Books", icon: Icon::BOOKS, group: "Finance", method: SHOW, rank: 40 }]
     }
 }

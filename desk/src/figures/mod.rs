@@ -3,7 +3,6 @@
 //! Managers see their own sites, beside the figures for all sites. Finance enforces that access.
 //! Must not know: how a metric is computed.
 
-mod chart;
 mod pages;
 mod rows;
 mod texts;
@@ -11,6 +10,7 @@ mod texts;
 use std::sync::Arc;
 
 use axum::Router;
+use kit::web::Icon;
 use kit::web::page::Destination;
 use kit::{Capability, Desk};
 
@@ -29,6 +29,6 @@ impl Capability for Figures {
     }
 
     fn destinations(&self) -> &'static [Destination] {
-        &[Destination { path: "/sites", title: "Sites", method: SHOW, rank: 30, search: None }]
+        &[Destination { path: "/sites", title: "Sites", icon: Icon::SITES, group: "Finance", method: SHOW, rank: 30 }]
     }
 }

@@ -23,7 +23,6 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_service::output::Table;
 use stockmesh_types::Reject;
 
-use super::chart::chart;
 use super::rows::{Row, rows};
 use super::{SHOW, texts as say};
 
@@ -119,7 +118,7 @@ fn figure_row(pages: &Pages, row: &Row, weeks: u32) -> Markup {
                 @match here.iter().flatten().count() {
                     0 => { small { (row.missing) } }
                     1 => { small { (say::NO_TREND) } }
-                    _ => { (chart(&here, &Row::numbers(&row.all), &say::chart(&row.definition.name, weeks, &now))) }
+                    _ => { (kit::web::trend(&here, &Row::numbers(&row.all), &say::chart(&row.definition.name, weeks, &now))) }
                 }
             }
             td.number { b.figure.unknown[here.iter().all(Option::is_none)] { (now) } }

@@ -26,6 +26,7 @@ use std::sync::Arc;
 use axum::Router;
 use kit::keys::Keys;
 use kit::store::{Connection, StoreError};
+use kit::web::Icon;
 use kit::web::page::Destination;
 use kit::{Capability, Desk, Work};
 use stockmesh_desk_core::messages::Kind;
@@ -80,7 +81,14 @@ impl Capability for Messages {
     }
 
     fn destinations(&self) -> &'static [Destination] {
-        &[Destination { path: "/messages", title: "Messages", method: SHOW, rank: 50, search: None }]
+        &[Destination {
+            path: "/messages",
+            title: "Messages",
+            icon: Icon::MAIL,
+            group: "Customers",
+            method: SHOW,
+            rank: 50,
+        }]
     }
 
     fn metrics(&self, connection: &Connection) -> Result<Vec<Figure>, StoreError> {

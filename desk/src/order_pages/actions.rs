@@ -4,7 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use kit::web::flash::{Flash, Tone};
+use kit::web::Tone;
+use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::Form;
 use kit::web::service_client::{ServiceClient, ask};

@@ -14,7 +14,8 @@ use std::sync::Arc;
 
 use axum::Router;
 use kit::config::Config;
-use kit::web::page::{Destination, Search};
+use kit::web::Icon;
+use kit::web::page::Destination;
 use kit::web::stale_cache::StaleCache;
 use kit::{Capability, Desk, StartError, TypeMap};
 
@@ -24,9 +25,6 @@ use crate::orders::LiveOrder;
 pub const FIND: &str = "stockmesh.desk.v1.OrderStoryService/FindOrders";
 /// Anyone who may call this method may see a single order.
 const GET: &str = "stockmesh.desk.v1.OrderStoryService/GetOrderStory";
-
-const SEARCH: Search =
-    Search { label: "Find an order", placeholder: "Order, customer, e-mail, phone, tracking number" };
 
 pub struct OrderPages;
 
@@ -45,6 +43,6 @@ impl Capability for OrderPages {
     }
 
     fn destinations(&self) -> &'static [Destination] {
-        &[Destination { path: "/orders", title: "Orders", method: FIND, rank: 20, search: Some(SEARCH) }]
+        &[Destination { path: "/orders", title: "Orders", icon: Icon::ORDERS, group: "Sales", method: FIND, rank: 20 }]
     }
 }

@@ -29,11 +29,13 @@ mod texts;
 use std::sync::Arc;
 
 use axum::Router;
-use kit::config::Section;
+use kit::config::{Config, Section};
 use kit::store::{Arrived, Connection, StoreError};
 use kit::web::locale::Locale;
 use kit::web::page::Destination;
-use kit::{Capability, Desk, Work};
+use kit::web::request::Visitor;
+use kit::web::{Icon, Search};
+use kit::{Capability, Desk, StartError, TypeMap, Work};
 use stockmesh_pricing::Market;
 use stockmesh_proto::desk::v1::price_service_server::PriceServiceServer;
 use stockmesh_proto::desk::v1::site_price_service_server::SitePriceServiceServer;
@@ -97,6 +99,11 @@ impl Capability for Prices {
         Some(Section::new("prices", Settings::check))
     }
 
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(pages::PageState::default());
+        Ok(())
+    }
+
     fn uses(&self, _: &str, fact: &Fact) -> bool {
         holds::uses(fact)
     }
@@ -123,7 +130,18 @@ impl Capability for Prices {
         pages::routes(desk)
     }
 
+    fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
+        pages::search(visitor, text)
+    }
+
     fn destinations(&self) -> &'static [Destination] {
-        &[Destination { path: "/prices", title: "Prices", method: SHOW, rank: 60, search: None }]
+        &[Destination {
+            path: "/prices",
+            title: "Prices",
+            icon: Icon::PRICES,
+            group: "Catalogue",
+            method: SHOW,
+            rank: 60,
+        }]
     }
 }

@@ -1,116 +1,124 @@
 //! Texts of the price pages.
 
+use kit::texts;
 use kit::web::texts::count;
+use stockmesh_proto::desk::v1::Price;
 
 pub const TITLE: &str = "Prices";
+pub const ALL: &str = "All";
+pub const OFFERS: &str = "Offers";
+pub const FILTER: &str = "Filter by SKU";
+pub const EMPTY: &str = "There are no prices yet.";
 pub const ITEM: &str = "Item";
+pub const ITEMS: &str = "Items";
 pub const CHANNEL: &str = "Channel";
-pub const EVERY_CHANNEL: &str = "every channel";
 pub const DAY: &str = "Day";
-pub const SHOW: &str = "Show";
-pub const PRICE: &str = "Price";
-pub const TAXES: &str = "Taxes";
 pub const DAYS: &str = "Days";
-pub const REASON: &str = "Reason";
-pub const NOTHING: &str = "No price fits";
-pub const MORE: &str = "More";
-pub const WAITING: &str = "Wait for a second person";
-pub const APPROVE: &str = "Put into the list";
-pub const REJECT: &str = "Reject";
-pub const YOURS: &str = "You asked for it: another person decides.";
-pub const SET: &str = "Set a price";
-pub const CURRENCY: &str = "Currency";
-pub const FIRST: &str = "First day (empty: today)";
-pub const LAST: &str = "Last day (empty: none)";
-pub const BY_QUANTITY: &str = "By quantity, like 10: 8.50; 50: 7.90";
-pub const INSIDE: &str = "Taxes are in the price";
-pub const FILE: &str = "From a file";
-pub const CHOOSE: &str = "Workbook or CSV with the columns item and price";
-pub const LOOK: &str = "See what changes";
-pub const SKIP: &str = "Skip rows with problems";
-pub const SKIPPED: &str = "Skipped rows";
-pub const BAD_ROWS: &str = "Download rows with problems";
-pub const NO_FILE: &str = "Choose a file first";
-pub const WRONG_FILE: &str = "Nothing is changed: this file can't be right";
-pub const SAME: &str = "The list has these prices already";
-pub const LOST: &str = "The file is no longer here: choose it again";
-pub const NOT_SET: &str = "Nothing is changed";
-pub const CANCEL: &str = "Cancel";
-pub const ALL_PRICES: &str = "All prices";
-pub const HISTORY: &str = "History";
-pub const WITHDRAW: &str = "Withdraw";
+pub const QUANTITY: &str = "From quantity";
+pub const PRICE: &str = "Price";
+pub const NO_PRICE: &str = "No price";
+pub const FIRST_DAY: &str = "First day";
+pub const LAST_DAY: &str = "Last day";
+pub const WHY: &str = "Applies as";
+pub const OVERRIDES: &str = "Price overrides at tills";
+
 pub const BEFORE: &str = "Before";
 pub const AFTER: &str = "After";
-pub const NONE: &str = "none";
-pub const PREPARED: &str = "Preview";
-pub const OVERRIDES: &str = "Other prices at counters";
-pub const EXPORT_ALL: &str = "Export";
-/// Headings of the export.
-pub const EXPORT: [&str; 9] =
-    ["item", "channel", "currency", "from_quantity", "price", "tax_included", "tax_percent", "from", "until"];
+pub const APPROVE: &str = "Approve change";
+pub const REJECT: &str = "Reject";
+pub const REJECTED: &str = "Change rejected";
+pub const YOURS: &str = "You asked for it: another person decides.";
 
-pub fn on(day: &str) -> String {
-    format!("Prices on {day}")
+pub const IN_FORCE: &str = "Prices today";
+pub const ALL_PRICES: &str = "All prices";
+pub const DETAILS: &str = "Details";
+pub const SKU: &str = "SKU";
+pub const NAME: &str = "Name";
+pub const TAX_RATE: &str = "Tax rate";
+pub const HISTORY: &str = "History";
+pub const WITHDRAW: &str = "Withdraw";
+pub const CHANGE_ONE: &str = "Change price";
+
+pub const CHANGE: &str = "Change prices";
+pub const TERMS: &str = "Terms of all prices";
+pub const REASON: &str = "Reason";
+pub const CURRENCY: &str = "Currency";
+pub const CHANNEL_HINT: &str = "Empty: every channel.";
+pub const FIRST_DAY_HINT: &str = "Empty: today.";
+pub const LAST_DAY_HINT: &str = "Empty: until another price begins.";
+pub const INSIDE: &str = "Prices include tax";
+pub const CURRENT_PRICE: &str = "Current price";
+pub const NEW_PRICE: &str = "New price";
+pub const BREAKS: &str = "Quantity breaks";
+pub const BREAKS_LIKE: &str = "Quantity breaks, like 10: 8.50; 50: 7.90";
+pub const PICK: &str = "Add an item by SKU";
+pub const NO_LINES: &str = "add at least one item";
+
+pub const IMPORT: &str = "Import prices";
+pub const FILE: &str = "File";
+pub const FILE_HINT: &str = "A workbook or CSV file with the columns item and price.";
+pub const SKIP: &str = "Skip rows with problems";
+pub const PREVIEW: &str = "Preview changes";
+pub const BAD_ROWS: &str = "Download rows with problems";
+pub const NOTHING_YET: &str = "Nothing changes until you accept the preview.";
+pub const NO_FILE: &str = "choose a file first";
+pub const PROBLEMS: &str = "Problems";
+pub const PREVIEW_TITLE: &str = "Preview";
+pub const SKIPPED: &str = "Skipped rows";
+pub const CANCEL: &str = "Cancel";
+pub const LOST: &str = "The file is no longer here: choose it again";
+
+texts! {
+    on(day: &str) = "Prices on {day}";
+    from(quantity: i64, price: &str) = "{price} from {quantity}";
+    percent(ppm: u32) = "{}.{:04}", ppm / 10_000, ppm % 10_000;
+    rate(ppm: u32) = "{}%", f64::from(ppm) / 10_000.0;
+    last_approved(price: &str) = "last approved: {price}";
+    more(number: usize) = "and {number} more";
+    awaits_approval(number: u32) = "Change of {} awaiting approval", prices(number);
+    waits(number: u32) = "The change of {} awaits a second person's approval", prices(number);
+    change(number: u32) = "Change {}", prices(number);
+    would_change(number: u32, unchanged: u32) = "{} would change, {unchanged} stay as they are", prices(number);
+    no_break(text: &str) = "“{text:.40}” is no quantity break: write it like 10: 8.50";
+    wrong_file(name: &str) = "the file {name} has problems: correct them, and choose it again";
 }
 
-pub fn taxes(inside: bool) -> &'static str {
-    if inside { "in the price" } else { "added" }
+fn prices(number: u32) -> String {
+    count(i64::from(number), "price", "prices")
+}
+
+pub fn channel(price: &Price) -> &str {
+    if price.channel.is_empty() { "Every channel" } else { &price.channel }
+}
+
+pub fn taxes(price: &Price) -> &'static str {
+    if price.taxes_inside { "incl. tax" } else { "excl. tax" }
 }
 
 /// Amounts with the tax that customers pay on top, if any.
 pub fn with_tax(amounts: &str, inside: bool, tax_ppm: Option<u32>) -> String {
     match tax_ppm {
         _ if inside => amounts.to_owned(),
-        Some(ppm) => format!("{amounts} plus {} % tax", f64::from(ppm) / 10_000.0),
+        Some(ppm) => format!("{amounts} plus {} tax", rate(ppm)),
         None => format!("{amounts} plus tax"),
     }
-}
-
-pub fn last_approved(price: &str) -> String {
-    format!("last approved: {price}")
-}
-
-pub fn from(quantity: i64, price: &str) -> String {
-    format!("{price} from {quantity}")
 }
 
 pub fn days(from: &str, until: &str) -> String {
     if until.is_empty() { format!("from {from}") } else { format!("{from} to {until}") }
 }
 
-pub fn prices(number: u32) -> String {
-    count(i64::from(number), "price", "prices")
-}
-
-pub fn asked(by: &str, number: u32, reason: &str) -> String {
-    let reason = if reason.is_empty() { String::new() } else { format!(": {reason}") };
-    format!("{by} changes {}{reason}", prices(number))
-}
-
-pub fn more(number: u32) -> String {
-    format!("and {number} more")
-}
-
-pub fn change(number: u32) -> String {
-    format!("Change {}", prices(number))
-}
-
-pub fn would_change(number: u32, unchanged: u32) -> String {
-    format!("{} would change, {unchanged} stay as they are", prices(number))
-}
-
 pub fn changed(number: u32) -> String {
-    match number {
-        0 => SAME.to_owned(),
-        _ => format!("{} changed", prices(number)),
+    if number == 0 { "The list has these prices already".to_owned() } else { format!("{} changed", prices(number)) }
+}
+
+pub fn limit(limit_ppm: Option<u32>) -> String {
+    match limit_ppm {
+        Some(ppm) => format!("A change of more than {} needs a second person's approval.", rate(ppm)),
+        None => "Changes apply without approval.".to_owned(),
     }
 }
 
-pub fn waits(number: u32) -> String {
-    format!("{} changed by more than one person may: a second person decides", prices(number))
-}
-
-pub fn charged(site: &str, sale: &str, by: &str, agreed_by: &str) -> String {
-    let agreed = if agreed_by.is_empty() { String::new() } else { format!(", agreed by {agreed_by}") };
-    format!("{site}, {sale}, {by}{agreed}")
+pub fn people(by: &str, approver: &str) -> String {
+    if approver.is_empty() { by.to_owned() } else { format!("{by}, approved by {approver}") }
 }

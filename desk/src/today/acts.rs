@@ -2,7 +2,8 @@
 //! Each call has an id, so a form that is sent twice takes effect once.
 
 use futures::StreamExt as _;
-use kit::web::flash::{Flash, Tone, Undo};
+use kit::web::Tone;
+use kit::web::flash::{Flash, Undo};
 use kit::web::request::Form;
 use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_desk_core::cases::{Subject, nth_request};

@@ -18,6 +18,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use kit::store::{Arrived, Connection, StoreError};
+use kit::web::Icon;
 use kit::web::page::Destination;
 use kit::{Capability, Desk};
 use stockmesh_desk_core::about::about;
@@ -62,6 +63,6 @@ impl Capability for Today {
     }
 
     fn destinations(&self) -> &'static [Destination] {
-        &[Destination { path: "/today", title: "Today", method: SHOW, rank: 10, search: None }]
+        &[Destination { path: "/today", title: "Today", icon: Icon::TODAY, group: "", method: SHOW, rank: 10 }]
     }
 }

@@ -5,27 +5,20 @@ use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 
 use axum::http::Uri;
+use axum::response::Response;
 use maud::{Markup, html};
+use stockmesh_service::request::new_request_id;
 use stockmesh_types::Reject;
 
-use super::page::sentence;
-use super::request::{Visitor, query};
+use super::page::redirect;
+use super::problem::for_people;
+use super::request::Visitor;
+use super::{Tone, hidden, notice, texts};
 
 /// Maximum flashes remembered; the oldest is dropped first.
 const MOST: usize = 2_000;
 /// Query parameter that holds the request's id.
 pub const FLASH: &str = "said";
-
-/// How something ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Tone {
-    /// Success.
-    Fine,
-    /// Partial success, or waiting for someone.
-    Care,
-    /// Failure.
-    Stop,
-}
 
 /// An undo form: its target, and its hidden fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -59,7 +52,7 @@ impl Flash {
     /// It was refused.
     #[must_use]
     pub fn refused(text: impl Into<String>, reject: &Reject) -> Self {
-        Self { tone: Tone::Stop, text: text.into(), rest: sentence(&reject.message), undo: None }
+        Self { tone: Tone::Stop, text: text.into(), rest: for_people(&reject.message), undo: None }
     }
 
     /// Adds details.
@@ -72,22 +65,16 @@ impl Flash {
     #[must_use]
     pub fn strip(&self) -> Markup {
         let Self { tone, text, rest, undo } = self;
-        let (role, class, mark) = match tone {
-            Tone::Fine => ("status", "fine", "✓ "),
-            Tone::Care => ("status", "care", ""),
-            Tone::Stop => ("alert", "stop", ""),
-        };
-        html! {
-            div.said role=(role) {
-                span class=(class) { (mark) (text) } " " (rest)
-                @if let Some(Undo { action, fields }) = undo {
-                    form method="post" action=(action) {
-                        @for (name, value) in fields { input type="hidden" name=(name) value=(value); }
-                        button.quiet { "Undo" }
-                    }
+        let content = html! {
+            b { (text) @if !rest.is_empty() && !text.ends_with(['.', ':']) { "." } } " " (rest)
+            @if let Some(Undo { action, fields }) = undo {
+                form method="post" action=(action) {
+                    @for (name, value) in fields { (hidden(&[(name, value)])) }
+                    button.more { (texts::UNDO) }
                 }
             }
-        }
+        };
+        notice(*tone, content)
     }
 }
 
@@ -108,10 +95,25 @@ impl Flashes {
 
     /// The banner that a URL asks for, if the flash belongs to this person.
     #[must_use]
-    pub fn strip(&self, uri: &Uri, visitor: &Visitor) -> Markup {
-        let request = query(uri, FLASH).unwrap_or_default();
+    pub fn strip(&self, _uri: &Uri, visitor: &Visitor) -> Markup {
+        self.notice(visitor)
+    }
+
+    /// The notice that the visitor's address asks for, if the flash belongs to this person.
+    pub(super) fn notice(&self, visitor: &Visitor) -> Markup {
+        let request = visitor.query.get(FLASH);
         let flashes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let found = flashes.iter().find(|(known, by, _)| *known == request && by == visitor.name());
+        let found = flashes.iter().find(|(known, by, _)| known == request && by == visitor.name());
         html! { @if let Some((.., flash)) = found { (flash.strip()) } }
+    }
+}
+
+impl Visitor {
+    /// Ends a POST: redirects to `back`, and shows the outcome there.
+    #[must_use]
+    pub fn finish(&self, back: &str, outcome: Result<Flash, Reject>) -> Response {
+        let key = new_request_id();
+        self.desk.flashes.keep(&key, self, outcome.unwrap_or_else(|reject| Flash::refused(texts::NOT_DONE, &reject)));
+        redirect(&format!("{back}{}{FLASH}={key}", if back.contains('?') { '&' } else { '?' }))
     }
 }

@@ -86,6 +86,12 @@ fn grouped(digits: &str, group: char) -> String {
     grouped
 }
 
+impl Default for Locale {
+    fn default() -> Self {
+        Self { terms: &LOCALES[0], zone: TimeZone::UTC }
+    }
+}
+
 impl Locale {
     /// Builds the locale from the settings, which were checked when the desk started.
     #[must_use]

@@ -3,14 +3,25 @@
 //! The capabilities' routers produce every response. Each page corresponds to a method of the contract, and is open to the same callers.
 //! Must not know: the content of pages.
 
+mod chart;
+mod components;
+mod editor;
+mod export;
+mod field;
 pub mod flash;
+mod icon;
+mod list;
 pub mod locale;
 pub mod page;
 pub mod problem;
 pub mod request;
+mod search;
 pub mod service_client;
 pub mod stale_cache;
 pub mod state;
+mod table;
+#[cfg(test)]
+mod tests;
 pub mod texts;
 pub mod upload;
 
@@ -18,10 +29,24 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::routing::get;
-use stockmesh_service::web::{Headers, PARTS, PageTls, PageTlsError};
+use stockmesh_service::web::{Headers, PageTls, PageTlsError};
+use stockmesh_types::{Reason, Reject};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
+pub use self::chart::trend;
+pub use self::components::{
+    Change, Tone, action, badge, card, facts, figures, hidden, history, notice, post_form, row,
+};
+pub use self::editor::{Editor, Entries};
+pub use self::export::{ExportFormat, download, export_menu};
+pub use self::field::Field;
+pub use self::icon::Icon;
+pub use self::list::{Batch, List, ListPage, Selection};
+pub use self::page::Head;
+pub use self::problem::{Refusal, Reply};
+pub use self::search::{Hit, MAX_HITS, Search};
+pub use self::table::{Cell, Column, Table};
 use crate::Desk;
 use crate::config::Pages;
 
@@ -38,18 +63,26 @@ const HEADERS: Headers = &[
 
 /// Everything that is served.
 pub fn router(desk: &Arc<Desk>) -> Router {
-    let style = || async {
-        let day = [("content-type", "text/css; charset=utf-8"), ("cache-control", "max-age=86400")];
-        (day, [PARTS, include_str!("style.css")].concat())
+    let style = |cache| {
+        get(
+            move || async move { ([("content-type", "text/css; charset=utf-8"), ("cache-control", cache)], page::STYLE) },
+        )
     };
-    // Everyone begins on the first page that is theirs.
-    let home = |visitor: request::Visitor| async move { page::redirect(page::home(&visitor)) };
     let own = Router::new()
         .route("/", get(home))
+        .route(search::SEARCH_PATH, get(search::show))
         .with_state(Arc::clone(desk))
-        .route("/style.css", get(style))
+        .route(&page::STYLE_PATH, style("max-age=31536000, immutable"))
+        .route("/style.css", style("no-cache"))
         .fallback(problem::nothing_there);
-    desk.config.capabilities.iter().fold(own, |router, capability| router.merge(capability.pages(desk)))
+    let all = desk.config.capabilities.iter().fold(own, |router, capability| router.merge(capability.pages(desk)));
+    all.layer(axum::middleware::from_fn(problem::in_shell))
+}
+
+/// Everyone begins on the first page that is theirs.
+async fn home(visitor: request::Visitor) -> Reply {
+    let first = visitor.destinations().next().ok_or_else(|| Reject::new(Reason::NotAllowed, texts::NO_PAGES))?;
+    Ok(page::redirect(first.path))
 }
 
 /// Binds the address of pages.

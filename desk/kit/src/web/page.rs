@@ -1,39 +1,45 @@
-//! The page layout: one stylesheet, one navigation bar, and the capability's content. User text is escaped by maud.
+//! The shell around every page: top bar, navigation, heading, and the outcome of the last form. User text is escaped by maud.
+//!
+//! Must not know: the content of pages.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Markup, PreEscaped, Render, html};
+use ring::digest::{SHA256, digest};
 use stockmesh_service::access::judge;
 use stockmesh_service::output::Table;
 pub use stockmesh_service::text::sentence;
 
 use super::request::Visitor;
+use super::search::{SEARCH_PATH, searches};
+use super::{Icon, download, texts};
 use crate::Capabilities;
 
-/// An entry of the navigation bar.
+pub(super) const STYLE: &str = concat!(include_str!("office.css"), include_str!("additions.css"));
+
+/// Address of the stylesheet. It changes with the content, so browsers may cache it for good.
+pub(super) static STYLE_PATH: LazyLock<String> = LazyLock::new(|| {
+    let hash = digest(&SHA256, STYLE.as_bytes());
+    format!("/style-{:012x}.css", hash.as_ref()[..6].iter().fold(0, |all, byte| all << 8 | u64::from(*byte)))
+});
+
+/// An entry of the navigation.
 #[derive(Debug)]
 pub struct Destination {
-    /// Address of the page.
+    /// Address of the page. Pages below it belong to this entry.
     pub path: &'static str,
-    /// Text in the bar.
+    /// Text of the entry.
     pub title: &'static str,
-    /// The bar shows the entry only to visitors who may call this method: `package.Service/Method`.
+    /// Icon before the text.
+    pub icon: Icon,
+    /// Heading above neighbouring entries with the same group; may be empty.
+    pub group: &'static str,
+    /// Only visitors who may call this method see the entry: `package.Service/Method`.
     pub method: &'static str,
-    /// Position in the bar, lowest first. Visitors begin on their first entry.
+    /// Position, lowest first. Visitors begin on their first entry.
     pub rank: u16,
-    /// Makes the page the target of the bar's search field, whose text it gets as `q`.
-    pub search: Option<Search>,
-}
-
-/// Texts of the bar's search field.
-#[derive(Debug)]
-pub struct Search {
-    /// Name for screen readers.
-    pub label: &'static str,
-    /// Hint in the empty field.
-    pub placeholder: &'static str,
 }
 
 /// The destinations of all capabilities, by rank.
@@ -43,103 +49,169 @@ pub(crate) fn navigation(capabilities: Capabilities) -> Arc<[&'static Destinatio
     all.into()
 }
 
-fn allowed(visitor: &Visitor) -> impl Iterator<Item = &'static Destination> {
-    visitor.destinations.iter().copied().filter(|destination| judge(destination.method, &visitor.credentials).is_ok())
+/// The top of a page.
+#[must_use]
+pub struct Head {
+    title: String,
+    badges: Markup,
+    line: Markup,
+    actions: Markup,
 }
 
-/// The page that a person begins with. A person without any page goes to the search page, which gives the reason.
-pub(crate) fn home(visitor: &Visitor) -> &'static str {
-    let search = || visitor.destinations.iter().copied().find(|destination| destination.search.is_some());
-    allowed(visitor).next().or_else(search).map_or("/sign-in", |destination| destination.path)
+impl Head {
+    /// The title of the page and of the browser's tab. A page below a destination gets a link to it before the title.
+    pub fn new(title: impl Into<String>) -> Self {
+        Self { title: title.into(), badges: html! {}, line: html! {}, actions: html! {} }
+    }
+
+    /// Badges after the title.
+    pub fn badges(self, badges: Markup) -> Self {
+        Self { badges, ..self }
+    }
+
+    /// The line below the title, which says how things stand.
+    pub fn line(self, line: impl Render) -> Self {
+        Self { line: line.render(), ..self }
+    }
+
+    /// Buttons and menus at the right.
+    pub fn actions(self, actions: Markup) -> Self {
+        Self { actions, ..self }
+    }
 }
 
-fn document(title: &str, body: &Markup) -> Markup {
-    document_of("Stockmesh", title, body)
+impl Visitor {
+    /// A page in the shell, with the outcome of the form that led here.
+    #[must_use]
+    pub fn page(&self, head: Head, content: Markup) -> Response {
+        let Head { title, badges, line, actions } = head;
+        let parent = self.destination().filter(|destination| destination.path != self.path);
+        let main = html! {
+            div.head {
+                div {
+                    div.row {
+                        @if let Some(parent) = parent {
+                            nav.crumb aria-label=(texts::BREADCRUMB) { a href=(parent.path) { (parent.title) } (Icon::RIGHT) }
+                        }
+                        h1 { (title) } " " (badges)
+                    }
+                    @if !line.0.is_empty() { p { (line) } }
+                }
+                @if !actions.0.is_empty() { div.row { (actions) } }
+            }
+            (self.desk.flashes.notice(self))
+            (content)
+        };
+        self.shell(&title, &main)
+    }
+
+    pub(super) fn destinations(&self) -> impl Iterator<Item = &'static Destination> {
+        self.desk
+            .destinations
+            .iter()
+            .copied()
+            .filter(|destination| judge(destination.method, &self.credentials).is_ok())
+    }
+
+    /// The destination that the current page belongs to.
+    fn destination(&self) -> Option<&'static Destination> {
+        let contains =
+            |path| self.path.strip_prefix(path).is_some_and(|rest: &str| rest.is_empty() || rest.starts_with('/'));
+        self.destinations()
+            .filter(|destination| contains(destination.path))
+            .max_by_key(|destination| destination.path.len())
+    }
+
+    fn shell(&self, title: &str, main: &Markup) -> Response {
+        let destinations: Vec<&Destination> = self.destinations().collect();
+        let current = self.destination().map(|destination| destination.path);
+        let groups: Vec<&str> = searches(self, "").iter().map(|search| search.group).collect();
+        let initials: String = self.name().chars().take(2).flat_map(char::to_uppercase).collect();
+        let body = html! {
+            a.skip href="#main" { (texts::SKIP) }
+            header.top {
+                button.opener.bare.square popovertarget="side" aria-label=(texts::OPEN_MENU) { (Icon::MENU) }
+                div.brand { a href="/" { (texts::PRODUCT) } }
+                @if !groups.is_empty() {
+                    form.search role="search" action=(SEARCH_PATH) {
+                        (Icon::SEARCH)
+                        input type="search" name="q" value=[(self.path == SEARCH_PATH).then(|| self.query.get("q"))] maxlength="200"
+                            aria-label=(texts::SEARCH) placeholder=(texts::search_in(&groups));
+                    }
+                }
+                details.menu.me.last {
+                    summary {
+                        span.unseen { (texts::ACCOUNT) " " } span.name.quiet { (self.name()) }
+                        span.avatar aria-hidden="true" { (initials) } (Icon::DOWN)
+                    }
+                    div { form method="post" action="/sign-out" { button.bare { (texts::SIGN_OUT) } } }
+                }
+            }
+            nav.side id="side" popover aria-label=(texts::NAVIGATION) {
+                button.closer.bare popovertarget="side" popovertargetaction="hide" {
+                    (texts::PRODUCT) span.unseen { (texts::CLOSE_MENU) } (Icon::CROSS)
+                }
+                @for group in destinations.chunk_by(|one, next| one.group == next.group) {
+                    @let heading = Some(group[0].group).filter(|heading| !heading.is_empty());
+                    @if let Some(heading) = heading { p { (heading) } }
+                    ul aria-label=[heading] {
+                        @for Destination { path, title, icon, .. } in group {
+                            li { a href=(path) aria-current=[(Some(*path) == current).then_some("page")] { (icon) (title) } }
+                        }
+                    }
+                }
+            }
+            main id="main" { (main) }
+        };
+        document(texts::PRODUCT, title, None, &body)
+    }
 }
 
-fn document_of(place: &str, title: &str, body: &Markup) -> Markup {
-    html! {
+fn document(place: &str, title: &str, class: Option<&str>, body: &Markup) -> Response {
+    let PreEscaped(text) = html! {
         (DOCTYPE)
         html lang="en-GB" {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) " · " (place) }
-                link rel="stylesheet" href="/style.css";
+                link rel="stylesheet" href=(*STYLE_PATH);
             }
-            body.desk { (body) }
+            body class=[class] { (body) }
         }
-    }
-}
-
-fn answer(markup: Markup) -> Response {
-    let PreEscaped(text) = markup;
+    };
     ([("content-type", "text/html; charset=utf-8")], text).into_response()
 }
 
-/// A page for a signed-in visitor. `current`: its address in the bar. `query`: the visitor's search text.
+/// A page in the shell that has its own heading.
 #[must_use]
-pub fn page(visitor: &Visitor, title: &str, current: &str, query: &str, main: Markup) -> Response {
-    let search = allowed(visitor).find_map(|destination| Some((destination.path, destination.search.as_ref()?)));
-    let body = html! {
-        header.bar {
-            b.bin { "Stockmesh" }
-            nav aria-label="Pages" {
-                @for Destination { path, title, .. } in allowed(visitor) {
-                    a href=(path) aria-current=[(*path == current).then_some("page")] { (title) }
-                }
-            }
-            @if let Some((path, Search { label, placeholder })) = search {
-                form role="search" action=(path) {
-                    input type="search" name="q" value=(query) aria-label=(label) placeholder=(placeholder);
-                }
-            } @else { span.last {} }
-            form.person method="post" action="/sign-out" { span { (visitor.name()) } button { "Sign out" } }
-        }
-        main { (main) }
-    };
-    answer(document(title, &body))
+pub fn page(visitor: &Visitor, title: &str, _current: &str, _query: &str, main: Markup) -> Response {
+    visitor.shell(title, &main)
+}
+
+/// Exports a table for spreadsheets. Text that looks like a formula stays text.
+#[must_use]
+pub fn export(name: &str, table: &Table) -> Response {
+    download(name, format!("\u{feff}{}", table.csv()))
 }
 
 /// A page for a visitor who is not signed in.
 #[must_use]
 pub fn bare(title: &str, main: Markup) -> Response {
-    let body = html! {
-        header.bar { a href="/" { b.bin { "Stockmesh" } } }
-        main { (main) }
-    };
-    answer(document(title, &body))
+    let body = html! { header.top { div.brand { a href="/" { (texts::PRODUCT) } } } main { (main) } };
+    document(texts::PRODUCT, title, Some("single"), &body)
 }
 
-/// A page for the public, under a shop's name. Its URL is a secret, which the usual referrer policy, `same-origin`, keeps from other sites. A stricter policy
-/// would strip the origin from its forms, and they would be refused.
+/// A page for the public, under a shop's name. Its URL is a secret, which the usual referrer policy, `same-origin`, keeps from other sites. A
+/// stricter policy would strip the origin from its forms, and they would be refused.
 #[must_use]
 pub fn public(shop: &str, title: &str, main: Markup) -> Response {
-    let body = html! {
-        header.bar { p { b { (shop) } } }
-        main { div.sheet { (main) } }
-    };
-    ([("x-robots-tag", "noindex, nofollow")], answer(document_of(shop, title, &body))).into_response()
+    let body = html! { header.top { b { (shop) } } main { div.sheet { (main) } } };
+    ([("x-robots-tag", "noindex, nofollow")], document(shop, title, Some("single"), &body)).into_response()
 }
 
 /// Sends a browser elsewhere.
 #[must_use]
 pub fn redirect(path: &str) -> Response {
     (StatusCode::SEE_OTHER, [("location", path.to_owned())]).into_response()
-}
-
-/// Exports a table for spreadsheets. Text that looks like a formula stays text.
-#[must_use]
-pub fn export(name: &str, table: &Table) -> Response {
-    // Spreadsheets take it for another encoding without the mark.
-    download(name, format!("\u{feff}{}", table.csv()))
-}
-
-/// A CSV text as a file to save.
-pub fn download(name: &str, csv: String) -> Response {
-    let headers = [
-        ("content-type", "text/csv; charset=utf-8".to_owned()),
-        ("content-disposition", format!("attachment; filename=\"{name}.csv\"")),
-    ];
-    (headers, csv).into_response()
 }

@@ -1,14 +1,76 @@
 //! Refusals over HTTP: a page for people, `application/problem+json` (RFC 9457) with reason and field for programs.
 
+use std::sync::{Arc, OnceLock};
+
 use axum::extract::Request;
 use axum::http::{HeaderValue, StatusCode, header};
+use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use maud::html;
 use stockmesh_service::web::problem::{PROBLEM, details, passes, status_of};
 use stockmesh_types::text::abridged;
 use stockmesh_types::{Reason, Reject};
 
-use super::page::{bare, sentence};
+use super::page::{Head, bare, sentence};
+use super::request::Visitor;
+use super::texts;
+
+/// The result of a page's handler. `?` turns a [`Reject`] into its page.
+pub type Reply = Result<Response, Refusal>;
+
+/// The response to a refused request.
+pub struct Refusal(Box<Response>);
+
+impl From<Reject> for Refusal {
+    fn from(reject: Reject) -> Self {
+        refuse(Wants::Page, &reject).into()
+    }
+}
+
+impl From<Response> for Refusal {
+    fn from(response: Response) -> Self {
+        Self(Box::new(response))
+    }
+}
+
+impl IntoResponse for Refusal {
+    fn into_response(self) -> Response {
+        *self.0
+    }
+}
+
+/// Receives the visitor of a page once that is known.
+pub(super) type VisitorSlot = Arc<OnceLock<Visitor>>;
+
+/// Marks a refusal's page, with its heading.
+#[derive(Clone)]
+struct RefusalHeading(String);
+
+/// A refusal's message as a sentence, without the names of gRPC methods.
+#[must_use]
+pub fn for_people(message: &str) -> String {
+    let is_method = |word: &str| word.trim_start_matches('/').starts_with("stockmesh.") && word.contains("Service/");
+    let words: Vec<&str> = message.split(' ').map(|word| if is_method(word) { "this" } else { word }).collect();
+    let text = sentence(&abridged(&words.join(" ")));
+    if text.is_empty() || text.ends_with(['.', '?', '!']) { text } else { text + "." }
+}
+
+/// Shows a refusal within the shell if the visitor is signed in, so that navigation and search stay at hand.
+pub(super) async fn in_shell(mut request: Request, next: Next) -> Response {
+    let slot = VisitorSlot::default();
+    request.extensions_mut().insert(Arc::clone(&slot));
+    let response = next.run(request).await;
+    match (response.extensions().get(), slot.get()) {
+        (Some(RefusalHeading(heading)), Some(visitor)) => {
+            (response.status(), visitor.page(Head::new(heading), way_home())).into_response()
+        }
+        _ => response,
+    }
+}
+
+fn way_home() -> maud::Markup {
+    html! { p { a href="/" { (texts::HOME) } } }
+}
 
 /// Format of a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,11 +95,9 @@ pub fn refuse(wants: Wants, reject: &Reject) -> Response {
     let status = status_of(reject.reason);
     match wants {
         Wants::Page => {
-            let shown = html! {
-                h1 { (sentence(&abridged(&reject.message))) }
-                p { a href="/" { "To your first page" } }
-            };
-            (status, bare("Refused", shown)).into_response()
+            let heading = for_people(&reject.message).trim_end_matches('.').to_owned();
+            let page = bare(texts::REFUSED, html! { h1 { (heading) } (way_home()) });
+            (status, axum::Extension(RefusalHeading(heading)), page).into_response()
         }
         Wants::Json => problem(status, reject.reason.code(), &reject.message, &reject.field),
     }

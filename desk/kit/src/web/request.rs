@@ -13,8 +13,10 @@ use stockmesh_service::web::Peer;
 pub use stockmesh_service::web::forms::{cookie, decoded, encoded, is_ours, pairs};
 use stockmesh_types::{Reason, Reject, RequestId};
 
-use super::page::{Destination, redirect};
-use super::problem::{Wants, refuse};
+use super::locale::Locale;
+use super::page::redirect;
+use super::problem::{VisitorSlot, Wants, refuse};
+use super::service_client::ServiceClient;
 use crate::Desk;
 
 /// Name of the cookie that the browser of a person keeps.
@@ -26,6 +28,14 @@ const MAX_FORM: usize = 64 * 1024;
 #[must_use]
 pub fn query(uri: &Uri, name: &str) -> Option<String> {
     pairs(uri.query().unwrap_or_default()).find(|(known, _)| known == name).map(|(_, value)| value)
+}
+
+/// A path with its query. Parameters with empty values are left out.
+#[must_use]
+pub fn address(path: &str, parameters: &[(&str, &str)]) -> String {
+    let set = parameters.iter().filter(|(_, value)| !value.is_empty());
+    let query: Vec<String> = set.map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect();
+    if query.is_empty() { path.to_owned() } else { format!("{path}?{}", query.join("&")) }
 }
 
 /// The token of a session.
@@ -46,7 +56,8 @@ impl<S: Sync> FromRequestParts<S> for From {
 }
 
 /// Fields of a form that a page of this desk sent.
-pub struct Form(Vec<(String, String)>);
+#[derive(Clone, Default)]
+pub struct Form(pub(super) Vec<(String, String)>);
 
 impl Form {
     /// Fields of a URL's query.
@@ -107,8 +118,14 @@ pub struct Visitor {
     pub credentials: Credentials,
     /// Format of the responses to the visitor.
     pub wants: Wants,
-    /// The whole navigation bar, also the entries that the visitor may not see.
-    pub(crate) destinations: Arc<[&'static Destination]>,
+    /// The desk that the request came to.
+    pub desk: Arc<Desk>,
+    /// Form of numbers, money and times.
+    pub locale: Locale,
+    /// Path of the request, without its query.
+    pub path: String,
+    /// Query of the request.
+    pub query: Form,
 }
 
 impl Visitor {
@@ -119,6 +136,12 @@ impl Visitor {
     #[expect(clippy::result_large_err, reason = "pages return the answer as it is")]
     pub fn may(&self, method: &str) -> Result<(), Response> {
         judge(method, &self.credentials).map(|_| ()).map_err(|reject| refuse(self.wants, &reject))
+    }
+
+    /// Calls other services in the visitor's name, and tells their rights.
+    #[must_use]
+    pub fn client(&self) -> ServiceClient {
+        ServiceClient::new(&self.desk, self)
     }
 
     /// Name.
@@ -142,7 +165,15 @@ where
             Ok(from) => from,
             Err(never) => match never {},
         };
-        let visitor = |credentials| Self { credentials, wants, destinations: Arc::clone(&desk.destinations) };
+        let visitor = |credentials| {
+            let (path, query) = (parts.uri.path().to_owned(), Form::of(&parts.uri));
+            let visitor =
+                Self { credentials, wants, desk: Arc::clone(&desk), locale: Locale::new(&desk.config), path, query };
+            if let (Wants::Page, Some(slot)) = (wants, parts.extensions.get::<VisitorSlot>()) {
+                slot.get_or_init(|| visitor.clone());
+            }
+            visitor
+        };
         let bearer = parts.headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok());
         if let Some(key) = bearer.and_then(|value| value.strip_prefix("Bearer ")) {
             let credentials = desk.authenticator().of_key(&desk, key.trim(), from).await.map_err(refused)?;

@@ -10,6 +10,7 @@ use stockmesh_types::Reject;
 
 use super::locale::{Locale, length};
 use super::service_client::is_down;
+use super::{Tone, notice, texts};
 
 /// Maximum cached pages. Beyond that, the oldest is dropped.
 const MOST: usize = 500;
@@ -62,10 +63,8 @@ impl<T> Cached<T> {
     pub fn strip(&self, locale: &Locale, who: &str) -> Markup {
         html! {
             @if let Some(as_of_ms) = self.as_of_ms {
-                p.said role="status" {
-                    span.care { "As of " (locale.clock(as_of_ms)) ", " (length(now_ms() - as_of_ms)) " ago" }
-                    " " (who) " does not answer: you can read, not change. Sites work on."
-                }
+                @let age = texts::as_of(&locale.clock(as_of_ms), &length(now_ms() - as_of_ms));
+                (notice(Tone::Care, html! { b { (age) } " " (texts::does_not_answer(who)) }))
             }
         }
     }

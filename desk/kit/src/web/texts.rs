@@ -1,7 +1,102 @@
-//! Helpers for the texts of pages, which are English. Each capability has its texts in a module `texts`; numbers, money and times come from
-//! [`super::locale`].
+//! The kit's own texts, and helpers for those of capabilities. Each capability has a module `texts`, so the compiler finds a missing or unused
+//! text. Texts are English; numbers, money and times come from [`super::locale`].
 //!
 //! A text that describes the effect of an action is a function, with the effect as its argument. Pages escape text that users entered.
+
+use stockmesh_types::{Reason, Reject};
+
+/// Declares texts with arguments, one a line. The compiler checks each like a `format!`.
+///
+/// ```text
+/// texts! {
+///     on(day: &str) = "Prices on {day}";
+///     change(number: u32) = "Change {}", prices(number);
+/// }
+/// ```
+#[macro_export]
+macro_rules! texts {
+    ($($(#[$doc:meta])* $name:ident($($argument:ident: $type:ty),*) = $text:literal $(, $value:expr)*;)+) => {
+        $($(#[$doc])* pub(crate) fn $name($($argument: $type),*) -> String { format!($text $(, $value)*) })+
+    };
+}
+
+pub(super) const PRODUCT: &str = "Stockmesh";
+pub(super) const SKIP: &str = "Skip to content";
+pub(super) const OPEN_MENU: &str = "Open menu";
+pub(super) const CLOSE_MENU: &str = ": close menu";
+pub(super) const NAVIGATION: &str = "Main";
+pub(super) const BREADCRUMB: &str = "Breadcrumb";
+pub(super) const ACCOUNT: &str = "Account";
+pub(super) const SIGN_OUT: &str = "Sign out";
+pub(super) const SEARCH: &str = "Search";
+pub(super) const SEARCH_HINT: &str =
+    "Check the spelling, or try a number, a name, an e-mail address or a phone number.";
+pub(super) const REFUSED: &str = "Refused";
+pub(super) const HOME: &str = "Go to your start page";
+pub(super) const NO_PAGES: &str = "none of your roles has a page here";
+pub(super) const NOT_DONE: &str = "Not done";
+pub(super) const UNDO: &str = "Undo";
+
+pub(super) const VIEW: &str = "View";
+pub(super) const VIEWS: &str = "Views";
+pub(super) const ANY: &str = "Any";
+pub(super) const ADD_FILTER: &str = "Add filter";
+pub(super) const APPLY_FILTERS: &str = "Apply filters";
+pub(super) const CLEAR_ALL: &str = "Clear all";
+pub(super) const CLEAR_FILTERS: &str = "Clear filters";
+pub(super) const NO_MATCH: &str = "Nothing matches these filters.";
+pub(super) const EMPTY_VIEW: &str = "Nothing is in this view.";
+pub(super) const SHOW_ALL: &str = "Show all";
+pub(super) const SORT: &str = "Sort";
+pub(super) const PAGES: &str = "Pages";
+pub(super) const FIRST_PAGE: &str = "First page";
+pub(super) const PREVIOUS_PAGE: &str = "Previous page";
+pub(super) const NEXT_PAGE: &str = "Next page";
+pub(super) const OTHER_PAGE: &str = "this page belongs to another list or order: open the list again";
+pub(super) const EXPORT: &str = "Export";
+pub(super) const CSV: &str = "CSV";
+pub(super) const WORKBOOK: &str = "Excel workbook";
+pub(super) const EXPORT_FAILED: &str = "the file can't be written: the desk's log says why";
+
+pub(super) const OPTIONAL: &str = "optional";
+pub(super) const UPDATE: &str = "Update";
+pub(super) const FIND: &str = "Find";
+pub(super) const ADD: &str = "Add";
+pub(super) const NOT_SAVED: &str = "Not saved.";
+pub(super) const ENTRIES_KEPT: &str = "Your entries are kept.";
+
+texts! {
+    search_in(groups: &[&str]) = "Search {}", groups.join(", ").to_lowercase();
+    results(text: &str) = "Results for {}", quoted(text);
+    nothing_found(text: &str) = "Nothing found for {}", quoted(text);
+    not_searched(group: &str) = "{group} were not searched.";
+    as_of(clock: &str, age: &str) = "As of {clock}, {age} ago.";
+    does_not_answer(service: &str) = "{service} does not answer: you can read, not change. Sites work on.";
+    quoted(text: &str) = "“{text}”";
+    rows_shown(rows: usize) = "{rows} on this page";
+    remove_filter(label: &str) = "Remove filter: {label}";
+    of(label: &str, line: &str) = "{label} of {line}";
+    remove(line: &str) = "Remove {line}";
+    too_many_lines(limit: usize) = "a form has at most {limit} lines";
+    missing(label: &str) = "{label} is missing";
+    too_long(label: &str, limit: usize) = "{label} has more than {limit} characters";
+    not_a_date(label: &str) = "{label} must be a date, written like 2026-12-31";
+}
+
+pub(super) fn not_a_number(label: &str, min: i64, max: i64) -> String {
+    let range = if max == i64::MAX { format!("of at least {min}") } else { format!("from {min} to {max}") };
+    format!("{label} must be a whole number {range}")
+}
+
+pub(super) fn not_one_of(label: &str, value: &str, allowed: &[&str]) -> Reject {
+    let value: String = value.chars().take(40).collect();
+    Reject::new(Reason::InvalidValue, format!("{label} {} is none of {}", quoted(&value), allowed.join(", ")))
+}
+
+pub(super) fn too_many_rows() -> Reject {
+    let limit = super::export::MAX_ROWS / 1_000;
+    Reject::new(Reason::TooManyLines, format!("an export has at most {limit},000 rows: narrow the list with a filter"))
+}
 
 /// `1 unit`, `3 units`.
 #[must_use]

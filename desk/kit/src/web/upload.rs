@@ -13,7 +13,7 @@ use stockmesh_types::{Reason, Reject};
 use tokio::sync::{Semaphore, oneshot};
 
 use super::problem::{Wants, refuse};
-use super::request::is_ours;
+use super::request::{Form, is_ours};
 
 /// Maximum size of a form with its file, bytes.
 const MAX_BYTES: usize = 32 * 1024 * 1024;
@@ -41,25 +41,21 @@ pub struct Upload {
     pub file: Vec<u8>,
     /// Name of the file.
     pub name: String,
-    fields: Vec<(String, String)>,
+    /// The other fields.
+    pub form: Form,
 }
 
 impl Upload {
-    /// A field; empty when it was not sent.
-    pub fn get(&self, name: &str) -> &str {
-        self.fields.iter().rev().find(|(known, _)| known == name).map_or("", |(_, value)| value)
-    }
-
     async fn read(content_type: &str, body: Bytes) -> multer::Result<Self> {
         let body = futures::stream::iter([Ok::<_, Infallible>(body)]);
         let mut parts = multer::Multipart::new(body, multer::parse_boundary(content_type)?);
-        let mut upload = Self { file: Vec::new(), name: String::new(), fields: Vec::new() };
+        let mut upload = Self { file: Vec::new(), name: String::new(), form: Form::default() };
         while let Some(part) = parts.next_field().await? {
             let (field, file_name) = (part.name().unwrap_or_default().to_owned(), part.file_name().map(str::to_owned));
             let content = part.bytes().await?;
             match file_name {
                 Some(name) => (upload.name, upload.file) = (name, content.into()),
-                None => upload.fields.push((field, String::from_utf8_lossy(&content).into_owned())),
+                None => upload.form.0.push((field, String::from_utf8_lossy(&content).into_owned())),
             }
         }
         Ok(upload)
@@ -103,7 +99,10 @@ mod tests {
     #[tokio::test]
     async fn a_file_comes_through_byte_by_byte() {
         let upload = post("same-origin", BODY).await.unwrap();
-        assert_eq!((upload.get("reason"), upload.get("other"), upload.name.as_str()), ("new year", "", "a; b.csv"));
+        assert_eq!(
+            (upload.form.get("reason"), upload.form.get("other"), upload.name.as_str()),
+            ("new year", "", "a; b.csv")
+        );
         assert_eq!(upload.file, b"item,price\r\nMUG,1\xff\r\n");
     }
 

@@ -1,0 +1,139 @@
+//! Forms keep their entries and mark refusals; tables and exports keep text as text.
+
+use maud::html;
+use stockmesh_types::{Reason, Reject};
+
+use super::locale::Locale;
+use super::problem::for_people;
+use super::request::Form;
+use super::{Cell, Column, Editor, Entries, ExportFormat, Field, Table};
+
+const CHANNEL: Field = Field::text("channel", "Channel");
+const ITEM: Field = Field::hidden("item");
+const PRICE: Field = Field::money("price", "Price").path("steps");
+const SENT: &str = "request=R-1&channel=web&prices[0].item=A&prices[0].price=1.50&prices[1].item=B&prices[1].price=%3Cx\
+                    &prices[10].item=C&prices[10].price=3";
+
+fn submit(button: &str) -> Editor {
+    let form = Form::of(&format!("/?{SENT}&{button}").parse().unwrap());
+    Editor::submitted(&Locale::default(), &form).with_lines("prices", &ITEM)
+}
+
+fn render(editor: &Editor) -> String {
+    let lines = Table::<Entries>::new()
+        .column("Item", |line| Cell::text(line.get(&ITEM)))
+        .column("Price", |line| line.cell(&PRICE));
+    editor.form("/", html! { (editor.field(&CHANNEL)) (editor.lines_table(lines)) }).into_string()
+}
+
+/// The tag that the notice links to.
+fn marked(page: &str) -> Option<&str> {
+    let id = page.split_once("href=\"#")?.1.split('"').next()?;
+    page.split('<').find(|tag| tag.contains(&format!(" id=\"{id}\"")))
+}
+
+#[test]
+fn adding_and_removing_lines_keeps_all_entries_and_saves_nothing() {
+    for (button, expected) in [
+        ("do=update", &[("A", "1.50"), ("B", "<x"), ("C", "3")][..]),
+        ("remove=1", &[("A", "1.50"), ("C", "3")]),
+        ("add=D", &[("A", "1.50"), ("B", "<x"), ("C", "3"), ("D", "")]),
+    ] {
+        let editor = submit(button);
+        let lines: Vec<_> = editor.lines().iter().map(|line| (line.get(&ITEM), line.get(&PRICE))).collect();
+        assert_eq!((&lines[..], editor.get(&CHANNEL), editor.is_saved()), (expected, "web", false));
+    }
+    assert!(submit("do=save").is_saved());
+}
+
+#[test]
+fn enter_neither_saves_nor_removes() {
+    let page = render(&submit("do=update"));
+    assert!(page.split_once("<button").unwrap().1.split('>').next().unwrap().contains("value=\"update\""), "{page}");
+}
+
+#[test]
+fn a_form_of_too_many_lines_is_not_saved() {
+    let lines: String = (20..300).map(|at| format!("prices[{at}].item=X&")).collect();
+    let editor = submit(&format!("{lines}do=save"));
+    assert!(!editor.is_saved() && render(&editor).contains("at most 200 lines"));
+}
+
+#[test]
+fn a_refusal_links_to_its_field_and_keeps_the_entries() {
+    for (path, tag) in [
+        ("prices[2].steps[0].each_minor", Some("name=\"prices[2].price\"")),
+        ("prices[1].channel", Some("name=\"channel\"")),
+        ("prices[1].item", Some("class=\"error\"")),
+        ("channels", None),
+    ] {
+        let editor = submit("do=save");
+        editor.refuse(Reject::new(Reason::InvalidValue, "it is wrong").field(path));
+        let page = render(&editor);
+        assert_eq!(
+            marked(&page).map(|found| found.contains(tag.unwrap_or_default())),
+            tag.map(|_| true),
+            "{path}: {page}"
+        );
+        assert_eq!(
+            (page.matches("notice stop").count(), page.matches("class=\"error\"").count()),
+            (1, usize::from(tag.is_some()))
+        );
+        assert!(["\"web\"", "\"1.50\"", "\"&lt;x\""].iter().all(|value| page.contains(value)), "{page}");
+    }
+    let editor = submit("do=save");
+    assert_eq!(editor.lines()[0].money(&PRICE, "GBP"), Ok(150));
+    assert_eq!(editor.lines()[1].money(&PRICE, "GBP").unwrap_err().field, "prices[1].price");
+}
+
+#[test]
+fn only_a_request_without_an_answer_keeps_its_id() {
+    for (reason, is_kept) in [(Reason::NoAnswer, true), (Reason::RequestIdReused, false)] {
+        let editor = submit("do=save");
+        editor.refuse(Reject::new(reason, ""));
+        assert_eq!(render(&editor).contains("\"R-1\""), is_kept);
+    }
+}
+
+#[test]
+fn people_never_read_the_name_of_a_method() {
+    let message = "user/dana has planner; stockmesh.desk.v1.PriceService/ListPrices takes controller";
+    assert_eq!(for_people(message), "User/dana has planner; this takes controller.");
+}
+
+fn table() -> Table<'static, (&'static str, i64)> {
+    Table::<(&str, i64)>::new()
+        .column(Column::new("Name", "name"), |(name, _)| Cell::text(*name).link("/x"))
+        .column("Amount", |(_, minor)| Cell::money(*minor, "GBP"))
+        .column(Column::page_only("Action"), |_| Cell::markup(html! { button {} }))
+        .column(Column::export_only("day"), |_| Cell::day("2026-12-11"))
+}
+
+const ROWS: [(&str, i64); 2] = [("=1+1", -123_450), ("<b>, \"x\"", 5)];
+
+async fn export(format: ExportFormat) -> Vec<u8> {
+    let response = table().export(&Locale::default(), format, "a \"b\"", &ROWS).await.ok().unwrap();
+    assert!(response.headers()["content-disposition"].to_str().unwrap().contains("\"a--b-."));
+    axum::body::to_bytes(response.into_body(), usize::MAX).await.unwrap().into()
+}
+
+#[tokio::test]
+async fn one_declaration_gives_page_and_csv() {
+    let page = table().render(&Locale::default(), &ROWS).into_string();
+    assert!(
+        page.contains("class=\"number \" data-label=\"Amount\">−£1,234.50<") && page.contains("&lt;b&gt;"),
+        "{page}"
+    );
+    assert!(!page.contains("Dec"), "{page}");
+    let csv = "\u{feff}name,Amount,day\r\n'=1+1,-1234.50,2026-12-11\r\n\"<b>, \"\"x\"\"\",0.05,2026-12-11\r\n";
+    assert_eq!(String::from_utf8(export(ExportFormat::Csv).await).unwrap(), csv);
+}
+
+#[tokio::test]
+async fn a_workbook_has_numbers_and_days_but_no_formulas() {
+    let mut archive = zip::ZipArchive::new(std::io::Cursor::new(export(ExportFormat::Workbook).await)).unwrap();
+    let sheet = std::io::read_to_string(archive.by_name("xl/worksheets/sheet1.xml").unwrap()).unwrap();
+    let december_11 = "<v>46367</v>";
+    assert!(["<t>=1+1</t>", "<v>-1234.5</v>", december_11].iter().all(|cell| sheet.contains(cell)), "{sheet}");
+    assert!(!sheet.contains("<f>"), "{sheet}");
+}

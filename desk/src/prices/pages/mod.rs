@@ -1,0 +1,211 @@
+//! Pages of the price list: prices in force on a day, one item with its history, changes by form or file, and their approval.
+
+mod form;
+mod item;
+mod list;
+mod upload;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, Mutex};
+
+use axum::Router;
+use axum::routing::{get, post};
+use kit::Desk;
+use kit::store::Connection;
+use kit::web::flash::Flash;
+use kit::web::locale::Locale;
+use kit::web::request::{Form, Visitor, address};
+use kit::web::{Cell, Change, Editor, Hit, MAX_HITS, Reply, Search, Table, Tone, post_form};
+use maud::{Markup, html};
+use stockmesh_proto::desk::v1::{
+    ChangePricesRequest, Price, PriceChange, PriceChangeState, PriceDifference, PriceStep,
+};
+use stockmesh_service::clock::now_ms;
+use stockmesh_types::{Principal, Reason, Reject, is_person};
+
+use super::{SHOW, change, grpc, tables, texts as say};
+use crate::orders::Names;
+
+/// Method that the forms call.
+const CHANGE: &str = "stockmesh.desk.v1.PriceService/ChangePrices";
+/// Maximum pending changes shown.
+const WAITING: usize = 20;
+/// Differences of a change that the page shows.
+const DIFFERENCES: usize = 8;
+
+/// State that the pages keep between requests.
+#[derive(Default)]
+pub struct PageState {
+    names: Names,
+    /// Previewed files, each with the person who sent it.
+    drafts: Mutex<VecDeque<(String, ChangePricesRequest)>>,
+}
+
+pub fn routes(desk: &Arc<Desk>) -> Router {
+    Router::new()
+        .route("/prices", get(list::show))
+        .route("/prices/item", get(item::show))
+        .route(form::ADDRESS, get(form::show).post(form::submit))
+        .route(upload::ADDRESS, get(upload::show).post(upload::preview))
+        .route("/prices/act", post(act))
+        .with_state(Arc::clone(desk))
+}
+
+/// Finds priced items by a part of their SKU.
+pub fn search<'a>(visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
+    let hits = Box::pin(async move { Ok(hits(visitor, priced_items(visitor, text).await?).await) });
+    visitor.may(SHOW).is_ok().then(|| Search { group: say::ITEMS, all: address("/prices", &[("q", text)]), hits })
+}
+
+async fn priced_items(visitor: &Visitor, text: &str) -> Result<Vec<String>, Reject> {
+    let text = text.to_owned();
+    visitor
+        .desk
+        .readers
+        .read(move |connection: &Connection| Ok(tables::items(connection, &text, "", MAX_HITS + 1)?))
+        .await
+}
+
+async fn hits(visitor: &Visitor, items: Vec<String>) -> Vec<Hit> {
+    let mut names = names(visitor, items.iter().map(String::as_str).collect()).await;
+    let hit = |item: String| Hit {
+        note: names.remove(&item).unwrap_or_default(),
+        href: item_address(&item),
+        title: item.clone(),
+        key: item,
+    };
+    items.into_iter().map(hit).collect()
+}
+
+/// Descriptions of items, as far as the catalog gives them in time.
+async fn names(visitor: &Visitor, items: Vec<&str>) -> BTreeMap<String, String> {
+    visitor
+        .desk
+        .get::<PageState>()
+        .names
+        .of(&visitor.desk.coordinator, items.into_iter().map(str::to_owned).collect())
+        .await
+}
+
+fn item_address(item: &str) -> String {
+    address("/prices/item", &[("item", item)])
+}
+
+/// A principal as people know it.
+fn person(text: &str) -> String {
+    let known = Principal::parse(text);
+    known.map_or_else(String::new, |known| if is_person(&known) { known.id } else { known.to_string() })
+}
+
+/// Amounts of a price, by quantity.
+fn amounts(locale: &Locale, price: &Price) -> String {
+    let amount = |step: &PriceStep| match step.from_quantity {
+        1 => locale.money(step.each_minor, &price.currency_code),
+        quantity => say::from(quantity, &locale.money(step.each_minor, &price.currency_code)),
+    };
+    price.steps.iter().map(amount).collect::<Vec<_>>().join(", ")
+}
+
+fn days(locale: &Locale, price: &Price) -> String {
+    say::days(&locale.day(&price.from_date), &locale.day(&price.until_date))
+}
+
+/// The first prices of a change, before and after.
+fn differences(locale: &Locale, change: &PriceChange) -> Markup {
+    let taxed = |price: &Price| say::with_tax(&amounts(locale, price), price.taxes_inside, price.tax_ppm);
+    let shown = |price: &Option<Price>| price.as_ref().map_or_else(|| say::NO_PRICE.to_owned(), taxed);
+    let terms = |one: &PriceDifference| one.after.clone().or_else(|| one.before.clone()).unwrap_or_default();
+    let table = Table::<PriceDifference>::new()
+        .column(say::ITEM, |one| {
+            Cell::text(terms(one).item).link(item_address(&terms(one).item)).note(terms(one).channel)
+        })
+        .column(say::BEFORE, |one| {
+            let approved = one.approved.as_ref().map(|price| say::last_approved(&taxed(price)));
+            let before = html! { @if one.before.is_some() { del { (shown(&one.before)) } } @else { (say::NO_PRICE) } };
+            Cell::markup(before).note(approved.unwrap_or_default())
+        })
+        .column(say::AFTER, |one| Cell::markup(html! { ins { (shown(&one.after)) } }))
+        .column(say::DAYS, |one| Cell::text(days(locale, &terms(one))));
+    let first = &change.differences[..change.differences.len().min(DIFFERENCES)];
+    let left = (change.differing as usize).saturating_sub(first.len());
+    html! { (table.render(locale, first)) @if left > 0 { p { (say::more(left)) } } }
+}
+
+/// Changes that wait for a second person: those of one item, or all if `item` is empty.
+async fn waiting(visitor: &Visitor, item: &str) -> Result<Markup, Reject> {
+    let mut changes = grpc::waiting(&visitor.desk, WAITING).await?;
+    let has_item = |one: &PriceDifference| one.before.iter().chain(&one.after).any(|price| price.item == item);
+    changes.retain(|change| item.is_empty() || change.differences.iter().any(has_item));
+    let client = visitor.client();
+    let is_own = |change: &PriceChange| Principal::parse(&change.by).is_some_and(|first| !client.is_second_to(&first));
+    let main = changes.iter().position(|change| !is_own(change));
+    Ok(html! {
+        @for (at, change) in changes.iter().enumerate() {
+            (Change {
+                title: &say::awaits_approval(change.differing),
+                by: html! { (person(&change.by)) ", " (visitor.locale.since(change.time_ms, now_ms())) },
+                differences: differences(&visitor.locale, change),
+                reason: &change.reason,
+                actions: html! {
+                    @if is_own(change) { span.quiet { (say::YOURS) } } @else if client.may(CHANGE) {
+                        (post_form("/prices/act", &[("change", &change.change_id), ("item", item)], html! {
+                            button name="do" value="reject" { (say::REJECT) }
+                            button.main[main == Some(at)] name="do" value="approve" { (say::APPROVE) }
+                        }))
+                    }
+                },
+            })
+        }
+    })
+}
+
+/// Default currency of forms: the list's currency, or the country's while the list is empty.
+async fn currency(visitor: &Visitor) -> Result<String, Reject> {
+    let last = visitor.desk.readers.read(|connection| Ok(tables::last_currency(connection)?)).await?;
+    Ok(last.unwrap_or_else(|| visitor.locale.currency().to_owned()))
+}
+
+fn flash(change: &PriceChange) -> Flash {
+    match change.state() {
+        PriceChangeState::Waiting => Flash { tone: Tone::Care, ..Flash::done(say::waits(change.differing)) },
+        PriceChangeState::Rejected => Flash::done(say::REJECTED),
+        _ => Flash::done(say::changed(change.differing)),
+    }
+}
+
+async fn apply(visitor: &Visitor, request: ChangePricesRequest) -> Result<Flash, Reject> {
+    Ok(flash(&change::change(&visitor.desk, &visitor.credentials, request).await?.change.unwrap_or_default()))
+}
+
+async fn act(visitor: Visitor, form: Form) -> Reply {
+    visitor.may(CHANGE)?;
+    let field = |name: &str| form.get(name).to_owned();
+    let request = ChangePricesRequest { request_id: form.request()?, reason: field("reason"), ..Default::default() };
+    let outcome = async {
+        let request = match form.get("do") {
+            verb @ ("approve" | "reject") => {
+                let change =
+                    grpc::decide(&visitor.desk, &visitor.credentials, field("change"), verb == "approve").await?;
+                return Ok(flash(&change));
+            }
+            "set" => {
+                let entries = Editor::submitted(&visitor.locale, &form);
+                ChangePricesRequest { prices: vec![form::price(&visitor.locale, &entries, &entries)?], ..request }
+            }
+            "withdraw" => {
+                let (item, channel, currency_code) = (field("item"), field("channel"), field("currency"));
+                let (from_date, until_date) = (field("from"), field("until"));
+                let price = Price { item, channel, currency_code, from_date, until_date, ..Price::default() };
+                ChangePricesRequest { withdrawn: vec![price], ..request }
+            }
+            "book" => upload::draft(&visitor, form.get("change"))?,
+            _ => return Err(Reject::new(Reason::MissingField, "say what is to be done").field("do")),
+        };
+        apply(&visitor, request).await
+    };
+    let back = match form.get("item").trim() {
+        "" => "/prices".to_owned(),
+        item => item_address(item),
+    };
+    Ok(visitor.finish(&back, outcome.await))
+}
