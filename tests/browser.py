@@ -3,8 +3,8 @@
 
     tests/browser.py --program target/release/stockmesh-sim [--axe axe.min.js] [--keyboard] [--shots DIR] [ROLE ...]
 
-Customer service has the roles phone, service, changes and refunds, a store manager today and sites, a planner stock, a controller books; others opens prices,
-messages, the API and a customer's pages. The default is all of them. An associate works on other pages: floor.py.
+Customer service has the roles phone, service, changes and refunds, a store manager today and sites, a planner stock, a controller books and prices;
+others opens prices, messages, the API and a customer's pages. The default is all of them. An associate works on other pages: floor.py.
 
 It needs chromium and chromedriver on PATH (Debian: chromium, chromium-driver) and installs nothing. With
 --axe (npm: axe-core) every page is checked for accessibility, light and dark; with --keyboard nobody touches the mouse. The exit status is 0 only
@@ -35,6 +35,8 @@ PEOPLE = {
     "cora": ["controller"],
     "pete": ["planner"],
 }
+# Items of the shop, for a change of prices.
+ITEMS = ("MUG-BLUE", "KETTLE-STEEL", "TOWEL")
 
 
 def hire(shop: Shop) -> None:
@@ -97,7 +99,8 @@ def answer_the_phone(browser: Browser, checks: Checks, shop: Shop) -> None:
     checks.that("no order" in browser.text("h1").lower(), "an order that there is not is told in words")
     checks.page("refused")
     browser.go(door["address"] + "orders")
-    browser.click("header form[method=post] button")
+    browser.click(".me summary")
+    browser.press("Sign out")
     browser.go(door["address"] + "orders/SHOP-1001")
     checks.that(bool(browser.all("#password")), "after signing out nothing is shown")
 
@@ -105,7 +108,7 @@ def answer_the_phone(browser: Browser, checks: Checks, shop: Shop) -> None:
 def help_a_customer(browser: Browser, checks: Checks, shop: Shop) -> None:
     """Customer service cancels, refunds and holds, each after a look at what it does."""
     sign_in(browser, shop, "dana")
-    bar = browser.text("header nav")
+    bar = browser.text("nav.side")
     checks.that("Orders" in bar and "Books" not in bar and "Sites" not in bar, f"customer service sees its own pages: {bar!r}")
     order = shop.door["address"] + "orders/SHOP-1002"
     browser.go(order)
@@ -350,14 +353,14 @@ def look_at_a_site(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.go(shop.door["address"] + "sites?site=dc-1")
     checks.that("counts at store-1 only" in browser.text("h1"), "another site is refused in words")
     browser.go(shop.door["address"] + "books")
-    checks.that("Books" not in browser.text("header") and "takes" in browser.text("h1"), "the books are not theirs")
+    checks.that("Books" not in browser.text("nav.side") and "takes" in browser.text("h1"), "the books are not theirs")
 
 
 def look_around(browser: Browser, checks: Checks, shop: Shop) -> None:
     """Pages that no other role opens: prices, messages, the methods for programs, and a customer's own."""
     sign_in(browser, shop, "dana")
     pages = {
-        "prices": ("prices", "Prices on"), "price": ("prices/item?item=MUG-BLUE", "MUG-BLUE"), "messages": ("messages", "Messages"),
+        "prices": ("prices", "Prices"), "price": ("prices/item?item=MUG-BLUE", "MUG-BLUE"), "messages": ("messages", "Messages"),
         "api": ("api", "JSON over HTTP"), "api-method": ("api/OrderService/GetOrder", "OrderService/GetOrder"),
     }
     for name, (path, heading) in pages.items():
@@ -390,9 +393,72 @@ def look_around(browser: Browser, checks: Checks, shop: Shop) -> None:
     checks.page("customer-slip")
 
 
+def change_prices(browser: Browser, checks: Checks, shop: Shop) -> None:
+    """Two prices change in one form and more by file; the list shows, filters, sorts and exports them."""
+    sign_in(browser, shop, "cora")
+    browser.go(shop.door["address"] + "prices")
+    browser.press("Change prices")
+    browser.type("[name=reason]", "Winter <offer>")
+    browser.type("[name=channel]", "outlet")
+    for item in ITEMS:
+        browser.type("[name=find]", item)
+        browser.enter()
+        browser.click(f"[name=add][value={item}]")
+    first, removed, last = ITEMS
+
+    def typed(name: str) -> str:
+        return browser.run(f"return document.querySelector(`[name='{name}']`).value")
+
+    browser.type("[name='prices[0].price']", "1.25")
+    browser.type("[name='prices[2].price']", "cheap")
+    browser.enter()
+    checks.that(len(browser.all("tbody tr")) == 3 and not browser.all(".notice"), "Enter neither saves nor removes")
+    browser.click(f"[aria-label='Remove {removed}']")
+    checks.that([typed("prices[1].item"), typed("prices[1].price")] == [last, "cheap"], "the other lines stay as they were typed")
+    browser.click("button.main")
+    target = browser.run("return document.querySelector(document.querySelector('.notice.stop a').hash).name")
+    checks.that(target == "prices[1].price", f"a refusal links to its field: {browser.text('.notice.stop')!r}")
+    checks.that([typed("reason"), typed("prices[0].price")] == ["Winter <offer>", "1.25"], "and keeps all entries")
+    checks.page("prices-refused")
+    browser.type("[name='prices[1].price']", "2.50")
+    browser.type("[name='prices[1].steps']", "10: 2.00")
+    browser.click("button.main")
+    checks.that("2 prices changed" in browser.text("[role=status]"), f"both are saved: {browser.text('[role=status]')!r}")
+
+    browser.go(shop.door["address"] + "prices")
+    browser.press("Add filter")
+    browser.type("#filter-channel", "outlet")
+    browser.press("Apply filters")
+    browser.click("thead a[href*='sort=channel']")
+    browser.click("thead a[href*='sort=-channel']")
+    checks.that("outlet" in browser.text(".chip") and "outlet" in browser.text("tbody tr"), "the filter stays while the order changes")
+    checks.page("prices-filtered")
+    exported = browser.load("a[href*='export=csv']")
+    rows = [f"{first},outlet,GBP,1,1.25,yes", f"{last},outlet,GBP,10,2.00,yes"]
+    checks.that(all(row in exported for row in rows), "the export has both prices, with their quantity breaks")
+    browser.type(".filters [type=search]", "no such item\n")
+    browser.press("Clear filters")
+    checks.that(first in browser.text("tbody"), "an empty list leads back to all rows")
+
+    file = shop.folder / "prices.csv"
+    file.write_text(exported.replace(",1.25,", ",1.30,"))
+    browser.press("Import prices")
+    browser.type("[name=reason]", "From the export")
+    browser.ask("POST", f"/element/{browser.find('[name=file]')}/value", {"text": str(file)})
+    checks.page("prices-import")
+    browser.press("Preview changes")
+    checks.page("prices-preview")
+    browser.press("Change 1 price")
+    checks.that("1 price changed" in browser.text("[role=status]"), "the export is read back, and only its edited price changes")
+    browser.type("header [type=search]", f"{first.lower()}\n")
+    checks.that(browser.text("h1") == first and "From the export" in browser.text(".history"), "the search opens the only item that fits")
+    checks.page("price-history")
+
+
 ROLES = {
     "phone": answer_the_phone, "service": help_a_customer, "today": run_the_day, "stock": plan_the_stock, "books": close_the_month,
     "sites": look_at_a_site, "others": look_around, "changes": change_an_order, "refunds": undo_an_exchange,
+    "prices": change_prices,
 }
 
 
