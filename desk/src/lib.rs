@@ -7,6 +7,7 @@
 
 mod alerts;
 mod api;
+mod approvals;
 pub mod cli;
 mod close;
 mod customer_portal;
@@ -44,6 +45,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &outbox::Outbox,
     &decisions::Decisions,
     &api::Api,
+    &approvals::Approvals,
     &orders::Orders,
     &webhooks::Webhooks,
     &shipping::Shipping,

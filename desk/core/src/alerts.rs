@@ -2,13 +2,18 @@
 //!
 //! Must not know: how mail is sent, where exceptions are kept.
 
+use std::collections::BTreeMap;
+
 use stockmesh_proto::desk::v1::Alert;
-use stockmesh_types::{ExceptionCode, NodeId, OrderId, Reason, Reject};
+use stockmesh_types::{ExceptionCode, NodeId, OrderId, Reason, Reject, Role};
 
 use crate::messages::{Block, Letter, Span};
 
 /// Maximum exceptions listed in one mail; the rest are only counted.
 const NAMED: usize = 100;
+
+/// The code by which a daily alert asks for the approvals that its roles may decide. An alert without codes gets no approvals.
+const APPROVAL_WAITING: &str = "APPROVAL_WAITING";
 
 /// An open exception.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,8 +86,18 @@ pub fn check(alert: &Alert) -> Result<(), Reject> {
     if !address.contains('@') || address.chars().any(|letter| letter.is_whitespace() || letter.is_control()) {
         return wrong("address", format!("{address:?} is no e-mail address"));
     }
-    owners.iter().try_for_each(|owner| check_owner(owner)).map_err(|reject| reject.field("owners"))?;
-    codes.iter().try_for_each(|code| check_code(code)).map_err(|reject| reject.field("codes"))?;
+    let (approvals, exceptions): (Vec<_>, Vec<_>) = codes.iter().partition(|code| *code == APPROVAL_WAITING);
+    // Some roles decide approvals, but own no exception.
+    if approvals.is_empty() || !exceptions.is_empty() {
+        owners.iter().try_for_each(|owner| check_owner(owner)).map_err(|reject| reject.field("owners"))?;
+    }
+    exceptions.iter().try_for_each(|code| check_code(code)).map_err(|reject| reject.field("codes"))?;
+    if !approvals.is_empty() && (owners.is_empty() || deciders(alert).len() < owners.len()) {
+        return wrong("owners", format!("{APPROVAL_WAITING} needs the roles that decide, such as \"controller\""));
+    }
+    if !approvals.is_empty() && daily.is_empty() {
+        return wrong("daily", format!("{APPROVAL_WAITING} is mailed once a day: name a time, like 07:00"));
+    }
     if !node.is_empty() {
         NodeId::new(node).map_err(|reject| reject.field("node"))?;
     }
@@ -90,6 +105,13 @@ pub fn check(alert: &Alert) -> Result<(), Reject> {
         return wrong("daily", format!("{daily:?} is no time of day: write it like 07:00"));
     }
     Ok(())
+}
+
+/// The roles whose approvals an alert asks for; none: it asks for no approvals.
+#[must_use]
+pub fn deciders(alert: &Alert) -> Vec<Role> {
+    let asks = alert.codes.iter().any(|code| code == APPROVAL_WAITING);
+    alert.owners.iter().filter(|_| asks).filter_map(|owner| Role::named(owner)).collect()
 }
 
 /// Whether an alert is for this exception.
@@ -117,9 +139,12 @@ fn line(raised: &Raised) -> String {
 }
 
 /// Composes a mail that lists exceptions. `address`: URL of the page for resolving them, or empty.
+///
+/// `approvals` has the kind of each waiting approval. They are only counted, because whoever sets an alert need not have the roles that it names.
 #[must_use]
-pub fn letter(raised: &[Raised], address: &str) -> Letter {
+pub fn letter(raised: &[Raised], approvals: &[String], address: &str) -> Letter {
     let subject = match raised {
+        [] => format!("{} waiting for approval", approvals.len()),
         [one] => line(one).chars().take(120).collect(),
         many => format!("{} open exceptions", many.len()),
     };
@@ -127,6 +152,9 @@ pub fn letter(raised: &[Raised], address: &str) -> Letter {
     if raised.len() > NAMED {
         items.push(format!("and {} more", raised.len() - NAMED));
     }
+    let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
+    approvals.iter().for_each(|kind| *kinds.entry(kind).or_default() += 1);
+    items.extend(kinds.iter().map(|(kind, count)| format!("{}: {count} waiting for approval", kind.replace('_', " "))));
     let mut blocks =
         vec![Block::Lines(vec![vec![Span::Text("These wait for somebody:".to_owned())]]), Block::List(items)];
     if !address.is_empty() {
@@ -166,10 +194,25 @@ mod tests {
     }
 
     #[test]
+    fn approvals_go_only_to_alerts_that_ask_for_them() {
+        let asks = alert(&["merchandiser"], &[APPROVAL_WAITING], "", "07:00");
+        check(&asks).unwrap();
+        assert_eq!(deciders(&asks), [Role::Merchandiser]);
+        assert!(!wants(&asks, &raised(ExceptionCode::ShortPick, "store-1")));
+        assert!(deciders(&alert(&["controller"], &[], "", "07:00")).is_empty());
+        let digest = letter(&[], &["price_change", "journal", "price_change"].map(String::from), "");
+        assert_eq!(digest.subject, "3 waiting for approval");
+        assert!(digest.plain().contains("- price change: 2 waiting for approval\n"), "{}", digest.plain());
+    }
+
+    #[test]
     fn wrong_alerts_name_their_field() {
         for (alert, field) in [
             (alert(&["chief"], &[], "", ""), "owners"),
             (alert(&[], &["BROKEN"], "", ""), "codes"),
+            (alert(&[], &[APPROVAL_WAITING], "", "07:00"), "owners"),
+            (alert(&["chief"], &[APPROVAL_WAITING], "", "07:00"), "owners"),
+            (alert(&["controller"], &[APPROVAL_WAITING], "", ""), "daily"),
             (alert(&[], &[], "Store 1", ""), "node"),
             (alert(&[], &[], "", "7:00"), "daily"),
             (alert(&[], &[], "", "24:00"), "daily"),
@@ -193,10 +236,10 @@ mod tests {
 
     #[test]
     fn a_list_names_what_it_can_and_counts_the_rest() {
-        let one = letter(&[raised(ExceptionCode::ShortPick, "store-1")], "");
+        let one = letter(&[raised(ExceptionCode::ShortPick, "store-1")], &[], "");
         assert_eq!(one.subject, "warning: short pick at store-1, order O-1: two mugs");
         let many = vec![raised(ExceptionCode::PromiseBroken, ""); 103];
-        let many = letter(&many, "https://desk.example/today");
+        let many = letter(&many, &[], "https://desk.example/today");
         assert_eq!(many.subject, "103 open exceptions");
         assert!(
             many.plain().ends_with("- and 3 more\n\nWork them off: https://desk.example/today\n"),

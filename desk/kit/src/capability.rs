@@ -17,7 +17,8 @@ use crate::store::{Arrived, Connection, StoreError};
 use crate::web::Search;
 use crate::web::page::Destination;
 use crate::web::request::Visitor;
-use crate::{Desk, TypeMap};
+use crate::web::service_client::ServiceClient;
+use crate::{Desk, TypeMap, approvals, problems};
 
 /// The capabilities of a desk. The kit calls them in this order, so each stands after those that it uses.
 pub type Capabilities = &'static [&'static dyn Capability];
@@ -110,6 +111,16 @@ pub trait Capability: Send + Sync {
     /// Its part of the one search; `None`: it has none, or not for this visitor.
     fn search<'a>(&self, _visitor: &'a Visitor, _text: &'a str) -> Option<Search<'a>> {
         None
+    }
+
+    /// Its kinds of approvals, for Today, the digest and the API. `client` calls other services in the viewer's name.
+    fn approvals<'a>(&self, _client: &'a ServiceClient) -> Vec<approvals::Source<'a>> {
+        Vec::new()
+    }
+
+    /// Its problems, for Today and for alerts.
+    fn problems(&self, _desk: &Desk) -> Vec<problems::Source> {
+        Vec::new()
     }
 
     /// Its metrics. Each scrape calls this, so it must read little.

@@ -11,12 +11,14 @@
 //! Reading order: [`Capability`], [`Desk`], [`config`], [`store`], [`writer`], [`feeds`], [`web`], [`standby`], [`serve`].
 //! Must not know: any capability.
 
+pub mod approvals;
 mod capability;
 pub mod config;
 mod desk;
 pub mod feeds;
 pub mod http;
 pub mod keys;
+pub mod problems;
 pub mod readers;
 pub mod serve;
 pub mod standby;

@@ -1,14 +1,14 @@
-//! Collects open exceptions from three sources: the facts that raise and resolve exceptions, this desk's own state, and differences in the books. For
-//! an exception that does not come from a fact, this module also publishes an event for other systems.
+//! Collects open exceptions from three sources: the facts that raise and resolve exceptions, the capabilities' problems, and differences in the books.
+//! For an exception that does not come from a fact, this module also publishes an event for other systems.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kit::Desk;
+use kit::problems::{Problem, Source, sources};
 use kit::store::{Connection, StoreError, facts_after};
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::alerts::Raised;
-use stockmesh_proto::coordinator::v1::NetworkException;
 use stockmesh_proto::desk::v1::ExceptionData;
 use stockmesh_proto::desk::v1::event::Data;
 use stockmesh_proto::feed::v1::ExceptionRaised;
@@ -19,19 +19,12 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_types::{ExceptionCode, Reject};
 
-use super::failing::{Failing, failing, silent};
 use super::tables::{self, Open};
 use crate::orders::order_of;
-use crate::partners::{self, PartnerSettings};
-use crate::payments::problems;
-use crate::{shipping, webhooks};
+use crate::webhooks;
 
 /// Facts that are read at a time.
 const FACTS: usize = 1_000;
-pub const PAYMENTS: &str = "payments";
-pub const PARCELS: &str = "parcels";
-pub const DELIVERIES: &str = "deliveries";
-pub const PARTNERS: &str = "partners";
 pub const BOOKS: &str = "books";
 
 fn raised(connection: &Connection, participant: &str, fact: &Fact, of: &ExceptionRaised) -> Result<Raised, StoreError> {
@@ -80,21 +73,17 @@ fn tell(connection: &Connection, of: &Open, number: u64, is_open: bool) -> Resul
     webhooks::tell(connection, &subject, &format!("evt_exception_{number}_{end}_{now}"), now, data)
 }
 
-/// The list that an exception comes from, if such a list can be cut at [`MAX_PAGE_SIZE`]. Finance cuts each kind of document separately.
-fn cut_list(open: &Open) -> Option<&str> {
-    match open.source.as_str() {
-        PAYMENTS | PARCELS => None,
-        BOOKS => open.id.split('/').next(),
-        source => Some(source),
-    }
+/// The list that an exception comes from. Finance cuts each kind of document separately.
+fn list_of(open: &Open) -> &str {
+    if open.source == BOOKS { open.id.split('/').next().unwrap_or_default() } else { &open.source }
 }
 
-/// Replaces a source's open exceptions with `all`.
-fn stand(connection: &Connection, source: &str, all: Vec<Open>) -> Result<(), StoreError> {
+/// Replaces a source's open exceptions with `all`. `is_capped`: its lists can be cut at [`MAX_PAGE_SIZE`].
+fn stand(connection: &Connection, source: &str, is_capped: bool, all: Vec<Open>) -> Result<(), StoreError> {
     let mut lengths: BTreeMap<&str, usize> = BTreeMap::new();
-    all.iter().filter_map(cut_list).for_each(|list| *lengths.entry(list).or_default() += 1);
+    all.iter().map(list_of).for_each(|list| *lengths.entry(list).or_default() += 1);
     // Of a cut list only a part is known: nothing says that the others are closed.
-    let is_cut = |open: &Open| cut_list(open).and_then(|list| lengths.get(list)).is_some_and(|n| *n >= MAX_PAGE_SIZE);
+    let is_cut = |open: &Open| is_capped && lengths.get(list_of(open)).is_some_and(|n| *n >= MAX_PAGE_SIZE);
     let mut new: BTreeSet<&str> = all.iter().map(|open| open.id.as_str()).collect();
     for known in tables::open_of(connection, source)? {
         if !new.remove(known.id.as_str()) && !is_cut(&known) {
@@ -110,40 +99,19 @@ fn stand(connection: &Connection, source: &str, all: Vec<Open>) -> Result<(), St
     Ok(())
 }
 
-fn open(source: &str, id: String, (code, node, order_id): (u32, String, String), text: String, since_ms: i64) -> Open {
-    Open { source: source.to_owned(), id, raised: Raised { number: 0, code, node, order_id, text }, since_ms }
-}
-
-/// Takes all problems of payments and parcels. Some stay open for months, and would fill any first page.
-fn from_orders(connection: &Connection) -> Result<(), StoreError> {
-    let nowhere = String::new;
-    let payments = problems(connection, &Default::default(), usize::MAX)?.into_iter().filter_map(|problem| {
-        let code = ExceptionCode::ALL.iter().find(|known| known.code() == problem.code)?.number();
-        let id = format!("{} {} {}", problem.order_id, problem.code, problem.about);
-        let about = (code, nowhere(), problem.order_id);
-        Some(open(PAYMENTS, id, about, problem.description, problem.raised_time_ms))
-    });
-    stand(connection, PAYMENTS, payments.collect())?;
-    let parcels = shipping::problems(connection, usize::MAX)?.into_iter().map(|problem| {
-        let code = u32::try_from(problem.code).unwrap_or(0);
-        let id = format!("{} {code}", problem.document_id);
-        open(PARCELS, id, (code, nowhere(), problem.document_id), problem.description, problem.raised_time_ms)
-    });
-    stand(connection, PARCELS, parcels.collect())
-}
-
-fn from_desk(connection: &Connection, desk: &Desk, silent: Vec<Failing>) -> Result<(), StoreError> {
-    from_orders(connection)?;
-    let nowhere = String::new;
-    let failed = ExceptionCode::IntegrationFailed.number();
-    let deliveries = failing(connection, silent, now_ms())?.into_iter();
-    let deliveries =
-        deliveries.map(|one| open(DELIVERIES, one.name, (failed, nowhere(), nowhere()), one.why, one.since_ms));
-    stand(connection, DELIVERIES, deliveries.collect())?;
-    let partners = partners::problems(connection, desk.config.get::<PartnerSettings>(), now_ms())?.into_iter();
-    let partners =
-        partners.map(|one| open(PARTNERS, one.id, (one.code.number(), one.node, one.order_id), one.text, one.since_ms));
-    stand(connection, PARTNERS, partners.collect())
+/// Takes all problems of the sources. Some stay open for months, and would fill any first page.
+fn from_sources(connection: &Connection, sources: &[Source]) -> Result<(), StoreError> {
+    let mut lists: BTreeMap<&str, (bool, Vec<Open>)> = BTreeMap::new();
+    // The books' source only repeats the rows stored here.
+    for source in sources.iter().filter(|source| source.name != BOOKS) {
+        let (is_capped, all) = lists.entry(source.name).or_default();
+        *is_capped |= source.is_capped;
+        for Problem { id, code, node, order_id, text, since_ms } in source.read(connection, usize::MAX)? {
+            let raised = Raised { number: 0, code, node, order_id, text };
+            all.push(Open { source: source.name.to_owned(), id, raised, since_ms });
+        }
+    }
+    lists.into_iter().try_for_each(|(source, (is_capped, all))| stand(connection, source, is_capped, all))
 }
 
 /// Differences in the books. `None`: finance does not answer, so the known differences stay.
@@ -164,26 +132,17 @@ async fn from_books(desk: &Desk) -> Option<Vec<Open>> {
     Some(differences.differences.into_iter().map(open).collect())
 }
 
-/// Differences in the books, in the form of coordinator exceptions. They have no coordinator number, because they close by themselves.
-///
-/// # Errors
-/// See [`StoreError`].
-pub fn of_books(connection: &Connection) -> Result<Vec<NetworkException>, StoreError> {
-    let exception = |Open { id, raised: Raised { code, node, order_id, text, .. }, since_ms, .. }| {
-        let (kind, id) = if order_id.is_empty() { ("document", id) } else { ("order", order_id) };
-        let owner = ExceptionCode::from_number(code).map(ExceptionCode::owner_role);
-        NetworkException {
-            code: i32::try_from(code).unwrap_or(0),
-            owner_role: owner.unwrap_or_default().to_owned(),
-            node,
-            document_kind: kind.to_owned(),
-            document_id: id,
-            description: text,
-            raised_time_ms: since_ms,
-            ..NetworkException::default()
-        }
+/// Differences in the books, as finance last reported them.
+pub fn of_books(connection: &Connection) -> Result<Vec<Problem>, StoreError> {
+    let problem = |Open { id, raised: Raised { code, node, order_id, text, .. }, since_ms, .. }| Problem {
+        id,
+        code,
+        node,
+        order_id,
+        text,
+        since_ms,
     };
-    Ok(tables::open_of(connection, BOOKS)?.into_iter().map(exception).collect())
+    Ok(tables::open_of(connection, BOOKS)?.into_iter().map(problem).collect())
 }
 
 /// Updates the list of open exceptions. Returns whether more facts may be waiting.
@@ -191,10 +150,10 @@ pub async fn gather(desk: &Arc<Desk>) -> Result<bool, Reject> {
     if desk.writer.run(|connection| Ok(from_facts(connection)?)).await? {
         return Ok(true);
     }
-    let (books, silent, with) = (from_books(desk).await, silent(desk), Arc::clone(desk));
+    let (books, sources) = (from_books(desk).await, sources(desk));
     let work = move |connection: &Connection| {
-        from_desk(connection, &with, silent)?;
-        Ok(books.map_or(Ok(()), |books| stand(connection, BOOKS, books))?)
+        from_sources(connection, &sources)?;
+        Ok(books.map_or(Ok(()), |books| stand(connection, BOOKS, true, books))?)
     };
     desk.writer.run(work).await.map(|()| false)
 }
@@ -224,18 +183,18 @@ mod tests {
             connection.all_with(sql, params![], |row| Ok((row.get("type")?, row.get("subject")?))).unwrap()
         };
         let both = || vec![open("statement/s-1/1/NOT_MATCHED", ""), open("payout/p-1/2/MORE_THAN_OPEN", "o-1")];
-        stand(connection, BOOKS, both()).unwrap();
-        stand(connection, BOOKS, both()).unwrap();
+        stand(connection, BOOKS, true, both()).unwrap();
+        stand(connection, BOOKS, true, both()).unwrap();
         let (first, second) = ("books statement/s-1/1/NOT_MATCHED".to_owned(), "o-1".to_owned());
         let raised = [("exception.raised".to_owned(), first.clone()), ("exception.raised".to_owned(), second)];
         assert_eq!(told(), raised, "a repeat tells nobody");
-        assert_eq!(of_books(connection).unwrap()[1].document_id, "o-1");
+        assert_eq!(of_books(connection).unwrap()[1].order_id, "o-1");
 
-        stand(connection, BOOKS, both().split_off(1)).unwrap();
+        stand(connection, BOOKS, true, both().split_off(1)).unwrap();
         assert_eq!(told().last().unwrap(), &("exception.resolved".to_owned(), first));
         assert_eq!(tables::open_of(connection, BOOKS).unwrap().len(), 1);
         // Another source has exceptions of its own.
-        stand(connection, PARCELS, Vec::new()).unwrap();
+        stand(connection, "parcels", false, Vec::new()).unwrap();
         assert_eq!(tables::open_of(connection, BOOKS).unwrap().len(), 1);
     }
 
@@ -245,8 +204,8 @@ mod tests {
         let file = history.open();
         let connection = file.transaction().unwrap();
         let many = |kind: &'static str, count| (0..count).map(move |n| open(&format!("{kind}/{n}"), ""));
-        stand(&connection, BOOKS, vec![open("payout/old", ""), open("invoice/old", "")]).unwrap();
-        stand(&connection, BOOKS, many("payout", MAX_PAGE_SIZE).chain(many("invoice", 9)).collect()).unwrap();
+        stand(&connection, BOOKS, true, vec![open("payout/old", ""), open("invoice/old", "")]).unwrap();
+        stand(&connection, BOOKS, true, many("payout", MAX_PAGE_SIZE).chain(many("invoice", 9)).collect()).unwrap();
         let known = tables::open_of(&connection, BOOKS).unwrap();
         assert!(known.iter().map(|one| one.id.as_str()).filter(|id| id.ends_with("old")).eq(["payout/old"]));
     }
@@ -259,11 +218,11 @@ mod tests {
         );
         let file = history.open();
         let connection = file.transaction().unwrap();
-        from_orders(&connection).unwrap();
+        from_sources(&connection, &crate::payments::problems::sources()).unwrap();
         let change = "UPDATE payment_problem SET order_id = 'z-new' WHERE order_id = 'o-1'";
         connection.execute(change, params![]).unwrap();
-        from_orders(&connection).unwrap();
-        let known = tables::open_of(&connection, PAYMENTS).unwrap();
+        from_sources(&connection, &crate::payments::problems::sources()).unwrap();
+        let known = tables::open_of(&connection, "payments").unwrap();
         assert_eq!((known.len(), known[1_199].raised.order_id.as_str()), (1_200, "z-new"));
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kit::Desk;
+use kit::problems::{Source, sources};
 use kit::store::{Connection, audit};
 use stockmesh_desk_core::alerts::{Raised, check, codes_of};
 use stockmesh_proto::convert::required;
@@ -18,18 +19,12 @@ use stockmesh_service::status::to_status;
 use stockmesh_types::{ExceptionCode, NodeId, Principal, Reason, Reject};
 use tonic::{Request, Response, Status};
 
-use super::OF_BOOKS;
-use super::gather::{BOOKS, PARCELS, PARTNERS, PAYMENTS};
 use super::tables::{self, ExceptionFilter, Open};
 use crate::mail::Mail;
-use crate::{partners, payments, shipping};
 
 /// Maximum number of alerts.
 const MOST: usize = 200;
 
-/// Restricted sources, each with the method that a caller must be allowed to call in order to see it.
-const GUARDED: [(&str, &str); 4] =
-    [(PAYMENTS, payments::LIST), (PARCELS, shipping::LIST), (PARTNERS, partners::LIST), (BOOKS, OF_BOOKS)];
 /// Kind of the page tokens.
 const PAGES: &str = "open exceptions";
 
@@ -75,8 +70,8 @@ impl AlertService for Handlers {
         if !node.is_empty() {
             NodeId::new(&node).map_err(|reject| refused(reject.field("node")))?;
         }
-        let without = GUARDED.into_iter().filter(|(_, method)| judge(method, &credentials).is_err());
-        let without = without.map(|(source, _)| source).collect();
+        let is_hidden = |source: &Source| !source.is_visible(|method| judge(method, &credentials).is_ok());
+        let without = sources(&self.0).into_iter().filter(is_hidden).map(|source| source.name).collect();
         let wanted = ExceptionFilter { codes: codes_of(&owner, &code).map_err(refused)?, node, without };
         let read = move |connection: &Connection| Ok(tables::open_after(connection, after, size + 1, &wanted)?);
         let mut open = self.0.readers.read(read).await.map_err(refused)?;

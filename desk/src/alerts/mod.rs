@@ -3,14 +3,13 @@
 //!
 //! ```text
 //!   facts of nodes and the coordinator ────────┐                      ┌─ grpc ──▶ ListOpenExceptions, GET /v1/exceptions
-//!   payments, parcels, partners of this desk ──┼─ gather ──▶ open ────┼─ work ──▶ mails to people
-//!   differences in the books (finance) ────────┤             exceptions
-//!   webhooks, mails, shops ... that fail ──────┘                      └─ events ──▶ webhooks
+//!   problems of all capabilities ──────────────┼─ gather ──▶ open ────┼─ work ──▶ mails to people
+//!   differences in the books (finance) ────────┘          exceptions  └─ events ──▶ webhooks
 //! ```
 //!
-//! A delivery that keeps failing is an exception itself. Must not know: how exceptions are closed.
+//! A digest also counts waiting approvals, if its recipient asks for them.
+//! Must not know: how exceptions are closed; which capabilities have problems.
 
-mod failing;
 mod gather;
 mod grpc;
 mod tables;
@@ -24,11 +23,8 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
-pub use failing::{Failing, failing, silent};
-pub use gather::of_books;
-
 /// Differences in the books are shown to anyone who may call this method.
-pub const OF_BOOKS: &str = "stockmesh.finance.v1.LedgerService/GetDifferences";
+const OF_BOOKS: &str = "stockmesh.finance.v1.LedgerService/GetDifferences";
 
 pub struct Alerts;
 
@@ -52,5 +48,9 @@ impl Capability for Alerts {
 
     fn work(&self, desk: &Arc<Desk>, stopping: watch::Receiver<bool>) -> Option<Work> {
         Some(Box::pin(work::work(Arc::clone(desk), stopping)))
+    }
+
+    fn problems(&self, _: &Desk) -> Vec<kit::problems::Source> {
+        vec![kit::problems::Source::capped(gather::BOOKS, OF_BOOKS, gather::of_books)]
     }
 }

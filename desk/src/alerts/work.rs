@@ -7,12 +7,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kit::Desk;
+use kit::approvals::{Query, list};
 use kit::store::{Connection, StoreError};
 use kit::web::locale::Locale;
-use stockmesh_desk_core::alerts::{Raised, letter, minutes, wants};
+use kit::web::service_client::ServiceClient;
+use stockmesh_desk_core::alerts::{Raised, deciders, letter, minutes, wants};
 use stockmesh_desk_core::messages::Letter;
+use stockmesh_proto::desk::v1::Alert;
+use stockmesh_service::Caller;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::Reject;
+use stockmesh_service::principal::Credentials;
+use stockmesh_types::{Principal, PrincipalKind, Reject, RoleGrant};
 use tokio::sync::watch;
 
 use super::gather::gather;
@@ -71,7 +76,20 @@ fn due(
     Ok(Some((found, last)))
 }
 
-async fn tell(desk: &Desk, locale: &Locale) -> Result<(), Reject> {
+/// The kind of each waiting approval that the alert's roles may decide. A service that does not answer is left out.
+async fn approvals(desk: &Arc<Desk>, alert: &Alert) -> Result<Vec<String>, Reject> {
+    let roles: Vec<_> = deciders(alert).into_iter().map(|role| RoleGrant { role, node: None }).collect();
+    if roles.is_empty() {
+        return Ok(Vec::new());
+    }
+    let principals = vec![Principal { kind: PrincipalKind::System, id: "alerts".to_owned() }];
+    let client = ServiceClient::of(desk, Credentials { caller: Arc::new(Caller { principals }), roles });
+    let mut pending = list(&client, &Query::pending(MOST)).await?.approvals;
+    pending.retain(|one| one.has_role && (alert.node.is_empty() || alert.node == one.node));
+    Ok(pending.into_iter().map(|one| one.kind).collect())
+}
+
+async fn tell(desk: &Arc<Desk>, locale: &Locale) -> Result<(), Reject> {
     let Some(mail) = Mail::of(desk) else { return Ok(()) };
     let alerts = desk.readers.read(|connection| Ok(tables::alerts(connection)?)).await?;
     let now_ms = now_ms();
@@ -80,10 +98,11 @@ async fn tell(desk: &Desk, locale: &Locale) -> Result<(), Reject> {
         let day = today.clone();
         let read = move |connection: &Connection| Ok((due(connection, &kept, &day, minute)?, kept));
         let (Some((raised, last)), kept) = desk.readers.read(read).await? else { continue };
-        if !raised.is_empty() {
+        let approvals = approvals(desk, &kept.alert).await?;
+        if !raised.is_empty() || !approvals.is_empty() {
             let address = mail.settings.url.as_ref().map(|url| format!("{}/today", url.trim_end_matches('/')));
             let id = format!("alert-{}-{last}-{today}", safe(&kept.alert.alert_id));
-            let letter = letter(&raised, &address.unwrap_or_default());
+            let letter = letter(&raised, &approvals, &address.unwrap_or_default());
             if let Err(reject) = send(mail, &kept.alert.address, &letter, id, now_ms).await {
                 tracing::warn!(alert = kept.alert.alert_id, %reject, "somebody does not hear of exceptions: it is tried again");
                 continue;
@@ -119,7 +138,6 @@ async fn send(mail: &Mail, address: &str, letter: &Letter, id: String, written_m
 #[cfg(test)]
 mod tests {
     use kit::testing::{History, ROWS};
-    use stockmesh_proto::desk::v1::Alert;
 
     use super::*;
     use crate::CAPABILITIES;

@@ -26,6 +26,8 @@ pub(super) enum AlertCommand {
         #[arg(long = "owner", value_name = "ROLE")]
         owners: Vec<String>,
         /// Only exceptions with this code, such as PROMISE_BROKEN; may be repeated
+        ///
+        /// APPROVAL_WAITING, with --owner and --daily, counts the approvals that these roles may decide
         #[arg(long = "code", value_name = "CODE")]
         codes: Vec<String>,
         /// Only exceptions of this node

@@ -5,6 +5,7 @@
 //! Must not know: posting rules.
 
 mod acts;
+mod approvals;
 mod bank;
 mod books;
 mod documents;
@@ -17,6 +18,7 @@ use std::sync::Arc;
 use axum::Router;
 use kit::web::Icon;
 use kit::web::page::Destination;
+use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk};
 
 pub struct Close;
@@ -35,5 +37,9 @@ impl Capability for Close {
 
     fn destinations(&self) -> &'static [Destination] {
         &[Destination { path: "/books", title: "Books", icon: Icon::BOOKS, group: "Finance", method: SHOW, rank: 40 }]
+    }
+
+    fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
+        approvals::sources(client)
     }
 }

@@ -9,12 +9,14 @@
 //! the node would refuse anyway.
 //! Must not know: how nodes carry decisions out.
 
+pub mod approvals;
 mod grpc;
 mod tables;
 
 use std::sync::Arc;
 
 use kit::store::{Connection, Stop, audit};
+use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk};
 use prost::Message;
 use stockmesh_proto::desk::v1::decision_service_server::DecisionServiceServer;
@@ -56,6 +58,10 @@ impl Capability for Decisions {
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         routes.add_service(DecisionServiceServer::new(grpc::Handlers(Arc::clone(desk))));
+    }
+
+    fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
+        approvals::sources(client)
     }
 }
 

@@ -11,7 +11,8 @@ mod settings;
 mod tests;
 
 use kit::config::{Config, Section};
-use kit::{Capability, StartError, TypeMap};
+use kit::problems::{Problem, Source};
+use kit::{Capability, Desk, StartError, TypeMap};
 
 pub use outlet::{Draft, Mail, Outcome, Session};
 pub use settings::Settings;
@@ -30,5 +31,12 @@ impl Capability for OutgoingMail {
     fn open(&self, config: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
         resources.insert(Mail::open(config.get::<Option<Settings>>().as_ref())?);
         Ok(())
+    }
+
+    fn problems(&self, desk: &Desk) -> Vec<Source> {
+        let outage = Mail::of(desk).and_then(Mail::trouble).map(|trouble| {
+            Problem::delivery("mail".to_owned(), format!("mails are not taken: {}", trouble.why), trouble.since_ms)
+        });
+        vec![Source::outage(outage)]
     }
 }

@@ -11,6 +11,7 @@ pub(crate) mod texts;
 
 use kit::Capability;
 use kit::store::{Arrived, Connection, StoreError, columns, params};
+use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::about::{Of, about};
 use stockmesh_proto::desk::v1::GetDeskStatusResponse;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -144,5 +145,9 @@ impl Capability for Orders {
     fn status(&self, connection: &Connection, status: &mut GetDeskStatusResponse) -> Result<(), StoreError> {
         status.orders = tables::count(connection)?;
         Ok(())
+    }
+
+    fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
+        vec![kit::approvals::Source::fetched(&standing::REFUNDS, standing::refund_approvals(client))]
     }
 }

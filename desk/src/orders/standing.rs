@@ -1,7 +1,11 @@
 //! An order's current state at the coordinator, shown beside its story: lines, account, refunds. Fetched on behalf of the viewer.
 
+use kit::approvals::Kind;
+use kit::web::request::encoded;
 use kit::web::service_client::{ServiceClient, ask, soon};
 use stockmesh_desk_core::effects::Standing;
+use stockmesh_office_proto::v1::Approval;
+use stockmesh_proto::convert::{principal, principal_text};
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::{
@@ -9,6 +13,14 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_types::Reject;
+
+use super::texts::refund_of;
+
+pub const REFUNDS: Kind = Kind {
+    name: "refund",
+    read: "stockmesh.coordinator.v1.RefundService/ListPendingRefunds",
+    decide: "stockmesh.coordinator.v1.RefundService/ApproveRefund",
+};
 
 /// An order, and refunds of it that wait for a second person.
 #[derive(Clone, Debug, Default)]
@@ -42,4 +54,21 @@ pub async fn waiting_refunds(client: &ServiceClient) -> Result<Vec<PendingRefund
         state: PendingRefundState::Waiting.into(),
     };
     Ok(ask!(client, coordinator, RefundServiceClient::list_pending_refunds, message).await?.refunds)
+}
+
+pub async fn refund_approvals(client: &ServiceClient) -> Result<Vec<Approval>, Reject> {
+    let approval = |refund: PendingRefund| {
+        let by = refund.people.as_ref().and_then(|people| people.asked_by.as_ref());
+        Approval {
+            summary: refund_of(&refund.order_id),
+            amount: refund.amount,
+            requester: principal_text(by),
+            requested_time_ms: refund.created_time_ms,
+            is_own: by.and_then(principal).is_some_and(|by| !client.is_second_to(&by)),
+            link: format!("/today/refund?id={}", encoded(&refund.refund_id)),
+            subject: refund.refund_id,
+            ..Approval::default()
+        }
+    };
+    Ok(waiting_refunds(client).await?.into_iter().map(approval).collect())
 }

@@ -18,3 +18,7 @@ pub fn title(order: &str) -> String {
 pub fn units(number: i64) -> String {
     count(number, "unit", "units")
 }
+
+pub fn refund_of(order: &str) -> String {
+    format!("Refund of order {order}")
+}

@@ -29,10 +29,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kit::config::Section;
+use kit::problems::Source;
 use kit::web::locale::Locale;
 use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk, Work};
 use stockmesh_proto::desk::v1::partner_service_server::PartnerServiceServer;
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::{Cluster, Dialer, MAX_MESSAGE_BYTES};
 use stockmesh_types::{Principal, Reason, Reject};
@@ -45,11 +47,10 @@ use place::Trouble;
 use settings::{Settings, Warehouse};
 use tables::files::File;
 
-pub use problems::{exceptions, problems};
 pub use settings::PartnerSettings;
 
 /// Partners' exceptions are shown to anyone who may call this method.
-pub const LIST: &str = "stockmesh.desk.v1.PartnerService/ListPartnerFiles";
+const LIST: &str = "stockmesh.desk.v1.PartnerService/ListPartnerFiles";
 /// How long a call to a node may take.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Refusal reason for an unusable folder.
@@ -138,5 +139,10 @@ impl Capability for Partners {
             }
             while watching.join_next().await.is_some() {}
         }))
+    }
+
+    fn problems(&self, desk: &Desk) -> Vec<Source> {
+        let partners = desk.config.get::<PartnerSettings>().clone();
+        vec![Source::capped("partners", LIST, move |connection| problems::problems(connection, &partners, now_ms()))]
     }
 }

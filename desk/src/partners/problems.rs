@@ -1,38 +1,22 @@
 //! Partner problems that need a person: unreachable folders, waiting files, unanswered shipping orders and stock differences.
 
+use kit::problems::{GRACE_MS, Problem};
 use kit::store::{Connection, StoreError};
-use stockmesh_proto::coordinator::v1::NetworkException;
 use stockmesh_types::ExceptionCode;
 
 use super::settings::PartnerSettings;
 use super::tables::orders::{self, Order, State};
 use super::tables::{files, standing, stock};
 
-/// How long a folder must stay unreachable, or an order unwritten, to raise an exception, milliseconds.
-const LONG_MS: i64 = 15 * 60_000;
 /// Files and orders that are listed.
 const MOST: usize = 500;
-
-/// Something that needs a person.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Problem {
-    /// An id that is stable while the problem lasts.
-    pub id: String,
-    pub code: ExceptionCode,
-    /// Site; empty: none.
-    pub node: String,
-    /// Order; empty: none.
-    pub order_id: String,
-    pub text: String,
-    pub since_ms: i64,
-}
 
 /// Why a shipping order needs a person, and since when.
 fn about(order: &Order, acknowledge_ms: i64, now_ms: i64) -> Option<(String, i64)> {
     let Order { number, control, why, made_ms, sent_ms, .. } = order;
     let is_late = |since_ms: i64, after_ms: i64| now_ms - since_ms >= after_ms;
     match order.state {
-        State::Writing if !why.is_empty() && is_late(*made_ms, LONG_MS) => {
+        State::Writing if !why.is_empty() && is_late(*made_ms, GRACE_MS) => {
             Some((format!("shipping order {number} can't be written: {why}"), *made_ms))
         }
         State::Sent if acknowledge_ms > 0 && is_late(*sent_ms, acknowledge_ms) => {
@@ -53,9 +37,9 @@ pub fn problems(connection: &Connection, partners: &PartnerSettings, now_ms: i64
     let mut all = Vec::new();
     for (name, settings) in partners {
         let node = settings.warehouse.as_ref().map(|warehouse| warehouse.node.clone()).unwrap_or_default();
-        let of = |id: String, code, order_id: &str, text: String, since_ms| Problem {
+        let of = |id: String, code: ExceptionCode, order_id: &str, text: String, since_ms| Problem {
             id: format!("{name} {id}"),
-            code,
+            code: code.number(),
             node: node.clone(),
             order_id: order_id.to_owned(),
             text: format!("{name}: {text}"),
@@ -63,7 +47,7 @@ pub fn problems(connection: &Connection, partners: &PartnerSettings, now_ms: i64
         };
         let failed = ExceptionCode::IntegrationFailed;
         let standing = standing(connection, name)?;
-        if standing.since_ms > 0 && now_ms - standing.since_ms >= LONG_MS {
+        if standing.since_ms > 0 && now_ms - standing.since_ms >= GRACE_MS {
             let text = format!("no file gets through: {}", standing.trouble);
             all.push(of("folder".to_owned(), failed, "", text, standing.since_ms));
         }
@@ -93,32 +77,6 @@ pub fn problems(connection: &Connection, partners: &PartnerSettings, now_ms: i64
         }
     }
     Ok(all)
-}
-
-/// The problems in the form of coordinator exceptions, without a coordinator number. They close by themselves, or by `partner settle`.
-///
-/// # Errors
-/// See [`StoreError`].
-pub fn exceptions(
-    connection: &Connection,
-    partners: &PartnerSettings,
-    now_ms: i64,
-) -> Result<Vec<NetworkException>, StoreError> {
-    let found = problems(connection, partners, now_ms)?.into_iter().map(|problem| {
-        let (kind, id) =
-            if problem.order_id.is_empty() { ("partner", problem.id) } else { ("order", problem.order_id) };
-        NetworkException {
-            code: i32::try_from(problem.code.number()).unwrap_or_default(),
-            owner_role: problem.code.owner_role().to_owned(),
-            node: problem.node,
-            document_kind: kind.to_owned(),
-            document_id: id,
-            description: problem.text,
-            raised_time_ms: problem.since_ms,
-            ..NetworkException::default()
-        }
-    });
-    Ok(found.collect())
 }
 
 #[cfg(test)]
@@ -159,7 +117,7 @@ mod tests {
         orders::put(connection, &order).unwrap();
         looked(connection, "np", 1, "connection refused").unwrap();
         assert!(texts(60_000).is_empty(), "it may pass");
-        assert_eq!(texts(LONG_MS + 1), ["np: no file gets through: connection refused"]);
+        assert_eq!(texts(GRACE_MS + 1), ["np: no file gets through: connection refused"]);
         let late = texts(3_600_001);
         assert!(late[1].contains("nobody acknowledged shipping order O-1 (file 12) within 60 minutes"), "{late:?}");
         looked(connection, "np", 2, "").unwrap();

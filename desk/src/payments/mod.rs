@@ -25,6 +25,7 @@ mod moves;
 mod online;
 mod outside;
 mod pages;
+pub mod problems;
 pub mod provider;
 mod reuse;
 mod send;
@@ -39,8 +40,9 @@ mod work;
 use std::sync::Arc;
 
 use axum::Router;
+use kit::approvals::{self, Decision};
 use kit::config::{Config, Section};
-use kit::store::{Arrived, Connection, StoreError, audit, columns, params};
+use kit::store::{Arrived, Connection, Stop, StoreError, audit, columns, params};
 use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk, StartError, TypeMap, Work};
 use stockmesh_desk_core::about::about;
@@ -63,20 +65,21 @@ use provider::Gateway;
 
 pub use added::PAID_ONLY;
 pub(crate) use gate::Disbursement;
-pub use look::{claims_of, problems};
+pub use look::claims_of;
 pub use online::pay_online;
 pub use outside::awaits_first_payment;
 pub use reuse::{expect_credit, has_card, take_over};
 pub use trail::{Leg, To, Trail, trail};
 
-/// Payment exceptions are shown to anyone who may call this method.
-pub const LIST: &str = "stockmesh.desk.v1.PaymentService/ListPaymentProblems";
 /// The method that adds a payment.
 pub const ADD: &str = "stockmesh.desk.v1.PaymentService/AddPayment";
 /// The method that confirms a refund.
 pub const CONFIRM: &str = "stockmesh.desk.v1.PaymentService/ConfirmPaymentCommand";
 /// The method that refunds an overpayment.
 pub const PAY_BACK: &str = "stockmesh.desk.v1.PaymentService/PayBackOverpayment";
+
+/// Audit action of a released card, and of a rejected waiver.
+const RELEASED: &str = "payment.released";
 
 pub struct Payments;
 
@@ -190,35 +193,22 @@ pub async fn approve_waiver(client: &ServiceClient, payment_id: &str) -> Result<
 /// # Errors
 /// Refusals of `ReleasePayment`.
 pub async fn release(desk: &Desk, payment_id: String, by: Principal) -> Result<Payment, Reject> {
-    let work = move |connection: &Connection| {
-        let unknown = || {
-            let message = format!("the desk has no payment {payment_id:?}");
-            Reject::new(Reason::UnknownOrderPayment, message).field("payment_id")
-        };
-        let payment = Payment { unwanted: true, ..tables::find(connection, &payment_id)?.ok_or_else(unknown)? };
-        tables::put(connection, &payment)?;
-        tables::note_news(connection, &payment.order_id)?;
-        audit::record(connection, &by, "payment.released", &payment_id)?;
-        Ok(payment)
-    };
-    desk.writer.run(work).await
+    desk.writer.run(move |connection| release_payment(connection, &payment_id, &by)).await
 }
 
-/// Providers that are failing to carry out payments: name, cause, and since when, milliseconds since 1970-01-01T00:00:00Z. Payments that await the
-/// customer's confirmation do not count, nor do refunds that a provider has begun.
-///
-/// # Errors
-/// See [`StoreError`].
-pub fn troubles(connection: &Connection) -> Result<Vec<(String, String, i64)>, StoreError> {
-    let sql = "SELECT provider, payment_command.trouble AS trouble, min(payment_command.created_ms) AS since_ms \
-               FROM payment_command JOIN payment USING (payment_id) \
-               WHERE step = 'waiting' AND verb != 'authorise' AND provider != '' AND payment_command.trouble != '' \
-               AND payment_command.reference = '' GROUP BY provider, payment_command.trouble \
-               ORDER BY provider, since_ms";
-    let mut troubles: Vec<(String, String, i64)> = connection
-        .all_with(sql, params![], |row| Ok((row.get("provider")?, row.get("trouble")?, row.get("since_ms")?)))?;
-    troubles.dedup_by(|later, earliest| later.0 == earliest.0);
-    Ok(troubles)
+fn release_payment(connection: &Connection, payment_id: &str, by: &Principal) -> Result<Payment, Stop> {
+    let known = tables::find(connection, payment_id)?.ok_or_else(|| {
+        Reject::new(Reason::UnknownOrderPayment, format!("the desk has no payment {payment_id:?}")).field("payment_id")
+    })?;
+    if known.awaits_waiver() {
+        approvals::decide(connection, &waive::RULES, payment_id, Decision::Reject, by)?;
+    } else {
+        audit::record(connection, by, RELEASED, payment_id)?;
+    }
+    let payment = Payment { unwanted: true, ..known };
+    tables::put(connection, &payment)?;
+    tables::note_news(connection, &payment.order_id)?;
+    Ok(payment)
 }
 
 /// Whether the money of a refund, named by its cause, is on its way to the customer. An order without payments at this desk is paid back
@@ -349,5 +339,13 @@ impl Capability for Payments {
     fn metrics(&self, connection: &Connection) -> Result<Vec<Figure>, StoreError> {
         let help = "Commands that wait for the payment provider or for a person";
         Ok(vec![Figure::new("stockmesh_desk_payments_waiting", help, tables::waiting(connection)?)])
+    }
+
+    fn approvals<'a>(&self, _: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
+        vec![approvals::Source::stored(&waive::RULES)]
+    }
+
+    fn problems(&self, _: &Desk) -> Vec<kit::problems::Source> {
+        problems::sources()
     }
 }

@@ -135,6 +135,13 @@ ALTER TABLE payment ADD COLUMN rejected_minor INTEGER NOT NULL DEFAULT 0; -- lar
 UPDATE payment SET open_dispute_minor = disputed_minor WHERE disputed_minor > 0;
 CREATE INDEX payment_undecided ON payment (number) WHERE inquiry_minor + open_dispute_minor > 0;
 ",
+    "
+-- Waivers that wait for a second person. Their reasons stay here, because they may name a customer.
+INSERT INTO approval (kind, subject, state, summary, link, currency_code, amount_minor, requester, requested_ms)
+SELECT 'waiver', payment_id, 1, 'Waiver for order ' || order_id, '/orders/' || replace(order_id, '/', '%2F'),
+    currency_code, asked_minor, asked_by, created_ms
+FROM payment WHERE kind = 'waived' AND approved_by = '' AND unwanted = 0;
+",
 ];
 
 from_row! { Credit { order_id, cause, amount_minor } }

@@ -24,13 +24,14 @@ use super::provider::tests::open;
 use super::provider::{Gateway, News, PaymentProvider, Task};
 use super::send::{Receiver, begin, finish, resume};
 use super::tables::{self, commands_of};
-use super::{expect_credit, gift_card, grpc, waive};
+use super::{expect_credit, gift_card, grpc, release_payment, waive};
 use crate::{CAPABILITIES, gift_cards};
 
 mod books;
 mod disputes;
 mod forwards;
 mod gate;
+mod waivers;
 
 /// A desk's file, with a feed that tells it of orders, and a clock.
 struct Shop {

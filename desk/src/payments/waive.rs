@@ -1,21 +1,38 @@
 //! Waivers: amounts that a customer need not pay. One person requests a waiver, and a second person decides. The amount then counts as
 //! paid, and lowers the price of the goods once they have shipped.
 
-use kit::store::{Connection, Stop, audit};
+use kit::approvals::{self, Decision, Request, Rules};
+use kit::store::{Connection, Stop};
+use kit::web::request::encoded;
 use stockmesh_desk_core::payments::{Amounts, Kind, Payment, Refund, unpaid_minor};
+use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::desk::v1::{OrderMoney, WaivePaymentRequest};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
-use stockmesh_types::{OrderId, Principal, Reason, Reject, is_second_person};
+use stockmesh_types::{OrderId, Principal, Reason, Reject};
 
 use super::look::money_of;
 use super::reuse::follow;
-use super::{moves, tables};
+use super::{RELEASED, moves, tables};
 use crate::people::words;
 
 /// Longest reason.
 const MAX_REASON: usize = 200;
+
+pub const RULES: Rules = Rules {
+    kind: approvals::Kind {
+        name: "waiver",
+        read: "stockmesh.desk.v1.OrderStoryService/GetOrderStory",
+        decide: "stockmesh.desk.v1.PaymentService/ApproveWaiver",
+    },
+    field: "payment_id",
+    not_pending: Reason::PaymentDecided,
+    rejects_alone: true,
+    requested: "payment.waiver_asked",
+    approved: "payment.waived",
+    rejected: RELEASED,
+};
 
 /// Money of an order whose payments are at this desk.
 fn money(connection: &Connection, order_id: &str) -> Result<OrderMoney, Stop> {
@@ -75,7 +92,15 @@ pub fn ask(connection: &Connection, request: &WaivePaymentRequest, by: &Principa
     };
     tables::put(connection, &payment)?;
     follow(connection, &payment.order_id)?;
-    audit::record(connection, by, "payment.waiver_asked", &payment.payment_id)?;
+    // The reason stays with the payment, because it may name the customer.
+    let request = Request {
+        subject: payment.payment_id.clone(),
+        summary: format!("Waiver for order {}", payment.order_id),
+        link: format!("/orders/{}", encoded(&payment.order_id)),
+        amount: Some(Money { currency_code: payment.currency_code.clone(), minor: asked_minor }),
+        ..Request::default()
+    };
+    approvals::request(connection, &RULES, &request, by)?;
     Ok(payment)
 }
 
@@ -89,15 +114,7 @@ pub fn approvable(connection: &Connection, payment_id: &str, by: &Principal) -> 
     if payment.approved_by == by.to_string() {
         return Ok(payment);
     }
-    if !payment.awaits_waiver() {
-        let message = format!("payment {payment_id} was decided about before");
-        return Err(Reject::new(Reason::PaymentDecided, message).field("payment_id").into());
-    }
-    let first = Principal::parse(&payment.asked_by).unwrap_or_else(Principal::insecure);
-    if !is_second_person(&first, by) {
-        let message = format!("{first} asked to waive it: it takes another person to agree");
-        return Err(Reject::new(Reason::SamePerson, message).field("payment_id").into());
-    }
+    approvals::check(connection, &RULES, payment_id, Decision::Approve, by)?;
     // The customer may have paid meanwhile.
     check_owed(&money(connection, &payment.order_id)?, payment.amounts.asked_minor)?;
     Ok(payment)
@@ -110,10 +127,10 @@ pub fn approve(connection: &Connection, payment_id: &str, credentials: &Credenti
     if !payment.awaits_waiver() {
         return Ok(payment);
     }
+    approvals::decide(connection, &RULES, payment_id, Decision::Approve, by)?;
     payment.settle();
     (payment.approved_by, payment.roles) = (by.to_string(), words(credentials));
     moves::put(connection, &payment, Refund::default())?;
     tables::note_news(connection, &payment.order_id)?;
-    audit::record(connection, by, "payment.waived", payment_id)?;
     Ok(payment)
 }

@@ -3,13 +3,15 @@
 use std::sync::Arc;
 
 use kit::Desk;
+use kit::approvals::{self, Decision};
 use kit::store::{Connection, Stop, StoreError, audit, decode};
 use stockmesh_desk_core::prices::{ApprovedPrices, Changed, MOST, Wanted, change as put_into, needs_second};
 use stockmesh_proto::desk::v1::{ChangePricesRequest, ChangePricesResponse, PriceChange, PriceChangeState, PriceFault};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
-use stockmesh_types::{BusinessDate, Principal, Reason, Reject, RequestId, is_second_person};
+use stockmesh_types::{BusinessDate, Principal, Reason, Reject, RequestId};
 
+use super::approval::{RULES, request_of};
 use super::{Settings, catalog, holds, tables, today};
 
 /// Maximum differences in a response.
@@ -114,14 +116,16 @@ pub(super) fn take(
         ..request.clone()
     });
     let number = tables::add(connection, &kept, &tables::digest_of(request), waiting.as_ref())?;
-    if !waits {
+    if waits {
+        approvals::request(connection, &RULES, &request_of(&change, tables::version(connection)?), by)?;
+    } else {
         tables::put(connection, number, &changed)?;
         // Without a limit every change counts as approved, so a limit that is set later starts from the list of that day.
         let is_first = |one: &Changed| one.after.as_ref().is_some_and(|price| approved.is_first(price));
         tables::approve(connection, changed.iter().filter(|one| limit_ppm.is_none() || is_first(one)))?;
         holds::look_again(connection)?;
+        audit::record(connection, by, "prices.changed", &request.request_id)?;
     }
-    audit::record(connection, by, if waits { "prices.proposed" } else { "prices.changed" }, &request.request_id)?;
     Ok(change)
 }
 
@@ -210,27 +214,21 @@ pub(super) fn decide(
     by: &Principal,
     today: BusinessDate,
 ) -> Result<PriceChange, Stop> {
-    let refuse = |reason, message: String| Reject::new(reason, message).field("change_id");
-    let unknown = || refuse(Reason::UnknownPriceChange, format!("there is no change {change_id:?} of prices"));
-    let known = tables::find(connection, change_id)?.ok_or_else(unknown)?;
-    if known.change.state() != PriceChangeState::Waiting {
-        let message = format!("change {change_id} does not wait for a second person");
-        return Err(refuse(Reason::PriceChangeDecided, message).into());
-    }
-    let first = Principal::parse(&known.change.by).unwrap_or_else(Principal::insecure);
-    if !is_second_person(&first, by) {
-        let message = format!("{} asked for these prices: another person decides", known.change.by);
-        return Err(refuse(Reason::SamePerson, message).into());
-    }
+    let known = tables::find(connection, change_id)?.ok_or_else(|| {
+        Reject::new(Reason::UnknownPriceChange, format!("there is no change {change_id:?} of prices"))
+            .field("change_id")
+    })?;
     let mut change = PriceChange { decided_by: by.to_string(), decided_time_ms: now_ms(), ..known.change };
     if !approve {
+        approvals::decide(connection, &RULES, change_id, Decision::Reject, by)?;
         change.state = PriceChangeState::Rejected.into();
         tables::decide(connection, &change)?;
-        audit::record(connection, by, "prices.rejected", change_id)?;
         return Ok(change);
     }
+    approvals::check(connection, &RULES, change_id, Decision::Approve, by)?;
     // The list may have changed meanwhile.
     let (changed, _) = look(connection, &read_again(connection, &known.request, today)?)?;
+    approvals::decide(connection, &RULES, change_id, Decision::Approve, by)?;
     tables::put(connection, known.number, &changed)?;
     tables::approve(connection, &changed)?;
     change.state = PriceChangeState::Done.into();
@@ -238,6 +236,5 @@ pub(super) fn decide(
     change.differences.clear();
     tables::decide(connection, &change)?;
     holds::look_again(connection)?;
-    audit::record(connection, by, "prices.approved", change_id)?;
     Ok(whole(connection, known.number, change)?)
 }

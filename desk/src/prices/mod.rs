@@ -11,6 +11,7 @@
 //! `stockmesh_desk_core::prices`.
 //! Must not know: customers, payments.
 
+mod approval;
 mod catalog;
 mod change;
 pub mod file;
@@ -30,10 +31,12 @@ use std::sync::Arc;
 
 use axum::Router;
 use kit::config::{Config, Section};
+use kit::keys::Keys;
 use kit::store::{Arrived, Connection, StoreError};
 use kit::web::locale::Locale;
 use kit::web::page::Destination;
 use kit::web::request::Visitor;
+use kit::web::service_client::ServiceClient;
 use kit::web::{Icon, Search};
 use kit::{Capability, Desk, StartError, TypeMap, Work};
 use stockmesh_pricing::Market;
@@ -104,6 +107,10 @@ impl Capability for Prices {
         Ok(())
     }
 
+    fn recover(&self, connection: &Connection, _: &Config, _: &Keys) -> Result<(), StartError> {
+        Ok(approval::adopt_waiting(connection)?)
+    }
+
     fn uses(&self, _: &str, fact: &Fact) -> bool {
         holds::uses(fact)
     }
@@ -143,5 +150,9 @@ impl Capability for Prices {
             method: SHOW,
             rank: 60,
         }]
+    }
+
+    fn approvals<'a>(&self, _: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
+        vec![kit::approvals::Source::stored(&approval::RULES)]
     }
 }

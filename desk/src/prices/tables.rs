@@ -220,6 +220,18 @@ pub fn changes(
     connection.all_with(sql, params![before, state, size], |row| Ok((row.get("number")?, row.message("details")?)))
 }
 
+/// Waiting changes that have no approval of this kind.
+pub fn waiting_without_approval(connection: &Connection, kind: &str) -> Result<Vec<wire::PriceChange>, StoreError> {
+    let sql = "SELECT details FROM price_change WHERE state = ?1 \
+               AND NOT EXISTS (SELECT 1 FROM approval WHERE kind = ?2 AND subject = change_id)";
+    connection.all_with(sql, params![i32::from(wire::PriceChangeState::Waiting), kind], |row| row.message("details"))
+}
+
+/// Version of the list: the number of the price that changed last.
+pub fn version(connection: &Connection) -> Result<u64, StoreError> {
+    connection.one("SELECT coalesce(max(history), 0) FROM price", params![])
+}
+
 /// Prices that a change changed.
 pub fn differences(
     connection: &Connection,

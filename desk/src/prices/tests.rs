@@ -158,6 +158,37 @@ fn a_change_that_is_approved_too_late_loses_no_part_silently() {
     assert_eq!(refused(approve(&second)), Reason::PriceChangeOutdated);
 }
 
+#[test]
+fn a_change_that_an_earlier_release_left_waiting_gets_its_approval_at_the_start() {
+    let shop = with_mug();
+    let [waiting, rejected] = [450, 400].map(|each_minor| Shop::request(vec![price("MUG", "", each_minor)]));
+    let decide = |request: &wire::ChangePricesRequest, approve, by| {
+        decide(shop.connection(), &request.request_id, approve, &person(by), day("2026-12-15"))
+    };
+    for request in [&waiting, &rejected] {
+        shop.change(request, "ann", "2026-12-10").unwrap();
+    }
+    decide(&rejected, false, "ben").unwrap();
+    let pending = || -> Vec<String> {
+        let sql = "SELECT subject || ' ' || requester || ' ' || changes FROM approval WHERE state = 1";
+        shop.connection().all(sql, &[]).unwrap()
+    };
+    let expected = [format!(r#"{} user/ann [["MUG GBP","10.80 GBP","4.50 GBP"]]"#, waiting.request_id)];
+    assert_eq!(pending(), expected);
+
+    shop.connection().execute_batch("DELETE FROM approval").unwrap();
+    let config = kit::testing::config_of("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n", CAPABILITIES);
+    let keys = kit::keys::Keys::open(&shop.dir.path().join("key")).unwrap();
+    for _start in 0..2 {
+        kit::Capability::recover(&super::Prices, shop.connection(), &config, &keys).unwrap();
+        assert_eq!(pending(), expected);
+    }
+    assert_eq!(refused(decide(&rejected, true, "ben")), Reason::PriceChangeDecided);
+    assert_eq!(refused(decide(&waiting, true, "ann")), Reason::SamePerson);
+    decide(&waiting, true, "ben").unwrap();
+    assert_eq!((shop.price_on("2026-12-15"), pending().len()), (Some(450), 0));
+}
+
 /// A mug of 10.80, from the first of December.
 fn with_mug() -> Shop {
     let shop = Shop::new();

@@ -83,7 +83,7 @@ texts! {
     wrong_file(name: &str) = "the file {name} has problems: correct them, and choose it again";
 }
 
-fn prices(number: u32) -> String {
+pub fn prices(number: u32) -> String {
     count(i64::from(number), "price", "prices")
 }
 

@@ -27,10 +27,10 @@ use std::sync::Arc;
 
 use axum::Router;
 use kit::config::{Config, Section};
+use kit::problems::{Problem, Source};
 use kit::store::{Arrived, Connection, StoreError};
 use kit::{Capability, Desk, StartError, TypeMap, Work};
 use stockmesh_desk_core::about::about;
-use stockmesh_proto::coordinator::v1::NetworkException;
 use stockmesh_proto::desk::v1::parcel_service_server::ParcelServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::MAX_MESSAGE_BYTES;
@@ -46,23 +46,19 @@ pub use tables::{is_refused, orders_with, tracks};
 pub struct Shipping;
 
 /// Parcel exceptions are shown to anyone who may call this method.
-pub const LIST: &str = "stockmesh.desk.v1.ParcelService/ListParcels";
+const LIST: &str = "stockmesh.desk.v1.ParcelService/ListParcels";
 
-/// Parcel exceptions in the form of coordinator exceptions, without a coordinator number. They close by themselves, or by `parcel close`.
-///
-/// # Errors
-/// See [`StoreError`].
-pub fn problems(connection: &Connection, size: usize) -> Result<Vec<NetworkException>, StoreError> {
+/// Parcels that need a person. They close by themselves, or by `parcel close`.
+fn problems(connection: &Connection, size: usize) -> Result<Vec<Problem>, StoreError> {
     let problem = |parcel: &tables::Parcel| {
-        let (code, description) = tables::problem(parcel)?;
-        Some(NetworkException {
-            code: i32::try_from(code.number()).unwrap_or_default(),
-            owner_role: code.owner_role().to_owned(),
-            document_kind: "order".to_owned(),
-            document_id: parcel.order_id.clone(),
-            description,
-            raised_time_ms: parcel.delivery_ms.max(parcel.created_ms),
-            ..NetworkException::default()
+        let (code, text) = tables::problem(parcel)?;
+        Some(Problem {
+            id: format!("{} {}", parcel.order_id, code.number()),
+            code: code.number(),
+            node: String::new(),
+            order_id: parcel.order_id.clone(),
+            text,
+            since_ms: parcel.delivery_ms.max(parcel.created_ms),
         })
     };
     Ok(tables::in_trouble(connection, "", i64::MAX, size)?.iter().filter_map(problem).collect())
@@ -118,5 +114,13 @@ impl Capability for Shipping {
     fn metrics(&self, connection: &Connection) -> Result<Vec<Figure>, StoreError> {
         let help = "Parcels that a carrier has not given a label";
         Ok(vec![Figure::new("stockmesh_desk_labels_waiting", help, tables::waiting(connection)?)])
+    }
+
+    fn problems(&self, desk: &Desk) -> Vec<Source> {
+        let outage = desk.get::<Gateway>().health().outage().map(|(why, since_ms)| {
+            let text = format!("the carrier gives no labels, or does not say where parcels are: {why}");
+            Problem::delivery("carrier".to_owned(), text, since_ms)
+        });
+        vec![Source::new("parcels", LIST, problems), Source::outage(outage)]
     }
 }

@@ -129,8 +129,8 @@ async fn a_refused_address_is_told_and_mended() {
     assert_eq!(kept, "Address not found at … House number is missing");
     let open = || desk.read(|connection| problems(connection, 10).unwrap());
     let raised = open().await;
-    assert_eq!((raised.len(), raised[0].document_id.as_str()), (1, "o-1"));
-    assert_eq!(raised[0].code, i32::try_from(ExceptionCode::LabelRefused.number()).unwrap());
+    assert_eq!((raised.len(), raised[0].order_id.as_str()), (1, "o-1"));
+    assert_eq!(raised[0].code, ExceptionCode::LabelRefused.number());
     assert!(desk.label("s-1").await.is_some());
     assert!(open().await.is_empty(), "its label closes it");
     // At the floor, goods that are packed again are another shipment.
@@ -260,7 +260,7 @@ async fn a_parcel_that_comes_back_waits_for_a_person_until_its_goods_are_there()
     let told = |delivery, minute| Tracked { updated_ms: desk.now_ms + minute * MINUTE, delivery, ..Tracked::default() };
     let codes = || async {
         let open = desk.read(|connection| problems(connection, 10).unwrap()).await;
-        open.into_iter().map(|one| u32::try_from(one.code).unwrap()).collect::<Vec<_>>()
+        open.into_iter().map(|one| one.code).collect::<Vec<_>>()
     };
     desk.hear("shp_1", told(Delivery::Returning, 1)).await;
     desk.hear("shp_2", told(Delivery::Lost, 1)).await;

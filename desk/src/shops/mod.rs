@@ -23,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kit::config::{Config, Section};
+use kit::problems::{GRACE_MS, Problem, Source};
 use kit::store::{Connection, StoreError};
 use kit::{Capability, Desk, StartError, TypeMap, Work};
 use stockmesh_proto::desk::v1::shop_service_server::ShopServiceServer;
@@ -36,8 +37,6 @@ use tonic::service::RoutesBuilder;
 use crate::shop_orders::tables;
 use port::{Settings, Shop};
 
-/// How long a shop must be unreachable to raise an exception, milliseconds.
-const LONG_MS: i64 = 15 * 60_000;
 /// Maximum order exceptions listed per shop.
 const MOST: usize = 500;
 
@@ -81,25 +80,22 @@ type ShopSettings = BTreeMap<String, Settings>;
 /// Configured shops, by name.
 type ShopConnections = BTreeMap<String, Arc<ShopConnection>>;
 
-/// Exceptions for unreachable shops and for orders that wait for a person: name, cause, and since when.
-///
-/// # Errors
-/// See [`StoreError`].
-pub fn troubles(connection: &Connection, now_ms: i64) -> Result<Vec<(String, String, i64)>, StoreError> {
+/// Unreachable shops, and orders that wait for a person.
+fn problems(connection: &Connection, now_ms: i64) -> Result<Vec<Problem>, StoreError> {
     let mut found = Vec::new();
     for name in tables::names(connection)? {
         let Some(standing) = tables::standing(connection, &name)? else { continue };
-        if !standing.trouble.is_empty() && now_ms - standing.heard_ms >= LONG_MS {
+        if !standing.trouble.is_empty() && now_ms - standing.heard_ms >= GRACE_MS {
             let why = format!("shop {name} does not answer: {}", standing.trouble);
-            found.push((format!("shop {name}"), why, standing.heard_ms));
-        } else if !standing.stock_trouble.is_empty() && now_ms - standing.stock_ms >= LONG_MS {
+            found.push(Problem::delivery(format!("shop {name}"), why, standing.heard_ms));
+        } else if !standing.stock_trouble.is_empty() && now_ms - standing.stock_ms >= GRACE_MS {
             let why = format!("stock at shop {name} is not right: {}", standing.stock_trouble);
-            found.push((format!("stock of shop {name}"), why, standing.stock_ms));
+            found.push(Problem::delivery(format!("stock of shop {name}"), why, standing.stock_ms));
         }
         for order in tables::list(connection, &name, "", true, MOST)? {
             let id = if order.order_id.is_empty() { &order.id } else { &order.order_id };
             let why = format!("order {id} of shop {name}: {}", order.trouble);
-            found.push((format!("shop {name} {id}"), why, order.failed_ms));
+            found.push(Problem::delivery(format!("shop {name} {id}"), why, order.failed_ms));
         }
     }
     Ok(found)
@@ -148,5 +144,9 @@ impl Capability for Shops {
                 _ = stopping.wait_for(|down| *down) => {}
             }
         }))
+    }
+
+    fn problems(&self, _: &Desk) -> Vec<Source> {
+        vec![Source::deliveries(|connection| problems(connection, now_ms()))]
     }
 }

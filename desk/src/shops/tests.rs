@@ -17,7 +17,7 @@ use stockmesh_types::{Charge, FeedId};
 use super::orders::{delay_ms, next_of, onward, recheck_ms};
 use super::port::fake::order;
 use super::port::tests::{read, settings};
-use super::{sold, troubles};
+use super::{problems, sold};
 use crate::files::order::details;
 use crate::shop_orders::tables::{self, Changed, NEVER, ShopOrderRow, State};
 use crate::{CAPABILITIES, customers};
@@ -227,8 +227,9 @@ fn an_order_that_fails_twice_and_a_silent_shop_are_exceptions() {
     let connection = store.connection();
     tables::follow(connection, &[SHOP.to_owned()], 1_000).unwrap();
     tables::note_changes(connection, SHOP, &changed("o-1", "a"), 5_000).unwrap();
-    let names =
-        |now_ms| -> Vec<String> { troubles(connection, now_ms).unwrap().into_iter().map(|(name, ..)| name).collect() };
+    let names = |now_ms| -> Vec<String> {
+        problems(connection, now_ms).unwrap().into_iter().map(|problem| problem.id).collect()
+    };
     let order = tables::due(connection, SHOP, 9_000, 10).unwrap().remove(0);
     for (tries, expected) in [(1, 0), (2, 1)] {
         let failed = ShopOrderRow { tries, failed_ms: 7_000, trouble: "no SKU".to_owned(), ..order.clone() };

@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::StreamExt as _;
+use kit::approvals::{Query, list};
+use kit::problems::{Problem, Source, sources};
 use kit::store::{Connection, StoreError};
 use kit::web::service_client::{ServiceClient, ask, soon};
 use stockmesh_desk_core::cases::{Case, Subject, cases, urgency};
 use stockmesh_desk_core::story::Words;
+use stockmesh_office_proto::v1::Approval;
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::coordinator::v1::exception_service_client::ExceptionServiceClient;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
@@ -20,13 +23,10 @@ use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_types::{BusinessDate, ExceptionCode, LogTime, Reject, Role};
 use tokio::time::Instant;
 
-use super::approvals::{Approval, approvals};
 use super::due::{Departure, departures, orders_at};
 use super::resolutions::{Way, propose};
-use crate::alerts::{Failing, OF_BOOKS, failing, of_books, silent as silent_ways};
+use super::transfers;
 use crate::files::order::waits_for_day;
-use crate::partners::PartnerSettings;
-use crate::payments::problems;
 use crate::stories::story_of;
 
 /// Maximum orders examined per silent site.
@@ -96,7 +96,7 @@ impl Board {
 
 /// Reads of the desk's own file.
 struct Own {
-    /// Exceptions of payments and deliveries, which this desk stores.
+    /// Problems of the desk's capabilities.
     here: Vec<NetworkException>,
     /// Orders with something open at each silent site.
     at_sites: BTreeMap<String, Vec<String>>,
@@ -126,45 +126,36 @@ fn short(connection: &Connection) -> Result<(Vec<Short>, bool), StoreError> {
     Ok((items, waiting.len() > WAITING))
 }
 
-/// Payment exceptions in the form of coordinator exceptions, without a coordinator number. They close by themselves.
-fn payments(connection: &Connection) -> Result<Vec<NetworkException>, StoreError> {
-    let found = problems(connection, &Default::default(), MAX_PAGE_SIZE)?;
-    let code =
-        |code: &str| ExceptionCode::ALL.iter().find(|known| known.code() == code).map_or(0, |known| known.number());
-    Ok(found
-        .into_iter()
-        .map(|problem| NetworkException {
-            code: i32::try_from(code(&problem.code)).unwrap_or(0),
-            owner_role: problem.owner_role,
-            document_kind: "order".to_owned(),
-            document_id: problem.order_id,
-            description: problem.description,
-            raised_time_ms: problem.raised_time_ms,
-            ..NetworkException::default()
-        })
-        .collect())
+/// A problem in the form of a coordinator exception. It has no coordinator number, because it closes by itself.
+fn exception(Problem { id, code, node, order_id, text, since_ms }: Problem) -> NetworkException {
+    let (kind, document_id) = if order_id.is_empty() { ("document", id) } else { ("order", order_id) };
+    NetworkException {
+        code: i32::try_from(code).unwrap_or(0),
+        owner_role: ExceptionCode::from_number(code).map(ExceptionCode::owner_role).unwrap_or_default().to_owned(),
+        node,
+        document_kind: kind.to_owned(),
+        document_id,
+        description: text,
+        raised_time_ms: since_ms,
+        ..NetworkException::default()
+    }
 }
 
-/// Deliveries that keep failing, in the same form.
-fn deliveries(connection: &Connection, ways: Vec<Failing>) -> Result<Vec<NetworkException>, StoreError> {
-    let found = failing(connection, ways, now_ms())?.into_iter();
-    Ok(found
-        .map(|one| NetworkException {
-            code: common::ExceptionCode::IntegrationFailed.into(),
-            owner_role: ExceptionCode::IntegrationFailed.owner_role().to_owned(),
-            document_kind: "delivery".to_owned(),
-            document_id: one.name,
-            description: one.why,
-            raised_time_ms: one.since_ms,
-            ..NetworkException::default()
-        })
-        .collect())
+/// Pending approvals that the viewer may decide or has requested, oldest first. Those of a service that does not answer are left out.
+async fn approvals(client: &ServiceClient) -> Result<Vec<Approval>, Reject> {
+    let mut pending = list(client, &Query::pending(MAX_PAGE_SIZE)).await?.approvals;
+    pending.retain(|one| one.has_role || one.is_own);
+    transfers::merge(&mut pending);
+    pending.sort_by_key(|one| one.requested_time_ms);
+    Ok(pending)
 }
 
-fn own(connection: &Connection, ways: Vec<Failing>, silent: &[String], with_payments: bool) -> Result<Own, StoreError> {
+fn own(connection: &Connection, sources: &[Source], silent: &[String]) -> Result<Own, StoreError> {
     let at_sites = silent.iter().map(|node| Ok((node.clone(), orders_at(connection, node, OF_SITE)?)));
-    let mut here = deliveries(connection, ways)?;
-    here.extend(if with_payments { payments(connection)? } else { Vec::new() });
+    let mut here = Vec::new();
+    for source in sources {
+        here.extend(source.read(connection, MAX_PAGE_SIZE)?.into_iter().map(exception));
+    }
     Ok(Own {
         here,
         at_sites: at_sites.collect::<Result<_, StoreError>>()?,
@@ -228,8 +219,7 @@ fn with_orders(case: &mut Case, orders: &[String]) {
 /// The coordinator refuses, or does not answer. Figures that finance does not supply are left out.
 pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
     let network = soon(async { tokio::try_join!(held(client), raised(client), sites(client)) });
-    let second = soon(async { Ok(approvals(client).await) });
-    let (network, approvals) = tokio::join!(network, second);
+    let (network, approvals) = tokio::join!(network, approvals(client));
     let (held, (mut raised, has_more), nodes) = network?;
     let unreachable = raised.iter().filter(|one| one.code() == common::ExceptionCode::NodeUnreachable);
     let mut silent: Vec<Silent> = unreachable
@@ -241,22 +231,10 @@ pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
         })
         .collect();
     let names: Vec<String> = silent.iter().map(|site| site.node.clone()).collect();
-    let (with_payments, ways) = (client.may(crate::payments::LIST), silent_ways(&client.desk));
-    let read = move |connection: &Connection| Ok(own(connection, ways, &names, with_payments)?);
-    let mut own = client.desk.readers.read(read).await?;
+    let mut sources = sources(&client.desk);
+    sources.retain(|source| source.is_visible(|method| client.may(method)));
+    let mut own = client.desk.readers.read(move |connection| Ok(own(connection, &sources, &names)?)).await?;
     raised.append(&mut own.here);
-    if client.may(crate::shipping::LIST) {
-        let read = |connection: &Connection| Ok(crate::shipping::problems(connection, MAX_PAGE_SIZE)?);
-        raised.extend(client.desk.readers.read(read).await?);
-    }
-    if client.may(OF_BOOKS) {
-        raised.extend(client.desk.readers.read(|connection| Ok(of_books(connection)?)).await?);
-    }
-    if client.may(crate::partners::LIST) {
-        let partners = client.desk.config.get::<PartnerSettings>().clone();
-        let read = move |connection: &Connection| Ok(crate::partners::exceptions(connection, &partners, now_ms())?);
-        raised.extend(client.desk.readers.read(read).await?);
-    }
     let mut cases = cases(&held, &raised);
     for case in cases.iter_mut().filter(|case| case.is(ExceptionCode::NodeUnreachable)) {
         with_orders(case, own.at_sites.get(&case.node).map(Vec::as_slice).unwrap_or_default());
@@ -286,7 +264,7 @@ pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
         open,
         nodes: nodes.len(),
         silent,
-        approvals: approvals.unwrap_or_default(),
+        approvals: approvals?,
         short: own.short.0,
         more_wait: own.short.1,
         next: own.next,
@@ -296,10 +274,7 @@ pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
 
 #[cfg(test)]
 mod tests {
-    use kit::store::{Store, params};
-
     use super::*;
-    use crate::CAPABILITIES;
 
     #[test]
     fn an_order_that_must_not_ship_yet_is_no_case_until_its_day() {
@@ -311,15 +286,5 @@ mod tests {
             hide_not_due(&mut orders, BusinessDate::parse(today).unwrap());
             assert_eq!(cases(&orders, &[]).len(), expected, "{today}");
         }
-    }
-
-    #[test]
-    fn payments_are_shown_to_people_who_may_list_them() {
-        let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
-        let sql = "INSERT INTO payment_problem VALUES ('o-1', 'REFUND_NOT_PAID', 'r-1', '5.00 GBP are owed', 1, 0)";
-        store.connection().execute(sql, params![]).unwrap();
-        let seen = |with_payments| own(store.connection(), Vec::new(), &[], with_payments).unwrap().here.len();
-        assert_eq!((seen(true), seen(false)), (1, 0));
     }
 }

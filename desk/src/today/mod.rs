@@ -2,10 +2,9 @@
 //!
 //! Exceptions, holds and approvals stay at the services that raised them, and are fetched for each view. Only the work that sites still
 //! have to ship is kept here, from facts.
-//! Must not know: customers.
+//! Must not know: customers; which capabilities have approvals or problems.
 
 mod acts;
-mod approvals;
 mod board;
 mod due;
 mod pages;
@@ -20,6 +19,7 @@ use axum::Router;
 use kit::store::{Arrived, Connection, StoreError};
 use kit::web::Icon;
 use kit::web::page::Destination;
+use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk};
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -64,5 +64,9 @@ impl Capability for Today {
 
     fn destinations(&self) -> &'static [Destination] {
         &[Destination { path: "/today", title: "Today", icon: Icon::TODAY, group: "", method: SHOW, rank: 10 }]
+    }
+
+    fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
+        vec![kit::approvals::Source::fetched(&transfers::KIND, transfers::pending(client))]
     }
 }

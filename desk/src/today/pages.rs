@@ -284,12 +284,12 @@ fn beside(pages: &Pages, board: &Board, now: i64) -> Markup {
                 ul.lines {
                     @for one in approvals {
                         li {
-                            a.case href=(one.page) { (one.what) }
+                            @if one.link.is_empty() { span { (one.summary) } } @else { a.case href=(one.link) { (one.summary) } }
                             b {
-                                @if one.currency.is_empty() { (order_texts::units(one.minor)) }
-                                @else { (pages.locale.money(one.minor, &one.currency)) }
+                                @if let Some(amount) = &one.amount { (pages.locale.money(amount.minor, &amount.currency_code)) }
+                                @else if one.quantity != 0 { (order_texts::units(one.quantity)) }
                             }
-                            small { (one.by) ", " (pages.locale.since(one.since_ms, now)) @if one.is_own { ". " (say::YOU_ASKED) } }
+                            small { (one.requester) ", " (pages.locale.since(one.requested_time_ms, now)) @if one.is_own { ". " (say::YOU_ASKED) } }
                         }
                     }
                 }
@@ -427,7 +427,7 @@ async fn refund(State(pages): State<Pages>, visitor: Visitor, request: Request) 
     let amount = pages.locale.money(money.minor, &money.currency_code);
     let by = refund.people.as_ref().and_then(|people| people.asked_by.as_ref());
     let is_own = by.and_then(principal).is_some_and(|by| !client.is_second_to(&by));
-    let of = say::refund_of(&refund.order_id);
+    let of = order_texts::refund_of(&refund.order_id);
     let main = html! {
         h1 { (order_page_texts::waits(&amount)) }
         div.acts.narrow {

@@ -3,71 +3,33 @@
 
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
-use kit::web::request::{Form, encoded};
+use kit::web::request::Form;
 use kit::web::service_client::ServiceClient;
 use maud::{Markup, html};
-use stockmesh_proto::convert::{principal, principal_text};
+use stockmesh_office_proto::v1::Approval;
 use stockmesh_proto::desk::v1::{DecideRequest, MatterKind, SiteMatter};
 use stockmesh_proto::feed::v1::site_decision::About;
 use stockmesh_proto::feed::v1::{CountReview, LossDecision, RefundDecision, SiteDecision};
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
-use super::approvals::Approval;
 use super::texts as say;
-use crate::decisions::{all_matters, decide as send};
+use crate::decisions::approvals::{PAGE, approval, kind_of, matters};
+use crate::decisions::decide as send;
 use crate::order_pages::texts as order_page_texts;
 use crate::orders::texts as order_texts;
 
 /// Address of the page.
-pub const ADDRESS: &str = "/today/matter";
-
-/// The node method that a decision corresponds to.
-fn method(kind: MatterKind) -> &'static str {
-    match kind {
-        MatterKind::Refund => "stockmesh.node.v1.ReturnService/ApproveRefund",
-        MatterKind::Count => "stockmesh.node.v1.CountService/ReviewCount",
-        MatterKind::Loss | MatterKind::Unspecified => "stockmesh.node.v1.ExceptionService/ResolveException",
-    }
-}
-
-/// Matters that the person may decide about, with their sites.
-async fn open(client: &ServiceClient) -> Result<Vec<(String, SiteMatter)>, Reject> {
-    let nodes = client.desk.readers.read(|connection| Ok(all_matters(connection)?)).await?;
-    let all = nodes.into_iter().flat_map(|of| of.matters.into_iter().map(move |matter| (of.node.clone(), matter)));
-    Ok(all.filter(|(node, matter)| client.may_at(method(matter.kind()), node)).collect())
-}
-
-fn is_own(client: &ServiceClient, matter: &SiteMatter) -> bool {
-    matter.by.as_ref().and_then(principal).is_some_and(|by| !client.is_second_to(&by))
-}
-
-fn approval(client: &ServiceClient, node: &str, matter: &SiteMatter) -> Approval {
-    let (minor, currency) = match &matter.amount {
-        Some(amount) => (amount.minor, amount.currency_code.clone()),
-        None => (matter.quantity, String::new()),
-    };
-    Approval {
-        what: say::matter(matter.kind(), node, &matter.order_id),
-        minor,
-        currency,
-        by: principal_text(matter.by.as_ref()),
-        since_ms: matter.time_ms,
-        is_own: is_own(client, matter),
-        page: format!("{ADDRESS}?node={}&kind={}&id={}", encoded(node), matter.kind, encoded(&matter.id)),
-    }
-}
-
-/// The matters as entries of the approvals list.
-pub async fn matters(client: &ServiceClient) -> Result<Vec<Approval>, Reject> {
-    Ok(open(client).await?.iter().map(|(node, matter)| approval(client, node, matter)).collect())
-}
+pub const ADDRESS: &str = PAGE;
 
 async fn named(client: &ServiceClient, form: &Form) -> Result<(String, SiteMatter), Reject> {
     let is = |(node, matter): &(String, SiteMatter)| {
         node == form.get("node") && matter.id == form.get("id") && Some(matter.kind) == form.number("kind")
     };
-    open(client).await?.into_iter().find(is).ok_or_else(|| Reject::new(Reason::UnknownException, say::GONE))
+    let found = matters(client).await?.into_iter().find(is);
+    found
+        .filter(|(node, matter)| client.may_at(kind_of(matter).decide, node))
+        .ok_or_else(|| Reject::new(Reason::UnknownException, say::GONE))
 }
 
 /// The page of one matter.
@@ -76,8 +38,10 @@ async fn named(client: &ServiceClient, form: &Form) -> Result<(String, SiteMatte
 /// The matter is already decided, or is not this person's to decide.
 pub async fn page(client: &ServiceClient, locale: &Locale, form: &Form) -> Result<Markup, Reject> {
     let (node, matter) = named(client, form).await?;
-    let Approval { what, minor, currency, by, since_ms, is_own, page: _ } = approval(client, &node, &matter);
-    let amount = if currency.is_empty() { order_texts::units(minor) } else { locale.money(minor, &currency) };
+    let Approval { summary: what, amount, quantity, requester: by, requested_time_ms: since_ms, is_own, .. } =
+        approval(client, &node, &matter);
+    let amount =
+        amount.map_or_else(|| order_texts::units(quantity), |money| locale.money(money.minor, &money.currency_code));
     let (yes, no) = say::decisions(matter.kind(), &amount);
     Ok(html! {
         h1 { (what) }

@@ -303,10 +303,6 @@ pub fn approvals(number: usize) -> String {
     }
 }
 
-pub fn refund_of(order: &str) -> String {
-    format!("Refund of order {order}")
-}
-
 /// The goods of a refund, and how its money is paid back.
 pub fn refund_for(refund: &PendingRefund) -> String {
     let units = units_of(refund.quantity);
@@ -327,16 +323,6 @@ pub fn refund_for(refund: &PendingRefund) -> String {
 
 pub fn refunded_before(amount: &str) -> String {
     format!("{amount} of this order were refunded before.")
-}
-
-/// Matters that wait for a second person at a site.
-pub fn matter(kind: MatterKind, node: &str, order: &str) -> String {
-    match kind {
-        MatterKind::Refund => format!("{node} refunds order {order}"),
-        MatterKind::Count => format!("A count at {node} differs"),
-        MatterKind::Loss => format!("{node} reports a loss"),
-        MatterKind::Unspecified => format!("Something waits at {node}"),
-    }
 }
 
 /// Labels of a matter's approve and reject buttons.
@@ -381,14 +367,6 @@ pub fn sent_to(node: &str) -> String {
 }
 
 pub const SITE_JUDGES: &str = "The site carries it out as soon as it is linked.";
-
-pub fn journal(reason: &str) -> String {
-    format!("Journal: {reason}")
-}
-
-pub fn payment(supplier: &str) -> String {
-    format!("Payment to {supplier}")
-}
 
 pub fn waiting(units: i64, on: usize) -> String {
     format!("{} on {}", units_of(units), orders(on))

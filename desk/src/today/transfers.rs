@@ -1,12 +1,14 @@
 //! Lists requested transfers, for a planner to release or reject. Releasing a transfer allocates its stock, and sends the work to the source node.
 
 use futures::StreamExt as _;
+use kit::approvals::Kind;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::Form;
 use kit::web::service_client::{ServiceClient, ask};
 use maud::{Markup, html};
 use stockmesh_desk_core::cases::nth_request;
+use stockmesh_office_proto::v1::Approval;
 use stockmesh_proto::convert::principal_text;
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
 use stockmesh_proto::coordinator::v1::{
@@ -16,18 +18,22 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
 use super::acts::{AT_ONCE, MOST, ended};
-use super::approvals::Approval;
 use super::texts as say;
 use crate::orders::texts as order_texts;
 
 /// Address of the page.
 pub const ADDRESS: &str = "/today/transfers";
-const RELEASE: &str = "stockmesh.coordinator.v1.TransferService/ReleaseTransfer";
+pub const KIND: Kind = Kind {
+    name: "transfer",
+    read: "stockmesh.coordinator.v1.TransferService/ListTransfers",
+    decide: "stockmesh.coordinator.v1.TransferService/ReleaseTransfer",
+};
 
 async fn drafts(client: &ServiceClient) -> Result<Vec<Transfer>, Reject> {
-    if !client.may(RELEASE) {
-        return Ok(Vec::new());
-    }
+    if client.may(KIND.decide) { all_drafts(client).await } else { Ok(Vec::new()) }
+}
+
+async fn all_drafts(client: &ServiceClient) -> Result<Vec<Transfer>, Reject> {
     let message = ListTransfersRequest {
         page_size: i32::try_from(MOST).unwrap_or(i32::MAX),
         state: TransferState::Draft.into(),
@@ -45,20 +51,26 @@ fn goods(transfer: &Transfer) -> Vec<(i64, &str)> {
     lines.filter_map(|line| Some((line.quantity - line.cancelled, line.stock_key.as_ref()?.item.as_str()))).collect()
 }
 
-/// The transfers as one entry of the approvals list, because a plan has many.
-pub async fn waiting(client: &ServiceClient) -> Result<Vec<Approval>, Reject> {
-    let drafts = drafts(client).await?;
-    let oldest = drafts.iter().min_by_key(|draft| draft.created_time_ms);
-    let approval = |oldest: &Transfer| Approval {
-        what: say::transfers(drafts.len()),
-        minor: drafts.iter().map(units).sum(),
-        currency: String::new(),
-        by: principal_text(oldest.created_by.as_ref()),
-        since_ms: oldest.created_time_ms,
-        is_own: false,
-        page: ADDRESS.to_owned(),
+/// The transfers as approvals. None is anybody's own, because planners may release their own requests.
+pub async fn pending(client: &ServiceClient) -> Result<Vec<Approval>, Reject> {
+    let approval = |draft: Transfer| Approval {
+        summary: say::from_to(&draft.source_node, &draft.destination_node),
+        quantity: units(&draft),
+        requester: principal_text(draft.created_by.as_ref()),
+        requested_time_ms: draft.created_time_ms,
+        link: ADDRESS.to_owned(),
+        subject: draft.transfer_id,
+        ..Approval::default()
     };
-    Ok(oldest.map(approval).into_iter().collect())
+    Ok(all_drafts(client).await?.into_iter().map(approval).collect())
+}
+
+/// Replaces the transfers among approvals by one entry, because a plan has many.
+pub fn merge(approvals: &mut Vec<Approval>) {
+    let drafts: Vec<_> = approvals.extract_if(.., |one| one.kind == KIND.name).collect();
+    let (summary, quantity) = (say::transfers(drafts.len()), drafts.iter().map(|draft| draft.quantity).sum());
+    let oldest = drafts.into_iter().min_by_key(|draft| draft.requested_time_ms);
+    approvals.extend(oldest.map(|oldest| Approval { summary, quantity, ..oldest }));
 }
 
 /// The page that lists all requested transfers, each ticked.

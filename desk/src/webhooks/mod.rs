@@ -25,6 +25,7 @@ use std::sync::Arc;
 
 use kit::config::Section;
 use kit::http::Proxy;
+use kit::problems::{Problem, Source};
 use kit::store::{Arrived, Connection, StoreError};
 use kit::{Capability, Desk, Work};
 use serde::Deserialize;
@@ -34,6 +35,7 @@ use stockmesh_proto::desk::v1::event_service_server::EventServiceServer;
 use stockmesh_proto::desk::v1::webhook_service_server::WebhookServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::MAX_MESSAGE_BYTES;
+use stockmesh_service::clock::now_ms;
 use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
@@ -58,21 +60,20 @@ pub struct Settings {
     pub proxy: Option<Proxy>,
 }
 
-/// Endpoints that take no events: name, cause, and since when, milliseconds since 1970-01-01T00:00:00Z.
-///
-/// # Errors
-/// See [`StoreError`].
-pub fn troubles(connection: &Connection) -> Result<Vec<(String, String, i64)>, StoreError> {
-    let mut troubles = Vec::new();
+/// Endpoints that keep failing to take events.
+fn problems(connection: &Connection) -> Result<Vec<Problem>, StoreError> {
+    let mut found = Vec::new();
     for endpoint in endpoints::all(connection)?.into_iter().filter(|endpoint| !endpoint.trouble.is_empty()) {
         let lanes = endpoints::lanes(connection, &endpoint.id)?;
         let failed = lanes.values().map(|lane| lane.failed_ms).filter(|failed_ms| *failed_ms > 0).min();
         // One that was disabled has no event that failed.
         if let Some(since_ms) = failed.or((endpoint.state != endpoints::ACTIVE).then_some(endpoint.delivered_ms)) {
-            troubles.push((endpoint.id, endpoint.trouble, since_ms));
+            let text = format!("events do not reach {}: {}", endpoint.id, endpoint.trouble);
+            found.push(Problem::delivery(format!("webhook {}", endpoint.id), text, since_ms));
         }
     }
-    Ok(troubles)
+    found.retain(|problem| problem.is_lasting(now_ms()));
+    Ok(found)
 }
 
 impl Capability for Webhooks {
@@ -108,5 +109,9 @@ impl Capability for Webhooks {
 
     fn work(&self, desk: &Arc<Desk>, stopping: watch::Receiver<bool>) -> Option<Work> {
         Some(Box::pin(send::run(Arc::clone(desk), stopping)))
+    }
+
+    fn problems(&self, _: &Desk) -> Vec<Source> {
+        vec![Source::deliveries(problems)]
     }
 }

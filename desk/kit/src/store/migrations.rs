@@ -20,6 +20,27 @@ pub(super) const MIGRATIONS: &[&str] = &[
 -- SHA-256 of the migration's tokens; null: a release without checksums applied it.
 ALTER TABLE step ADD COLUMN checksum BLOB;
 ",
+    "
+-- Changes that need a second person, and the decisions about them. No personal data of customers.
+CREATE TABLE approval (
+    kind TEXT NOT NULL,
+    subject TEXT NOT NULL,
+    state INTEGER NOT NULL,            -- stockmesh.office.v1.ApprovalState
+    summary TEXT NOT NULL,
+    link TEXT NOT NULL,
+    changes TEXT NOT NULL DEFAULT '[]', -- JSON: a list of [field, before, after]
+    base_version INTEGER NOT NULL DEFAULT 0,
+    currency_code TEXT NOT NULL,       -- empty: no amount
+    amount_minor INTEGER NOT NULL,
+    reason TEXT NOT NULL DEFAULT '',
+    requester TEXT NOT NULL,           -- kind/id
+    requested_ms INTEGER NOT NULL,
+    decider TEXT NOT NULL DEFAULT '',  -- kind/id
+    decided_ms INTEGER NOT NULL DEFAULT 0,
+    PRIMARY KEY (kind, subject)
+) STRICT;
+CREATE INDEX approval_by_state ON approval (kind, state, requested_ms, subject);
+",
 ];
 
 /// Applies the frame's new migrations. The first one comes with the file, because it creates `step`.
@@ -128,6 +149,7 @@ mod tests {
         assert!(expected.iter().all(Option::is_some));
         let as_released = "ALTER TABLE step DROP COLUMN checksum; DELETE FROM step WHERE capability = 'frame'";
         store.connection().execute_batch(as_released).unwrap();
+        store.connection().execute_batch("DROP TABLE approval").unwrap();
         backup(&old, &file).unwrap();
         restore(&file, &new).unwrap();
 

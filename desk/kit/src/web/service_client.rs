@@ -51,6 +51,15 @@ pub fn is_down(reject: &Reject) -> bool {
     reject.reason.kind() == RejectKind::Unavailable
 }
 
+/// See [`ServiceClient::may_at`].
+pub(crate) fn may_at(credentials: &Credentials, method: &str, node: &str) -> bool {
+    match (judge(method, credentials), NodeId::new(node)) {
+        (Ok(Site::Everywhere), _) => true,
+        (Ok(site @ Site::Nodes(_)), Ok(node)) => site.check(&node).is_ok(),
+        _ => false,
+    }
+}
+
 impl ServiceClient {
     /// For a visitor.
     #[must_use]
@@ -73,11 +82,7 @@ impl ServiceClient {
     /// Whether the person may call a method for a node. An empty node means everywhere.
     #[must_use]
     pub fn may_at(&self, method: &str, node: &str) -> bool {
-        match (judge(method, &self.credentials), NodeId::new(node)) {
-            (Ok(Site::Everywhere), _) => true,
-            (Ok(site @ Site::Nodes(_)), Ok(node)) => site.check(&node).is_ok(),
-            _ => false,
-        }
+        may_at(&self.credentials, method, node)
     }
 
     /// Nodes at which the person may call a method; `None`: all nodes.

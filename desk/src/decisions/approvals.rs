@@ -1,0 +1,64 @@
+//! Matters that wait at sites, as approvals.
+
+use kit::approvals::{Kind, Source};
+use kit::web::request::encoded;
+use kit::web::service_client::ServiceClient;
+use stockmesh_office_proto::v1::Approval;
+use stockmesh_proto::convert::{principal, principal_text};
+use stockmesh_proto::desk::v1::{MatterKind, SiteMatter};
+use stockmesh_types::Reject;
+
+use super::all_matters;
+
+const LIST: &str = "stockmesh.desk.v1.DecisionService/ListMatters";
+const REFUNDS: Kind = Kind { name: "site_refund", read: LIST, decide: "stockmesh.node.v1.ReturnService/ApproveRefund" };
+const COUNTS: Kind = Kind { name: "count", read: LIST, decide: "stockmesh.node.v1.CountService/ReviewCount" };
+const LOSSES: Kind = Kind { name: "loss", read: LIST, decide: "stockmesh.node.v1.ExceptionService/ResolveException" };
+
+/// Path of the page where a matter is decided.
+pub const PAGE: &str = "/today/matter";
+
+pub fn kind_of(matter: &SiteMatter) -> &'static Kind {
+    match matter.kind() {
+        MatterKind::Refund => &REFUNDS,
+        MatterKind::Count => &COUNTS,
+        MatterKind::Loss | MatterKind::Unspecified => &LOSSES,
+    }
+}
+
+/// All matters with their sites, whoever may see them.
+pub async fn matters(client: &ServiceClient) -> Result<Vec<(String, SiteMatter)>, Reject> {
+    let nodes = client.desk.readers.read(|connection| Ok(all_matters(connection)?)).await?;
+    let all = nodes.into_iter().flat_map(|of| of.matters.into_iter().map(move |matter| (of.node.clone(), matter)));
+    Ok(all.collect())
+}
+
+pub fn approval(client: &ServiceClient, node: &str, matter: &SiteMatter) -> Approval {
+    let summary = match matter.kind() {
+        MatterKind::Refund => format!("{node} refunds order {}", matter.order_id),
+        MatterKind::Count => format!("A count at {node} differs"),
+        MatterKind::Loss => format!("{node} reports a loss"),
+        MatterKind::Unspecified => format!("Something waits at {node}"),
+    };
+    Approval {
+        subject: matter.id.clone(),
+        summary,
+        node: node.to_owned(),
+        amount: matter.amount.clone(),
+        quantity: matter.quantity,
+        requester: principal_text(matter.by.as_ref()),
+        requested_time_ms: matter.time_ms,
+        is_own: matter.by.as_ref().and_then(principal).is_some_and(|by| !client.is_second_to(&by)),
+        link: format!("{PAGE}?node={}&kind={}&id={}", encoded(node), matter.kind, encoded(&matter.id)),
+        ..Approval::default()
+    }
+}
+
+async fn pending(client: &ServiceClient, kind: &Kind) -> Result<Vec<Approval>, Reject> {
+    let found = matters(client).await?.into_iter().filter(|(_, matter)| kind_of(matter).name == kind.name);
+    Ok(found.map(|(node, matter)| approval(client, &node, &matter)).collect())
+}
+
+pub(super) fn sources(client: &ServiceClient) -> Vec<Source<'_>> {
+    [&REFUNDS, &COUNTS, &LOSSES].map(|kind| Source::fetched(kind, pending(client, kind))).into()
+}
