@@ -269,7 +269,10 @@ fn capabilities_import_only_those_before_them() {
         };
         for (item, is_test) in root_items(file, &read(&path)) {
             let may_list = is_test || folder == "cli";
-            if !(order[..=place].contains(&item) || (item == "CAPABILITIES" && may_list)) {
+            // Today and alerts get approvals and problems through the kit, although their sources come earlier.
+            let is_source = ["today", "alerts"].contains(&folder)
+                && ["prices", "close", "partners", "shipping", "shops"].contains(&item);
+            if is_source || !(order[..=place].contains(&item) || (item == "CAPABILITIES" && may_list)) {
                 wrong.push(format!("{path} imports {item}"));
             }
         }
@@ -277,7 +280,7 @@ fn capabilities_import_only_those_before_them() {
     assert!(
         wrong.is_empty(),
         "{}\nA folder may import only those before it in CAPABILITIES (desk/src/lib.rs). Reorder the list if that makes no circle. Otherwise move \
-         the shared part to the earlier folder, or the code that needs both to a later one.",
+         the shared part to the earlier folder, or the code that needs both to a later one. Today and alerts use `kit::approvals` and `kit::problems`.",
         wrong.join("\n")
     );
 }

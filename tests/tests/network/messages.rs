@@ -29,7 +29,7 @@ async fn place(world: &World, order: Order, email: &str) -> String {
 }
 
 /// The mail with this subject, as its recipient sees it.
-async fn mail(world: &World, subject: &str) -> String {
+pub async fn mail(world: &World, subject: &str) -> String {
     let folder = world.network.dir().join(config::MAILS);
     eventually(subject, || async {
         let files = std::fs::read_dir(&folder).map_err(|error| error.to_string())?;

@@ -25,7 +25,7 @@ const SERVICES: [(&str, ServiceKind); 4] = [
 ];
 
 /// Creates an account for a person, and signs them in. Returns the header with their cookie.
-async fn sign_in(world: &World, name: &str, role: &str) -> String {
+pub async fn sign_in(world: &World, name: &str, role: &str) -> String {
     let (roles, password) = (vec![role.to_owned()], PASSWORD.to_owned());
     let request = &CreateAccountRequest { name: name.to_owned(), roles, password, ..Default::default() };
     let create = |channel| async move { AccountServiceClient::new(channel).create_account(request.clone()).await };
