@@ -2,10 +2,11 @@
 
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
+use kit::web::locale::Locale;
 use kit::web::page::bare;
-use kit::web::problem::{Wants, refuse};
+use kit::web::{Cell, Column, Reply, Table, card, facts};
 use maud::{Markup, html};
-use stockmesh_desk_core::api::{ADDRESSES, Contract, MessageDescriptor, Method, document as openapi};
+use stockmesh_desk_core::api::{ADDRESSES, Contract, Described, MessageDescriptor, Method, document as openapi};
 use stockmesh_service::access::{Access, access_of};
 use stockmesh_types::{Reason, Reject};
 
@@ -21,93 +22,70 @@ fn about(method: &Method) -> &'static str {
     CONTRACT.comment(method.parent_file().name(), method.path())
 }
 
+/// A card of methods, each with the text of its link, its name and its description.
+fn methods(title: &str, rows: &[(String, &str, String)]) -> Markup {
+    let table = Table::<(String, &str, String)>::new()
+        .column(Column::page_only("Method").class("third"), |(text, name, _)| {
+            Cell::text(text).link(format!("/api/{name}"))
+        })
+        .column(Column::page_only("Description").class("full"), |(.., about)| Cell::text(about));
+    card(title, table.render(&Locale::default(), rows))
+}
+
 /// The index of the reference.
 pub async fn index() -> Response {
-    let mut services: Vec<(&str, Vec<(&str, &Method)>)> = Vec::new();
-    for (name, method) in CONTRACT.methods() {
-        let service = name.split('/').next().unwrap_or_default();
-        match services.last_mut().filter(|(known, _)| *known == service) {
-            Some((_, methods)) => methods.push((name, method)),
-            None => services.push((service, vec![(name, method)])),
-        }
-    }
-    let link = |name: &str, text: &str| html! { a href=(format!("/api/{name}")) { (text) } };
+    let for_shops = ADDRESSES.iter().filter_map(|address| {
+        let about = CONTRACT.about(address, CONTRACT.method(address.method)?);
+        Some((format!("{} {}", address.verb, address.path), address.method, about.to_owned()))
+    });
+    let all: Vec<_> =
+        CONTRACT.methods().map(|(name, method)| (method.name().to_owned(), name, about(method).to_owned())).collect();
+    let service = |name: &str| name.split('/').next().unwrap_or_default().to_owned();
     let main = html! {
         h1 { "JSON over HTTP" }
         p {
             "Send " code { "Authorization: Bearer KEY" } " with the key of a system. The "
             a href="/v1/openapi.json" { "OpenAPI document" } " makes clients of everything here."
         }
-        section {
-            h2 { "For shops" }
-            table {
-                thead { tr { th { "Address" } th { "Action" } } }
-                @for address in ADDRESSES {
-                    @if let Some(method) = CONTRACT.method(address.method) {
-                        tr {
-                            td { (address.verb) " " (link(address.method, address.path)) }
-                            td { (CONTRACT.about(address, method)) }
-                        }
-                    }
-                }
-            }
-        }
-        section {
-            h2 { "Everything else: POST /v1/Service/Method" }
-            @for (service, methods) in &services {
-                h3 { (service) }
-                table {
-                    @for (name, method) in methods {
-                        tr { td { (link(name, method.name())) } td { (about(method)) } }
-                    }
-                }
-            }
-        }
+        (methods("For shops", &for_shops.collect::<Vec<_>>()))
+        h2 { "Everything else: POST /v1/Service/Method" }
+        @for rows in all.chunk_by(|one, next| service(one.1) == service(next.1)) { (methods(&service(rows[0].1), rows)) }
     };
     bare("JSON over HTTP", main)
 }
 
-/// One method: its callers, its request and its answer.
-pub async fn method(Path((service, method)): Path<(String, String)>) -> Response {
+/// One method: its callers, its request and its response.
+pub async fn method(Path((service, method)): Path<(String, String)>) -> Reply {
     let name = format!("{service}/{method}");
-    let Some(method) = CONTRACT.method(&name) else {
-        return refuse(Wants::Page, &Reject::new(Reason::UnknownMethod, format!("there is no method {name}")));
-    };
+    let unknown = || Reject::new(Reason::UnknownMethod, format!("there is no method {name}"));
+    let method = CONTRACT.method(&name).ok_or_else(unknown)?;
     let callers = match access_of(&Contract::path(method).0) {
         Some(Access::Roles(roles, _)) => roles.iter().map(|role| role.word()).collect::<Vec<_>>().join(", "),
         _ => "everybody who signed in".to_owned(),
     };
+    let addresses = html! {
+        p.whole { "POST /v1/" (name) }
+        @for address in ADDRESSES.iter().filter(|address| address.method == name) { p { (address.verb) " " (address.path) } }
+    };
     let main = html! {
         h1 { (name) }
         p { (about(method)) }
-        p { "Callers: " (callers) "." }
-        p { "POST /v1/" (name) }
-        @for address in ADDRESSES.iter().filter(|address| address.method == name) {
-            p { (address.verb) " " (address.path) }
-        }
-        section { h2 { "Request" } (fields(&method.input())) }
-        section { h2 { "Answer" } (fields(&method.output())) }
+        div.card { (facts(&[("Callers", &callers), ("Addresses", &addresses)])) }
+        (card("Request", fields(&method.input())))
+        (card("Response", fields(&method.output())))
     };
-    bare(&name, main)
+    Ok(bare(&name, main))
 }
 
 fn fields(message: &MessageDescriptor) -> Markup {
     let rows = CONTRACT.describe(message);
+    // A field of a field stands behind one dot more.
+    let table = Table::<Described>::new()
+        .column("Field", |row| Cell::text(format!("{}{}", "· ".repeat(row.depth), row.name)))
+        .column(Column::page_only("Type").class("full"), |row| Cell::text(&row.kind))
+        .column(Column::page_only("Meaning").class("full"), |row| Cell::text(&row.about));
     html! {
-        p { (CONTRACT.comment(message.parent_file().name(), message.path())) }
-        @if rows.is_empty() { p { "It has no fields." } }
-        @else {
-            table {
-                thead { tr { th { "Field" } th { "Type" } th { "Meaning" } } }
-                @for row in &rows {
-                    tr {
-                        // A field of a field stands behind one dot more.
-                        td { @for _ in 0..row.depth { "· " } (row.name) }
-                        td { (row.kind) }
-                        td { (row.about) }
-                    }
-                }
-            }
-        }
+        p.body { (CONTRACT.comment(message.parent_file().name(), message.path())) @if rows.is_empty() { " It has no fields." } }
+        @if !rows.is_empty() { (table.render(&Locale::default(), &rows)) }
     }
 }

@@ -1,6 +1,5 @@
 //! Carries out people's decisions about the books. Each decision calls a method of finance. A form that is submitted twice takes effect once.
 
-use kit::web::Tone;
 use kit::web::flash::Flash;
 use kit::web::request::Form;
 use kit::web::service_client::{ServiceClient, ask};
@@ -46,13 +45,13 @@ async fn accept(client: &ServiceClient, request: &str, form: &Form) -> Result<Fl
     let (account, lines) = (form.get("account").trim(), form.all("line").filter_map(read).take(MOST));
     let lines: Vec<BankLineResolved> = lines.collect();
     let differs = form.get("differs");
-    let (mut done, mut refused) = (0, Vec::new());
+    let mut answers = Vec::new();
     for (n, mut resolution) in lines.into_iter().enumerate() {
         let by_account = resolution.document_id.is_empty();
         // The account stands in every row; it counts for a line without a document, and for the one whose amount differs.
         if by_account || differs.split(' ').any(|document| document == resolution.document_id) {
             if account.is_empty() {
-                refused.push(Reject::new(Reason::MissingField, say::CHOOSE_ACCOUNT).field("account"));
+                answers.push(Err(Reject::new(Reason::MissingField, say::CHOOSE_ACCOUNT).field("account")));
                 continue;
             }
             account.clone_into(&mut resolution.account);
@@ -63,20 +62,12 @@ async fn accept(client: &ServiceClient, request: &str, form: &Form) -> Result<Fl
             resolution: Some(resolution),
             person: client.person(),
         };
-        match ask!(client, finance, SettlementServiceClient::resolve_bank_line, message).await {
-            Ok(_) => done += 1,
-            Err(reject) => refused.push(reject),
-        }
+        answers.push(ask!(client, finance, SettlementServiceClient::resolve_bank_line, message).await.map(drop));
     }
-    match (done, refused.as_slice()) {
-        (0, []) => Err(Reject::new(Reason::MissingField, say::NOTHING).field("line")),
-        (0, [first, ..]) => Err(first.clone()),
-        (done, []) => Ok(Flash::done(say::done::accepted(done))),
-        (done, [first, ..]) => {
-            let answer = Flash { tone: Tone::Care, ..Flash::done(say::done::accepted(done)) };
-            Ok(answer.with(say::done::others_not(refused.len(), &first.message)))
-        }
+    if answers.is_empty() {
+        return Err(Reject::new(Reason::MissingField, say::NOTHING).field("line"));
     }
+    Flash::tally(&answers, say::accepted)
 }
 
 /// Carries out the action that a form requests.
@@ -95,62 +86,51 @@ pub async fn act(client: &ServiceClient, request: &str, form: &Form) -> Result<F
         "bank" => return accept(client, request, form).await,
         "approve-journal" => {
             let message = ApproveJournalRequest { request_id, journal_id: id, note: String::new(), person };
-            ask!(client, finance, JournalServiceClient::approve_journal, message).await?;
-            say::done::APPROVED
+            ask!(client, finance, JournalServiceClient::approve_journal, message).await.map(|_| say::done::APPROVED)
         }
         "reject-journal" => {
             let message = RejectJournalRequest { request_id, journal_id: id, reason, person };
-            ask!(client, finance, JournalServiceClient::reject_journal, message).await?;
-            say::done::REJECTED
+            ask!(client, finance, JournalServiceClient::reject_journal, message).await.map(|_| say::done::REJECTED)
         }
         "approve-payment" => {
             let message = ApprovePaymentRequest { request_id, payment_id: id, note: String::new(), person };
-            ask!(client, finance, PayableServiceClient::approve_payment, message).await?;
-            say::done::APPROVED
+            ask!(client, finance, PayableServiceClient::approve_payment, message).await.map(|_| say::done::APPROVED)
         }
         "reject-payment" => {
             let message = RejectPaymentRequest { request_id, payment_id: id, reason, person };
-            ask!(client, finance, PayableServiceClient::reject_payment, message).await?;
-            say::done::REJECTED
+            ask!(client, finance, PayableServiceClient::reject_payment, message).await.map(|_| say::done::REJECTED)
         }
         "release-invoice" => {
             let message = ReleaseInvoiceRequest { request_id, invoice_id: id, reason, person };
-            ask!(client, finance, PayableServiceClient::release_invoice, message).await?;
-            say::done::APPROVED
+            ask!(client, finance, PayableServiceClient::release_invoice, message).await.map(|_| say::done::APPROVED)
         }
         "reject-invoice" => {
             let message = RejectInvoiceRequest { request_id, invoice_id: id, reason, person };
-            ask!(client, finance, PayableServiceClient::reject_invoice, message).await?;
-            say::done::REJECTED
+            ask!(client, finance, PayableServiceClient::reject_invoice, message).await.map(|_| say::done::REJECTED)
         }
         "waive" => {
             let message = WaiveCloseItemRequest { request_id, entity, period, item: field("check"), reason, person };
-            ask!(client, finance, CloseServiceClient::waive_close_item, message).await?;
-            say::done::WAIVED
+            ask!(client, finance, CloseServiceClient::waive_close_item, message).await.map(|_| say::done::WAIVED)
         }
         "close-softly" => {
             let message = SoftClosePeriodRequest { request_id, entity, period, still_posting: Vec::new(), person };
-            ask!(client, finance, CloseServiceClient::soft_close_period, message).await?;
-            say::done::CLOSED_SOFTLY
+            ask!(client, finance, CloseServiceClient::soft_close_period, message).await.map(|_| say::done::SOFT_CLOSED)
         }
         "close" => {
             let message = HardClosePeriodRequest { request_id, entity, period, person };
-            ask!(client, finance, CloseServiceClient::hard_close_period, message).await?;
-            say::done::CLOSED
+            ask!(client, finance, CloseServiceClient::hard_close_period, message).await.map(|_| say::done::CLOSED)
         }
         "propose-reopen" => {
             let message = ProposeReopenRequest { request_id, entity, period, reason, person };
-            ask!(client, finance, CloseServiceClient::propose_reopen, message).await?;
-            say::done::PROPOSED
+            ask!(client, finance, CloseServiceClient::propose_reopen, message).await.map(|_| say::done::PROPOSED)
         }
         "reopen" => {
             let message = ReopenPeriodRequest { request_id, entity, period, person };
-            ask!(client, finance, CloseServiceClient::reopen_period, message).await?;
-            say::done::REOPENED
+            ask!(client, finance, CloseServiceClient::reopen_period, message).await.map(|_| say::done::REOPENED)
         }
         _ => return Err(Reject::new(Reason::MissingField, "say what is to be done").field("do")),
     };
-    Ok(Flash::done(done))
+    done.map(Flash::done)
 }
 
 #[cfg(test)]

@@ -1,17 +1,17 @@
 //! Shows each bank statement line beside its best match. Each line is a form: Enter accepts the selected match, and arrow keys select another. After
 //! the page reloads, the next line has the focus. No script is used.
 
-use kit::web::locale::Locale;
-use kit::web::service_client::ServiceClient;
+use kit::web::{Cell, Column, Editor, Field, Table, Tone, badge};
 use maud::{Markup, html};
 use stockmesh_proto::finance::v1::{BankLineCandidate, OpenBankLine};
 
 use super::acts::{BANK, written};
-use super::pages::{Place, hidden};
+use super::pages::MonthView;
 use super::texts as say;
 
 /// Id of the list of accounts that fields offer.
 const ACCOUNTS: &str = "accounts";
+const ACCOUNT: Field = Field::text("account", say::ACCOUNT).path("resolution.account").datalist(ACCOUNTS);
 /// Largest amount that is proposed as a bank charge.
 const MAX_CHARGE_MINOR: i64 = 5_000;
 
@@ -20,111 +20,92 @@ fn proposed_account(amount_minor: i64) -> Option<&'static str> {
     (-MAX_CHARGE_MINOR..0).contains(&amount_minor).then_some(say::BANK_CHARGES)
 }
 
-fn candidate(locale: &Locale, line: &OpenBankLine, one: &BankLineCandidate) -> Markup {
-    let difference = line.amount_minor - one.amount_minor;
-    let kind = if one.party.is_empty() { one.kind.clone() } else { format!("{} {}", one.party, one.kind) };
+fn candidate(view: &MonthView<'_>, line: &OpenBankLine, one: &BankLineCandidate) -> Markup {
+    let (difference, money) =
+        (line.amount_minor - one.amount_minor, |minor| view.locale.money(minor, &line.currency_code));
     html! {
-        (one.document_id) ", " (locale.money(one.amount_minor, &line.currency_code)) " "
-        small {
-            (kind) " of " (locale.day(&one.date)) ": "
-            (one.reasons.join(", ")) ". "
-            @if difference != 0 { span.care { (say::differs(&locale.money(difference.abs(), &line.currency_code), difference > 0)) } }
-        }
+        (one.document_id) ", " (money(one.amount_minor)) " "
+        @if difference != 0 { (badge(Tone::Care, &say::differs(&money(difference.abs()), difference > 0))) " " }
+        small { (one.party) " " (one.kind) " of " (view.locale.day(&one.date)) ": " (one.reasons.join(", ")) "." }
     }
 }
 
-fn row(locale: &Locale, place: &Place, line: &OpenBankLine, is_first: bool, may: bool) -> Markup {
-    let OpenBankLine { statement_id, line: number, candidates, .. } = line;
-    let id = format!("{statement_id}-{number}");
-    let best = candidates.first();
-    let differs: Vec<&str> = candidates
-        .iter()
-        .filter(|one| one.amount_minor != line.amount_minor)
-        .map(|one| one.document_id.as_str())
-        .collect();
-    // An exact match hides the field, and a hidden required field would block the form.
-    let needs_account = differs.len() == candidates.len();
-    let text = if line.text.is_empty() { &line.reference } else { &line.text };
-    html! {
-        tr aria-current=[is_first.then_some("true")] {
-            td { time { (locale.day(&line.date)) } }
-            td { (text) @if !line.reference.is_empty() && line.reference != *text { " " small { (line.reference) } } }
-            td.number { b { (locale.money(line.amount_minor, &line.currency_code)) } }
-            td.number data-name=(say::BANK[2]) { @match best { Some(best) => { (locale.money(best.amount_minor, &line.currency_code)) }, None => { "–" } } }
-            @if may {
-                td colspan="2" {
-                    form.match method="post" action="/books/act" {
-                        (hidden(place, "bank"))
-                        input type="hidden" name="differs" value=(differs.join(" "));
-                        div role="radiogroup" aria-label=(format!("{}: {text}", say::BANK[3])) {
-                            @for (n, one) in candidates.iter().enumerate() {
-                                label {
-                                    input.books[one.amount_minor != line.amount_minor] type="radio" name="line" value=(written(statement_id, *number, &one.document_id))
-                                        checked[n == 0] autofocus[is_first && n == 0];
-                                    span { (candidate(locale, line, one)) }
-                                }
-                            }
-                            label {
-                                input.books type="radio" name="line" value=(written(statement_id, *number, ""))
-                                    checked[best.is_none()] autofocus[is_first && best.is_none()];
-                                span { (say::ELSE) }
-                            }
-                            // The stylesheet shows it for a choice that books something.
-                            label.account for=(format!("account-{id}")) {
-                                (say::ACCOUNT) " "
-                                input id=(format!("account-{id}")) name="account" list=(ACCOUNTS) value=[proposed_account(line.amount_minor)] required[needs_account];
-                            }
-                        }
-                        button.main[is_first] { (say::ACCEPT) }
-                    }
-                }
-            } @else {
-                td colspan="2" {
-                    @if let Some(best) = best { (candidate(locale, line, best)) }
-                    small { (say::handed_in(&line.received_by)) }
-                }
+fn text(line: &OpenBankLine) -> &str {
+    if line.text.is_empty() { &line.reference } else { &line.text }
+}
+
+/// Whether the form that was just refused is this line's.
+fn is_refused(view: &MonthView<'_>, line: &OpenBankLine) -> bool {
+    view.refused.is_some_and(|(form, _)| form.get("line").starts_with(&written(&line.statement_id, line.line, "")))
+}
+
+fn match_form(view: &MonthView<'_>, line: &OpenBankLine, has_focus: bool) -> Markup {
+    let value = |document: &str| written(&line.statement_id, line.line, document);
+    let refused = view.refused.filter(|_| is_refused(view, line));
+    let best = value(line.candidates.first().map_or("", |best| best.document_id.as_str()));
+    let chosen = refused.map_or(best.as_str(), |(form, _)| form.get("line"));
+    let account =
+        refused.map_or(proposed_account(line.amount_minor).unwrap_or_default(), |(form, _)| form.get("account"));
+    let editor = Editor::retry(view.locale, refused).with(&ACCOUNT, account);
+    let option = |document: &str, needs_account: bool, label: Markup| {
+        let is_chosen = value(document) == chosen;
+        html! { label {
+            input.books[needs_account] type="radio" name="line" value=(value(document)) checked[is_chosen] autofocus[has_focus && is_chosen];
+            span { (label) }
+        } }
+    };
+    let differing = line.candidates.iter().filter(|one| one.amount_minor != line.amount_minor);
+    let differing: Vec<&str> = differing.map(|one| one.document_id.as_str()).collect();
+    let content = html! { div.match {
+        div role="radiogroup" aria-label=(format!("{}: {}", say::BEST_MATCH, text(line))) {
+            @for one in &line.candidates { (option(&one.document_id, one.amount_minor != line.amount_minor, candidate(view, line, one))) }
+            (option("", true, html! { (say::ELSE) }))
+            div.account { (editor.field(&ACCOUNT)) }
+        }
+        // An exact match hides the account, and a hidden required field would block the form.
+        button.main[has_focus] formnovalidate[differing.len() < line.candidates.len()] { (say::ACCEPT) }
+    } };
+    view.form(&[("do", "bank"), ("differs", &differing.join(" "))], content)
+}
+
+/// The card of the open bank lines.
+pub fn lines(view: &MonthView<'_>, lines: &[OpenBankLine], accounts: &[String]) -> Markup {
+    let may = |line: &OpenBankLine| view.client.may(BANK) && view.client.is_second_to_named(&line.received_by);
+    let clear = lines.iter().filter(|line| may(line)).filter_map(|line| {
+        let best = line.candidates.first().filter(|best| best.is_clear)?;
+        Some(written(&line.statement_id, line.line, &best.document_id))
+    });
+    let clear: Vec<String> = clear.collect();
+    let all_clear: Vec<(&str, &str)> =
+        clear.iter().map(|line| ("line", line.as_str())).chain([("do", "bank")]).collect();
+    let focus = lines.iter().find(|line| is_refused(view, line)).or_else(|| lines.iter().find(|line| may(line)));
+    let table = Table::<OpenBankLine>::new()
+        .column(say::STATEMENT, |line| {
+            let reference = if line.reference == text(line) { "" } else { &line.reference };
+            Cell::text(text(line)).note(format!("{} {reference}", view.locale.day(&line.date)))
+        })
+        .column(say::BANK, |line| Cell::money(line.amount_minor, &line.currency_code))
+        .column(say::TITLE, |line| {
+            line.candidates
+                .first()
+                .map_or(Cell::text("–"), |best| Cell::money(best.amount_minor, &line.currency_code))
+        })
+        .column(Column::page_only(say::BEST_MATCH).class("full"), |line| {
+            if may(line) {
+                return Cell::markup(match_form(view, line, focus == Some(line)));
             }
-        }
-    }
-}
-
-/// The table.
-pub fn lines(
-    locale: &Locale,
-    place: &Place,
-    lines: &[OpenBankLine],
-    accounts: &[String],
-    client: &ServiceClient,
-) -> Markup {
-    let may = |line: &OpenBankLine| client.may(BANK) && client.is_second_to_named(&line.received_by);
-    let clear: Vec<_> = lines
-        .iter()
-        .filter(|line| may(line))
-        .filter_map(|line| Some((line, line.candidates.first().filter(|best| best.is_clear)?)))
-        .collect();
-    let first = lines.iter().position(may);
-    html! {
-        div.filter {
+            let best = line.candidates.first().map(|best| candidate(view, line, best));
+            Cell::markup(best.unwrap_or_default()).note(say::imported_by(&line.received_by))
+        });
+    html! { section.card {
+        header {
             h2 { (say::bank_lines(lines.len())) }
-            @if clear.len() > 1 {
-                form method="post" action="/books/act" {
-                    (hidden(place, "bank"))
-                    @for (line, best) in &clear {
-                        input type="hidden" name="line" value=(written(&line.statement_id, line.line, &best.document_id));
-                    }
-                    button { (say::accept_clear(clear.len())) }
-                }
-            }
-            @if first.is_some() { p.last { @for (key, does) in say::KEYS { kbd { (key) } " " (does) " " } } }
+            @if clear.len() > 1 { (view.form(&all_clear, html! { button { (say::accept_clear(clear.len())) } })) }
+            @if focus.is_some() { small.last.wide-only { @for (key, does) in say::KEYS { kbd { (key) } " " (does) " " } } }
         }
-        @if !lines.is_empty() {
-            datalist id=(ACCOUNTS) { @for account in accounts { option value=(account) {} } }
-            table {
-                thead { tr { th colspan="2" { (say::BANK[0]) } th.number { (say::BANK[1]) } th.number { (say::BANK[2]) } th colspan="2" { (say::BANK[3]) } } }
-                tbody { @for (n, line) in lines.iter().enumerate() { (row(locale, place, line, Some(n) == first, may(line))) } }
-            }
-        }
-    }
+        datalist id=(ACCOUNTS) { @for account in accounts { option value=(account) {} } }
+        @if !lines.is_empty() { (table.render(view.locale, lines)) }
+    } }
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kit::web::request::{Form, address};
 use kit::web::service_client::{ServiceClient, ask, soon};
 use stockmesh_proto::finance::v1::close_service_client::CloseServiceClient;
 use stockmesh_proto::finance::v1::journal_service_client::JournalServiceClient;
@@ -9,9 +10,9 @@ use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::settlement_service_client::SettlementServiceClient;
 use stockmesh_proto::finance::v1::{
-    CloseFaults, GetCloseStatusRequest, GetTrialBalanceRequest, InvoiceState, JournalState, ListInvoicesRequest,
-    ListJournalsRequest, ListOpenBankLinesRequest, ListPaymentsRequest, ManualJournal, OpenBankLine, PaymentState,
-    PeriodClose, SupplierInvoice, SupplierPayment,
+    CloseFaults, GetCloseStatusRequest, GetTrialBalanceRequest, InvoiceState, JournalState, ListChartRequest,
+    ListInvoicesRequest, ListJournalsRequest, ListOpenBankLinesRequest, ListPaymentsRequest, ManualJournal,
+    OpenBankLine, PaymentState, PeriodClose, SupplierInvoice, SupplierPayment,
 };
 use stockmesh_types::Reject;
 
@@ -42,11 +43,35 @@ pub struct Month {
 }
 
 /// The selection in the URL; empty fields take their defaults.
-#[derive(Clone, Debug, Default)]
-pub struct Wanted {
+#[derive(Debug)]
+pub struct MonthQuery {
     pub entity: String,
     pub period: String,
     pub check: String,
+}
+
+impl MonthQuery {
+    pub fn of(form: &Form) -> Self {
+        let field = |name: &str| form.get(name).to_owned();
+        Self { entity: field("entity"), period: field("period"), check: field("check") }
+    }
+
+    pub fn fields(&self) -> [(&str, &str); 3] {
+        [("entity", &self.entity), ("period", &self.period), ("check", &self.check)]
+    }
+
+    /// A page about this month, with one more parameter.
+    pub fn address(&self, path: &str, parameter: (&str, &str)) -> String {
+        address(path, &[("entity", &self.entity), ("period", &self.period), parameter])
+    }
+}
+
+/// Accounts that people may post to.
+pub async fn account_codes(client: &ServiceClient) -> Vec<String> {
+    let chart = soon(ask!(client, finance, JournalServiceClient::list_chart, ListChartRequest {})).await;
+    let accounts = chart.map(|chart| chart.accounts).unwrap_or_default().into_iter();
+    let free = accounts.filter(|account| account.manual && ["nothing", "any"].contains(&account.kept_by.as_str()));
+    free.map(|account| account.name).collect()
 }
 
 async fn status(client: &ServiceClient, entity: &str, period: &str) -> Result<(PeriodClose, Vec<CloseFaults>), Reject> {
@@ -95,18 +120,18 @@ async fn entities(client: &ServiceClient) -> Result<Vec<String>, Reject> {
 ///
 /// # Errors
 /// Finance refuses, or does not answer.
-pub async fn look(client: &ServiceClient, wanted: &Wanted) -> Result<Option<Month>, Reject> {
+pub async fn look(client: &ServiceClient, query: &MonthQuery) -> Result<Option<Month>, Reject> {
     let look = async {
         let entities = entities(client).await?;
         let Some(first) = entities.first() else { return Ok(None) };
-        let entity = if wanted.entity.is_empty() { first.clone() } else { wanted.entity.clone() };
-        let (close, faults) = status(client, &entity, &wanted.period).await?;
+        let entity = if query.entity.is_empty() { first.clone() } else { query.entity.clone() };
+        let (close, faults) = status(client, &entity, &query.period).await?;
         // The first check that people can work on, unless another one is asked for.
         let workable = ["BANK", "INVOICES", "JOURNALS", "PAYMENTS"];
         let fails = |item: &str| faults.iter().any(|fault| fault.item == item);
         let first = workable.into_iter().find(|item| fails(item)).map(str::to_owned);
         let first = first.or_else(|| faults.first().map(|fault| fault.item.clone()));
-        let check = if wanted.check.is_empty() { first.unwrap_or_default() } else { wanted.check.clone() };
+        let check = if query.check.is_empty() { first.unwrap_or_default() } else { query.check.clone() };
         let documents = documents(client, &entity, &check).await?;
         Ok(Some(Month { entities, close, faults, check, documents }))
     };

@@ -1,135 +1,115 @@
-//! Journal entries behind a figure, and a month's accounts with their entries.
+//! Pages of journal entries, and of a month's accounts.
 
 use std::collections::BTreeMap;
 
-use kit::web::locale::Locale;
-use kit::web::request::{Form, encoded};
+use kit::web::request::Visitor;
 use kit::web::service_client::{ServiceClient, ask, soon};
-use maud::{Markup, html};
+use kit::web::{Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, export_menu};
+use maud::html;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::finance::v1::report_service_client::ReportServiceClient;
-use stockmesh_proto::finance::v1::{
-    GetPeriodBalancesRequest, JournalEntry, ListJournalEntriesRequest, ListJournalEntriesResponse, PeriodBalance,
-};
-use stockmesh_service::output::Table;
+use stockmesh_proto::finance::v1::{GetPeriodBalancesRequest, JournalEntry, ListJournalEntriesRequest, Posting};
 use stockmesh_types::Reject;
 
-use super::pages::Place;
-use super::texts as say;
+use super::books::MonthQuery;
+use super::{SHOW, texts as say};
 
-/// Entries of a page.
-const PAGE: i32 = 100;
-/// Entries of an export.
-const EXPORT: i32 = 1_000;
+pub const ENTRIES: &str = "/books/entries";
+pub const ACCOUNTS: &str = "/books/accounts";
 
-/// The entries that a URL selects.
-pub async fn entries(client: &ServiceClient, form: &Form) -> Result<ListJournalEntriesResponse, Reject> {
-    let field = |name: &str| form.get(name).to_owned();
+const ENTITY: Field = Field::hidden("entity");
+const NUMBER: Field = Field::hidden("number");
+const PERIOD: Field = Field::text("period", say::MONTH);
+const ACCOUNT: Field = Field::text("account", say::ACCOUNT);
+const ORDER: Field = Field::text("order", say::ORDER);
+const LIST: List = List {
+    views: &[],
+    filters: &[(ENTITY, ""), (NUMBER, ""), (PERIOD, ""), (ACCOUNT, ""), (ORDER, "")],
+    empty: say::NO_ENTRIES,
+};
+
+/// The cell of a debit, or of a negated credit: empty for an amount of the other side.
+pub fn side(minor: i64, currency: &str) -> Cell {
+    if minor > 0 { Cell::money(minor, currency) } else { Cell::default() }
+}
+
+#[rustfmt::skip]
+fn table() -> Table<'static, (JournalEntry, Posting)> {
+    Table::<(JournalEntry, Posting)>::new()
+        .column(Column::new(say::ENTRY, "entry"), |(entry, _)| Cell::text(entry.number.to_string()))
+        .column(Column::new(say::DATE, "date"), |(entry, _)| Cell::day(&entry.posting_date))
+        .column(Column::export_only("entity"), |(entry, _)| Cell::text(&entry.entity))
+        .column(Column::new(say::DESCRIPTION, "description").class("full"), |(entry, _)| Cell::text(&entry.description).note(&entry.rule))
+        .column(Column::export_only("rule"), |(entry, _)| Cell::text(&entry.rule))
+        .column(Column::new(say::ACCOUNT, "account").class("full"), |(_, posting)| Cell::text(&posting.account).note(&posting.node))
+        .column(Column::export_only("node"), |(_, posting)| Cell::text(&posting.node))
+        .column(Column::export_only("order"), |(_, posting)| Cell::text(&posting.order_id))
+        .column(Column::export_only("currency"), |(entry, _)| Cell::text(&entry.currency_code))
+        .column(Column::export_only("amount"), |(entry, posting)| Cell::money(posting.amount_minor, &entry.currency_code))
+        .column(Column::page_only(say::DEBIT), |(entry, posting)| side(posting.amount_minor, &entry.currency_code))
+        .column(Column::page_only(say::CREDIT), |(entry, posting)| side(-posting.amount_minor, &entry.currency_code))
+}
+
+async fn load(client: &ServiceClient, selection: Selection) -> Result<Batch<(JournalEntry, Posting)>, Reject> {
     let message = ListJournalEntriesRequest {
-        page_size: if form.get("export").is_empty() { PAGE } else { EXPORT },
-        page_token: field("page_token"),
-        order_id: field("order"),
-        entity: field("entity"),
-        period: field("period"),
-        account: field("account"),
-        number: form.number("number").unwrap_or(0),
+        page_size: i32::try_from(selection.size).unwrap_or(0),
+        page_token: selection.page_token.clone(),
+        order_id: selection.get(&ORDER).to_owned(),
+        entity: selection.get(&ENTITY).to_owned(),
+        period: selection.get(&PERIOD).to_owned(),
+        account: selection.get(&ACCOUNT).to_owned(),
+        number: selection.get(&NUMBER).parse().unwrap_or(0),
     };
-    soon(ask!(client, finance, LedgerServiceClient::list_journal_entries, message)).await
-}
-
-/// Address of the entries of an account in a month.
-pub fn of_account(place: &Place, account: &str) -> String {
-    format!("/books/entries?{}&account={}", place.query(), encoded(account))
-}
-
-/// The list of entries.
-pub fn list(locale: &Locale, entries: &[JournalEntry]) -> Markup {
-    html! {
-        table {
-            thead { tr { th { (say::ENTRIES) } th { (say::ACCOUNTS) } th.number { (say::DEBIT) } th.number { (say::CREDIT) } } }
-            @for entry in entries {
-                @let money = |minor| locale.money(minor, &entry.currency_code);
-                tbody {
-                    @for (n, posting) in entry.postings.iter().enumerate() {
-                        tr {
-                            @if n == 0 {
-                                th scope="rowgroup" rowspan=(entry.postings.len()) {
-                                    (locale.day(&entry.posting_date)) " " (entry.description) " "
-                                    small { (say::entry(entry.number)) ", " (entry.rule) }
-                                }
-                            }
-                            td { (posting.account) @if !posting.node.is_empty() { " " small { (posting.node) } } }
-                            td.number data-name=(say::DEBIT) { @if posting.amount_minor > 0 { (money(posting.amount_minor)) } }
-                            td.number data-name=(say::CREDIT) { @if posting.amount_minor < 0 { (money(-posting.amount_minor)) } }
-                        }
-                    }
-                }
-            }
-        }
+    let found = soon(ask!(client, finance, LedgerServiceClient::list_journal_entries, message)).await?;
+    let mut rows = Vec::new();
+    for mut entry in found.entries {
+        let postings = std::mem::take(&mut entry.postings);
+        rows.extend(postings.into_iter().map(|posting| (entry.clone(), posting)));
     }
+    Ok(Batch { rows, next_page_token: found.next_page_token })
 }
 
-/// Entries as an export table, one posting per row.
-pub fn table(entries: &[JournalEntry]) -> Table {
-    let columns = ["entry", "date", "entity", "description", "rule", "account", "node", "order", "currency", "amount"];
-    let mut table = Table::new(&columns);
-    for entry in entries {
-        for posting in &entry.postings {
-            table.push(vec![
-                entry.number.to_string(),
-                entry.posting_date.clone(),
-                entry.entity.clone(),
-                entry.description.clone(),
-                entry.rule.clone(),
-                posting.account.clone(),
-                posting.node.clone(),
-                posting.order_id.clone(),
-                entry.currency_code.clone(),
-                Locale::plain(posting.amount_minor, &entry.currency_code),
-            ]);
-        }
+/// Journal entries, one posting per row.
+pub async fn list(visitor: Visitor) -> Reply {
+    visitor.may(SHOW)?;
+    let (client, list) = (visitor.client(), LIST.open(&visitor, table())?);
+    if list.is_export() {
+        return list.export("entries", |selection| load(&client, selection)).await;
     }
-    table
+    let batch = load(&client, list.selection()).await?;
+    let month = visitor.locale.month(visitor.query.get("period"));
+    Ok(visitor.page(Head::new(say::ENTRIES).line(month).actions(export_menu(&visitor)), list.card(&batch, html! {})))
 }
 
-/// Balances of the accounts of a month.
-pub async fn balances(client: &ServiceClient, place: &Place) -> Result<Vec<PeriodBalance>, Reject> {
-    let message = GetPeriodBalancesRequest {
-        entity: place.entity.clone(),
-        as_of_period: place.period.clone(),
-        consolidated: false,
-    };
-    Ok(soon(ask!(client, finance, ReportServiceClient::get_period_balances, message)).await?.balances)
-}
-
-/// A month's accounts, each linked to its entries.
-pub fn accounts(locale: &Locale, place: &Place, balances: &[PeriodBalance]) -> Markup {
-    let mut totals: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
-    for one in balances {
-        let (minor, (debit, credit)) =
-            (one.opening_minor + one.moved_minor, totals.entry(&one.currency_code).or_default());
+/// A month's closing balances, each linked to its entries.
+pub async fn accounts(visitor: Visitor) -> Reply {
+    visitor.may(SHOW)?;
+    let (client, query) = (visitor.client(), MonthQuery::of(&visitor.query));
+    let (entity, as_of_period) = (query.entity.clone(), query.period.clone());
+    let message = GetPeriodBalancesRequest { entity, as_of_period, consolidated: false };
+    let balances = soon(ask!(client, finance, ReportServiceClient::get_period_balances, message)).await?.balances;
+    let (mut rows, mut sums) = (Vec::new(), BTreeMap::<&str, (i64, i64)>::new());
+    for balance in balances.iter().filter(|balance| balance.opening_minor != 0 || balance.moved_minor != 0) {
+        let (minor, currency) = (balance.opening_minor + balance.moved_minor, &balance.currency_code);
+        let (debit, credit) = sums.entry(currency).or_default();
         (*debit, *credit) = (debit.saturating_add(minor.max(0)), credit.saturating_sub(minor.min(0)));
+        let account = Cell::text(&balance.account).link(query.address(ENTRIES, ("account", &balance.account)));
+        rows.push([
+            account,
+            side(minor, currency),
+            if minor > 0 { Cell::default() } else { Cell::money(-minor, currency) },
+        ]);
     }
-    html! {
-        table {
-            thead { tr { th { (say::ACCOUNTS) } th.number { (say::DEBIT) } th.number { (say::CREDIT) } } }
-            @for one in balances {
-                @let minor = one.opening_minor + one.moved_minor;
-                @if minor != 0 || one.moved_minor != 0 {
-                    tr {
-                        td { a.case href=(of_account(place, &one.account)) { (one.account) } }
-                        td.number data-name=(say::DEBIT) { @if minor > 0 { (locale.money(minor, &one.currency_code)) } }
-                        td.number data-name=(say::CREDIT) { @if minor <= 0 { (locale.money(-minor, &one.currency_code)) } }
-                    }
-                }
-            }
-            @for (currency, (debit, credit)) in totals {
-                tr {
-                    th scope="row" { (say::TOTAL) }
-                    td.number data-name=(say::DEBIT) { b { (locale.money(debit, currency)) } }
-                    td.number data-name=(say::CREDIT) { b { (locale.money(credit, currency)) } }
-                }
-            }
-        }
-    }
+    let total = |(currency, (debit, credit))| {
+        [Cell::text(say::TOTAL), Cell::money(debit, currency), Cell::money(credit, currency)]
+    };
+    let table = Table::<[Cell; 3]>::new()
+        .column(say::ACCOUNT, |row| row[0].clone())
+        .column(say::DEBIT, |row| row[1].clone())
+        .column(say::CREDIT, |row| row[2].clone())
+        .render_with_totals(&visitor.locale, &rows, &sums.into_iter().map(total).collect::<Vec<_>>());
+    Ok(visitor.page(
+        Head::new(say::ACCOUNTS).line(visitor.locale.month(&query.period)),
+        html! { div.card { div.list { (table) } } },
+    ))
 }

@@ -1,323 +1,198 @@
-//! Pages of the books: a month with its checklist, accounts and entries.
+//! The page of a month: its checklist, the selected check, and its close.
 
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{Request, State};
-use axum::response::Response;
+use axum::extract::State;
 use axum::routing::{get, post};
 use kit::Desk;
-use kit::web::flash::{FLASH, Flash};
-use kit::web::page::{export, page, redirect};
-use kit::web::problem::refuse;
-use kit::web::request::{Form, Visitor, encoded};
-use kit::web::service_client::{ServiceClient, ask, soon};
+use kit::web::flash::Flash;
+use kit::web::locale::Locale;
+use kit::web::request::{Form, Visitor};
+use kit::web::service_client::ServiceClient;
+use kit::web::{Editor, Field, Head, Reply, Tone, action, badge, card, post_form, row};
 use maud::{Markup, html};
 use stockmesh_proto::feed::v1::{CloseItem, CloseOutcome};
-use stockmesh_proto::finance::v1::journal_service_client::JournalServiceClient;
-use stockmesh_proto::finance::v1::{ListChartRequest, PeriodClose, PeriodState};
-use stockmesh_service::request::new_request_id;
+use stockmesh_proto::finance::v1::{CloseFaults, PeriodState};
 use stockmesh_types::Reject;
 
 use super::acts::{CLOSE, act};
-use super::books::{Documents, Month, Wanted, look};
+use super::books::{Documents, Month, MonthQuery, account_codes, look};
 use super::{SHOW, bank, documents, entries, texts as say};
 
 /// Finance counts and sums only so many faults of a kind.
 const MOST_NAMED: u32 = 100;
-
-/// A legal entity's month, and the selected check.
-#[derive(Clone, Debug, Default)]
-pub struct Place {
-    pub entity: String,
-    pub period: String,
-    pub check: String,
-}
-
-impl Place {
-    /// Entity and month as a query string.
-    pub fn query(&self) -> String {
-        format!("entity={}&period={}", encoded(&self.entity), encoded(&self.period))
-    }
-
-    fn at(&self, check: &str) -> String {
-        format!("/books?{}&check={}", self.query(), encoded(check))
-    }
-}
-
-/// A form's hidden fields: its id, the month, and its action unless a button supplies that.
-pub fn hidden(place: &Place, does: &str) -> Markup {
-    html! {
-        input type="hidden" name="request" value=(new_request_id());
-        input type="hidden" name="entity" value=(place.entity);
-        input type="hidden" name="period" value=(place.period);
-        input type="hidden" name="check" value=(place.check);
-        @if !does.is_empty() { input type="hidden" name="do" value=(does); }
-    }
-}
+const REASON: Field = Field::text("reason", say::REASON).hint(say::NO_NAMES).max_length(500);
 
 type Pages = kit::web::state::Pages<Option<Month>>;
 
 pub fn routes(desk: &Arc<Desk>) -> Router {
-    let pages = Pages::new(desk);
     Router::new()
         .route("/books", get(show))
         .route("/books/act", post(take))
-        .route("/books/entries", get(show_entries))
-        .route("/books/accounts", get(show_accounts))
-        .with_state(pages)
+        .route(entries::ENTRIES, get(entries::list))
+        .route(entries::ACCOUNTS, get(entries::accounts))
+        .with_state(Pages::new(desk))
 }
 
-/// Accounts that people may book to.
-async fn account_codes(client: &ServiceClient) -> Vec<String> {
-    let chart = soon(ask!(client, finance, JournalServiceClient::list_chart, ListChartRequest {})).await;
-    let accounts = chart.map(|chart| chart.accounts).unwrap_or_default();
-    let free =
-        accounts.into_iter().filter(|account| account.manual && ["nothing", "any"].contains(&account.kept_by.as_str()));
-    free.map(|account| account.name).collect()
+/// A month as one person sees it.
+pub struct MonthView<'a> {
+    pub locale: &'a Locale,
+    pub client: ServiceClient,
+    /// The form that was just refused.
+    pub refused: Option<(&'a Form, &'a Reject)>,
+    month: &'a Month,
+    query: MonthQuery,
 }
 
-fn checks(pages: &Pages, month: &Month, place: &Place) -> Markup {
-    let items = &month.close.items;
-    let held: Vec<&CloseItem> = items.iter().filter(|item| item.outcome() == CloseOutcome::Pass).collect();
-    let waived = items.iter().filter(|item| item.outcome() == CloseOutcome::Waived);
-    html! {
-        section {
-            h2 { (say::CHECKS) }
-            ul.lines {
-                @for fault in &month.faults {
-                    @if items.iter().any(|item| item.item == fault.item && item.outcome() == CloseOutcome::Fail) {
-                        li {
-                            a.case href=(place.at(&fault.item)) aria-current=[(fault.item == month.check).then_some("true")] { (say::item(&fault.item)) }
-                            b {
-                                @if fault.count >= MOST_NAMED { (say::AT_LEAST) " " }
-                                (pages.locale.number(i64::from(fault.count)))
-                            }
-                            @if !fault.amounts.is_empty() {
-                                small {
-                                    @if fault.count >= MOST_NAMED { (say::AT_LEAST) " " }
-                                    @for (n, sum) in fault.amounts.iter().enumerate() {
-                                        @if n > 0 { ", " }
-                                        (pages.locale.money(sum.minor, &sum.currency_code))
-                                    }
-                                }
-                            }
-                        }
-                    }
-                }
-                @for item in waived {
-                    li {
-                        a.case href=(place.at(&item.item)) { (say::item(&item.item)) } span.care { (say::WAIVED) }
-                        small { (item.waived_by) ": " (item.waiver_reason) }
-                    }
-                }
-                @if !held.is_empty() {
-                    li {
-                        span.fine { (say::hold(held.len())) }
-                        small {
-                            @for (n, item) in held.iter().enumerate() {
-                                @if n > 0 { ", " }
-                                a href=(place.at(&item.item)) { (say::item(&item.item)) }
-                            }
-                        }
-                    }
+impl MonthView<'_> {
+    /// A form about this month, with further hidden fields.
+    pub fn form(&self, fields: &[(&str, &str)], content: Markup) -> Markup {
+        post_form("/books/act", &[&self.query.fields()[..], fields].concat(), content)
+    }
+
+    fn reason_action(&self, does: &str, label: &str) -> Markup {
+        let refused = self.refused.filter(|(form, _)| form.get("do") == does);
+        let reason = Editor::retry(self.locale, refused).field(&REASON);
+        action(label, refused.is_some(), self.form(&[("do", does)], html! { (reason) button { (label) } }))
+    }
+
+    fn items(&self, outcome: CloseOutcome) -> Vec<&CloseItem> {
+        self.month.close.items.iter().filter(|item| item.outcome() == outcome).collect()
+    }
+
+    fn checklist(&self) -> Markup {
+        let href = |check: &str| self.query.address("/books", ("check", check));
+        let step = |check: &str, note: String, status: Markup| {
+            html! { li { a href=(href(check)) aria-current=[(check == self.month.check).then_some("true")] {
+                span.what { b { (say::item(check)) } " " small { (note) } } " " span { (status) }
+            } } }
+        };
+        let failed = |fault: &CloseFaults| {
+            let at_least = if fault.count >= MOST_NAMED { say::AT_LEAST } else { "" };
+            let sums = fault.amounts.iter().map(|sum| self.locale.money(sum.minor, &sum.currency_code));
+            let sums: Vec<String> = sums.map(|sum| format!("{at_least}{sum}")).collect();
+            step(&fault.item, sums.join(", "), badge(Tone::Stop, &format!("{at_least}{}", fault.count)))
+        };
+        let (failing, passing) = (self.items(CloseOutcome::Fail), self.items(CloseOutcome::Pass));
+        let content = html! {
+            ul.checklist {
+                @for fault in &self.month.faults { @if failing.iter().any(|item| item.item == fault.item) { (failed(fault)) } }
+                @for item in self.items(CloseOutcome::Waived) {
+                    (step(&item.item, format!("{}: {}", item.waived_by, item.waiver_reason), badge(Tone::Care, say::WAIVED)))
                 }
             }
-        }
+            @if !passing.is_empty() {
+                (action(&say::passing(passing.len()), passing.iter().any(|item| item.item == self.month.check), html! {
+                    ul.checklist { @for item in &passing { (step(&item.item, String::new(), badge(Tone::Fine, say::PASSED))) } }
+                }))
+            }
+        };
+        card(say::CHECKS, content)
+    }
+
+    fn closing(&self) -> Markup {
+        let (close, may) = (&self.month.close, self.client.may(CLOSE));
+        let step = |label: &str, note: &str, does: &str, is_offered: bool| {
+            let button = self.form(&[("do", does)], html! { button { (label) } });
+            html! { div.body { h3 { (label) } small { (note) } @if may && is_offered { (button) } } }
+        };
+        let is_second = |first: &str| self.client.is_second_to_named(first);
+        let content = html! {
+            @match close.state() {
+                PeriodState::Hard => {
+                    div.body { p { (say::versions(close.versions)) } small { (say::TWO) } }
+                    @if !close.reopen_proposed_by.is_empty() {
+                        @let note = say::reopen_requested(&close.reopen_proposed_by, &close.reopen_reason);
+                        (step(say::REOPEN, &note, "reopen", is_second(&close.reopen_proposed_by)))
+                    } @else if may { (self.reason_action("propose-reopen", say::PROPOSE)) }
+                }
+                PeriodState::Soft => {
+                    @let is_offered = self.items(CloseOutcome::Fail).is_empty() && is_second(&close.soft_closed_by);
+                    (step(say::HARD_CLOSE, &say::soft_closed_by(&close.soft_closed_by), "close", is_offered))
+                }
+                PeriodState::Open | PeriodState::Unspecified => {
+                    (step(say::SOFT_CLOSE, say::ONLY_YOU, "close-softly", true))
+                    (step(say::HARD_CLOSE, say::AFTER_SOFT, "close", false))
+                }
+            }
+        };
+        card(say::CLOSE, content)
+    }
+
+    /// The details of a check, of which the first are its faults, and the form that waives it.
+    fn check(&self, item: &CloseItem) -> Markup {
+        let faults = self.month.faults.iter().find(|fault| fault.item == item.item).map_or(0, |fault| fault.count);
+        let details = html! {
+            ul.rows { @for (n, detail) in (0..).zip(&item.details) {
+                (row(html! { @if n < faults { b { (detail) } } @else { (detail) } }, "", ""))
+            } }
+        };
+        let content = html! {
+            @if matches!(self.month.documents, Documents::None) { (details) }
+            @else if !item.details.is_empty() { (action(say::DETAILS, false, details)) }
+            @if item.outcome() == CloseOutcome::Fail && self.client.may(CLOSE) { (self.reason_action("waive", say::WAIVE)) }
+        };
+        card(say::item(&item.item), content)
+    }
+
+    fn chooser(&self) -> Markup {
+        let options: Vec<(&str, &str)> = self.month.entities.iter().map(|entity| (&**entity, &**entity)).collect();
+        let entity =
+            if options.len() > 1 { Field::choice("entity", say::ENTITY, &options) } else { Field::hidden("entity") };
+        let period = Field::text("period", say::MONTH).pattern("[0-9]{4}-[0-9]{2}");
+        let editor = Editor::new(self.locale).with(&entity, &self.query.entity).with(&period, &self.query.period);
+        editor.chooser("/books", &[entity, period])
     }
 }
 
-fn closing(close: &PeriodClose, place: &Place, client: &ServiceClient) -> Markup {
-    let may = client.may(CLOSE);
-    let failing = close.items.iter().filter(|item| item.outcome() == CloseOutcome::Fail).count();
-    let form = |does: &str, button: &str, reason: bool| {
-        html! {
-            form.go method="post" action="/books/act" {
-                (hidden(place, does))
-                @if reason { label { (say::REASON) " " input name="reason" maxlength="500" required; } }
-                button { (button) }
-            }
-        }
-    };
-    html! {
-        section {
-            h2 { (say::CLOSE) }
-            ul.lines {
-                @match close.state() {
-                    PeriodState::Hard => {
-                        li {
-                            span.fine { (say::versions(close.versions)) } span {}
-                            @if close.reopen_proposed_by.is_empty() {
-                                small { (say::TWO) }
-                                @if may { (form("propose-reopen", say::PROPOSE, true)) }
-                            } @else {
-                                small { (say::wants_reopened(&close.reopen_proposed_by, &close.reopen_reason)) }
-                                @if may && client.is_second_to_named(&close.reopen_proposed_by) { (form("reopen", say::REOPEN, false)) }
-                            }
-                        }
-                    }
-                    PeriodState::Soft => {
-                        li {
-                            span { (say::FOR_GOOD) } span {}
-                            small { (say::softly_by(&close.soft_closed_by)) " " (say::AFTER_SOFT) }
-                            @if may && failing == 0 && client.is_second_to_named(&close.soft_closed_by) { (form("close", say::CLOSE_FOR_GOOD, false)) }
-                        }
-                    }
-                    PeriodState::Open | PeriodState::Unspecified => {
-                        li {
-                            span { (say::SOFTLY) } span {}
-                            small { (say::ONLY_YOU) }
-                            @if may { (form("close-softly", say::CLOSE_SOFTLY, false)) }
-                        }
-                        li { span { (say::FOR_GOOD) } small { (say::AFTER_SOFT) } }
-                    }
-                }
-            }
-        }
+async fn page(pages: &Pages, visitor: &Visitor, form: &Form, refusal: Option<&Reject>) -> Reply {
+    let (head, locale) = (Head::new(say::TITLE), &visitor.locale);
+    if visitor.desk.config.finance.is_empty() {
+        return Ok(visitor.page(head.line(say::NO_FINANCE), html! {}));
     }
-}
-
-/// The selected check: its documents or details, and the form that accepts the check as it is.
-fn check_panel(pages: &Pages, month: &Month, place: &Place, accounts: &[String], client: &ServiceClient) -> Markup {
-    let item = month.close.items.iter().find(|item| item.item == month.check);
-    let faults = month.faults.iter().find(|fault| fault.item == month.check).map_or(0, |fault| fault.count as usize);
-    let locale = &pages.locale;
-    html! {
-        section.stack {
-            @match &month.documents {
-                Documents::Bank(lines) => { div { (bank::lines(locale, place, lines, accounts, client)) } }
-                Documents::Journals(found) => { div { h2 { (say::item(&month.check)) } (documents::journals(locale, place, found, client)) } }
-                Documents::Payments(found) => { div { h2 { (say::item(&month.check)) } (documents::payments(locale, place, found, client)) } }
-                Documents::Invoices(found) => { div { h2 { (say::item(&month.check)) } (documents::invoices(locale, place, found, client)) } }
-                Documents::None => { @if item.is_some() { h2 { (say::item(&month.check)) } } }
-            }
-            @if let Some(item) = item {
-                @let details = html! {
-                    ul.lines {
-                        @for (n, detail) in item.details.iter().enumerate() {
-                            li { span { @if n < faults { b { (detail) } } @else { (detail) } } }
-                        }
-                    }
-                };
-                @if item.details.is_empty() {} @else if matches!(month.documents, Documents::None) { (details) } @else {
-                    details.acts { summary { (say::SAYS) } (details) }
-                }
-                @if item.outcome() == CloseOutcome::Fail && client.may(CLOSE) {
-                    details.acts {
-                        summary { (say::WAIVE) }
-                        form method="post" action="/books/act" {
-                            (hidden(place, "waive"))
-                            label { (say::REASON) " " input name="reason" maxlength="500" required; }
-                            button { (say::WAIVE) }
-                        }
-                    }
-                }
-            }
-        }
-    }
-}
-
-fn choice(month: &Month, place: &Place) -> Markup {
-    html! {
-        form.filter action="/books" {
-            @if month.entities.len() > 1 {
-                label for="entity" { (say::ENTITY) }
-                select id="entity" name="entity" {
-                    @for entity in &month.entities { option selected[*entity == place.entity] { (entity) } }
-                }
-            } @else { input type="hidden" name="entity" value=(place.entity); }
-            label for="period" { (say::MONTH) }
-            input id="period" name="period" value=(place.period) pattern="[0-9]{4}-[0-9]{2}" size="8" required;
-            button { (say::SHOW) }
-            a.last href=(format!("/books/accounts?{}", place.query())) { (say::ACCOUNTS) }
-            a href=(format!("/books/entries?{}", place.query())) { (say::EVERY_ENTRY) }
-        }
-    }
-}
-
-fn wanted(form: &Form) -> Wanted {
-    let field = |name: &str| form.get(name).to_owned();
-    Wanted { entity: field("entity"), period: field("period"), check: field("check") }
-}
-
-async fn show(State(pages): State<Pages>, visitor: Visitor, request: Request) -> Result<Response, Response> {
-    visitor.may(SHOW)?;
-    if pages.desk.config.finance.is_empty() {
-        return Ok(page(&visitor, say::CLOSE, "/books", "", html! { h1 { (say::NO_FINANCE) } }));
-    }
-    let client = ServiceClient::new(&pages.desk, &visitor);
-    let wanted = wanted(&Form::of(request.uri()));
-    let (found, accounts) = tokio::join!(look(&client, &wanted), account_codes(&client));
-    let key = format!("{} {wanted:?}", visitor.name());
-    let shown = pages.cache.fresh_or_last(&key, found).map_err(|reject| refuse(visitor.wants, &reject))?;
-    let Some(month) = &*shown.content else {
-        return Ok(page(&visitor, say::CLOSE, "/books", "", html! { h1 { (say::NO_BOOKS) } }));
-    };
+    let (client, query) = (visitor.client(), MonthQuery::of(form));
+    let (found, accounts) = tokio::join!(look(&client, &query), account_codes(&client));
+    let shown = pages.cache.fresh_or_last(&format!("{} {query:?}", visitor.name()), found)?;
+    let Some(month) = &*shown.content else { return Ok(visitor.page(head.line(say::NO_BOOKS), html! {})) };
     let close = &month.close;
-    let place = Place { entity: close.entity.clone(), period: close.period.clone(), check: month.check.clone() };
-    let failing = close.items.iter().filter(|item| item.outcome() == CloseOutcome::Fail).count();
-    let name = pages.locale.month(&close.period);
+    let query = MonthQuery { entity: close.entity.clone(), period: close.period.clone(), check: month.check.clone() };
+    let view = MonthView { locale, client, refused: refusal.map(|reject| (form, reject)), month, query };
+    let (is_closed, failing) = (close.state() == PeriodState::Hard, view.items(CloseOutcome::Fail).len());
+    let link = |path, label| html! { a.button href=(view.query.address(path, ("", ""))) { (label) } };
+    let head = head.line(say::headline(&locale.month(&close.period), is_closed, failing, close.items.len())).actions(
+        html! { (view.chooser()) (link(entries::ACCOUNTS, say::ACCOUNTS)) (link(entries::ENTRIES, say::ENTRIES)) },
+    );
     let main = html! {
-        h1 { (say::headline(&name, close.state() == PeriodState::Hard, failing, close.items.len())) }
-        (pages.desk.flashes.strip(request.uri(), &visitor))
-        (shown.strip(&pages.locale, say::FINANCE))
-        (choice(month, &place))
-        fieldset disabled[shown.as_of_ms.is_some()] {
-            div.two.flip {
-                div.stack { (checks(&pages, month, &place)) (closing(close, &place, &client)) }
-                (check_panel(&pages, month, &place, &accounts, &client))
+        @if let Some(reject) = refusal { (Flash::refused(say::NOT_DONE, reject).strip()) }
+        (shown.strip(locale, say::FINANCE))
+        fieldset disabled[shown.as_of_ms.is_some()] { div.split.flip {
+            div.stack { (view.checklist()) (view.closing()) }
+            div.stack {
+                @match &month.documents {
+                    Documents::Bank(lines) => { (bank::lines(&view, lines, &accounts)) }
+                    Documents::Journals(found) => { (documents::journals(&view, found)) }
+                    Documents::Payments(found) => { (documents::payments(&view, found)) }
+                    Documents::Invoices(found) => { (documents::invoices(&view, found)) }
+                    Documents::None => {}
+                }
+                @if let Some(item) = close.items.iter().find(|item| item.item == month.check) { (view.check(item)) }
             }
-        }
+        } }
     };
-    Ok(page(&visitor, &name, "/books", "", main))
+    Ok(visitor.page(head, main))
 }
 
-async fn take(State(pages): State<Pages>, visitor: Visitor, form: Form) -> Result<Response, Response> {
+async fn show(State(pages): State<Pages>, visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
-    let request = form.request().map_err(|reject| refuse(visitor.wants, &reject))?;
-    let client = ServiceClient::new(&pages.desk, &visitor);
-    let answer = act(&client, &request, &form).await.unwrap_or_else(|reject| Flash::refused(say::NOT_DONE, &reject));
-    pages.desk.flashes.keep(&request, &visitor, answer);
-    let Wanted { entity, period, check } = wanted(&form);
-    Ok(redirect(&format!("{}&{FLASH}={request}", Place { entity, period, check: check.clone() }.at(&check))))
+    page(&pages, &visitor, &visitor.query, None).await
 }
 
-async fn show_entries(State(pages): State<Pages>, visitor: Visitor, request: Request) -> Result<Response, Response> {
+async fn take(State(pages): State<Pages>, visitor: Visitor, form: Form) -> Reply {
     visitor.may(SHOW)?;
-    let form = Form::of(request.uri());
-    let refused = |reject: Reject| refuse(visitor.wants, &reject);
-    let found = entries::entries(&ServiceClient::new(&pages.desk, &visitor), &form).await.map_err(refused)?;
-    if form.get("export") == "csv" {
-        return Ok(export("entries", &entries::table(&found.entries)));
+    let has_entries = form.fields().any(|(name, _)| matches!(name, "reason" | "account"));
+    match act(&visitor.client(), &form.request()?, &form).await {
+        Err(reject) if has_entries => page(&pages, &visitor, &form, Some(&reject)).await,
+        outcome => Ok(visitor.finish(&MonthQuery::of(&form).address("/books", ("check", form.get("check"))), outcome)),
     }
-    let fields: Vec<_> = form.fields().filter(|(name, _)| *name != "page_token").collect();
-    let here: Vec<_> = fields.iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect();
-    let here = format!("/books/entries?{}", here.join("&"));
-    let title = match form.get("account") {
-        "" => say::ENTRIES.to_owned(),
-        account => account.to_owned(),
-    };
-    let main = html! {
-        h1 { (title) }
-        div.filter {
-            @if !form.get("period").is_empty() { p { (pages.locale.month(form.get("period"))) } }
-            @if !found.entries.is_empty() { a.last href=(format!("{here}&export=csv")) { (say::EXPORT) } }
-        }
-        @if found.entries.is_empty() { p { (say::NOTHING) } } @else { (entries::list(&pages.locale, &found.entries)) }
-        @if !found.next_page_token.is_empty() { p { a href=(format!("{here}&page_token={}", encoded(&found.next_page_token))) { (say::MORE) } } }
-    };
-    Ok(page(&visitor, &title, "/books", "", main))
-}
-
-async fn show_accounts(State(pages): State<Pages>, visitor: Visitor, request: Request) -> Result<Response, Response> {
-    visitor.may(SHOW)?;
-    let Wanted { entity, period, check } = wanted(&Form::of(request.uri()));
-    let place = Place { entity, period, check };
-    let found = entries::balances(&ServiceClient::new(&pages.desk, &visitor), &place).await;
-    let balances = found.map_err(|reject| refuse(visitor.wants, &reject))?;
-    let main = html! {
-        h1 { (say::ACCOUNTS) ", " (pages.locale.month(&place.period)) }
-        (entries::accounts(&pages.locale, &place, &balances))
-    };
-    Ok(page(&visitor, say::ACCOUNTS, "/books", "", main))
 }

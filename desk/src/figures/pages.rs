@@ -4,30 +4,27 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{Request, State};
-use axum::response::Response;
+use axum::extract::State;
 use axum::routing::get;
 use jiff::ToSpan as _;
 use jiff::civil::Date;
 use kit::Desk;
-use kit::web::page::{export, page};
-use kit::web::problem::refuse;
-use kit::web::request::{Form, Visitor};
+use kit::web::locale::Locale;
+use kit::web::request::Visitor;
 use kit::web::service_client::{ServiceClient, ask, soon};
+use kit::web::{Cell, Column, Editor, ExportFormat, Field, Head, Reply, Table, Tone, badge, export_menu, trend};
 use maud::{Markup, html};
 use stockmesh_proto::coordinator::v1::ListNodesRequest;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::finance::v1::metric_service_client::MetricServiceClient;
 use stockmesh_proto::finance::v1::{GetMetricsRequest, GetMetricsResponse};
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::output::Table;
 use stockmesh_types::Reject;
 
 use super::rows::{Row, rows};
 use super::{SHOW, texts as say};
 
-/// Periods that the page offers, in weeks; the first is the default.
-const WEEKS: [u32; 2] = [13, 52];
+const WEEKS: Field = Field::choice("weeks", say::PERIOD, &say::PERIODS);
 const NODES: &str = "stockmesh.coordinator.v1.NetworkService/ListNodes";
 
 /// A site's figures, and the sites that the person may choose.
@@ -43,8 +40,7 @@ struct Figures {
 type Pages = kit::web::state::Pages<Figures>;
 
 pub fn routes(desk: &Arc<Desk>) -> Router {
-    let pages = Pages::new(desk);
-    Router::new().route("/sites", get(show)).with_state(pages)
+    Router::new().route("/sites", get(show)).with_state(Pages::new(desk))
 }
 
 async fn metrics(client: &ServiceClient, message: GetMetricsRequest) -> Result<GetMetricsResponse, Reject> {
@@ -91,7 +87,7 @@ async fn look(client: &ServiceClient, wanted: &str, weeks: u32, today: &str) -> 
 }
 
 /// A headline about the figure that compares worst with all sites.
-fn headline(pages: &Pages, figures: &Figures) -> String {
+fn headline(locale: &Locale, figures: &Figures) -> String {
     let worse = figures.rows.iter().filter_map(|row| {
         let compared = row.compared().filter(|compared| compared.better == Some(false) && compared.with_sites)?;
         let (here, all) = (Row::last(&row.here)?, Row::last(&row.all)?);
@@ -100,116 +96,83 @@ fn headline(pages: &Pages, figures: &Figures) -> String {
     });
     match worse.max_by(|one, other| one.0.total_cmp(&other.0)) {
         Some((_, row, here, all)) => {
-            let shown = |value| row.shown(&pages.locale, value);
+            let shown = |value| row.shown(locale, value);
             say::headline(&figures.site, &row.definition.name, &shown(here), &shown(all))
         }
         None => say::all_well(&figures.site),
     }
 }
 
-fn figure_row(pages: &Pages, row: &Row, weeks: u32) -> Markup {
-    let shown = |values: &[String]| Row::last(values).map(|value| row.shown(&pages.locale, value));
-    let now = shown(&row.here).unwrap_or_else(|| say::NOT_KNOWN.to_owned());
-    let here = Row::numbers(&row.here);
-    html! {
-        tr id=(row.definition.id) {
-            th scope="row" { (row.definition.name) " " small { (row.definition.formula) } }
-            td {
-                @match here.iter().flatten().count() {
-                    0 => { small { (row.missing) } }
-                    1 => { small { (say::NO_TREND) } }
-                    _ => { (kit::web::trend(&here, &Row::numbers(&row.all), &say::chart(&row.definition.name, weeks, &now))) }
-                }
-            }
-            td.number { b.figure.unknown[here.iter().all(Option::is_none)] { (now) } }
-            td.number data-name=(say::ALL_SITES) { (shown(&row.all).unwrap_or_else(|| say::NOT_KNOWN.to_owned())) }
-            td {
-                @if let Some(compared) = row.compared() {
-                    @let text = say::compared(&row.shown_difference(&pages.locale, compared.difference), compared.better, compared.with_sites);
-                    @match compared.better {
-                        Some(true) => { span.fine { (text) } }
-                        Some(false) => { span.care { (text) } }
-                        None => { (text) }
-                    }
-                }
-            }
-        }
-    }
-}
-
-fn table(figures: &Figures) -> Table {
-    let mut table = Table::new(&say::EXPORT);
-    for row in &figures.rows {
-        let unit = if row.currency.is_empty() { &row.definition.unit } else { &row.currency };
-        for (n, value) in row.here.iter().enumerate() {
-            let at = |list: &[String]| list.get(n).cloned().unwrap_or_default();
-            table.push(vec![
-                figures.site.clone(),
-                row.definition.name.clone(),
-                at(&figures.days),
-                value.clone(),
-                unit.clone(),
-                at(&row.all),
-                row.definition.formula.clone(),
-                row.definition.posting_logic.clone(),
-            ]);
-        }
-    }
-    table
-}
-
-async fn show(State(pages): State<Pages>, visitor: Visitor, request: Request) -> Result<Response, Response> {
-    visitor.may(SHOW)?;
-    let form = Form::of(request.uri());
-    let weeks = form.number("weeks").filter(|weeks| WEEKS.contains(weeks)).unwrap_or(WEEKS[0]);
-    let (site, today) = (form.get("site"), pages.locale.date(now_ms()));
-    let found = soon(look(&ServiceClient::new(&pages.desk, &visitor), site, weeks, &today)).await;
-    let key = format!("{} {site} {weeks}", visitor.name());
-    let shown = pages.cache.fresh_or_last(&key, found).map_err(|reject| refuse(visitor.wants, &reject))?;
-    let figures = &*shown.content;
-    if figures.site.is_empty() {
-        return Ok(page(&visitor, say::TITLE, "/sites", "", html! { h1 { (say::NO_SITES) } }));
-    }
-    if form.get("export") == "csv" {
-        return Ok(export(&figures.site, &table(figures)));
-    }
-    let main = html! {
-        h1 { (headline(&pages, figures)) }
-        (shown.strip(&pages.locale, say::FINANCE))
-        form.filter action="/sites" {
-            span.field {
-                label for="site" { (say::SITE) }
-                select id="site" name="site" {
-                    @for site in &figures.sites { option selected[*site == figures.site] { (site) } }
-                }
-            }
-            span.field {
-                label for="weeks" { (say::TIME) }
-                select id="weeks" name="weeks" {
-                    @for of in WEEKS { option value=(of) selected[of == weeks] { (say::weeks(of)) } }
-                }
-            }
-            button { (say::SHOW) }
-            a.last href=(format!("/sites?site={}&weeks={weeks}&export=csv", kit::web::request::encoded(&figures.site))) {
-                (say::export(figures.rows.len()))
-            }
-        }
-        table.middle {
-            thead {
-                tr {
-                    th { (say::FIGURE) }
-                    th {
-                        (say::trend(weeks)) " "
-                        svg width="24" height="8" aria-hidden="true" stroke-width="2" { path.others d="M0 4H24" {} }
-                        " " (say::ALL_SITES.to_lowercase())
-                    }
-                    th.number.thin { (say::LAST) }
-                    th.number.thin { (say::ALL_SITES) }
-                    th { (say::COMPARED) }
-                }
-            }
-            tbody { @for row in &figures.rows { (figure_row(&pages, row, weeks)) } }
+fn table(locale: &Locale, weeks: u32, rows: &[Row]) -> Markup {
+    let last = |row: &Row, values: &[String]| {
+        Row::last(values).map_or(say::NOT_KNOWN.to_owned(), |value| row.shown(locale, value))
+    };
+    let chart = |row: &Row| {
+        let (here, label) = (Row::numbers(&row.here), say::chart(&row.definition.name, weeks, &last(row, &row.here)));
+        match here.iter().flatten().count() {
+            0 => Cell::default().note(&row.missing),
+            1 => Cell::default().note(say::NO_TREND),
+            _ => Cell::markup(trend(&here, &Row::numbers(&row.all), &label)),
         }
     };
-    Ok(page(&visitor, say::TITLE, "/sites", "", main))
+    let comparison = |row: &Row| {
+        let Some(compared) = row.compared() else { return Cell::default() };
+        let text =
+            say::compared(&row.shown_difference(locale, compared.difference), compared.better, compared.with_sites);
+        Cell::markup(badge(
+            compared.better.map_or(Tone::Neutral, |is_better| if is_better { Tone::Fine } else { Tone::Care }),
+            &text,
+        ))
+    };
+    Table::<Row>::new()
+        .column(say::FIGURE, |row| {
+            Cell::markup(html! { b id=(row.definition.id) { (row.definition.name) } }).note(&row.definition.formula)
+        })
+        .column(Column::page_only(say::TREND).class("full medium"), chart)
+        .column(Column::page_only(say::LAST).class("number"), |row| {
+            Cell::markup(html! { b { (last(row, &row.here)) } })
+        })
+        .column(Column::page_only(say::ALL_SITES).class("number"), |row| Cell::text(last(row, &row.all)))
+        .column(say::COMPARED, comparison)
+        .render(locale, rows)
+}
+
+/// The file has a row for each figure and week, both by index.
+async fn export(locale: &Locale, format: ExportFormat, figures: &Figures) -> Reply {
+    let Figures { site, rows, days, .. } = figures;
+    let at = |list: &[String], week: usize| list.get(week).cloned().unwrap_or_default();
+    let unit = |row: &Row| Cell::text(if row.currency.is_empty() { &row.definition.unit } else { &row.currency });
+    let table = Table::<(usize, usize)>::new()
+        .column("site", |_| Cell::text(site))
+        .column("figure", |&(n, _)| Cell::text(&rows[n].definition.name))
+        .column("since", |&(_, week)| Cell::day(&at(days, week)))
+        .column("value", |&(n, week)| Cell::number(at(&rows[n].here, week)))
+        .column("unit", |&(n, _)| unit(&rows[n]))
+        .column("all sites", |&(n, week)| Cell::number(at(&rows[n].all, week)))
+        .column("formula", |&(n, _)| Cell::text(&rows[n].definition.formula))
+        .column("sources", |&(n, _)| Cell::text(&rows[n].definition.posting_logic));
+    let indexes: Vec<_> = (0..rows.len()).flat_map(|n| (0..rows[n].here.len()).map(move |week| (n, week))).collect();
+    table.export(locale, format, site, &indexes).await
+}
+
+async fn show(State(pages): State<Pages>, visitor: Visitor) -> Reply {
+    visitor.may(SHOW)?;
+    let (locale, site) = (&visitor.locale, visitor.query.get("site"));
+    let weeks = if visitor.query.get("weeks") == "52" { 52 } else { 13 };
+    let found = soon(look(&visitor.client(), site, weeks, &locale.date(now_ms()))).await;
+    let shown = pages.cache.fresh_or_last(&format!("{} {site} {weeks}", visitor.name()), found)?;
+    let figures = &*shown.content;
+    if figures.site.is_empty() {
+        return Ok(visitor.page(Head::new(say::TITLE).line(say::NO_SITES), html! {}));
+    }
+    if let Some(format) = ExportFormat::of(&visitor.query)? {
+        return export(locale, format, figures).await;
+    }
+    let sites: Vec<(&str, &str)> = figures.sites.iter().map(|site| (&**site, &**site)).collect();
+    let site = Field::choice("site", say::SITE, &sites);
+    let editor = Editor::new(locale).with(&site, &figures.site).with(&WEEKS, weeks.to_string());
+    let actions = html! { (editor.chooser("/sites", &[site, WEEKS])) (export_menu(&visitor)) };
+    let main =
+        html! { (shown.strip(locale, say::FINANCE)) div.card { div.list { (table(locale, weeks, &figures.rows)) } } };
+    Ok(visitor.page(Head::new(say::TITLE).line(headline(locale, figures)).actions(actions), main))
 }

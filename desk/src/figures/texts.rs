@@ -4,39 +4,21 @@ pub const TITLE: &str = "Sites";
 pub const FINANCE: &str = "Finance";
 pub const NO_SITES: &str = "No site has figures yet";
 pub const SITE: &str = "Site";
-pub const TIME: &str = "Time";
-pub const SHOW: &str = "Show";
+pub const PERIOD: &str = "Period";
+/// Periods that the page offers, in weeks.
+pub const PERIODS: [(&str, &str); 2] = [("13", "Last 13 weeks"), ("52", "Last 52 weeks")];
 pub const FIGURE: &str = "Figure";
+pub const TREND: &str = "Trend (dashed: all sites)";
 pub const LAST: &str = "Last 7 days";
 pub const ALL_SITES: &str = "All sites";
 pub const COMPARED: &str = "Compared";
 pub const NO_TREND: &str = "a trend takes two weeks with figures";
 pub const NOT_KNOWN: &str = "–";
-/// Headings of the export.
-pub const EXPORT: [&str; 8] = ["site", "figure", "since", "value", "unit", "all sites", "formula", "sources"];
 
-pub fn weeks(number: u32) -> String {
-    format!("{number} weeks to today")
-}
-
-pub fn trend(number: u32) -> String {
-    format!("{number} weeks,")
-}
-
-pub fn export(number: usize) -> String {
-    format!("Export {number} figures")
-}
-
-pub fn chart(name: &str, weeks: u32, now: &str) -> String {
-    format!("{name} of the last {weeks} weeks, now {now}")
-}
-
-pub fn headline(site: &str, name: &str, here: &str, all: &str) -> String {
-    format!("{name} at {site}: {here}, at all sites {all}")
-}
-
-pub fn all_well(site: &str) -> String {
-    format!("{site}: nothing is worse than elsewhere")
+kit::texts! {
+    chart(name: &str, weeks: u32, now: &str) = "{name} of the last {weeks} weeks, now {now}";
+    headline(site: &str, name: &str, here: &str, all: &str) = "{name} at {site}: {here}, at all sites {all}";
+    all_well(site: &str) = "{site}: in line with other sites";
 }
 
 /// How a figure differs; `Some(true)`: it is better.

@@ -3,22 +3,20 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{Path, Request, State};
+use axum::extract::Path;
 use axum::response::Response;
 use axum::routing::{get, post};
 use kit::Desk;
 use kit::store::Connection;
-use kit::web::flash::{FLASH, Flash};
-use kit::web::locale::Locale;
-use kit::web::page::{page, redirect};
-use kit::web::problem::refuse;
+use kit::web::flash::Flash;
+use kit::web::problem::for_people;
 use kit::web::request::{Form, Visitor, encoded};
 use kit::web::service_client::ServiceClient;
+use kit::web::{
+    Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, action, badge, card, notice, post_form, row,
+};
 use maud::{Markup, html};
-use stockmesh_desk_core::messages::Kind;
-use stockmesh_service::principal::Credentials;
-use stockmesh_service::request::new_request_id;
-use stockmesh_types::Reject;
+use stockmesh_types::{Principal, Reject};
 
 use super::grpc::{kind_of, preview, repeat, replace_link, set_text, switch};
 use super::tables::{self, MessageRow, Text};
@@ -27,218 +25,146 @@ use crate::mail::{Mail, html as part};
 
 /// Method behind the button that revokes a link.
 const REPLACE_LINK: &str = "stockmesh.desk.v1.MessageService/ReplaceOrderLink";
-/// Messages of the list.
-const LISTED: usize = 50;
+const UNSENT: List = List { views: &[("unsent", say::UNSENT, "state <> 'sent'")], filters: &[], empty: say::ALL_SENT };
 
 pub fn routes(desk: &Arc<Desk>) -> Router {
     Router::new()
-        .route("/messages", get(list).post(again))
+        .route("/messages", get(list).post(resend))
         .route("/messages/{kind}", get(show).post(change))
         .route("/orders/{id}/link", post(new_link))
         .with_state(Arc::clone(desk))
 }
 
-fn told(desk: &Desk, visitor: &Visitor, path: &str, request: &str, answer: Flash) -> Response {
-    desk.flashes.keep(request, visitor, answer);
-    redirect(&format!("{path}?{FLASH}={request}"))
+fn principal(visitor: &Visitor) -> Principal {
+    visitor.credentials.caller.principal().clone()
 }
 
-fn by(credentials: &Credentials) -> stockmesh_types::Principal {
-    credentials.caller.principal().clone()
+fn address(text: &Text) -> String {
+    format!("/messages/{}", text.kind.word())
 }
 
-async fn list(State(desk): State<Arc<Desk>>, visitor: Visitor, request: Request) -> Result<Response, Response> {
+fn status(text: &Text) -> Markup {
+    if text.is_on { badge(Tone::Fine, say::ON) } else { badge(Tone::Care, say::OFF) }
+}
+
+async fn list(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
-    let read =
-        |connection: &Connection| Ok((tables::texts(connection)?, tables::list(connection, "", true, None, LISTED)?));
-    let (texts, unsent) = desk.readers.read(read).await.map_err(|reject| refuse(visitor.wants, &reject))?;
-    let locale = Locale::new(&desk.config);
-    let trouble = Mail::of(&desk).and_then(Mail::trouble);
+    let resend =
+        |number: u64| post_form("/messages", &[("number", &number.to_string())], html! { button { (say::RESEND) } });
+    let table = Table::<MessageRow>::new()
+        .column(say::ORDER, |row| Cell::text(&row.order_id).link(format!("/orders/{}", encoded(&row.order_id))))
+        .column(say::MESSAGE, |row| Cell::text(say::kind(row.kind)))
+        .column(say::CREATED, |row| Cell::time(row.created_ms))
+        .column(say::STATUS, |row| Cell::text(say::state(&row.state)).note(&row.trouble))
+        .column(Column::page_only("").class("thin"), move |row| {
+            Cell::markup(html! { @if row.ended_ms > 0 { (resend(row.number)) } })
+        });
+    let list = UNSENT.open(&visitor, table)?;
+    let selection = list.selection();
+    let read = move |connection: &Connection| {
+        let newest_first =
+            selection.select(connection, "message", &["-number"], |row| Ok([row.read::<MessageRow>()?]))?;
+        Ok((tables::texts(connection)?, newest_first))
+    };
+    let (texts, unsent) = visitor.desk.readers.read(read).await?;
+    let mail = Mail::of(&visitor.desk);
     let main = html! {
-        h1 { (say::MESSAGES) }
-        (desk.flashes.strip(request.uri(), &visitor))
-        @if Mail::of(&desk).is_none() { p.said role="status" { span.care { (say::NO_MAIL) } } }
-        @if let Some(trouble) = trouble {
-            p.said role="status" { span.stop { (kit::web::page::sentence(&trouble.why)) } " " (locale.time(trouble.since_ms)) }
+        @if mail.is_none() { (notice(Tone::Care, say::NO_MAIL)) }
+        @if let Some(trouble) = mail.and_then(Mail::trouble) {
+            (notice(Tone::Stop, html! { (for_people(&trouble.why)) " " (visitor.locale.time(trouble.since_ms)) }))
         }
-        div.two {
-            section {
-                h2 { (say::UNSENT) }
-                @if unsent.is_empty() { p { (say::ALL_SENT) } } @else { (waiting(&locale, &unsent)) }
-            }
-            section {
-                h2 { (say::TEXTS) }
-                ul.lines {
-                    @for text in &texts {
-                        li {
-                            a href=(format!("/messages/{}", text.kind.word())) { (say::kind(text.kind)) }
-                            @if text.is_on { span.fine { (say::ON) } } @else { span.care { (say::OFF) } }
-                        }
-                    }
-                }
-            }
+        div.split {
+            (list.card(&unsent, html! {}))
+            (card(say::TEMPLATES, html! { ul.rows.roomy {
+                @for text in &texts { (row(html! { a href=(address(text)) { (say::kind(text.kind)) } }, "", status(text))) }
+            } }))
         }
     };
-    Ok(page(&visitor, say::MESSAGES, "/messages", "", main))
+    Ok(visitor.page(Head::new(say::MESSAGES), main))
 }
 
-fn waiting(locale: &Locale, rows: &[MessageRow]) -> Markup {
-    html! {
-        table {
-            thead { tr { @for column in say::LIST { th { (column) } } } }
-            @for row in rows {
-                tr {
-                    td { a href=(format!("/orders/{}", encoded(&row.order_id))) { (row.order_id) } }
-                    td { (say::kind(row.kind)) }
-                    td { (locale.time(row.created_ms)) }
-                    td {
-                        (say::state(&row.state)) " " small { (row.trouble) }
-                        @if row.ended_ms > 0 {
-                            form method="post" action="/messages" {
-                                input type="hidden" name="request" value=(new_request_id());
-                                input type="hidden" name="number" value=(row.number);
-                                button.quiet { (say::REPEAT) }
-                            }
-                        }
-                    }
-                }
-            }
-        }
-    }
-}
-
-/// Sends a message again.
-async fn again(State(desk): State<Arc<Desk>>, visitor: Visitor, form: Form) -> Result<Response, Response> {
+async fn resend(visitor: Visitor, form: Form) -> Reply {
     visitor.may("stockmesh.desk.v1.MessageService/RepeatCustomerMessage")?;
-    let request = form.request().map_err(|reject| refuse(visitor.wants, &reject))?;
-    let repeated = repeat(&desk, by(&visitor.credentials), form.number("number").unwrap_or(0)).await;
-    let answer = match repeated {
-        Ok(_) => Flash::done(say::done::REPEATED),
-        Err(reject) => Flash::refused(say::done::NOT_DONE, &reject),
-    };
-    Ok(told(&desk, &visitor, "/messages", &request, answer))
+    form.request()?;
+    let repeated = repeat(&visitor.desk, principal(&visitor), form.number("number").unwrap_or(0)).await;
+    Ok(visitor.finish("/messages", repeated.map(|_| Flash::done(say::done::RESENT))))
 }
 
-/// The button that revokes the link to the customer's order page; `None`: there is no link, or the person lacks permission.
+/// The action that revokes the link to the customer's order page; `None`: there is no link, or the person lacks permission.
 #[must_use]
 pub fn link_form(order_id: &str, client: &ServiceClient) -> Option<Markup> {
     let has_link = Mail::of(&client.desk).is_some_and(|mail| mail.settings.url.is_some());
-    (has_link && client.may(REPLACE_LINK)).then(|| {
-        html! {
-            div.acts {
-                details name="act" {
-                    summary { (say::SEEN_BY_OTHERS) }
-                    form method="post" action=(format!("/orders/{}/link", encoded(order_id))) {
-                        input type="hidden" name="request" value=(new_request_id());
-                        p { (say::ENDS) }
-                        button { (say::NEW_LINK) }
-                    }
-                }
-            }
-        }
-    })
+    let content = html! { p { (say::LINK_ENDS) } button { (say::NEW_LINK) } };
+    let form = post_form(&format!("/orders/{}/link", encoded(order_id)), &[], content);
+    (has_link && client.may(REPLACE_LINK)).then(|| action(say::REPLACE_LINK, false, form))
 }
 
 /// Revokes an order's link, and sends a new link.
-async fn new_link(
-    State(desk): State<Arc<Desk>>,
-    visitor: Visitor,
-    Path(id): Path<String>,
-    form: Form,
-) -> Result<Response, Response> {
+async fn new_link(visitor: Visitor, Path(id): Path<String>, form: Form) -> Reply {
     visitor.may(REPLACE_LINK)?;
-    let request = form.request().map_err(|reject| refuse(visitor.wants, &reject))?;
-    let answer = match replace_link(&desk, by(&visitor.credentials), &id).await {
-        Ok(Some(_)) => Flash::done(say::done::LINKED),
-        Ok(None) => Flash::done(say::done::UNLINKED),
-        Err(reject) => Flash::refused(say::done::NOT_DONE, &reject),
-    };
-    Ok(told(&desk, &visitor, &format!("/orders/{}", encoded(&id)), &request, answer))
+    form.request()?;
+    let replaced = replace_link(&visitor.desk, principal(&visitor), &id).await;
+    let outcome =
+        replaced.map(|mail| Flash::done(if mail.is_some() { say::done::LINKED } else { say::done::UNLINKED }));
+    Ok(visitor.finish(&format!("/orders/{}", encoded(&id)), outcome))
 }
 
-async fn known(desk: &Desk, word: &str) -> Result<Text, Reject> {
+async fn template(desk: &Desk, word: &str) -> Result<Text, Reject> {
     let kind = kind_of(word)?;
     let texts = desk.readers.read(|connection| Ok(tables::texts(connection)?)).await?;
     Ok(texts.into_iter().find(|text| text.kind == kind).unwrap_or_else(|| Text::usual(kind)))
 }
 
-async fn show(
-    State(desk): State<Arc<Desk>>,
-    visitor: Visitor,
-    Path(word): Path<String>,
-    request: Request,
-) -> Result<Response, Response> {
+async fn show(visitor: Visitor, Path(word): Path<String>) -> Reply {
     visitor.may(SHOW)?;
-    let text = known(&desk, &word).await.map_err(|reject| refuse(visitor.wants, &reject))?;
-    let strip = desk.flashes.strip(request.uri(), &visitor);
-    Ok(page(&visitor, say::kind(text.kind), "/messages", "", editor(&desk, &text, &strip)))
+    Ok(template_page(&visitor, &template(&visitor.desk, &word).await?, None))
 }
 
-/// The template editor with its preview.
-fn editor(desk: &Desk, text: &Text, strip: &Markup) -> Markup {
-    let shown = preview(desk, text.kind, &text.subject, &text.text);
-    html! {
-        h1 { (say::kind(text.kind)) }
-        (strip)
-        div.two {
-            div.acts {
-                form method="post" action=(format!("/messages/{}", text.kind.word())) {
-                    input type="hidden" name="request" value=(new_request_id());
-                    label { (say::SUBJECT) input name="subject" value=(text.subject) maxlength="200"; }
-                    label { (say::TEXT) textarea name="text" rows="18" maxlength="10000" { (text.text) } }
-                    p { small { (say::placeholders(text.kind.placeholders())) ". " (say::HOW) } }
-                    div.go {
-                        button.main name="do" value="save" { (say::SAVE) }
-                        button name="do" value="try" { (say::TRY) }
-                        @if !text.is_usual { button name="do" value="usual" { (say::USUAL) } }
-                        @if text.is_on { button name="do" value="off" { (say::SWITCH_OFF) } }
-                        @else { button name="do" value="on" { (say::SWITCH_ON) } }
-                    }
-                }
-            }
-            section {
-                h2 { (say::AS_CUSTOMERS_SEE_IT) }
-                @match &shown {
-                    Ok(letter) => div.letter { p { b { (letter.subject) } } (part::preview(letter)) },
-                    Err(reject) => p { span.stop { (kit::web::page::sentence(&reject.message)) } },
-                }
-            }
-        }
-        p { a href="/messages" { (say::MESSAGES) } }
+/// The template's form beside its preview.
+fn template_page(visitor: &Visitor, text: &Text, refusal: Option<Reject>) -> Response {
+    let hint = say::placeholders(text.kind.placeholders());
+    let subject = Field::text("subject", say::SUBJECT);
+    let body = Field::area("text", say::TEXT, 18).max_length(10_000).hint(&hint);
+    let editor = Editor::new(&visitor.locale).with(&subject, &text.subject).with(&body, &text.text);
+    if let Some(reject) = refusal {
+        editor.refuse(reject);
     }
+    let (switch, switch_label) = if text.is_on { ("off", say::TURN_OFF) } else { ("on", say::TURN_ON) };
+    let form = html! {
+        div.body { (editor.field(&subject)) (editor.field(&body)) }
+        footer {
+            button.main name="do" value="save" { (say::SAVE) }
+            button name="do" value="try" { (say::PREVIEW) }
+            @if !text.is_usual { button name="do" value="usual" formnovalidate { (say::RESTORE) } }
+            button.last name="do" value=(switch) formnovalidate { (switch_label) }
+        }
+    };
+    let letter = match preview(&visitor.desk, text.kind, &text.subject, &text.text) {
+        Ok(letter) => html! { div.letter { p { b { (letter.subject) } } (part::preview(&letter)) } },
+        Err(reject) => html! { p.stop { (for_people(&reject.message)) } },
+    };
+    let cards =
+        html! { div.split.even { (card(say::TEMPLATE, form)) (card(say::PREVIEW, html! { div.body { (letter) } })) } };
+    visitor.page(Head::new(say::kind(text.kind)).badges(status(text)), editor.form(&address(text), cards))
 }
 
 /// Stores a template, or previews it.
-async fn change(
-    State(desk): State<Arc<Desk>>,
-    visitor: Visitor,
-    Path(word): Path<String>,
-    form: Form,
-) -> Result<Response, Response> {
+async fn change(visitor: Visitor, Path(word): Path<String>, form: Form) -> Reply {
     visitor.may(SHOW)?;
-    let refused = |reject: Reject| refuse(visitor.wants, &reject);
-    let (text, request) = (known(&desk, &word).await.map_err(refused)?, form.request().map_err(refused)?);
-    let kind: Kind = text.kind;
+    form.request()?;
+    let (desk, by) = (&visitor.desk, principal(&visitor));
     // Browsers end lines by two characters.
-    let (subject, written) = (form.get("subject").to_owned(), form.get("text").replace("\r\n", "\n"));
-    let by = by(&visitor.credentials);
+    let (subject, text) = (form.get("subject").to_owned(), form.get("text").replace("\r\n", "\n"));
+    let typed = Text { subject, text, is_usual: false, ..template(desk, &word).await? };
     let (changed, done) = match form.get("do") {
-        "save" => (set_text(&desk, by, kind, subject.clone(), written.clone()).await, say::done::SAVED),
-        "usual" => (set_text(&desk, by, kind, String::new(), String::new()).await, say::done::USUAL),
-        "on" => (switch(&desk, by, kind, true).await, say::done::ON),
-        "off" => (switch(&desk, by, kind, false).await, say::done::OFF),
-        _ => (Ok(text.clone()), ""),
+        "save" => (set_text(desk, by, typed.kind, typed.subject.clone(), typed.text.clone()).await, say::done::SAVED),
+        "usual" => (set_text(desk, by, typed.kind, String::new(), String::new()).await, say::done::RESTORED),
+        "on" => (switch(desk, by, typed.kind, true).await, say::done::ON),
+        "off" => (switch(desk, by, typed.kind, false).await, say::done::OFF),
+        _ => return Ok(template_page(&visitor, &typed, None)),
     };
-    let tried = Text { subject, text: written, is_usual: false, ..text };
-    match changed {
-        Ok(_) if done.is_empty() => {
-            Ok(page(&visitor, say::kind(kind), "/messages", "", editor(&desk, &tried, &html! {})))
-        }
-        Ok(_) => Ok(told(&desk, &visitor, &format!("/messages/{}", kind.word()), &request, Flash::done(done))),
-        // Typed text is not lost.
-        Err(reject) => {
-            let strip = Flash::refused(say::done::NOT_DONE, &reject).strip();
-            Ok(page(&visitor, say::kind(kind), "/messages", "", editor(&desk, &tried, &strip)))
-        }
-    }
+    Ok(match changed {
+        Ok(_) => visitor.finish(&address(&typed), Ok(Flash::done(done))),
+        Err(reject) => template_page(&visitor, &typed, Some(reject)),
+    })
 }

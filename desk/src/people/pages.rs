@@ -11,6 +11,7 @@ use kit::Desk;
 use kit::web::page::{bare, redirect, sentence};
 use kit::web::problem::nothing_there;
 use kit::web::request::{Form, From, SESSION, cookie, encoded, query, token};
+use kit::web::{Tone, hidden, notice};
 use maud::{Markup, html};
 use stockmesh_types::Reject;
 
@@ -43,21 +44,25 @@ fn form(provider: Option<&Provider>, Shown { wrong, name, then }: &Shown<'_>) ->
     // One button is filled: that of most people.
     let by_password = provider.is_none();
     html! {
-        div.door {
+        div.door.card { div.body {
             h1 { "Sign in" }
-            @if let Some(wrong) = wrong { p.said.stop role="alert" { (sentence(&wrong.message)) } }
+            @if let Some(wrong) = wrong { (notice(Tone::Stop, sentence(&wrong.message))) }
             @if let Some(provider) = provider {
                 a.button.main href=(format!("/sign-in/provider?then={}", encoded(then))) { "Sign in with " (provider.title()) }
             }
-            form method="post" action="/sign-in" {
-                input type="hidden" name="then" value=(then);
-                label for="name" { "Name" }
-                input id="name" name="name" value=(name) autocomplete="username" autocapitalize="none" required autofocus[by_password && name.is_empty()];
-                label for="password" { "Password" }
-                input id="password" name="password" type="password" autocomplete="current-password" required autofocus[!name.is_empty()];
+            form.stack method="post" action="/sign-in" {
+                (hidden(&[("then", then)]))
+                div.field {
+                    label for="name" { "Name" }
+                    input id="name" name="name" value=(name) autocomplete="username" autocapitalize="none" required autofocus[by_password && name.is_empty()];
+                }
+                div.field {
+                    label for="password" { "Password" }
+                    input id="password" name="password" type="password" autocomplete="current-password" required autofocus[!name.is_empty()];
+                }
                 button.main[by_password] { "Sign in" @if !by_password { " with a password" } }
             }
-        }
+        } }
     }
 }
 

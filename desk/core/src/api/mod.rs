@@ -18,7 +18,9 @@ mod tags;
 pub use addresses::{ADDRESSES, Address, Found, PLAIN, find, request_of};
 pub use contract::Contract;
 pub use openapi::document;
-pub use stockmesh_json::{MessageDescriptor, MessageType, Method, decode, read, set_text, text_of, write, write_part};
+pub use stockmesh_json::{
+    Described, MessageDescriptor, MessageType, Method, decode, read, set_text, text_of, write, write_part,
+};
 pub use tags::{edited, has, tag};
 
 #[cfg(test)]

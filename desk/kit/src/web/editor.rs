@@ -192,6 +192,15 @@ impl Editor {
         Self { entries, line_names: None, lines: Vec::new() }
     }
 
+    /// A form as it was sent, with its refusal; without one, an empty form.
+    #[must_use]
+    pub fn retry(locale: &Locale, refused: Option<(&Form, &Reject)>) -> Self {
+        let Some((form, reject)) = refused else { return Self::new(locale) };
+        let editor = Self::submitted(locale, form);
+        editor.refuse(reject.clone());
+        editor
+    }
+
     /// Sets a value; `yes` ticks a checkbox.
     #[must_use]
     pub fn with(mut self, field: &Field<'_>, value: impl Into<String>) -> Self {
@@ -302,6 +311,11 @@ impl Editor {
     /// The bar at the lower edge: the consequence, and the button that saves.
     pub fn savebar(&self, consequence: &str, button: &str) -> Markup {
         html! { div.savebar { p { (consequence) } button.main name="do" value="save" { (button) } } }
+    }
+
+    /// A GET form in one line, which chooses the content of a page.
+    pub fn chooser(&self, action: &str, fields: &[Field<'_>]) -> Markup {
+        html! { form.row.chooser action=(action) { @for field in fields { (self.field(field)) } button { (texts::SHOW) } } }
     }
 
     /// The POST form around its content, with the request id and the refusal's notice.

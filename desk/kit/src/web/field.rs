@@ -37,6 +37,8 @@ pub struct Field<'a> {
     pub(super) path: &'a str,
     pub(super) is_optional: bool,
     max_length: usize,
+    pattern: Option<&'a str>,
+    datalist: Option<&'a str>,
 }
 
 /// The state of one input.
@@ -53,7 +55,17 @@ pub(super) struct Input<'a> {
 
 impl<'a> Field<'a> {
     const fn new(name: &'a str, label: &'a str, kind: Kind<'a>) -> Self {
-        Self { name, label, kind, hint: "", path: name, is_optional: false, max_length: MAX_LENGTH }
+        Self {
+            name,
+            label,
+            kind,
+            hint: "",
+            path: name,
+            is_optional: false,
+            max_length: MAX_LENGTH,
+            pattern: None,
+            datalist: None,
+        }
     }
 
     /// One line of text.
@@ -119,6 +131,16 @@ impl<'a> Field<'a> {
     /// Sets the maximum characters, in place of 200.
     pub const fn max_length(self, max_length: usize) -> Self {
         Self { max_length, ..self }
+    }
+
+    /// Lets the browser check a text against a regular expression.
+    pub const fn pattern(self, pattern: &'a str) -> Self {
+        Self { pattern: Some(pattern), ..self }
+    }
+
+    /// Suggests the values of the page's `datalist` with this id.
+    pub const fn datalist(self, id: &'a str) -> Self {
+        Self { datalist: Some(id), ..self }
     }
 
     /// Names the request's field that this one fills, so that a refusal of it, or of a part of it, marks this field.
@@ -187,7 +209,7 @@ impl<'a> Field<'a> {
                 min=[bounds.map(|(min, _)| min)] max=[bounds.map(|(_, max)| max).filter(|max| *max < i64::MAX)]
                 maxlength=[matches!(kind, "text" | "search").then_some(self.max_length)]
                 placeholder=[(self.kind == Kind::Search).then_some(self.label)]
-                required[required] autofocus[*has_focus]
+                pattern=[self.pattern] list=[self.datalist] required[required] autofocus[*has_focus]
                 aria-label=[aria_label] aria-describedby=[described_by] aria-invalid=[invalid];
         }
     }

@@ -55,6 +55,22 @@ impl Flash {
         Self { tone: Tone::Stop, text: text.into(), rest: for_people(&reject.message), undo: None }
     }
 
+    /// The outcome of several calls. `done` words the number of successes.
+    ///
+    /// # Errors
+    /// The first refusal, if no call succeeded.
+    pub fn tally(answers: &[Result<(), Reject>], done: impl Fn(usize) -> String) -> Result<Self, Reject> {
+        let count = answers.iter().filter(|answer| answer.is_ok()).count();
+        match answers.iter().find_map(|answer| answer.as_ref().err()) {
+            None => Ok(Self::done(done(count))),
+            Some(reject) if count == 0 => Err(reject.clone()),
+            Some(reject) => {
+                let rest = texts::others_failed(answers.len() - count, &for_people(&reject.message));
+                Ok(Self { tone: Tone::Care, rest, ..Self::done(done(count)) })
+            }
+        }
+    }
+
     /// Adds details.
     #[must_use]
     pub fn with(self, rest: impl Into<String>) -> Self {
@@ -115,5 +131,22 @@ impl Visitor {
         let key = new_request_id();
         self.desk.flashes.keep(&key, self, outcome.unwrap_or_else(|reject| Flash::refused(texts::NOT_DONE, &reject)));
         redirect(&format!("{back}{}{FLASH}={key}", if back.contains('?') { '&' } else { '?' }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_types::Reason;
+
+    use super::*;
+
+    #[test]
+    fn several_calls_end_with_one_outcome() {
+        let refused = || Err(Reject::new(Reason::UnknownOrder, "there is none"));
+        let tally = |answers: &[Result<(), Reject>]| Flash::tally(answers, |count| format!("{count} moved"));
+        assert_eq!(tally(&[Ok(()), Ok(())]).unwrap(), Flash::done("2 moved"));
+        let partly = Flash { tone: Tone::Care, ..Flash::done("1 moved").with("1 failed: There is none.") };
+        assert_eq!(tally(&[Ok(()), refused()]).unwrap(), partly);
+        assert_eq!(tally(&[refused()]).unwrap_err().message, "there is none");
     }
 }

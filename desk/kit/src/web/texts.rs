@@ -60,6 +60,7 @@ pub(super) const EXPORT_FAILED: &str = "the file can't be written: the desk's lo
 
 pub(super) const OPTIONAL: &str = "optional";
 pub(super) const UPDATE: &str = "Update";
+pub(super) const SHOW: &str = "Show";
 pub(super) const FIND: &str = "Find";
 pub(super) const ADD: &str = "Add";
 pub(super) const NOT_SAVED: &str = "Not saved.";
@@ -72,6 +73,7 @@ texts! {
     not_searched(group: &str) = "{group} were not searched.";
     as_of(clock: &str, age: &str) = "As of {clock}, {age} ago.";
     does_not_answer(service: &str) = "{service} does not answer: you can read, not change. Sites work on.";
+    others_failed(number: usize, why: &str) = "{number} failed: {why}";
     quoted(text: &str) = "“{text}”";
     rows_shown(rows: usize) = "{rows} on this page";
     remove_filter(label: &str) = "Remove filter: {label}";
