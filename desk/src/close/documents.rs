@@ -46,7 +46,7 @@ pub fn payments(view: &MonthView<'_>, payments: &[SupplierPayment]) -> Markup {
             title: say::payment(&pending.supplier),
             amount: view.locale.money(pending.total_minor, &pending.currency_code),
             by: &pending.prepared_by,
-            details: amounts(view, say::INVOICE, lines.collect(), &pending.currency_code),
+            details: amounts(view, say::INVOICE, &lines.collect::<Vec<_>>(), &pending.currency_code),
         })
     });
     cards(view, documents.collect(), PAYMENT, ["approve-payment", "reject-payment"])
@@ -62,17 +62,17 @@ pub fn invoices(view: &MonthView<'_>, invoices: &[SupplierInvoice]) -> Markup {
             title: say::invoice(&invoice.invoice_number, &invoice.supplier),
             amount: view.locale.money(invoice.total_minor, &invoice.currency_code),
             by: &blocked.received_by,
-            details: amounts(view, say::DIFFERENCE, blocks.collect(), &invoice.currency_code),
+            details: amounts(view, say::DIFFERENCE, &blocks.collect::<Vec<_>>(), &invoice.currency_code),
         })
     });
     cards(view, documents.collect(), INVOICE, ["release-invoice", "reject-invoice"])
 }
 
-fn amounts(view: &MonthView<'_>, label: &str, lines: Vec<(&str, i64)>, currency: &str) -> Markup {
+fn amounts(view: &MonthView<'_>, label: &str, lines: &[(&str, i64)], currency: &str) -> Markup {
     Table::<(&str, i64)>::new()
         .column(label, |line| Cell::text(line.0))
         .column(Column::page_only(say::AMOUNT), |line| Cell::money(line.1, currency))
-        .render(view.locale, &lines)
+        .render(view.locale, lines)
 }
 
 /// A card for each document. Only callers of `method` get buttons, which send `approve` or `reject` as `do`.

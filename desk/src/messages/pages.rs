@@ -63,7 +63,7 @@ async fn list(visitor: Visitor) -> Reply {
     let selection = list.selection();
     let read = move |connection: &Connection| {
         let newest_first =
-            selection.select(connection, "message", &["-number"], |row| Ok([row.read::<MessageRow>()?]))?;
+            selection.select(connection, "message", &["-number"], |row| Ok([row.read()?]))?;
         Ok((tables::texts(connection)?, newest_first))
     };
     let (texts, unsent) = visitor.desk.readers.read(read).await?;

@@ -2,11 +2,12 @@
 //! Each call has an id, so a form that is sent twice takes effect once.
 
 use futures::StreamExt as _;
-use kit::web::Tone;
 use kit::web::flash::{Flash, Undo};
 use kit::web::request::Form;
 use kit::web::service_client::{ServiceClient, ask};
-use stockmesh_desk_core::cases::{Subject, nth_request};
+use kit::web::{Tone, hidden};
+use maud::Markup;
+use stockmesh_desk_core::cases::{Cause, Subject, nth_request};
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
 use stockmesh_proto::coordinator::v1::exception_service_client::ExceptionServiceClient;
@@ -18,13 +19,14 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_types::{Reason, Reject};
 
+use super::board::Open;
 use super::texts as say;
 use crate::payments::pay_back;
 
 /// Maximum subjects per form.
 pub const MOST: usize = 200;
 /// Calls at a time.
-pub const AT_ONCE: usize = 8;
+const AT_ONCE: usize = 8;
 /// Address of the forms.
 pub const ADDRESS: &str = "/today/act";
 
@@ -39,6 +41,13 @@ fn read(text: &str) -> Option<Subject> {
     let (order_id, line, units) = (parts.next()?.to_owned(), parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
     let exception = parts.next()?.parse().ok()?;
     Some(Subject { order_id, line, units, exception, ..Subject::default() })
+}
+
+/// Hidden fields that request the proposed resolution, and keep the filter of `query`.
+pub fn way_fields(open: &Open, query: &Form) -> Markup {
+    let reason = if let Cause::Held(reason) = open.case.cause { reason } else { HoldReason::Unspecified.into() };
+    let (site, whose) = (("site", query.get("site")), ("whose", query.get("whose")));
+    hidden(&[("way", open.way.word()), ("node", &open.case.node), ("reason", &reason.to_string()), site, whose])
 }
 
 /// The action that a form requests for each subject.
@@ -129,32 +138,26 @@ impl Act {
 /// Applies a resolution to the ticked subjects, and reports the result.
 ///
 /// # Errors
-/// The form requests no valid action.
+/// The form requests no valid action, or every call is refused.
 pub async fn act(client: &ServiceClient, request: &str, form: &Form) -> Result<Flash, Reject> {
     let act = &Act::read(form)?;
     let subjects: Vec<Subject> = form.all("of").filter_map(read).take(MOST).collect();
-    if subjects.is_empty() {
-        return Err(Reject::new(Reason::MissingField, say::NOTHING_TICKED).field("of"));
-    }
     let calls = subjects.iter().enumerate().map(|(n, subject)| act.on(client, nth_request(request, n), subject));
     let calls: Vec<_> = calls.collect();
-    let answers: Vec<Result<(), Reject>> = futures::stream::iter(calls).buffered(AT_ONCE).collect().await;
-    let answer = ended(&answers, |count| act.done(count));
+    let answer = run(calls, |count| act.done(count)).await?;
     let can_undo = matches!(act, Act::Close(_)) && answer.tone == Tone::Fine;
     Ok(Flash { undo: can_undo.then(|| undo(request, &subjects)), ..answer })
 }
 
-/// Summarises the results of several calls. `done`: the text for a given number of successes.
-pub fn ended(answers: &[Result<(), Reject>], done: impl Fn(usize) -> String) -> Flash {
-    let count = answers.iter().filter(|end| end.is_ok()).count();
-    match answers.iter().find_map(|end| end.as_ref().err()) {
-        None => Flash::done(done(count)),
-        Some(reject) if count == 0 => Flash::refused(say::NOT_DONE, reject),
-        Some(reject) => {
-            let answer = Flash { tone: Tone::Care, ..Flash::done(done(count)) };
-            answer.with(say::others_not(answers.len() - count, &reject.message))
-        }
+/// Makes the calls for the ticked rows of a form. `done` words the number of successes.
+pub async fn run<F>(calls: Vec<F>, done: impl Fn(usize) -> String) -> Result<Flash, Reject>
+where
+    F: Future<Output = Result<(), Reject>>,
+{
+    if calls.is_empty() {
+        return Err(Reject::new(Reason::MissingField, say::NOTHING_TICKED).field("of"));
     }
+    Flash::tally(&futures::stream::iter(calls).buffered(AT_ONCE).collect::<Vec<_>>().await, done)
 }
 
 /// The form that undoes the closing of exceptions.
@@ -169,18 +172,6 @@ fn undo(request: &str, done: &[Subject]) -> Undo {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn several_calls_end_with_one_answer() {
-        let refused = || Err(Reject::new(Reason::UnknownOrder, "there is none"));
-        let said = |answers: &[Result<(), Reject>]| {
-            let answer = ended(answers, |count| format!("{count} moved"));
-            (answer.tone, answer.text, answer.rest)
-        };
-        assert_eq!(said(&[Ok(()), Ok(())]), (Tone::Fine, "2 moved".to_owned(), String::new()));
-        assert_eq!(said(&[Ok(()), refused()]), (Tone::Care, "1 moved".to_owned(), "1 not: there is none".to_owned()));
-        assert_eq!(said(&[refused()]), (Tone::Stop, say::NOT_DONE.to_owned(), "There is none".to_owned()));
-    }
 
     #[test]
     fn things_come_back_from_a_form_as_they_went() {

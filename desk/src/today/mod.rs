@@ -6,8 +6,10 @@
 
 mod acts;
 mod board;
+mod case_page;
 mod due;
 mod pages;
+mod refunds;
 mod resolutions;
 mod site_approvals;
 mod texts;

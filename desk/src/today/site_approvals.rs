@@ -2,22 +2,17 @@
 //! its link is cut when the decision is made.
 
 use kit::web::flash::Flash;
-use kit::web::locale::Locale;
-use kit::web::request::Form;
+use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ServiceClient;
-use maud::{Markup, html};
-use stockmesh_office_proto::v1::Approval;
+use kit::web::{Change, Head, Reply, facts, post_form};
+use maud::html;
 use stockmesh_proto::desk::v1::{DecideRequest, MatterKind, SiteMatter};
 use stockmesh_proto::feed::v1::site_decision::About;
 use stockmesh_proto::feed::v1::{CountReview, LossDecision, RefundDecision, SiteDecision};
-use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
-use super::texts as say;
+use super::{SHOW, texts as say};
 use crate::decisions::approvals::{PAGE, approval, kind_of, matters};
-use crate::decisions::decide as send;
-use crate::order_pages::texts as order_page_texts;
-use crate::orders::texts as order_texts;
 
 /// Address of the page.
 pub const ADDRESS: &str = PAGE;
@@ -32,45 +27,37 @@ async fn named(client: &ServiceClient, form: &Form) -> Result<(String, SiteMatte
         .ok_or_else(|| Reject::new(Reason::UnknownException, say::GONE))
 }
 
-/// The page of one matter.
-///
-/// # Errors
-/// The matter is already decided, or is not this person's to decide.
-pub async fn page(client: &ServiceClient, locale: &Locale, form: &Form) -> Result<Markup, Reject> {
-    let (node, matter) = named(client, form).await?;
-    let Approval { summary: what, amount, quantity, requester: by, requested_time_ms: since_ms, is_own, .. } =
-        approval(client, &node, &matter);
-    let amount =
-        amount.map_or_else(|| order_texts::units(quantity), |money| locale.money(money.minor, &money.currency_code));
+pub async fn show(visitor: Visitor) -> Reply {
+    visitor.may(SHOW)?;
+    let (client, locale) = (visitor.client(), &visitor.locale);
+    let (node, matter) = named(&client, &visitor.query).await?;
+    let approval = approval(&client, &node, &matter);
+    let amount = say::amount(locale, &approval);
     let (yes, no) = say::decisions(matter.kind(), &amount);
-    Ok(html! {
-        h1 { (what) }
-        div.acts.narrow {
-            form method="post" action=(ADDRESS) {
-                input type="hidden" name="request" value=(new_request_id());
-                input type="hidden" name="node" value=(node);
-                input type="hidden" name="kind" value=(matter.kind);
-                input type="hidden" name="id" value=(matter.id);
-                ul {
-                    li { (amount) @if !matter.description.is_empty() { ": " (matter.description) } }
-                    @if !by.is_empty() { li { (order_page_texts::asked_by(&by)) @if since_ms > 0 { " " (locale.time(since_ms)) } } }
-                    li { @if is_own { (say::YOU_ASKED) } @else { (say::SITE_JUDGES) } }
-                }
-                @if !is_own {
-                    button.main name="do" value="yes" { (yes) }
-                    button name="do" value="no" { (no) }
-                }
-            }
-        }
-        p { a href="/today" { (say::BACK) } }
-    })
+    let buttons = html! { button name="do" value="no" { (no) } button.main name="do" value="yes" { (yes) } };
+    let form = post_form(ADDRESS, &[("node", &node), ("kind", &matter.kind.to_string()), ("id", &matter.id)], buttons);
+    let change = Change {
+        title: &say::awaits_approval(&amount),
+        by: html! { (approval.requester) @if matter.time_ms > 0 { " " (locale.time(matter.time_ms)) } },
+        differences: facts(&[(say::SITE, &node), (say::DETAILS, &matter.description)]),
+        reason: "",
+        actions: if approval.is_own {
+            html! {}
+        } else {
+            form
+        },
+    };
+    let head = Head::new(&approval.summary).line(if approval.is_own { say::YOU_ASKED } else { say::SITE_JUDGES });
+    Ok(visitor.page(head, html! { div.narrow { (change) } }))
 }
 
-/// Sends a decision to the site.
-///
-/// # Errors
-/// The refusal that the site would give anyway.
-pub async fn decide(client: &ServiceClient, request: &str, form: &Form) -> Result<Flash, Reject> {
+pub async fn decide(visitor: Visitor, form: Form) -> Reply {
+    visitor.may(SHOW)?;
+    Ok(visitor.finish("/today", send(&visitor.client(), &form.request()?, &form).await))
+}
+
+/// Sends a decision to the site. It is refused here if the site would refuse it anyway.
+async fn send(client: &ServiceClient, request: &str, form: &Form) -> Result<Flash, Reject> {
     let (node, id, approved) = (form.get("node").to_owned(), form.get("id").to_owned(), form.get("do") == "yes");
     let kind = form.number("kind").and_then(|kind: i32| MatterKind::try_from(kind).ok()).unwrap_or_default();
     let about = match kind {
@@ -87,6 +74,6 @@ pub async fn decide(client: &ServiceClient, request: &str, form: &Form) -> Resul
     };
     let decision = Some(SiteDecision { about: Some(about) });
     let message = DecideRequest { node: node.clone(), decision_id: request.to_owned(), decision };
-    send(&client.desk, client.credentials(), message).await?;
+    crate::decisions::decide(&client.desk, client.credentials(), message).await?;
     Ok(Flash::done(say::sent_to(&node)).with(say::SITE_JUDGES))
 }

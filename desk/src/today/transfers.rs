@@ -1,12 +1,10 @@
 //! Lists requested transfers, for a planner to release or reject. Releasing a transfer allocates its stock, and sends the work to the source node.
 
-use futures::StreamExt as _;
 use kit::approvals::Kind;
-use kit::web::flash::Flash;
-use kit::web::locale::Locale;
-use kit::web::request::Form;
-use kit::web::service_client::{ServiceClient, ask};
-use maud::{Markup, html};
+use kit::web::request::{Form, Visitor};
+use kit::web::service_client::{ServiceClient, ask, soon};
+use kit::web::{Cell, Column, Head, Reply, Table, post_form};
+use maud::html;
 use stockmesh_desk_core::cases::nth_request;
 use stockmesh_office_proto::v1::Approval;
 use stockmesh_proto::convert::principal_text;
@@ -14,12 +12,11 @@ use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceCl
 use stockmesh_proto::coordinator::v1::{
     CancelTransferRequest, ListTransfersRequest, ReleaseTransferRequest, Transfer, TransferState,
 };
-use stockmesh_service::request::new_request_id;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_service::clock::now_ms;
+use stockmesh_types::Reject;
 
-use super::acts::{AT_ONCE, MOST, ended};
-use super::texts as say;
-use crate::orders::texts as order_texts;
+use super::acts::{MOST, run};
+use super::{SHOW, texts as say};
 
 /// Address of the page.
 pub const ADDRESS: &str = "/today/transfers";
@@ -30,10 +27,6 @@ pub const KIND: Kind = Kind {
 };
 
 async fn drafts(client: &ServiceClient) -> Result<Vec<Transfer>, Reject> {
-    if client.may(KIND.decide) { all_drafts(client).await } else { Ok(Vec::new()) }
-}
-
-async fn all_drafts(client: &ServiceClient) -> Result<Vec<Transfer>, Reject> {
     let message = ListTransfersRequest {
         page_size: i32::try_from(MOST).unwrap_or(i32::MAX),
         state: TransferState::Draft.into(),
@@ -62,7 +55,7 @@ pub async fn pending(client: &ServiceClient) -> Result<Vec<Approval>, Reject> {
         subject: draft.transfer_id,
         ..Approval::default()
     };
-    Ok(all_drafts(client).await?.into_iter().map(approval).collect())
+    Ok(drafts(client).await?.into_iter().map(approval).collect())
 }
 
 /// Replaces the transfers among approvals by one entry, because a plan has many.
@@ -74,39 +67,31 @@ pub fn merge(approvals: &mut Vec<Approval>) {
 }
 
 /// The page that lists all requested transfers, each ticked.
-///
-/// # Errors
-/// The coordinator refuses, or does not answer.
-pub async fn page(client: &ServiceClient, locale: &Locale, now_ms: i64) -> Result<Markup, Reject> {
-    let drafts = drafts(client).await?;
+pub async fn show(visitor: Visitor) -> Reply {
+    visitor.may(SHOW)?;
+    let (client, locale) = (visitor.client(), &visitor.locale);
+    let drafts = if client.may(KIND.decide) { soon(drafts(&client)).await? } else { Vec::new() };
     if drafts.is_empty() {
-        return Ok(html! { h1 { (say::GONE) } p { a href="/today" { (say::BACK) } } });
+        return Ok(visitor.page(Head::new(say::GONE), html! {}));
     }
-    Ok(html! {
-        h1 { (say::transfers(drafts.len())) }
-        form.stack method="post" action=(ADDRESS) {
-            input type="hidden" name="request" value=(new_request_id());
-            ul.lines.things {
-                @for (n, draft) in drafts.iter().enumerate() {
-                    li {
-                        input id=(format!("of-{n}")) type="checkbox" name="of" value=(draft.transfer_id) checked;
-                        label for=(format!("of-{n}")) {
-                            (say::from_to(&draft.source_node, &draft.destination_node)) " "
-                            small { (say::goods(&goods(draft))) }
-                        }
-                        small { (principal_text(draft.created_by.as_ref())) ", " (locale.since(draft.created_time_ms, now_ms)) }
-                        b { (order_texts::units(units(draft))) }
-                    }
-                }
-            }
-            p { (say::TRANSFERS_BIND) }
-            p.go {
-                button.main name="do" value="release" { (say::release_transfers(drafts.len())) }
-                button name="do" value="cancel" { (say::NO_TRANSFER) }
-            }
+    let table = Table::<Transfer>::new()
+        .column(say::TRANSFER, |draft| {
+            Cell::tick("of", &draft.transfer_id, true, &say::from_to(&draft.source_node, &draft.destination_node))
+        })
+        .column(Column::page_only(say::ITEMS).class("full"), |draft| Cell::text(say::goods(&goods(draft))))
+        .column(say::REQUESTED, |draft| {
+            Cell::markup(locale.brief(draft.created_time_ms, now_ms())).note(principal_text(draft.created_by.as_ref()))
+        })
+        .column(say::UNITS, |draft| Cell::number(units(draft)));
+    let content = html! { div.card {
+        div.list { (table.render(locale, &drafts)) }
+        footer {
+            small { (say::TRANSFERS_ALLOCATE) }
+            button.main name="do" value="release" { (say::RELEASE_SELECTED) }
+            button name="do" value="cancel" { (say::CANCEL_SELECTED) }
         }
-        p { a href="/today" { (say::BACK) } }
-    })
+    } };
+    Ok(visitor.page(Head::new(say::transfers(drafts.len())), post_form(ADDRESS, &[], content)))
 }
 
 async fn one(client: &ServiceClient, releases: bool, request_id: String, transfer_id: String) -> Result<(), Reject> {
@@ -119,16 +104,10 @@ async fn one(client: &ServiceClient, releases: bool, request_id: String, transfe
 }
 
 /// Releases or cancels the ticked transfers.
-///
-/// # Errors
-/// Nothing was ticked.
-pub async fn decide(client: &ServiceClient, request: &str, form: &Form) -> Result<Flash, Reject> {
-    let releases = form.get("do") != "cancel";
+pub async fn decide(visitor: Visitor, form: Form) -> Reply {
+    visitor.may(SHOW)?;
+    let (client, request, releases) = (visitor.client(), form.request()?, form.get("do") != "cancel");
     let calls = form.all("of").take(MOST).enumerate();
-    let calls: Vec<_> = calls.map(|(n, id)| one(client, releases, nth_request(request, n), id.to_owned())).collect();
-    if calls.is_empty() {
-        return Err(Reject::new(Reason::MissingField, say::NOTHING_TICKED).field("of"));
-    }
-    let answers: Vec<Result<(), Reject>> = futures::stream::iter(calls).buffered(AT_ONCE).collect().await;
-    Ok(ended(&answers, if releases { say::released_transfers } else { say::cancelled_transfers }))
+    let calls: Vec<_> = calls.map(|(n, id)| one(&client, releases, nth_request(&request, n), id.to_owned())).collect();
+    Ok(visitor.finish("/today", run(calls, |count| say::transfers_done(count, releases)).await))
 }

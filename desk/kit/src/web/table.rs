@@ -63,6 +63,13 @@ impl Cell {
         Self::default().shown(markup)
     }
 
+    /// A checkbox that names its row, for a table within a form.
+    pub fn tick(name: &str, value: &str, is_ticked: bool, label: &str) -> Self {
+        Self::markup(
+            html! { label.tick { input type="checkbox" name=(name) value=(value) checked[is_ticked]; (label) } },
+        )
+    }
+
     /// Shows this markup on pages in place of the value.
     pub fn shown(self, markup: Markup) -> Self {
         Self { shown: Some(markup), ..self }
