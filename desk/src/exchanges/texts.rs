@@ -5,18 +5,23 @@ use stockmesh_proto::desk::v1::NewGoods;
 
 use crate::orders::texts::units;
 
-pub const EXCHANGE: &str = "Exchange something, or send it again";
+pub const EXCHANGE: &str = "Exchange or replace";
 pub const EXCHANGES: &str = "Exchanges";
-pub const ITEM: &str = "Other item (empty: the same again)";
-pub const PRICE: &str = "Price of the new goods (empty: no difference)";
-pub const WHEN: &str = "New goods leave";
-pub const AT_ONCE: &str = "at once";
-pub const INSPECTED: &str = "once the old ones are back and looked at";
-pub const KEEPS: &str = "The old goods don't come back: lost, or of no use";
-pub const LIMIT: &str = "If the refund of the old goods is above your limit, a second person decides.";
-pub const GO_ON: &str = "Go on";
-/// Headings of the list.
-pub const LIST: [&str; 3] = ["Order", "Replaces", "Where it stands"];
+pub const ITEM: &str = "New item";
+pub const ITEM_HINT: &str = "Leave empty to send the same item again.";
+pub const PRICE: &str = "Price of the new items";
+pub const PRICE_HINT: &str = "Leave empty for an even exchange.";
+pub const WHEN: &str = "Ship the new items";
+pub const TIMES: [(&str, &str); 2] = [("at-once", "At once"), ("inspected", "After the return is inspected")];
+pub const KEEPS: &str = "No return: lost, or of no use";
+pub const LIMIT: &str = "If the refund of the old items is above your limit, it needs approval.";
+pub const RESUME: &str = "Resume";
+pub const REPLACES: &str = "Replaces";
+
+kit::texts! {
+    dearer(amount: &str) = "for {amount} more";
+    arranged(new_order: &str) = "Arranged, as order {new_order}";
+}
 
 /// Where the new goods come from, and when they arrive. `day`: the delivery day; may be empty.
 pub fn goods(goods: &NewGoods, name: &str, day: &str) -> String {
@@ -25,10 +30,10 @@ pub fn goods(goods: &NewGoods, name: &str, day: &str) -> String {
     let from = names(nodes.iter().map(String::as_str));
     match (nodes.is_empty(), day, waiting) {
         (true, ..) => format!("{what} is not in stock anywhere: it waits until it is."),
-        (false, "", 0) => format!("{what} leaves {from}."),
-        (false, day, 0) => format!("{what} leaves {from}, and arrives by {day}."),
+        (false, "", 0) => format!("{what} ships from {from}."),
+        (false, day, 0) => format!("{what} ships from {from}, and arrives by {day}."),
         (false, _, waiting) => {
-            format!("{what} leaves {from}, as far as it is there: {} wait for stock.", units(*waiting))
+            format!("{what} ships from {from}, as far as it is there: {} wait for stock.", units(*waiting))
         }
     }
 }
@@ -36,7 +41,7 @@ pub fn goods(goods: &NewGoods, name: &str, day: &str) -> String {
 /// Fate of the old goods.
 pub fn old(name: &str, comes_back: bool, waits: bool, keeps: bool) -> String {
     match (comes_back, waits, keeps) {
-        (true, true, _) => format!("The new goods leave once {name} is back, and a site has looked at it."),
+        (true, true, _) => format!("The new items ship once {name} is returned and inspected."),
         (true, false, _) => format!("They send {name} back. Nothing more is refunded for it then."),
         (false, _, true) => format!("{name} does not come back."),
         (false, _, false) => format!("{name} is back already."),
@@ -53,26 +58,17 @@ pub fn difference(due: &str, back: &str, takes_card: bool) -> String {
     }
 }
 
-/// The new goods cost more than the old ones.
-pub fn dearer(amount: &str) -> String {
-    format!("for {amount} more")
-}
-
 pub fn button(sends_again: bool) -> &'static str {
-    if sends_again { "Send it again" } else { "Exchange it" }
-}
-
-pub fn arranged(new_order: &str) -> String {
-    format!("Arranged, as order {new_order}")
+    if sends_again { "Send replacement" } else { "Create exchange" }
 }
 
 pub fn state(state: &str) -> &str {
     match state {
         "arranging" => "Being arranged",
-        "returning" => "Waits for the old goods",
-        "approving" => "Waits for a second person",
+        "returning" => "Awaiting return",
+        "approving" => "Awaiting approval",
         "done" => "Arranged",
-        "refused" => "Nothing came of it",
+        "refused" => "Rejected",
         other => other,
     }
 }

@@ -24,6 +24,7 @@ use stockmesh_service::access::judge;
 use stockmesh_types::{Reason, Reject, Terms};
 
 use super::texts as say;
+use crate::orders::forms::Preview;
 use crate::payments::{self, ADD, CONFIRM, Leg, PAY_BACK, To, Trail, pay_back};
 
 const CANCEL: &str = "stockmesh.coordinator.v1.OrderService/CancelOrder";
@@ -70,15 +71,6 @@ pub enum Action {
     Approve(String),
     /// Rejects a pending refund.
     Reject(String),
-}
-
-/// Effect of an action, before it is done.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Preview {
-    /// Effects on stock and money, a sentence each.
-    pub effects: Vec<String>,
-    /// The button's label; empty: there is nothing to do.
-    pub button: String,
 }
 
 /// An order as these actions see it.
@@ -132,12 +124,11 @@ impl Subject<'_> {
 
     /// Some units of a line, in words.
     pub fn units(&self, line: u32, units: i64) -> String {
-        let goods = self.goods.get(&line).cloned().unwrap_or_else(|| format!("line {line}"));
-        if units == 1 { goods } else { format!("{units} × {goods}") }
+        say::goods(units, &self.goods.get(&line).cloned().unwrap_or_else(|| format!("line {line}")))
     }
 }
 
-fn missing(field: &str, message: &str) -> Reject {
+pub fn missing(field: &str, message: &str) -> Reject {
     Reject::new(Reason::MissingField, message).field(field)
 }
 
@@ -159,24 +150,18 @@ impl Action {
                 let named: Vec<(u32, i64)> = named.collect();
                 // Every field was emptied: that is not the same as everything.
                 if named.is_empty() && form.fields().any(|(name, _)| name.starts_with("units.")) {
-                    return Err(missing("units", "say how many units are cancelled"));
+                    return Err(missing("units", "enter a quantity to cancel"));
                 }
                 Self::Cancel(named)
             }
             "refund-cancelled" => Self::RefundCancelled,
             "refund-returned" => Self::RefundReturned { line, units: form.number("units").unwrap_or(0) },
-            // Money is given back for a line of goods, or for a charge.
-            "allow" => match form.get("of").split_once('-') {
-                Some(("line", line)) => Self::Allow {
-                    line: line.parse().map_err(|_| missing("of", "say what money is given back for"))?,
-                    units: form.number("units").unwrap_or(1),
-                    minor: amount()?,
-                },
-                Some(("charge", charge)) => Self::RefundCharge {
-                    charge: charge.parse().map_err(|_| missing("of", "say what money is given back for"))?,
-                    minor: amount()?,
-                },
-                _ => return Err(missing("of", "say what money is given back for")),
+            "allow" => match form.get("of").split_once('-').map(|(kind, number)| (kind, number.parse())) {
+                Some(("line", Ok(line))) => {
+                    Self::Allow { line, units: form.number("units").unwrap_or(1), minor: amount()? }
+                }
+                Some(("charge", Ok(charge))) => Self::RefundCharge { charge, minor: amount()? },
+                _ => return Err(missing("of", "choose the item or charge to refund")),
             },
             "pay-back" => Self::PayBack,
             "confirm" => Self::Confirm(form.number("command").unwrap_or(0)),
@@ -349,13 +334,9 @@ impl Action {
                     return Preview::default();
                 };
                 let amount = subject.money(waits.amount.as_ref().map_or(0, |amount| amount.minor));
-                let button = match self {
-                    Self::Approve(_) => say::approve(&amount),
-                    _ => say::reject(&amount),
-                };
-                let effect = match self {
-                    Self::Approve(_) => say::gets(customer, &amount),
-                    _ => say::GETS_NOTHING.to_owned(),
+                let (effect, button) = match self {
+                    Self::Approve(_) => (say::gets(customer, &amount), say::approve(&amount)),
+                    _ => (say::GETS_NOTHING.to_owned(), say::reject(&amount)),
                 };
                 Preview { effects: vec![effect, say::STOCK_STAYS.to_owned()], button }
             }
@@ -388,10 +369,7 @@ impl Action {
                 let (text, rest) = say::done::cancelled(answer.cancelled, answer.requested);
                 return Ok(Flash::done(text).with(rest));
             }
-            Self::PayBack => {
-                let minor = pay_back(client, &order_id).await?;
-                return Ok(subject.refunded(minor));
-            }
+            Self::PayBack => return Ok(subject.refunded(pay_back(client, &order_id).await?)),
             Self::Confirm(number) => {
                 judge(CONFIRM, client.credentials())?;
                 // A form that is sent again finds it done.

@@ -1,15 +1,15 @@
 //! Amends an order that has not shipped in full: additional goods, another delivery, another address. The coordinator amends the order atomically.
 //! The address itself is stored at the desk.
 
-use axum::extract::{Path, State};
-use axum::response::Response;
+use std::sync::Arc;
+
+use axum::extract::Path;
 use kit::store::Connection;
-use kit::web::flash::{FLASH, Flash};
+use kit::web::flash::Flash;
 use kit::web::locale::Locale;
-use kit::web::page::{page, redirect};
-use kit::web::problem::refuse;
-use kit::web::request::{Form, Visitor, encoded};
-use kit::web::service_client::{ServiceClient, ask, is_down};
+use kit::web::request::{Form, Visitor};
+use kit::web::service_client::{ask, is_down};
+use kit::web::{Field, Reply};
 use maud::{Markup, html};
 use stockmesh_desk_core::effects::Standing;
 use stockmesh_proto::common::v1::{DeliveryTerms, LinePrice, Order, OrderLine, Place, StockKey, TaxLine};
@@ -21,13 +21,15 @@ use stockmesh_proto::prices::set_taxes;
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
+use super::actions::missing;
 use super::texts::amendments as say;
+use crate::orders::forms::{Forms, Preview, Route, UNITS, confirmed_fields};
 use crate::orders::{known, tax_by_class, texts as order_texts};
 use crate::payments::money_of;
-use crate::stories::Stories;
 use crate::{customers, prices};
 
 const AMEND: &str = "stockmesh.coordinator.v1.AmendmentService/AmendOrder";
+const ROUTE: Route = Route { path: "amend", method: "post", selector: "change" };
 
 /// A requested change.
 #[derive(Clone, Debug, PartialEq)]
@@ -38,10 +40,6 @@ enum Change {
     Deliver(DeliveryTerms),
     /// Another address.
     Send(PostalAddress),
-}
-
-fn missing(field: &str, message: &str) -> Reject {
-    Reject::new(Reason::MissingField, message).field(field)
 }
 
 /// The next number of a line.
@@ -71,7 +69,7 @@ impl Change {
             "add" => {
                 let item = text("item");
                 if item.is_empty() {
-                    return Err(missing("item", "say which item is added"));
+                    return Err(missing("item", "enter the item to add"));
                 }
                 let seen_minor = locale.read_money(form.get("price"), &order.currency_code)?;
                 // The form has the number, so that a repeat asks for the same line.
@@ -190,155 +188,102 @@ impl Change {
     }
 }
 
-fn address(order_id: &str) -> String {
-    format!("/orders/{}/amend", encoded(order_id))
-}
-
-/// The change forms for an order with open units; `None`: there are no open units, or the person lacks permission. `sent_to`: the current address.
-pub fn forms(
-    order_id: &str,
-    standing: &Standing,
-    sent_to: Option<&PostalAddress>,
-    client: &ServiceClient,
-) -> Option<Markup> {
+/// The forms for an order with open units, if the visitor may amend it. `address`: the current one.
+pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress) -> Markup {
     let is_open = standing.status.lines.iter().any(|line| standing.cancellable(line) > 0);
-    if !is_open || !client.may(AMEND) {
-        return None;
-    }
-    let field = |label: &str, name: &str, value: &str| {
-        html! { label { (label) " " input name=(name) value=(value) maxlength="100"; } }
-    };
-    let order = standing.status.order.as_ref();
-    let terms = order.and_then(|order| order.delivery.clone()).unwrap_or_default();
-    let PostalAddress { lines, city, postal_code, region, country_code } = sent_to.cloned().unwrap_or_default();
-    let form = |title: &str, change: &str, fields: Markup| {
-        html! {
-            details name="act" {
-                summary { (title) }
-                form method="post" action=(address(order_id)) {
-                    input type="hidden" name="change" value=(change);
-                    (fields)
-                    button { (order_texts::SEE) }
-                }
-            }
-        }
-    };
-    Some(html! {
-        (form(say::ADD, "add", html! {
-            input type="hidden" name="line" value=[order.map(next_line)];
-            (field(say::ITEM, "item", ""))
-            label { (order_texts::UNITS) " " input.few type="number" name="units" value="1" min="1"; }
-            label { (say::PRICE) " " input.few name="price" inputmode="decimal" required; }
-        }))
-        (form(say::DELIVERY, "delivery", html! {
-            (field(say::SERVICE, "service", &terms.service))
-            label { (say::DELIVER_BY) " " input type="date" name="deliver_by" value=(terms.deliver_by); }
-            (field(say::PICKUP, "pickup_node", &terms.pickup_node))
-        }))
+    let may_amend = is_open && forms.visitor.client().may(AMEND);
+    let Some(order) = standing.status.order.as_ref().filter(|_| may_amend) else { return html! {} };
+    let (terms, lines) = (order.delivery.clone().unwrap_or_default(), &address.lines);
+    let text = |name, label| Field::text(name, label).max_length(100);
+    html! {
+        (forms.form(&ROUTE, "add", say::ADD, &[
+            (Field::hidden("line"), &next_line(order).to_string()),
+            (text("item", order_texts::ITEM).path("stock_key"), ""),
+            (UNITS, "1"),
+            (Field::money("price", say::PRICE).hint(say::PRICE_HINT).path("amount"), ""),
+        ]))
+        (forms.form(&ROUTE, "delivery", say::DELIVERY, &[
+            (text("service", say::SERVICE).optional().path("delivery.service"), &terms.service),
+            (Field::date("deliver_by", say::DELIVER_BY).optional().path("delivery.deliver_by"), &terms.deliver_by),
+            (text("pickup_node", say::PICKUP).optional().hint(say::PICKUP_HINT).path("delivery.pickup_node"), &terms.pickup_node),
+        ]))
         // Nobody types an address that is refused then.
-        @if let Some(site) = standing.site_at_work(true) {
-            details name="act" { summary { (say::ADDRESS) } p { (say::at_work(site)) "." } }
-        } @else {
-            (form(say::ADDRESS, "address", html! {
-                (field(say::STREET, "street", lines.first().map_or("", String::as_str)))
-                (field(say::MORE, "more", &lines.get(1..).unwrap_or_default().join(", ")))
-                (field(say::CITY, "city", &city))
-                (field(say::POSTAL_CODE, "postal_code", &postal_code))
-                (field(say::REGION, "region", &region))
-                (field(say::COUNTRY, "country", &country_code))
-            }))
+        @if let Some(site) = standing.site_at_work(true) { (forms.unavailable(say::ADDRESS, &say::at_work(site))) } @else {
+            (forms.form(&ROUTE, "address", say::ADDRESS, &[
+                (text("street", say::STREET).optional(), lines.first().map_or("", String::as_str)),
+                (text("more", say::MORE).optional(), &lines.get(1..).unwrap_or_default().join(", ")),
+                (text("city", say::CITY), &address.city),
+                (text("postal_code", say::POSTAL_CODE).optional().path("ship_to.postal_code"), &address.postal_code),
+                (text("region", say::REGION).optional(), &address.region),
+                (text("country", say::COUNTRY).hint(say::COUNTRY_HINT).path("ship_to.country_code"), &address.country_code),
+            ]))
         }
-    })
+    }
 }
 
 /// Previews a change, and carries it out once the person confirms.
-pub async fn take(
-    State(stories): State<Stories>,
-    visitor: Visitor,
-    Path(id): Path<String>,
-    form: Form,
-) -> Result<Response, Response> {
+pub async fn submit(visitor: Visitor, Path(id): Path<String>, form: Form) -> Reply {
     visitor.may(AMEND)?;
-    let client = ServiceClient::new(&stories.desk, &visitor);
-    let is_sure = form.get("sure") == "1";
-    let request =
-        if is_sure { form.request().map_err(|reject| refuse(visitor.wants, &reject))? } else { new_request_id() };
-    let answer = match changed(&stories, &client, &id, &form, &request).await {
-        Ok(Some(effects)) => {
-            let main = last_word(&id, &form, &request, &effects);
-            return Ok(page(&visitor, &order_texts::title(&id), "/orders", "", main));
-        }
-        Ok(None) => Flash::done(say::DONE),
-        // The coordinator may have changed it. The same request gets the first answer then, and an address is kept here.
-        Err(reject) if is_sure && is_down(&reject) => {
-            let main = last_word(&id, &form, &request, &[say::NO_ANSWER.to_owned()]);
-            return Ok(page(&visitor, &order_texts::title(&id), "/orders", "", main));
-        }
-        Err(reject) => Flash::refused(order_texts::NOT_DONE, &reject),
+    let (page, is_sure) = (Forms::new(&visitor, &id), form.get("sure") == "1");
+    let request = if is_sure { form.request()? } else { new_request_id() };
+    let mut standing = Standing::default();
+    let outcome = async {
+        standing = known(&visitor.client(), &id).await?.standing;
+        amend(&visitor, &standing, &form, &request).await
     };
-    stories.desk.flashes.keep(&request, &visitor, answer);
-    Ok(redirect(&format!("/orders/{}?{FLASH}={request}", encoded(&id))))
+    let outcome = outcome.await;
+    let confirm = |effects| {
+        let preview = Preview { effects, button: say::CHANGE.to_owned() };
+        page.confirm(&ROUTE, &preview, &confirmed_fields(&form, &request), is_sure)
+    };
+    Ok(match outcome {
+        Ok(Some(effects)) => confirm(effects),
+        Ok(None) => page.finish(Ok(Flash::done(say::DONE))),
+        // The coordinator may have changed it. The same request gets the first answer then, and an address is kept here.
+        Err(reject) if is_sure && is_down(&reject) => confirm(Vec::new()),
+        Err(reject) => page.refuse(&form, reject, |page| forms(page, &standing, PostalAddress::default())),
+    })
 }
 
 /// The effects of an unconfirmed change; `None`: the change was carried out.
-async fn changed(
-    stories: &Stories,
-    client: &ServiceClient,
-    id: &str,
+async fn amend(
+    visitor: &Visitor,
+    standing: &Standing,
     form: &Form,
     request: &str,
 ) -> Result<Option<Vec<String>>, Reject> {
-    let standing = known(client, id).await?.standing;
-    let unknown = || Reject::new(Reason::UnknownOrder, "no such order");
-    let order = standing.status.order.clone().ok_or_else(unknown)?;
-    let mut change = Change::read(form, &order, &stories.locale)?;
+    let order = standing.status.order.clone().ok_or_else(|| Reject::new(Reason::UnknownOrder, "no such order"))?;
+    let (client, id) = (&visitor.client(), order.order_id.as_str());
+    let mut change = Change::read(form, &order, &visitor.locale)?;
     if let Change::Add(line) = &mut change {
         tax_by_class(client, &order, line).await?;
     }
     let customer = order.customer.as_ref().map(|customer| customer.id.clone()).unwrap_or_default();
     if matches!(change, Change::Send(_)) {
         // The coordinator has no address: without one here the parcel would go to the old one.
-        let (desk, id, customer) = (std::sync::Arc::clone(&stories.desk), order.order_id.clone(), customer.clone());
+        let (desk, id, customer) = (Arc::clone(&visitor.desk), order.order_id.clone(), customer.clone());
         let look = move |connection: &Connection| customers::check_addressee(connection, &desk.keys, &id, &customer);
-        stories.desk.readers.read(look).await?;
+        visitor.desk.readers.read(look).await?;
     }
     if form.get("sure") != "1" {
-        change.check_work(&standing, &order)?;
-        let by_terms = money_of(&stories.desk, id).await.is_ok_and(|money| money.by_terms);
-        let (order, amendment) = (Some(change.question(&standing, &order)), Some(change.message(request, id)));
+        change.check_work(standing, &order)?;
+        let by_terms = money_of(&visitor.desk, id).await.is_ok_and(|money| money.by_terms);
+        let (order, amendment) = (Some(change.question(standing, &order)), Some(change.message(request, id)));
         let message = QuoteOrderRequest { order, compute_taxes: false, amendment, check_placement: false };
         let quote = ask!(client, coordinator, OrderStreamServiceClient::quote_order, message).await?;
-        return Ok(Some(change.effects(&quote, &standing, by_terms, &stories.locale)));
+        return Ok(Some(change.effects(&quote, standing, by_terms, &visitor.locale)));
     }
     if let Change::Add(line) = &change {
         prices::count_markdown(client, &format!("line-{}", line.line), &order, line, None).await?;
     }
     ask!(client, coordinator, AmendmentServiceClient::amend_order, change.message(request, id)).await?;
     if let Change::Send(address) = change {
-        let (desk, id) = (std::sync::Arc::clone(&stories.desk), order.order_id.clone());
+        let (desk, id) = (Arc::clone(&visitor.desk), order.order_id.clone());
         let readdress =
             move |connection: &Connection| customers::readdress(connection, &desk.keys, &id, &customer, address);
-        stories.desk.writer.run(readdress).await?;
+        visitor.desk.writer.run(readdress).await?;
     }
     Ok(None)
-}
-
-fn last_word(id: &str, form: &Form, request: &str, effects: &[String]) -> Markup {
-    html! {
-        h1 { (say::SURE) }
-        div.acts.narrow {
-            form method="post" action=(address(id)) {
-                input type="hidden" name="request" value=(request);
-                input type="hidden" name="sure" value="1";
-                @for (name, value) in form.fields().filter(|(name, _)| !["request", "sure"].contains(name)) {
-                    input type="hidden" name=(name) value=(value);
-                }
-                ul { @for effect in effects { li { (effect) } } }
-                button.main { (say::CHANGE) }
-            }
-        }
-        p { a href=(format!("/orders/{}", encoded(id))) { (order_texts::BACK) } }
-    }
 }
 
 #[cfg(test)]

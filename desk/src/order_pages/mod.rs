@@ -3,23 +3,28 @@
 //! They join the other capabilities, and store nothing.
 //! Must not know: tables.
 
+mod action_forms;
 mod actions;
 mod amend;
+mod list;
 mod money;
-mod pages;
 mod show;
 pub mod texts;
+mod view;
 
 use std::sync::Arc;
 
 use axum::Router;
+use axum::routing::{get, post};
 use kit::config::Config;
-use kit::web::Icon;
 use kit::web::page::Destination;
+use kit::web::request::Visitor;
 use kit::web::stale_cache::StaleCache;
+use kit::web::{Icon, Search};
 use kit::{Capability, Desk, StartError, TypeMap};
 
 use crate::orders::LiveOrder;
+use crate::stories::Stories;
 
 /// Anyone who may call this method may see the order lists.
 pub const FIND: &str = "stockmesh.desk.v1.OrderStoryService/FindOrders";
@@ -39,7 +44,16 @@ impl Capability for OrderPages {
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
-        pages::routes(desk)
+        Router::new()
+            .route("/orders", get(list::show))
+            .route("/orders/{id}", get(show::show))
+            .route("/orders/{id}/amend", post(amend::submit))
+            .route("/orders/{id}/do", get(action_forms::preview).post(action_forms::submit))
+            .with_state(Stories::new(desk))
+    }
+
+    fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
+        list::search(visitor, text)
     }
 
     fn destinations(&self) -> &'static [Destination] {

@@ -3,6 +3,7 @@
 //! Only the facts are stored, by order.
 //! Must not know: other capabilities. `stories` and `order_pages` join orders with them.
 
+pub(crate) mod forms;
 mod live;
 mod standing;
 mod tables;

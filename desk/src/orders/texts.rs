@@ -3,20 +3,20 @@
 use kit::web::texts::count;
 
 pub const ORDER: &str = "Order";
-pub const ASKED_AGAIN: &str = "No answer yet";
-pub const BACK: &str = "Back to the order";
-pub const FOR: &str = "For";
-pub const MARKDOWN: &str = "A price below the regular one counts against your limit, and is refused above it.";
-pub const SEE: &str = "See what it does";
-pub const UNITS: &str = "Units";
+pub const ACTIONS: &str = "Actions";
+pub const STATUS: &str = "Status";
+pub const ITEM: &str = "Item";
+pub const QUANTITY: &str = "Quantity";
+pub const REVIEW: &str = "Review";
 pub const NOT_DONE: &str = "Not done";
+pub const NO_ANSWER: &str = "No answer yet";
+pub const SEND_AGAIN: &str = "Press the button again: it takes effect only once.";
+pub const MARKDOWN: &str = "A price below the regular one counts against your limit, and is refused above it.";
 
-pub fn title(order: &str) -> String {
-    format!("{ORDER} {order}")
-}
-
-pub fn units(number: i64) -> String {
-    count(number, "unit", "units")
+kit::texts! {
+    title(order: &str) = "{ORDER} {order}";
+    back(order: &str) = "Back to order {order}";
+    units(number: i64) = "{}", count(number, "unit", "units");
 }
 
 pub fn refund_of(order: &str) -> String {

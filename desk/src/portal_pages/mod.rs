@@ -4,9 +4,9 @@
 //! The page shows only what the messages already tell: no name, no address, and no site except the pickup site.
 //! Must not know: tables, and the templates of messages.
 
-mod look;
 mod pages;
 mod texts;
+mod view;
 
 use std::sync::Arc;
 

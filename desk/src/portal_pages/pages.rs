@@ -11,18 +11,18 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use kit::Desk;
 use kit::store::{Connection, StoreError};
-use kit::web;
-use kit::web::page::{self, redirect, sentence};
-use kit::web::request::{Form, From};
+use kit::web::page::{self, redirect};
+use kit::web::request::{Form, From, encoded};
+use kit::web::service_client::is_down;
+use kit::web::{Editor, Field, card, row};
 use maud::{Markup, html};
 use stockmesh_desk_core::accounts::Attempts;
 use stockmesh_proto::common::v1::ReturnReason;
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
-use super::look::Own;
 use super::texts as say;
+use super::view::CustomerOrder;
 use crate::customer_portal::links::order_of;
 use crate::customer_portal::returns::{self, ReturnLines};
 use crate::mail::Mail;
@@ -70,14 +70,19 @@ impl Portal {
         Mail::of(&self.stories.desk).ok_or_else(|| StatusCode::NOT_FOUND.into_response())
     }
 
-    fn refused(&self, reject: &Reject) -> Response {
+    /// A page under the shop's name.
+    fn page(&self, title: &str, content: Markup) -> Response {
         let shop = Mail::of(&self.stories.desk).map(Mail::shop).unwrap_or_default();
+        page::public(&shop, title, html! { h1 { (title) } (content) })
+    }
+
+    fn refused(&self, reject: &Reject) -> Response {
         let (status, title, text) = match reject.reason {
-            Reason::LinkEnded => (StatusCode::NOT_FOUND, say::GONE, say::ASK.to_owned()),
-            Reason::TooManyAttempts => (StatusCode::TOO_MANY_REQUESTS, say::GONE, say::WAIT.to_owned()),
-            _ => (StatusCode::SERVICE_UNAVAILABLE, say::LATER, String::new()),
+            Reason::LinkEnded => (StatusCode::NOT_FOUND, say::GONE, say::ASK),
+            Reason::TooManyAttempts => (StatusCode::TOO_MANY_REQUESTS, say::GONE, say::WAIT),
+            _ => (StatusCode::SERVICE_UNAVAILABLE, say::LATER, ""),
         };
-        (status, page::public(&shop, title, html! { h1 { (title) } p { (text) } })).into_response()
+        (status, self.page(title, html! { p { (text) } })).into_response()
     }
 
     /// The order that a link opens. Wrong links are delayed more each time; valid links are never delayed.
@@ -101,32 +106,25 @@ impl Portal {
         Err(self.refused(&Reject::new(reason, say::GONE)))
     }
 
-    async fn own(&self, token: &str, from: IpAddr) -> Result<Own, Response> {
+    async fn load(&self, token: &str, from: IpAddr) -> Result<CustomerOrder, Response> {
         let order_id = self.order(token, from).await?;
-        Own::at(&self.stories, &order_id).await.map_err(|reject| self.refused(&reject))
+        CustomerOrder::load(&self.stories, &order_id).await.map_err(|reject| self.refused(&reject))
     }
 }
 
 fn address(token: &str) -> String {
-    format!("/my/{}", web::request::encoded(token))
+    format!("/my/{}", encoded(token))
+}
+
+fn way_back(token: &str) -> Markup {
+    html! { p { a href=(address(token)) { (say::BACK) } } }
 }
 
 async fn show(State(portal): State<Portal>, Path(token): Path<String>, From(from): From) -> Result<Response, Response> {
-    let (own, mail) = (portal.own(&token, from).await?, portal.mail()?);
-    let (title, address) = (say::title(&own.story.order_id), address(&token));
-    let main = html! {
-        h1 { (title) }
-        (own.parcels(&portal.stories, mail))
-        (own.payment(&portal.stories, &address))
-        section {
-            h2 { (say::RETURNS) }
-            (own.begun(&address))
-            @if own.returns.is_err() { p { (say::LATER) } }
-            @else if own.returnable(mail).is_empty() { p { (own.no_returns(mail)) } }
-            @else { p { a.button.main href=(format!("{address}/return")) { (say::START) } } }
-        }
-    };
-    Ok(page::public(&mail.shop(), &title, main))
+    let (order, mail) = (portal.load(&token, from).await?, portal.mail()?);
+    let (stories, address) = (&portal.stories, address(&token));
+    let cards = html! { (order.parcels(stories, mail)) (order.payment(stories, &address)) (order.returns_card(mail, &address)) };
+    Ok(portal.page(&say::title(&order.story.order_id), cards))
 }
 
 /// Redirects to the provider's page, where the customer pays the amount owed.
@@ -135,15 +133,10 @@ async fn pay(State(portal): State<Portal>, Path(token): Path<String>, From(from)
     let back = format!("{}{}", mail.settings.url.as_deref().unwrap_or_default().trim_end_matches('/'), address(&token));
     match payments::pay_online(&portal.stories.desk, &order_id, &back).await {
         // Forms of these pages lead to this desk only: the way to the provider is a link.
-        Ok(url) => Ok(page::public(
-            &mail.shop(),
-            say::TO_PROVIDER,
-            html! {
-                h1 { (say::TO_PROVIDER) }
-                p { a.button.main href=(url) rel="noreferrer" { (say::GO_TO_PROVIDER) } }
-                nav { a href=(address(&token)) { (say::BACK) } }
-            },
-        )),
+        Ok(url) => {
+            let link = html! { p { a.button.main href=(url) rel="noreferrer" { (say::GO_TO_PROVIDER) } } };
+            Ok(portal.page(say::TO_PROVIDER, html! { (link) (way_back(&token)) }))
+        }
         // It was paid meanwhile: the page says so.
         Err(reject) if reject.reason == Reason::PaymentNotTaken => Ok(redirect(&address(&token))),
         Err(reject) => Err(portal.refused(&reject)),
@@ -151,32 +144,27 @@ async fn pay(State(portal): State<Portal>, Path(token): Path<String>, From(from)
 }
 
 /// The form of a return.
-fn form(own: &Own, mail: &Mail, reasons: &[ReturnReason], address: &str, wrong: &str) -> Markup {
-    let returnable = own.returnable(mail);
-    html! {
-        h1 { (say::START) }
-        @if !wrong.is_empty() { p.said.stop role="alert" { (wrong) } }
-        @if returnable.is_empty() { p { (own.no_returns(mail)) } } @else {
-            form method="post" action=(format!("{address}/return")) {
-                input type="hidden" name="request" value=(new_request_id());
-                ul.lines {
-                    @for (line, units) in &returnable {
-                        li {
-                            label for=(format!("units-{line}")) { (own.goods_of(*line)) " " small { (say::up_to(*units)) } }
-                            input.few type="number" id=(format!("units-{line}")) name=(format!("units.{line}"))
-                                min="0" max=(units) value="0" inputmode="numeric" aria-label=(format!("{}: {}", own.goods_of(*line), say::UNITS));
-                            small {
-                                select name=(format!("reason.{line}")) aria-label=(format!("{}: {}", own.goods_of(*line), say::WHY)) {
-                                    @for reason in reasons { option value=(reason.code) { (say::reason(&reason.text, reason.fee_ppm)) } }
-                                }
-                            }
-                        }
-                    }
+fn form(order: &CustomerOrder, mail: &Mail, reasons: &[ReturnReason], token: &str, editor: &Editor) -> Markup {
+    let returnable = order.returnable(mail);
+    let labels: Vec<String> = reasons.iter().map(|reason| say::reason(&reason.text, reason.fee_ppm)).collect();
+    let options: Vec<(&str, &str)> =
+        reasons.iter().zip(&labels).map(|(reason, label)| (&*reason.code, &**label)).collect();
+    let lines = html! {
+        @for (line, units) in &returnable {
+            div.card { div.body { fieldset {
+                legend { h2 { (order.goods_of(*line)) } }
+                div.fields {
+                    (editor.field(&Field::number(&format!("units.{line}"), say::UNITS, 0, *units).hint(&say::up_to(*units)).path("units")))
+                    (editor.field(&Field::choice(&format!("reason.{line}"), say::WHY, &options)))
                 }
-                button.main { (say::ANNOUNCE) }
-            }
+            } } }
         }
-        p { a href=(address) { (say::BACK) } }
+        div { button.main { (say::ANNOUNCE) } }
+    };
+    html! {
+        @if returnable.is_empty() { p { (order.no_returns(mail)) } }
+        @else { div.stack { (editor.form(&format!("{}/return", address(token)), lines)) } }
+        (way_back(token))
     }
 }
 
@@ -187,9 +175,11 @@ async fn reasons(portal: &Portal) -> Result<Vec<ReturnReason>, Response> {
 }
 
 async fn ask(State(portal): State<Portal>, Path(token): Path<String>, From(from): From) -> Result<Response, Response> {
-    let (own, mail) = (portal.own(&token, from).await?, portal.mail()?);
-    let main = form(&own, mail, &reasons(&portal).await?, &address(&token), "");
-    Ok(page::public(&mail.shop(), say::START, main))
+    let (order, mail) = (portal.load(&token, from).await?, portal.mail()?);
+    let none = |editor: Editor, line: u32| editor.with(&Field::hidden(&format!("units.{line}")), "0");
+    let editor = order.returnable(mail).into_keys().fold(Editor::new(&portal.stories.locale), none);
+    let reasons = reasons(&portal).await?;
+    Ok(portal.page(say::START, form(&order, mail, &reasons, &token, &editor)))
 }
 
 /// The returnable goods that a form selects, each with a reason from the list.
@@ -212,23 +202,27 @@ async fn start(
     From(from): From,
     sent: Form,
 ) -> Result<Response, Response> {
-    let (own, mail, address) = (portal.own(&token, from).await?, portal.mail()?, address(&token));
+    let (order, mail, address) = (portal.load(&token, from).await?, portal.mail()?, address(&token));
     let reasons = reasons(&portal).await?;
-    let again = |wrong: &str| page::public(&mail.shop(), say::START, form(&own, mail, &reasons, &address, wrong));
+    let again = |reject: Reject| {
+        let editor = Editor::submitted(&portal.stories.locale, &sent);
+        editor.refuse(reject);
+        portal.page(say::START, form(&order, mail, &reasons, &token, &editor))
+    };
     let request = sent.request().map_err(|reject| portal.refused(&reject))?;
-    let begun = own.returns.as_deref().unwrap_or_default();
+    let begun = order.returns.as_deref().unwrap_or_default();
     if begun.iter().any(|one| one.authorisation_id == returns::number(&request)) {
         return Ok(redirect(&format!("{address}/return/{}", returns::number(&request))));
     }
-    let wanted = wanted(&sent, &own.returnable(mail), &reasons);
+    let wanted = wanted(&sent, &order.returnable(mail), &reasons);
     if wanted.is_empty() {
-        return Ok(again(say::NOTHING));
+        return Ok(again(Reject::new(Reason::MissingField, say::NOTHING).field("units")));
     }
     let valid = portal.stories.locale.date(returns::valid_until_ms());
-    Ok(match returns::start(&portal.stories.desk, &own.story.order_id, &request, wanted, &valid).await {
+    Ok(match returns::start(&portal.stories.desk, &order.story.order_id, &request, wanted, &valid).await {
         Ok(id) => redirect(&format!("{address}/return/{id}")),
-        Err(reject) if web::service_client::is_down(&reject) => again(say::LATER),
-        Err(reject) => again(&sentence(&reject.message)),
+        Err(reject) if is_down(&reject) => again(Reject::new(reject.reason, say::LATER)),
+        Err(reject) => again(reject),
     })
 }
 
@@ -238,8 +232,8 @@ async fn slip(
     Path((token, id)): Path<(String, String)>,
     From(from): From,
 ) -> Result<Response, Response> {
-    let (own, mail) = (portal.own(&token, from).await?, portal.mail()?);
-    let returns = own.returns.as_deref().map_err(|reject| portal.refused(reject))?;
+    let (order, mail) = (portal.load(&token, from).await?, portal.mail()?);
+    let returns = order.returns.as_deref().map_err(|reject| portal.refused(reject))?;
     let gone = || portal.refused(&Reject::new(Reason::LinkEnded, say::GONE));
     let of = returns.iter().find(|one| one.authorisation_id == id).ok_or_else(gone)?;
     let read = move |connection: &Connection| Ok(returns::reasons_of(connection, &id)?);
@@ -249,27 +243,22 @@ async fn slip(
         let code = codes.get(&line)?;
         Some(known.iter().find(|known| known.code == *code).map_or_else(|| code.clone(), |known| known.text.clone()))
     };
-    let main = html! {
-        h1 { (say::title(&own.story.order_id)) }
-        section.plate { h2 { (say::NUMBER) } span.huge.longer { (of.authorisation_id) } }
-        ul.lines {
-            @for line in &of.lines {
-                li {
-                    span { (units(line.quantity, own.goods_of(line.line))) }
-                    @if let Some(reason) = reason(line.line) { small { (reason) } }
-                }
-            }
-        }
-        section {
-            h2 { (say::NEXT) }
-            @if let Some(to) = &mail.settings.return_address { p { (say::PRINT) } p { (say::send_to(to)) } }
-            @else { p { (say::BRING) } }
-            @if !of.valid_until.is_empty() { p { (say::until(&portal.stories.locale.day(&of.valid_until))) } }
-            p { (say::MONEY_BACK) }
-        }
-        nav { a href=(address(&token)) { (say::BACK) } }
+    let next_steps = html! {
+        @if let Some(to) = &mail.settings.return_address { p { (say::PRINT) } p { (say::send_to(to)) } }
+        @else { p { (say::BRING) } }
+        @if !of.valid_until.is_empty() { p { (say::until(&portal.stories.locale.day(&of.valid_until))) } }
+        p { (say::MONEY_BACK) }
     };
-    Ok(page::public(&mail.shop(), say::RETURNS, main))
+    let lines = html! {
+        @for line in &of.lines { (row(units(line.quantity, order.goods_of(line.line)), reason(line.line).unwrap_or_default(), "")) }
+    };
+    let content = html! {
+        section.plate { h2 { (say::NUMBER) } span.huge { (of.authorisation_id) } }
+        (card(say::ITEMS, html! { ul.rows { (lines) } }))
+        (card(say::NEXT, html! { div.body { (next_steps) } }))
+        (way_back(&token))
+    };
+    Ok(portal.page(&say::title(&order.story.order_id), content))
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use super::*;
 use crate::CAPABILITIES;
 
 #[test]
-fn a_form_comes_back_as_the_deed_that_made_it() {
+fn a_form_comes_back_as_the_action_that_made_it() {
     let config = kit::testing::config_of("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n", CAPABILITIES);
     let mut standing = Standing::default();
     standing.refunds.currency_code = "GBP".into();

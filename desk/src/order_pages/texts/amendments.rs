@@ -5,30 +5,31 @@ use stockmesh_proto::common::v1::OrderLine;
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_types::Terms;
 
-pub const ADD: &str = "Add goods";
-pub const DELIVERY: &str = "Change the delivery";
-pub const ADDRESS: &str = "Change the address";
-pub const AT_SITES: &str = "It is refused once a site has the order: cancel the goods then, and order them anew.";
-pub const ITEM: &str = "Item";
-pub const PRICE: &str = "Total for all units, tax included";
-pub const SERVICE: &str = "Service (empty: any)";
-pub const DELIVER_BY: &str = "There by";
-pub const PICKUP: &str = "Fetched at (empty: it is shipped)";
+pub const ADD: &str = "Add item";
+pub const DELIVERY: &str = "Change delivery";
+pub const ADDRESS: &str = "Change address";
+pub const AT_SITES: &str = "It is refused once a site has the order: cancel the items then, and order them again.";
+pub const PRICE: &str = "Total price";
+pub const PRICE_HINT: &str = "For all units, tax included.";
+pub const SERVICE: &str = "Delivery service";
+pub const DELIVER_BY: &str = "Deliver by";
+pub const PICKUP: &str = "Pickup site";
+pub const PICKUP_HINT: &str = "Leave empty to ship it.";
 pub const STREET: &str = "Street and number";
-pub const MORE: &str = "Further line";
+pub const MORE: &str = "Address line 2";
 pub const CITY: &str = "City";
 pub const POSTAL_CODE: &str = "Postal code";
 pub const REGION: &str = "Region";
-pub const COUNTRY: &str = "Country, two letters";
-pub const SURE: &str = "Change the order?";
-pub const CHANGE: &str = "Change it";
-pub const DONE: &str = "Changed";
-pub const NO_ANSWER: &str = "No answer yet. Press the button again: the order is changed once.";
+pub const COUNTRY: &str = "Country";
+pub const COUNTRY_HINT: &str = "Two letters, such as GB.";
+pub const CHANGE: &str = "Update order";
+pub const DONE: &str = "Order updated";
 pub const TAX_CHANGES: &str = "The tax on the order changes.";
 pub const COSTS_NOTHING: &str = "The price stays as it is.";
 
-pub fn adds(line: &OrderLine) -> String {
-    format!("The order gets {} × {}.", line.quantity, line.stock_key.as_ref().map_or("", |key| &key.item))
+kit::texts! {
+    adds(line: &OrderLine) = "The order gets {} × {}.", line.quantity, line.stock_key.as_ref().map_or("", |key| &key.item);
+    at_work(site: &str) = "{site} has the work already, as it was ordered: cancel what has not shipped, and order it again";
 }
 
 pub fn goes_to(address: &PostalAddress) -> String {
@@ -42,15 +43,10 @@ pub fn leaves(nodes: &[&str], day: &str, is_short: bool, is_new: bool) -> String
     let from = names(nodes.iter().copied());
     match (nodes.is_empty() || is_short, is_new, day) {
         (true, true, _) => "Not all of it is in stock: it waits until it is.".to_owned(),
-        (true, false, _) => "The day is known afterwards. What is at a site already leaves as planned.".to_owned(),
-        (false, _, "") => format!("It leaves {from}."),
-        (false, _, day) => format!("It leaves {from}, and arrives by {day}."),
+        (true, false, _) => "The day is known afterwards. What is at a site already ships as planned.".to_owned(),
+        (false, _, "") => format!("It ships from {from}."),
+        (false, _, day) => format!("It ships from {from}, and arrives by {day}."),
     }
-}
-
-/// A site that has the work already.
-pub fn at_work(site: &str) -> String {
-    format!("{site} has the work already, as it was ordered: cancel what has not left, and order it anew")
 }
 
 /// How further goods are paid. `by_terms`: the desk has no payments of the order.
@@ -60,7 +56,7 @@ pub fn costs(terms: Terms, by_terms: bool, amount: &str) -> String {
             format!("{amount} more is due. Collect it where the order was paid: this desk has no payments of it.")
         }
         Terms::Prepaid => format!("{amount} more is due at once. Add a payment of it."),
-        Terms::OnShipment => format!("{amount} more is due when it leaves. Add a payment of it."),
+        Terms::OnShipment => format!("{amount} more is due when it ships. Add a payment of it."),
         Terms::OnAccount => format!("{amount} more is invoiced."),
     }
 }

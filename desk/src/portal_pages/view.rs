@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kit::store::Connection;
+use kit::web::{Tone, badge, card, row};
 use maud::{Markup, html};
 use stockmesh_desk_core::customer_portal::returnable;
 use stockmesh_desk_core::payments::unpaid_minor;
 use stockmesh_proto::coordinator::v1::{ReturnAuthorisation, ReturnAuthorisationState};
-use stockmesh_proto::desk::v1::{OrderMoney, OrderStory, StoryParcel, StoryUnits};
+use stockmesh_proto::desk::v1::{OrderMoney, OrderStory, StoryParcel};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
@@ -24,7 +25,7 @@ use crate::payments::provider::Gateway;
 use crate::stories::Stories;
 
 /// Everything that the page is made of.
-pub struct Own {
+pub struct CustomerOrder {
     pub story: OrderStory,
     money: Option<OrderMoney>,
     /// `Err`: the coordinator can't answer now.
@@ -39,18 +40,8 @@ fn name<'a>(description: &'a str, item: &'a str) -> &'a str {
     if description.is_empty() { item } else { description }
 }
 
-/// Lists goods one per line, because names may contain commas.
-fn goods(all: &[StoryUnits]) -> Markup {
-    html! {
-        @for (n, of) in all.iter().enumerate() {
-            @if n > 0 { br; }
-            (units(of.quantity, name(&of.description, &of.item)))
-        }
-    }
-}
-
-impl Own {
-    pub async fn at(stories: &Stories, order_id: &str) -> Result<Self, Reject> {
+impl CustomerOrder {
+    pub async fn load(stories: &Stories, order_id: &str) -> Result<Self, Reject> {
         let (story, returns) = tokio::join!(stories.story(order_id), of_order(&stories.desk, order_id));
         let (desk, order) = (Arc::clone(&stories.desk), order_id.to_owned());
         let read = move |connection: &Connection| {
@@ -96,65 +87,41 @@ impl Own {
     }
 
     fn parcel(&self, stories: &Stories, mail: &Mail, parcel: &StoryParcel) -> Markup {
-        let day = |date: &str| stories.locale.day(date);
+        let day = stories.locale.day(&parcel.delivery_date);
         let (waits, is_there) = (parcel.state == "ready", matches!(parcel.state.as_str(), "fetched" | "delivered"));
         let code = self.codes.get(&parcel.node).filter(|_| waits);
-        html! {
-            li {
-                span { (goods(&parcel.units)) }
-                b { (say::parcel(&parcel.state, parcel.fetched_by_customer)) }
-                @if parcel.fetched_by_customer && !is_there {
-                    small { (say::at(&mail.settings.site(&parcel.node))) }
-                }
-                @if let Some(code) = code { small { (say::CODE) " " b.bin { (code) } } }
-                @if !waits && !is_there && !parcel.delivery_date.is_empty() {
-                    small {
-                        @if parcel.fetched_by_customer { (say::ready_on(&day(&parcel.delivery_date))) }
-                        @else { (say::arrives(&day(&parcel.delivery_date))) }
-                    }
-                }
-                @if !parcel.tracking.is_empty() {
-                    small {
-                        (say::TRACKING) " " span.whole {
-                            (parcel.carrier) " "
-                            @if parcel.tracking_url.starts_with("https://") { a href=(parcel.tracking_url) { (parcel.tracking) } }
-                            @else { b { (parcel.tracking) } }
-                        }
-                    }
+        let goods =
+            html! { @for of in &parcel.units { div { (units(of.quantity, name(&of.description, &of.item))) } } };
+        let notes = html! {
+            @if parcel.fetched_by_customer && !is_there { div { (say::at(&mail.settings.site(&parcel.node))) } }
+            @if !waits && !is_there && !parcel.delivery_date.is_empty() {
+                div { @if parcel.fetched_by_customer { (say::ready_on(&day)) } @else { (say::arrives(&day)) } }
+            }
+            @if !parcel.tracking.is_empty() {
+                (say::TRACKING) " " span.whole {
+                    (parcel.carrier) " "
+                    @if parcel.tracking_url.starts_with("https://") { a href=(parcel.tracking_url) { (parcel.tracking) } }
+                    @else { b { (parcel.tracking) } }
                 }
             }
-        }
+        };
+        let (tone, state) = say::parcel(&parcel.state, parcel.fetched_by_customer);
+        row(html! { (goods) @if let Some(code) = code { (say::CODE) " " b { (code) } } }, notes, badge(tone, state))
     }
 
     /// Parcels, and goods that are not in a parcel.
     pub fn parcels(&self, stories: &Stories, mail: &Mail) -> Markup {
-        html! {
-            section {
-                h2 { (say::PARCELS) }
-                ul.lines {
-                    @for parcel in &self.story.parcels { (self.parcel(stories, mail, parcel)) }
-                    @for line in self.story.lines.iter().filter(|line| line.waiting > 0) {
-                        li {
-                            span { (units(line.waiting, name(&line.description, &line.item))) }
-                            b { (say::OUT_OF_STOCK) }
-                            @if !line.expected_date.is_empty() {
-                                small { (say::expected(&stories.locale.day(&line.expected_date))) }
-                            }
-                        }
-                    }
-                    @for line in self.story.lines.iter().filter(|line| line.cancelled > 0) {
-                        li { span { (units(line.cancelled, name(&line.description, &line.item))) } b { (say::CANCELLED) } }
-                    }
-                }
+        let rows = html! {
+            @for parcel in &self.story.parcels { (self.parcel(stories, mail, parcel)) }
+            @for line in self.story.lines.iter().filter(|line| line.waiting > 0) {
+                @let note = html! { @if !line.expected_date.is_empty() { (say::expected(&stories.locale.day(&line.expected_date))) } };
+                (row(units(line.waiting, self.goods_of(line.line)), note, badge(Tone::Care, say::OUT_OF_STOCK)))
             }
-        }
-    }
-
-    /// Amount that the customer can pay here by card, minor units; 0: none.
-    fn to_pay_minor(&self, stories: &Stories) -> i64 {
-        let takes_cards = stories.desk.get::<Gateway>().provider().is_some();
-        let money = self.money.as_ref().filter(|money| takes_cards && !money.by_terms);
-        money.map_or(0, unpaid_minor)
+            @for line in self.story.lines.iter().filter(|line| line.cancelled > 0) {
+                (row(units(line.cancelled, self.goods_of(line.line)), "", badge(Tone::Neutral, say::CANCELLED)))
+            }
+        };
+        card(say::PARCELS, html! { ul.rows.roomy { (rows) } })
     }
 
     /// Amounts that were paid and paid back, and the way to pay what is owed.
@@ -168,40 +135,33 @@ impl Own {
             (say::PAID_BACK, money.refunded_minor - self.moved_minor),
             (say::OWED, money.owed_minor),
         ];
-        html! {
-            section {
-                h2 { (say::MONEY) }
-                ul.lines {
-                    @for (what, minor) in rows.into_iter().filter(|(_, minor)| *minor > 0) {
-                        li { span { (what) } b { (stories.locale.money(minor, &money.currency_code)) } }
-                    }
-                }
-                @if self.to_pay_minor(stories) > 0 {
-                    form method="post" action=(format!("{address}/pay")) {
-                        button.main { (say::pay(&stories.locale.money(self.to_pay_minor(stories), &money.currency_code))) }
-                    }
-                }
+        let amount = |minor| stories.locale.money(minor, &money.currency_code);
+        let takes_cards = !money.by_terms && stories.desk.get::<Gateway>().provider().is_some();
+        let content = html! {
+            ul.rows { @for (label, minor) in rows { @if minor > 0 { (row(label, "", html! { b { (amount(minor)) } })) } } }
+            @if takes_cards && unpaid_minor(money) > 0 {
+                footer { form method="post" action={ (address) "/pay" } { button.main { (say::pay(&amount(unpaid_minor(money)))) } } }
             }
-        }
+        };
+        card(say::MONEY, content)
     }
 
-    /// Returns that the customer began.
-    pub fn begun(&self, address: &str) -> Markup {
-        let returns = self.returns.as_deref().unwrap_or_default();
-        html! {
-            @if !returns.is_empty() {
-                ul.lines {
-                    @for one in returns {
-                        @let is_open = one.state() == ReturnAuthorisationState::Open;
-                        @let count: i64 = one.lines.iter().map(|line| line.quantity).sum();
-                        li {
-                            a href=(format!("{address}/return/{}", one.authorisation_id)) { (one.authorisation_id) }
-                            span { (say::items(count)) }
-                            small { @if is_open { (say::EXPECTED) } @else { (say::CAME_BACK) } }
-                        }
-                    }
-                }
+    /// Returns that the customer began, and the way to begin another.
+    pub fn returns_card(&self, mail: &Mail, address: &str) -> Markup {
+        let entry = |one: &ReturnAuthorisation| {
+            let link = html! { a href={ (address) "/return/" (one.authorisation_id) } { (one.authorisation_id) } };
+            let is_open = one.state() == ReturnAuthorisationState::Open;
+            let status = if is_open { badge(Tone::Info, say::EXPECTED) } else { badge(Tone::Fine, say::CAME_BACK) };
+            row(link, say::items(one.lines.iter().map(|line| line.quantity).sum()), status)
+        };
+        let content = html! {
+            @if let Ok(returns @ [_, ..]) = self.returns.as_deref() { ul.rows { @for one in returns { (entry(one)) } } }
+            footer {
+                @if self.returns.is_err() { p { (say::LATER) } }
+                @else if self.returnable(mail).is_empty() { p { (self.no_returns(mail)) } }
+                @else { a.button href={ (address) "/return" } { (say::START) } }
             }
-        }
+        };
+        card(say::RETURNS, content)
     }
 }
