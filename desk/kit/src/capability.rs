@@ -65,6 +65,13 @@ pub trait Capability: Send + Sync {
         false
     }
 
+    /// Whether the capability needs the facts from before its first start, which the desk has dropped. They then come from finance's archive in the
+    /// background, each once; [`backfills`](crate::store::backfills) tells the progress. [`Self::apply`] must use only the capability's own tables,
+    /// and notify nobody. To use more facts in a later release, add a migration that deletes the capability's row of the table `backfill`.
+    fn needs_history(&self) -> bool {
+        false
+    }
+
     /// Applies a used fact to the tables, in the transaction that moves the feed's cursor.
     ///
     /// # Errors

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
 use crate::config::Config;
-use crate::feeds::{Following, Sink, follow_archive, follow_coordinator};
+use crate::feeds::{Following, Sink, follow_archive, follow_coordinator, run_backfills};
 use crate::keys::{KeyError, Keys};
 use crate::readers::Readers;
 use crate::standby::{Changes, Copying, Ended, Retiring, is_copy, meet, stand_by, taken_over_note};
@@ -185,6 +185,7 @@ async fn serve_desk(config: Config, security: Security) -> Result<(), ServeError
         stopping.clone(),
     ));
     beside.spawn(follow_archive(config.clone(), security, sink, following, stopping.clone()));
+    beside.spawn(run_backfills(config.clone(), desk.finance.clone(), desk.writer.clone(), stopping.clone()));
     if let Some((listener, tls)) = pages {
         let address = listener.local_addr().ok();
         tracing::info!(?address, https = tls.is_some(), "pages are served");

@@ -15,7 +15,7 @@ use tonic::{Request, Response, Status};
 
 use crate::Desk;
 use crate::standby::{AGE, age_seconds, last_take_over};
-use crate::store::{Connection, StoreError, cursors, params};
+use crate::store::{Connection, StoreError, backfills, cursors, params};
 
 /// Serves `DeskService` and the metrics.
 #[derive(Clone)]
@@ -28,7 +28,8 @@ fn count_facts(connection: &Connection) -> Result<u64, StoreError> {
 
 fn status(connection: &Connection, desk: &Desk) -> Result<GetDeskStatusResponse, StoreError> {
     let (link, archive) = (desk.following.coordinator.snapshot(), desk.following.archive());
-    let trouble: Vec<_> = [link.last_error, archive.trouble].into_iter().filter(|text| !text.is_empty()).collect();
+    let mut trouble: Vec<_> = [link.last_error, archive.trouble].into_iter().filter(|text| !text.is_empty()).collect();
+    trouble.extend(backfills(connection)?.iter().map(ToString::to_string));
     let followed =
         |(feed, head): (FeedId, Head)| FollowedFeed { feed: Some(FeedRef::from(&feed)), cursor: Some(head.to_wire()) };
     let mut status = GetDeskStatusResponse {
@@ -59,6 +60,11 @@ fn metrics(connection: &Connection, desk: &Desk) -> Result<Vec<Figure>, StoreErr
         Figure::new("stockmesh_desk_archive_up", "1 while finance's archive answers", archive.up.into()),
     ];
     figures.extend(age_seconds(desk.changes.copied_ms()).map(|age| Figure::new(AGE.0, AGE.1, age)));
+    for progress in backfills(connection)? {
+        let (name, help) =
+            ("stockmesh_desk_backfill_remaining", "Entries that an incomplete capability has yet to read");
+        figures.push(Figure::new(name, help, progress.total - progress.done).of("capability", &progress.capability));
+    }
     for capability in desk.config.capabilities {
         figures.extend(capability.metrics(connection)?);
     }

@@ -105,6 +105,32 @@ fn client(channel: Channel) -> FeedArchiveServiceClient<Channel> {
     FeedArchiveServiceClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES)
 }
 
+pub(super) async fn list_feeds(finance: &Cluster) -> Result<Vec<ArchivedFeed>, Status> {
+    let (mut feeds, mut page_token) = (Vec::new(), String::new());
+    loop {
+        let page_size = i32::try_from(MAX_PAGE_SIZE).unwrap_or(i32::MAX);
+        let request = &ListFeedsRequest { page_size, page_token, participant: String::new() };
+        let list = |channel| async move { client(channel).list_feeds(request.clone()).await };
+        let page = finance.call(list).await?;
+        feeds.extend(page.feeds);
+        if page.next_page_token.is_empty() {
+            return Ok(feeds);
+        }
+        page_token = page.next_page_token;
+    }
+}
+
+pub(super) async fn read_feed(
+    finance: &Cluster,
+    feed: &FeedId,
+    after_seq: u64,
+    page_size: i32,
+) -> Result<ReadFeedResponse, Status> {
+    let request = &ReadFeedRequest { feed: Some(FeedRef::from(feed)), after_seq, page_size };
+    let read = |channel| async move { client(channel).read_feed(request.clone()).await };
+    finance.call(read).await
+}
+
 impl Reading {
     /// Catches up on every feed that has new entries.
     async fn round(&mut self) -> Result<(), String> {
@@ -113,7 +139,7 @@ impl Reading {
         let limits: BTreeMap<FeedId, u64> = limits.into_iter().collect();
         let own = known.keys().filter(|feed| feed.participant == self.coordinator && feed.destination == self.desk);
         let incarnation = own.map(|feed| feed.epoch).max().unwrap_or(1);
-        let feeds = self.feeds().await.map_err(|status| explain(&status))?;
+        let feeds = list_feeds(&self.finance).await.map_err(|status| explain(&status))?;
         let mut refused = None;
         for ArchivedFeed { feed, head, first_seq, .. } in feeds {
             let (Some(feed), Some(head)) = (feed, head) else { continue };
@@ -182,25 +208,8 @@ impl Reading {
         }
     }
 
-    async fn feeds(&self) -> Result<Vec<ArchivedFeed>, Status> {
-        let (mut feeds, mut page_token) = (Vec::new(), String::new());
-        loop {
-            let page_size = i32::try_from(MAX_PAGE_SIZE).unwrap_or(i32::MAX);
-            let request = &ListFeedsRequest { page_size, page_token, participant: String::new() };
-            let list = |channel| async move { client(channel).list_feeds(request.clone()).await };
-            let page = self.finance.call(list).await?;
-            feeds.extend(page.feeds);
-            if page.next_page_token.is_empty() {
-                return Ok(feeds);
-            }
-            page_token = page.next_page_token;
-        }
-    }
-
     async fn page(&self, feed: &FeedId, after_seq: u64, page_size: i32) -> Result<ReadFeedResponse, FeedError> {
-        let request = &ReadFeedRequest { feed: Some(FeedRef::from(feed)), after_seq, page_size };
-        let read = |channel| async move { client(channel).read_feed(request.clone()).await };
-        self.finance.call(read).await.map_err(|status| FeedError::Down(explain(&status)))
+        read_feed(&self.finance, feed, after_seq, page_size).await.map_err(|status| FeedError::Down(explain(&status)))
     }
 
     /// Sets the cursor to an entry without applying it.

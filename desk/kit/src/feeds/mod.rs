@@ -6,6 +6,7 @@
 //! Must not know: the meaning of facts.
 
 mod archive;
+mod backfill;
 mod coordinator;
 
 use std::sync::{Arc, Mutex, PoisonError};
@@ -20,6 +21,7 @@ use crate::store::{cursor, take_entries};
 use crate::writer::Writer;
 
 pub use archive::follow_archive;
+pub use backfill::run_backfills;
 pub use coordinator::follow_coordinator;
 
 /// State of the incoming feeds, for status, metrics and pages.

@@ -7,7 +7,7 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
 use stockmesh_types::{ChainHash, FeedId, Reason, Reject};
 
-use super::{Connection, Stop, StoreError, damaged, from_row, params};
+use super::{Connection, Stop, StoreError, backfill, damaged, from_row, params};
 use crate::Capabilities;
 
 /// Limit for a feed that is read to its end.
@@ -15,7 +15,7 @@ pub const ALL: u64 = i64::MAX as u64;
 
 /// A fact that some capability uses.
 pub struct Arrived<'a> {
-    /// Row of the table `fact`.
+    /// Row of the table `fact`; 0 for a fact that a backfill took from the archive, which has no row.
     pub id: i64,
     /// Its writer: `node/dc-1`.
     pub participant: &'a str,
@@ -73,10 +73,10 @@ pub fn take_entries(
     let mut head = before;
     for entry in entries {
         let Some(body) = head.accept(feed, entry).map_err(|error| refusal(&error))? else { continue };
-        let Some(fact) = &body.fact else {
-            let message = format!("entry {} of {feed} holds a fact that this release does not know", entry.seq);
-            return Err(Reject::new(Reason::UnknownFact, message).into());
-        };
+        let fact = body.fact.as_ref().ok_or_else(|| unknown_fact(feed, entry))?;
+        if head.seq == before.seq + 1 {
+            backfill::note_live_entry(connection, feed, &body)?;
+        }
         if !is_known_already(connection, feed, &body)? {
             apply(connection, capabilities, (row, entry), feed, &body, fact)?;
         }
@@ -159,7 +159,7 @@ fn apply(
     let sql = "INSERT INTO fact (id, feed, seq, body) VALUES (?1, ?2, ?3, ?4)";
     connection.execute(sql, params![id, row, entry.seq, &entry.body[..]])?;
     let arrived = Arrived { id, participant, body, fact };
-    users.iter().try_for_each(|capability| capability.apply(connection, &arrived))
+    users.iter().try_for_each(|capability| backfill::deliver(connection, **capability, &arrived))
 }
 
 /// Limits a feed to the entries up to `until`; with 0, no entry is read.
@@ -202,7 +202,12 @@ pub fn facts_after(
     Ok(last)
 }
 
-fn refusal(error: &ChainError) -> Reject {
+pub(super) fn unknown_fact(feed: &FeedId, entry: &FeedEntry) -> Reject {
+    let message = format!("entry {} of {feed} holds a fact that this release does not know", entry.seq);
+    Reject::new(Reason::UnknownFact, message)
+}
+
+pub(super) fn refusal(error: &ChainError) -> Reject {
     let reason = match error {
         ChainError::Gap { .. } => Reason::FeedGap,
         ChainError::Forked { .. } => Reason::FeedForked,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use stockmesh_service::new_file::{NewFile, NewFileError};
 
-use super::{Connection, FILE_NAME, Store, StoreError, facts_after, lock, open_reader, params};
+use super::{Connection, FILE_NAME, Store, StoreError, backfill, facts_after, lock, open_reader, params};
 use crate::standby::{is_copy, name_anew};
 use crate::{Capabilities, Capability};
 
@@ -106,7 +106,8 @@ pub fn restore(file: &Path, dir: &Path) -> Result<(), LocalError> {
     sync(&target)
 }
 
-/// Atomically rebuilds everything derived from facts, and returns the number of facts. The desk must not be running.
+/// Atomically rebuilds everything derived from facts, and returns the number of facts. The desk must not be running. A capability that was
+/// backfilled is emptied, and backfilled again at the next start.
 ///
 /// # Errors
 /// See [`LocalError`].
@@ -127,12 +128,12 @@ pub fn rebuild(dir: &Path, capabilities: Capabilities) -> Result<u64, LocalError
 
 /// Replays all stored facts to the given capabilities, and returns the number of facts.
 pub(super) fn replay(connection: &Connection, capabilities: &[&dyn Capability]) -> Result<u64, StoreError> {
-    capabilities.iter().try_for_each(|capability| capability.reset(connection))?;
+    capabilities.iter().try_for_each(|capability| backfill::reset(connection, *capability))?;
     let (mut after, mut facts) = (0, 0);
     while let Some(last) = facts_after(connection, after, PAGE, |arrived| {
         facts += 1;
         let mut users = capabilities.iter().filter(|capability| capability.uses(arrived.participant, arrived.fact));
-        users.try_for_each(|capability| capability.apply(connection, arrived))
+        users.try_for_each(|capability| backfill::deliver(connection, *capability, arrived))
     })? {
         after = last;
     }

@@ -41,6 +41,7 @@ CREATE TABLE approval (
 ) STRICT;
 CREATE INDEX approval_by_state ON approval (kind, state, requested_ms, subject);
 ",
+    super::backfill::MIGRATION,
 ];
 
 /// Applies the frame's new migrations. The first one comes with the file, because it creates `step`.
@@ -150,6 +151,8 @@ mod tests {
         let as_released = "ALTER TABLE step DROP COLUMN checksum; DELETE FROM step WHERE capability = 'frame'";
         store.connection().execute_batch(as_released).unwrap();
         store.connection().execute_batch("DROP TABLE approval").unwrap();
+        let backfill = "DROP TABLE backfill; DROP TABLE backfill_feed; DROP TABLE backfill_digest";
+        store.connection().execute_batch(backfill).unwrap();
         backup(&old, &file).unwrap();
         restore(&file, &new).unwrap();
 

@@ -6,6 +6,7 @@
 //! Must not know: the tables of capabilities.
 
 pub mod audit;
+pub(crate) mod backfill;
 mod connection;
 mod facts;
 pub mod lists;
@@ -26,6 +27,7 @@ use stockmesh_types::Reject;
 use crate::{Capabilities, standby};
 
 pub use crate::{columns, from_row, params};
+pub use backfill::{BackfillProgress, backfills};
 pub use connection::{Columns, Connection, Params, Transaction};
 pub use facts::{ALL, Arrived, add_feed, cursor, cursors, facts_after, last_fact_ms, open_feeds, take_entries, trust};
 pub use local::{LocalError, backup, rebuild, restore};
@@ -190,11 +192,13 @@ fn migrate(connection: &Connection, path: &Path, capabilities: Capabilities) -> 
     migrations::migrate_frame(&transaction, path)?;
     migrations::migrate(&transaction, path, standby::OWNER, standby::MIGRATIONS)?;
     for capability in capabilities {
-        if migrations::migrate(&transaction, path, capability.name(), capability.migrations())? {
+        let is_new = migrations::migrate(&transaction, path, capability.name(), capability.migrations())?;
+        if is_new && !capability.needs_history() {
             // One that is new to this file gets the facts that others kept.
             local::replay(&transaction, &[*capability])?;
         }
     }
+    backfill::register(&transaction, capabilities)?;
     transaction.commit()
 }
 
