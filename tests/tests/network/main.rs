@@ -3,6 +3,7 @@
 //! The tests see what a client sees: gRPC, and processes that they kill. They know nothing of how a service works inside.
 
 mod approvals;
+mod backfill;
 mod call;
 mod contract;
 mod corrections;

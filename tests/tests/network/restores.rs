@@ -23,7 +23,7 @@ use stockmesh_types::{Principal, PrincipalKind, Reason};
 
 use crate::world::{World, balance, eventually, key_of, price, receipt, shipment, web_order};
 
-const ITEM: &str = "MUG-1";
+pub const ITEM: &str = "MUG-1";
 const COST_MINOR: i64 = 250;
 
 fn copy_dir(from: &Path, to: &Path) {
@@ -63,7 +63,7 @@ async fn ship_order(world: &World, order_id: &str, units: i64) {
     world.wait_until_order(order_id, OrderState::Shipped).await;
 }
 
-fn sale(node: &str, sale_id: &str, units: i64) -> SellAtCounterRequest {
+pub fn sale(node: &str, sale_id: &str, units: i64) -> SellAtCounterRequest {
     SellAtCounterRequest {
         node: node.to_owned(),
         request_id: new_request_id(),
