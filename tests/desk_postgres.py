@@ -139,7 +139,7 @@ def collect() -> tuple[list[Sql], list[Sql], list[Sql]]:
     for name, code in sources():
         for literal in re.finditer(STRING, code, re.DOTALL):
             text = unquote(literal[0])
-            if MIGRATION.match(text):
+            if MIGRATION.search(text):
                 migrations.append(Sql(name, text))
             elif STATEMENT.match(text):
                 before = code[: literal.start()]

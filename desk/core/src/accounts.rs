@@ -4,14 +4,16 @@
 
 use stockmesh_types::{Reason, Reject, RoleGrant};
 
+use crate::backoff::Backoff;
+
 /// Minimum password length, in characters: length makes guessing expensive.
 const MIN_PASSWORD: usize = 12;
 /// Maximum password length: longer passwords would only cost the server work.
 const MAX_PASSWORD: usize = 200;
 /// Wrong passwords allowed before a delay applies.
 const FREE_ATTEMPTS: u32 = 5;
-/// First wait; each further wrong password doubles it.
-const FIRST_WAIT_MS: i64 = 10_000;
+/// Wait after each further wrong password.
+const WAIT: Backoff = Backoff::doubling(10_000, LONGEST_WAIT_MS);
 const LONGEST_WAIT_MS: i64 = 900_000;
 /// Failed attempts are forgotten after this long without an attempt.
 const FORGOTTEN_MS: i64 = 3_600_000;
@@ -101,8 +103,7 @@ impl Attempts {
         if self.wrong < FREE_ATTEMPTS || self.is_forgotten(now_ms) {
             return 0;
         }
-        let doubled = (self.wrong - FREE_ATTEMPTS).min(16);
-        let wait_ms = (FIRST_WAIT_MS << doubled).min(LONGEST_WAIT_MS);
+        let wait_ms = WAIT.delay_ms(self.wrong - FREE_ATTEMPTS);
         (self.last_ms + wait_ms - now_ms).clamp(0, LONGEST_WAIT_MS)
     }
 

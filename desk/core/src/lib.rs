@@ -14,6 +14,7 @@ pub mod about;
 pub mod accounts;
 pub mod alerts;
 pub mod api;
+pub mod backoff;
 pub mod cases;
 pub mod customer_portal;
 pub mod customers;

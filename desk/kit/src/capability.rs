@@ -12,6 +12,7 @@ use stockmesh_service::metrics::Figure;
 use tonic::service::RoutesBuilder;
 
 use crate::config::{Config, Section};
+use crate::jobs::Task;
 use crate::keys::Keys;
 use crate::store::{Arrived, Connection, StoreError};
 use crate::web::Search;
@@ -25,9 +26,6 @@ pub type Capabilities = &'static [&'static dyn Capability];
 
 /// A capability's reason for which the desk can't start. The operator reads its text.
 pub type StartError = Box<dyn std::error::Error + Send + Sync>;
-
-/// A background task.
-pub type Work = futures::future::BoxFuture<'static, ()>;
 
 /// A feature of the desk. Only its name is required.
 pub trait Capability: Send + Sync {
@@ -100,9 +98,9 @@ pub trait Capability: Send + Sync {
     /// Adds its gRPC services.
     fn methods(&self, _desk: &Arc<Desk>, _routes: &mut RoutesBuilder) {}
 
-    /// The background task, which runs until the desk shuts down; `None`: there is none.
-    fn work(&self, _desk: &Arc<Desk>, _stopping: tokio::sync::watch::Receiver<bool>) -> Option<Work> {
-        None
+    /// Its background work: workers of its job queues, and periodic tasks. A standby runs none.
+    fn jobs(&self, _desk: &Arc<Desk>) -> Vec<Task> {
+        Vec::new()
     }
 
     /// Its pages and its JSON.

@@ -8,7 +8,7 @@
 //!   people, systems ── gRPC, web ──┘   capabilities        └─ readers ──▶ pages, JSON, command line
 //! ```
 //!
-//! Reading order: [`Capability`], [`Desk`], [`config`], [`store`], [`writer`], [`feeds`], [`web`], [`standby`], [`serve`].
+//! Reading order: [`Capability`], [`Desk`], [`config`], [`store`], [`writer`], [`feeds`], [`jobs`], [`web`], [`standby`], [`serve`].
 //! Must not know: any capability.
 
 pub mod approvals;
@@ -17,6 +17,7 @@ pub mod config;
 mod desk;
 pub mod feeds;
 pub mod http;
+pub mod jobs;
 pub mod keys;
 pub mod problems;
 pub mod readers;
@@ -29,6 +30,6 @@ mod type_map;
 pub mod web;
 pub mod writer;
 
-pub use capability::{Capabilities, Capability, StartError, Work};
+pub use capability::{Capabilities, Capability, StartError};
 pub use desk::{Authenticator, Desk};
 pub use type_map::TypeMap;

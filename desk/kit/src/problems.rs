@@ -8,10 +8,13 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::ExceptionCode;
 
 use crate::desk::Desk;
+use crate::jobs::{self, FailingJob};
 use crate::store::{Connection, StoreError};
 
 /// How long a delivery must keep failing to be a problem, milliseconds.
 pub const GRACE_MS: i64 = 15 * 60_000;
+/// Maximum failing jobs listed. One outage can fail thousands.
+const MAX_JOBS: usize = 100;
 
 /// Something that needs a person.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -98,8 +101,18 @@ impl Source {
     }
 }
 
-/// The sources of all capabilities.
+/// Jobs that keep failing.
+fn failing_jobs(connection: &Connection) -> Result<Vec<Problem>, StoreError> {
+    let problem = |FailingJob { name, key, cause, since_ms }| {
+        Problem::delivery(format!("{name} {key}"), format!("{name} fails for {key}: {cause}"), since_ms)
+    };
+    let all = jobs::failing(connection, MAX_JOBS)?.into_iter().map(problem);
+    Ok(all.filter(|problem| problem.is_lasting(now_ms())).collect())
+}
+
+/// The sources of all capabilities, and failing jobs.
 #[must_use]
 pub fn sources(desk: &Desk) -> Vec<Source> {
-    desk.config.capabilities.iter().flat_map(|capability| capability.problems(desk)).collect()
+    let registered = desk.config.capabilities.iter().flat_map(|capability| capability.problems(desk));
+    registered.chain([Source::deliveries(failing_jobs)]).collect()
 }

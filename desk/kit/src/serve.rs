@@ -191,8 +191,8 @@ async fn serve_desk(config: Config, security: Security) -> Result<(), ServeError
         tracing::info!(?address, https = tls.is_some(), "pages are served");
         beside.spawn(web::serve(web::router(&desk), listener, tls, stopping.clone()));
     }
-    for work in capabilities.iter().filter_map(|capability| capability.work(&desk, stopping.clone())) {
-        beside.spawn(work);
+    for task in capabilities.iter().flat_map(|capability| capability.jobs(&desk)) {
+        beside.spawn(task.run(stopping.clone()));
     }
     if !config.copy_of.is_empty() {
         beside.spawn(meet(Arc::clone(&desk), stopping.clone()));

@@ -8,12 +8,14 @@ use stockmesh_proto::desk::v1::{
 };
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedRef;
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::metrics::{Figure, Observed, Reading};
 use stockmesh_service::status::to_status;
 use stockmesh_types::{FeedId, Reason, Reject};
 use tonic::{Request, Response, Status};
 
 use crate::Desk;
+use crate::jobs::waiting;
 use crate::standby::{AGE, age_seconds, last_take_over};
 use crate::store::{Connection, StoreError, backfills, cursors, params};
 
@@ -51,6 +53,11 @@ fn metrics(connection: &Connection, desk: &Desk) -> Result<Vec<Figure>, StoreErr
     let (link, archive) = (desk.following.coordinator.snapshot(), desk.following.archive());
     let mut figures = vec![
         Figure::new("stockmesh_desk_facts", "Facts that the desk keeps", count_facts(connection)?),
+        Figure::new(
+            "stockmesh_desk_jobs_waiting",
+            "Background jobs that are due or failing",
+            waiting(connection, now_ms())?,
+        ),
         Figure::new("stockmesh_desk_link_up", "1 while the link to the coordinator is up", link.connected.into()),
         Figure::new(
             "stockmesh_desk_link_halted",

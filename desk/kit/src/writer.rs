@@ -9,8 +9,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 
 use stockmesh_types::{Reason, Reject};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 
+use crate::jobs::take_enqueued;
 use crate::store::{Connection, Stop, Store, StoreError, params};
 
 /// Queue length. When the queue is full, callers wait before submitting more work.
@@ -27,6 +28,7 @@ type Work = Box<dyn FnOnce(&Connection) -> Result<Answer, StoreError> + Send>;
 pub struct Writer {
     queue: mpsc::Sender<Work>,
     closed: Arc<AtomicBool>,
+    enqueued: watch::Receiver<()>,
 }
 
 fn gone() -> Reject {
@@ -79,6 +81,11 @@ impl Writer {
         .await
     }
 
+    /// Changes with each commit that enqueued a job.
+    pub(crate) fn enqueued(&self) -> watch::Receiver<()> {
+        self.enqueued.clone()
+    }
+
     /// Accepts work again.
     pub fn reopen(&self) {
         self.closed.store(false, Ordering::Relaxed);
@@ -109,6 +116,13 @@ impl Thread {
 pub fn start(store: Store, mut committed: impl FnMut() + Send + 'static) -> std::io::Result<(Writer, Thread)> {
     let (queue, waiting) = mpsc::channel(QUEUE);
     let (alive, ended) = oneshot::channel();
+    let (wake, enqueued) = watch::channel(());
+    let mut committed = move || {
+        committed();
+        if take_enqueued() {
+            wake.send_replace(());
+        }
+    };
     let thread = std::thread::Builder::new().name("desk-writer".to_owned()).spawn(move || {
         let result = write(&store, waiting, &mut committed);
         if let Err(fault) = &result {
@@ -117,7 +131,7 @@ pub fn start(store: Store, mut committed: impl FnMut() + Send + 'static) -> std:
         drop(alive);
         result
     })?;
-    Ok((Writer { queue, closed: Arc::default() }, Thread { thread, ended }))
+    Ok((Writer { queue, closed: Arc::default(), enqueued }, Thread { thread, ended }))
 }
 
 fn write(store: &Store, mut waiting: mpsc::Receiver<Work>, committed: &mut impl FnMut()) -> Result<(), StoreError> {

@@ -17,10 +17,10 @@ mod work;
 
 use std::sync::Arc;
 
-use kit::{Capability, Desk, Work};
+use kit::jobs::Task;
+use kit::{Capability, Desk};
 use stockmesh_proto::desk::v1::alert_service_server::AlertServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
 /// Differences in the books are shown to anyone who may call this method.
@@ -46,8 +46,8 @@ impl Capability for Alerts {
         routes.add_service(AlertServiceServer::new(grpc::Handlers(Arc::clone(desk))));
     }
 
-    fn work(&self, desk: &Arc<Desk>, stopping: watch::Receiver<bool>) -> Option<Work> {
-        Some(Box::pin(work::work(Arc::clone(desk), stopping)))
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![work::task(desk)]
     }
 
     fn problems(&self, _: &Desk) -> Vec<kit::problems::Source> {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use kit::Desk;
 use kit::approvals::{Query, list};
+use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Connection, StoreError};
 use kit::web::locale::Locale;
 use kit::web::service_client::ServiceClient;
@@ -18,7 +19,6 @@ use stockmesh_service::Caller;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Principal, PrincipalKind, Reject, RoleGrant};
-use tokio::sync::watch;
 
 use super::gather::gather;
 use super::tables::{self, AlertRow, ExceptionFilter};
@@ -31,21 +31,17 @@ const MOST: usize = 10_000;
 /// Exceptions that are read at a time.
 const PAGE: usize = 1_000;
 
-/// Runs until the desk shuts down.
-pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
-    let locale = Locale::new(&desk.config);
-    while !*stopping.borrow() {
-        // An error means that the desk can't use its file: its log says why, and it ends.
-        match gather(&desk).await {
-            Ok(true) => continue,
-            Ok(false) => drop(tell(&desk, &locale).await),
-            Err(_) => {}
-        }
-        tokio::select! {
-            () = tokio::time::sleep(interval(&desk)) => {}
-            _ = stopping.wait_for(|down| *down) => {}
-        }
+pub fn task(desk: &Arc<Desk>) -> Task {
+    let state = (Arc::clone(desk), Locale::new(&desk.config));
+    Task::periodic("alerts", interval(desk), state, |(desk, locale)| Box::pin(turn(desk, locale))).graceful()
+}
+
+async fn turn(desk: &Arc<Desk>, locale: &Locale) -> Result<Pace, Cause> {
+    if gather(desk).await? {
+        return Ok(Pace::Now);
     }
+    tell(desk, locale).await?;
+    Ok(Pace::Interval)
 }
 
 /// The interval to use. It is shorter when mails go to a folder, where someone expects to see them soon.

@@ -20,13 +20,13 @@ mod work;
 use std::sync::Arc;
 
 use axum::Router;
+use kit::jobs::Task;
 use kit::store::{Arrived, Connection, StoreError};
-use kit::{Capability, Desk, Work};
+use kit::{Capability, Desk};
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::desk::v1::exchange_service_server::ExchangeServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::MAX_MESSAGE_BYTES;
-use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
 use crate::orders::order_of;
@@ -66,8 +66,8 @@ impl Capability for Exchanges {
         routes.add_service(service.max_decoding_message_size(MAX_MESSAGE_BYTES));
     }
 
-    fn work(&self, desk: &Arc<Desk>, stopping: watch::Receiver<bool>) -> Option<Work> {
-        Some(Box::pin(work::work(Arc::clone(desk), stopping)))
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![work::task(desk)]
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {

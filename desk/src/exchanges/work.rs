@@ -4,10 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kit::Desk;
+use kit::jobs::{Cause, Pace, Task};
 use kit::web::service_client::ServiceClient;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::Reject;
-use tokio::sync::watch;
 
 use super::steps::go_on;
 use super::tables::due;
@@ -18,7 +17,11 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum exchanges per poll.
 const MOST: u32 = 50;
 
-async fn look(desk: &Arc<Desk>) -> Result<(), Reject> {
+pub fn task(desk: &Arc<Desk>) -> Task {
+    Task::periodic("exchanges", INTERVAL, Arc::clone(desk), |desk| Box::pin(resume_due(desk)))
+}
+
+async fn resume_due(desk: &Arc<Desk>) -> Result<Pace, Cause> {
     let waiting = desk.readers.read(|connection| Ok(due(connection, now_ms(), MOST)?)).await?;
     for kept in waiting {
         // Somebody who may not do it any more is refused, and another person goes on.
@@ -28,21 +31,5 @@ async fn look(desk: &Arc<Desk>) -> Result<(), Reject> {
             tracing::info!(order = new_order, %reject, "an exchange waits");
         }
     }
-    Ok(())
-}
-
-/// Runs until the desk shuts down.
-pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
-    loop {
-        let round = async {
-            if let Err(reject) = look(&desk).await {
-                tracing::debug!(%reject, "exchanges wait");
-            }
-            tokio::time::sleep(INTERVAL).await;
-        };
-        tokio::select! {
-            () = round => {}
-            _ = stopping.wait_for(|down| *down) => return,
-        }
-    }
+    Ok(Pace::Interval)
 }

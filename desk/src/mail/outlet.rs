@@ -19,6 +19,7 @@ use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
 use lettre::transport::smtp::client::{AsyncSmtpConnection, Certificate, CertificateStore, TlsParameters};
 use lettre::transport::smtp::commands::{Data, Mail as MailFrom, Rcpt};
 use lettre::transport::smtp::extension::{ClientId, Extension, MailParameter};
+use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_service::access::provider::http::{TrustError, accepted_cas};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
@@ -29,9 +30,8 @@ use super::settings::{Settings, Tls, mailbox};
 const CONNECTING: Duration = Duration::from_secs(30);
 /// Timeout for the server to accept a mail.
 const SENDING: Duration = Duration::from_secs(60);
-/// First pause after the server accepted no mail, milliseconds; it doubles each time.
-const FIRST_PAUSE_MS: i64 = 5_000;
-const LONGEST_PAUSE_MS: i64 = 5 * 60_000;
+/// Pause after the server accepted no mail.
+const PAUSE: Backoff = Backoff::doubling(5_000, 5 * 60_000);
 /// Enhanced status codes that refuse the sender: a bad address (RFC 3463), or no right to send as it (Microsoft 365).
 const SENDER_CODES: [&str; 4] = ["5.1.7", "5.1.8", "5.2.252", "5.7.60"];
 
@@ -125,7 +125,7 @@ pub struct Trouble {
     pub why: String,
     /// Since when, milliseconds since 1970-01-01T00:00:00Z.
     pub since_ms: i64,
-    pause_ms: i64,
+    retries: u32,
     until_ms: i64,
 }
 
@@ -271,10 +271,8 @@ impl Mail {
         if known.is_none() {
             tracing::warn!(why, "the mail server takes no mails: they wait");
         }
-        let (since_ms, pause_ms) = known
-            .as_ref()
-            .map_or((now_ms, FIRST_PAUSE_MS), |known| (known.since_ms, (known.pause_ms * 2).min(LONGEST_PAUSE_MS)));
-        *known = Some(Trouble { why: why.to_owned(), since_ms, pause_ms, until_ms: now_ms + pause_ms });
+        let (since_ms, retries) = known.as_ref().map_or((now_ms, 0), |known| (known.since_ms, known.retries + 1));
+        *known = Some(Trouble { why: why.to_owned(), since_ms, retries, until_ms: now_ms + PAUSE.delay_ms(retries) });
     }
 
     /// Encodes a mail: headers and two parts, in ASCII.

@@ -24,15 +24,15 @@ mod work;
 use std::sync::Arc;
 
 use axum::Router;
+use kit::jobs::Task;
 use kit::keys::Keys;
 use kit::store::{Connection, StoreError};
 use kit::web::Icon;
 use kit::web::page::Destination;
-use kit::{Capability, Desk, Work};
+use kit::{Capability, Desk};
 use stockmesh_desk_core::messages::Kind;
 use stockmesh_proto::desk::v1::message_service_server::MessageServiceServer;
 use stockmesh_service::metrics::Figure;
-use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
 use crate::mail::Mail;
@@ -72,8 +72,8 @@ impl Capability for Messages {
         routes.add_service(MessageServiceServer::new(grpc::Handlers(Arc::clone(desk))));
     }
 
-    fn work(&self, desk: &Arc<Desk>, stopping: watch::Receiver<bool>) -> Option<Work> {
-        Some(Box::pin(work::work(Arc::clone(desk), stopping)))
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        work::task(desk).into_iter().collect()
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {

@@ -62,8 +62,7 @@ async fn list(visitor: Visitor) -> Reply {
     let list = UNSENT.open(&visitor, table)?;
     let selection = list.selection();
     let read = move |connection: &Connection| {
-        let newest_first =
-            selection.select(connection, "message", &["-number"], |row| Ok([row.read()?]))?;
+        let newest_first = selection.select(connection, "message", &["-number"], |row| Ok([row.read()?]))?;
         Ok((tables::texts(connection)?, newest_first))
     };
     let (texts, unsent) = visitor.desk.readers.read(read).await?;

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kit::Desk;
-use stockmesh_desk_core::webhooks::DELAYS_MS;
+use kit::jobs::{Cause, Pace, Task};
+use stockmesh_desk_core::webhooks::RETRY;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
-use tokio::sync::watch;
 
 use super::backorders::Round;
 use super::tables::{self, LATE, MessageRow, NOBODY, REFUSED, SENT};
@@ -33,34 +33,20 @@ const KEPT_MS: i64 = 182 * 24 * 3_600_000;
 /// Interval for deleting older messages.
 const TIDYING_MS: i64 = 3_600_000;
 
-/// Runs until the desk shuts down. A mail in flight is finished first.
-pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
-    if Mail::of(&desk).is_none() {
-        return;
-    }
-    let (stories, mut tidied_ms, mut round) = (Stories::new(&desk), 0, Round::default());
-    while !*stopping.borrow() {
-        let more = turn(&stories, &stopping, &mut tidied_ms, &mut round).await;
-        // An error means that the desk can't read or write its file: its log says why, and it ends.
-        if more.unwrap_or(false) {
-            continue;
-        }
-        tokio::select! {
-            () = tokio::time::sleep(INTERVAL) => {}
-            _ = stopping.wait_for(|down| *down) => {}
-        }
-    }
+/// `None`: no mail is configured. A mail in flight is finished before a shutdown.
+pub fn task(desk: &Arc<Desk>) -> Option<Task> {
+    Mail::of(desk)?;
+    let state = (Stories::new(desk), 0, Round::default());
+    let task = Task::periodic("messages", INTERVAL, state, |(stories, tidied_ms, round)| {
+        Box::pin(turn(stories, tidied_ms, round))
+    });
+    Some(task.graceful())
 }
 
-/// Checks for new facts and sends due messages. Returns whether more work may be waiting.
-async fn turn(
-    stories: &Stories,
-    stopping: &watch::Receiver<bool>,
-    tidied_ms: &mut i64,
-    round: &mut Round,
-) -> Result<bool, Reject> {
+/// Checks for new facts and sends due messages.
+async fn turn(stories: &Stories, tidied_ms: &mut i64, round: &mut Round) -> Result<Pace, Cause> {
     let desk = &stories.desk;
-    let Some(mail) = Mail::of(desk) else { return Ok(false) };
+    let Some(mail) = Mail::of(desk) else { return Ok(Pace::Interval) };
     let now_ms = now_ms();
     if now_ms - *tidied_ms > TIDYING_MS {
         *tidied_ms = now_ms;
@@ -69,25 +55,20 @@ async fn turn(
     let more = look::look(desk, mail).await?;
     round.advance(desk).await?;
     if !mail.may_try(now_ms) {
-        return Ok(more);
+        return Ok(Pace::now_if(more));
     }
     let due = desk.readers.read(move |connection| Ok(tables::due(connection, now_ms, TURN)?)).await?;
-    let lanes = due.chunks(TURN.div_ceil(LANES)).map(|rows| send(stories, mail, rows, stopping));
+    let lanes = due.chunks(TURN.div_ceil(LANES)).map(|rows| send(stories, mail, rows));
     let ended = futures::future::join_all(lanes).await;
     ended.into_iter().collect::<Result<(), _>>()?;
-    Ok(more || (due.len() == TURN && mail.may_try(now_ms)))
+    Ok(Pace::now_if(more || (due.len() == TURN && mail.may_try(now_ms))))
 }
 
 /// Sends messages one after the other.
-async fn send(
-    stories: &Stories,
-    mail: &Mail,
-    rows: &[MessageRow],
-    stopping: &watch::Receiver<bool>,
-) -> Result<(), Reject> {
+async fn send(stories: &Stories, mail: &Mail, rows: &[MessageRow]) -> Result<(), Reject> {
     let mut open: Option<Session> = None;
     for row in rows {
-        if *stopping.borrow() {
+        if *stories.desk.stopping.borrow() {
             break;
         }
         let Some(message) = formed(stories, mail, row).await? else { continue };
@@ -133,12 +114,9 @@ fn ended(row: &MessageRow, state: &str, trouble: String, now_ms: i64) -> Message
 /// The message's state after a try.
 fn after(row: &MessageRow, outcome: Outcome, now_ms: i64) -> MessageRow {
     let tries = row.tries + 1;
-    let later = |trouble: String, least_ms: i64| {
-        let delay = usize::try_from(row.tries).ok().and_then(|tries| DELAYS_MS.get(tries));
-        match delay {
-            Some(delay) => MessageRow { tries, next_ms: now_ms + delay.max(&least_ms), trouble, ..row.clone() },
-            None => MessageRow { tries, ..ended(row, LATE, trouble, now_ms) },
-        }
+    let later = |trouble: String, least_ms: i64| match RETRY.next_ms(row.tries) {
+        Some(delay) => MessageRow { tries, next_ms: now_ms + delay.max(least_ms), trouble, ..row.clone() },
+        None => MessageRow { tries, ..ended(row, LATE, trouble, now_ms) },
     };
     match outcome {
         Outcome::Taken => MessageRow { tries, ..ended(row, SENT, String::new(), now_ms) },

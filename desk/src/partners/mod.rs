@@ -29,16 +29,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kit::config::Section;
+use kit::jobs::Task;
 use kit::problems::Source;
 use kit::web::locale::Locale;
 use kit::web::service_client::ServiceClient;
-use kit::{Capability, Desk, Work};
+use kit::{Capability, Desk};
 use stockmesh_proto::desk::v1::partner_service_server::PartnerServiceServer;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::{Cluster, Dialer, MAX_MESSAGE_BYTES};
 use stockmesh_types::{Principal, Reason, Reject};
-use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
 
 use crate::orders::Names;
@@ -125,20 +125,9 @@ impl Capability for Partners {
         routes.add_service(service.max_encoding_message_size(MAX_MESSAGE_BYTES));
     }
 
-    fn work(&self, desk: &Arc<Desk>, stopping: tokio::sync::watch::Receiver<bool>) -> Option<Work> {
-        let partners: Vec<Partner> =
-            desk.config.get::<PartnerSettings>().keys().filter_map(|name| Partner::of(desk, name)).collect();
-        if partners.is_empty() {
-            return None;
-        }
-        Some(Box::pin(async move {
-            // They end with this work.
-            let mut watching = JoinSet::new();
-            for partner in partners {
-                watching.spawn(watch::watch(partner, stopping.clone()));
-            }
-            while watching.join_next().await.is_some() {}
-        }))
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        let names = desk.config.get::<PartnerSettings>().keys();
+        names.filter_map(|name| Partner::of(desk, name)).map(watch::task).collect()
     }
 
     fn problems(&self, desk: &Desk) -> Vec<Source> {

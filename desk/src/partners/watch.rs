@@ -9,15 +9,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use kit::jobs::{Cause, Pace, Task};
 use kit::keys::hex;
 use kit::store::Connection;
 use ring::digest::{SHA256, digest};
+use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_desk_core::partners::files::{Mark, complete, taken_name};
 use stockmesh_formats::x12::{self, Interchange};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::moment;
 use stockmesh_types::Reject;
-use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::booked::Booked;
@@ -31,7 +32,7 @@ use super::{Partner, documents, silent, warehouse};
 /// Maximum files booked per poll.
 const MOST: usize = 100;
 /// Longest wait after a failure.
-const LONGEST: Duration = Duration::from_secs(600);
+const LONGEST_MS: i64 = 600_000;
 /// Interval for checking whether a person asked to book a file.
 const WISHES: Duration = Duration::from_secs(1);
 /// Interval at which stock is compared while no files come.
@@ -44,8 +45,8 @@ struct Memory {
     settling: Settling,
     /// When stock was compared last.
     compared: Option<Instant>,
-    /// Consecutive failed polls.
-    failures: u32,
+    /// End of the last poll; `None`: there was none, or it failed.
+    polled: Option<Instant>,
 }
 
 /// Control numbers of a file with their senders.
@@ -74,58 +75,35 @@ fn told(file: &File, lines: &[stockmesh_proto::desk::v1::PartnerFileLine]) -> St
     text.trim_end().to_owned() + "\n"
 }
 
-/// Watches until the desk shuts down.
-pub async fn watch(partner: Partner, mut stopping: watch::Receiver<bool>) {
-    let mut memory = Memory::default();
-    let work = async {
-        loop {
-            let trouble = match partner.look(&mut memory).await {
-                Ok(()) => String::new(),
-                Err(Trouble(why)) => why,
-            };
-            memory.failures = if trouble.is_empty() { 0 } else { memory.failures.saturating_add(1) };
-            if memory.failures == 1 {
-                tracing::warn!(
-                    partner = partner.name,
-                    trouble,
-                    "the folder of a partner can't be used: it is tried again"
-                );
-            }
-            let (name, now) = (partner.name.clone(), now_ms());
-            let noted = partner.desk.writer.run(move |connection| Ok(looked(connection, &name, now, &trouble)?)).await;
-            // An error means that the desk goes down.
-            if noted.is_err() {
-                return;
-            }
-            partner.rest(wait(partner.settings.every(), memory.failures), memory.failures > 0).await;
-        }
-    };
-    tokio::select! {
-        () = work => {}
-        _ = stopping.wait_for(|down| *down) => {}
-    }
+/// Polls a partner's folder.
+pub fn task(partner: Partner) -> Task {
+    let (name, retry) = (format!("folder of partner {}", partner.name), backoff(partner.settings.every()));
+    let state = (partner, Memory::default());
+    Task::periodic(name, WISHES, state, |(partner, memory)| Box::pin(partner.turn(memory))).backoff(retry).warning()
 }
 
-/// Time until the next poll, which grows with each failure.
-fn wait(every: Duration, failures: u32) -> Duration {
-    every.saturating_mul(1 << failures.min(10)).min(LONGEST.max(every))
+/// Each failure doubles the time until the next poll.
+fn backoff(every: Duration) -> Backoff {
+    let every_ms = i64::try_from(every.as_millis()).unwrap_or(i64::MAX);
+    Backoff::doubling(every_ms.saturating_mul(2), LONGEST_MS.max(every_ms))
 }
 
 impl Partner {
-    /// Waits for the next poll. A person's request to book a file ends the wait early, except after a failure.
-    async fn rest(&self, time: Duration, has_failed: bool) {
-        let end = Instant::now() + time;
-        if has_failed {
-            return tokio::time::sleep_until(end).await;
-        }
-        while Instant::now() < end {
-            tokio::time::sleep(WISHES.min(time)).await;
+    /// Polls when it is time, or sooner when a person asks to book a file.
+    async fn turn(&self, memory: &mut Memory) -> Result<Pace, Cause> {
+        if memory.polled.is_some_and(|then| then.elapsed() < self.settings.every()) {
             let name = self.name.clone();
             let asked = self.desk.readers.read(move |connection| Ok(files::is_asked_for(connection, &name)?)).await;
-            if asked.unwrap_or(false) {
-                return;
+            if !asked.unwrap_or(false) {
+                return Ok(Pace::Interval);
             }
         }
+        let trouble = self.look(memory).await.err().map(|Trouble(why)| why);
+        memory.polled = trouble.is_none().then(Instant::now);
+        let (name, now, why) = (self.name.clone(), now_ms(), trouble.clone().unwrap_or_default());
+        // A refusal means that the desk goes down, which is no trouble of the folder.
+        let _ = self.desk.writer.run(move |connection| Ok(looked(connection, &name, now, &why)?)).await;
+        trouble.map_or(Ok(Pace::Interval), |why| Err(Cause(why)))
     }
 
     /// Polls once. Work that fails at another service is left for the next poll.
@@ -304,9 +282,8 @@ mod tests {
 
     #[test]
     fn a_folder_that_fails_is_asked_less_and_less() {
-        let every = Duration::from_secs(30);
-        let waits: Vec<u64> = [0, 1, 2, 5, 99].map(|failures| wait(every, failures).as_secs()).into();
-        assert_eq!(waits, [30, 60, 120, 600, 600]);
-        assert_eq!(wait(Duration::from_secs(3_600), 3), Duration::from_secs(3_600));
+        let seconds = |every, earlier| backoff(Duration::from_secs(every)).delay_ms(earlier) / 1_000;
+        assert_eq!([0, 1, 4, 98].map(|earlier| seconds(30, earlier)), [60, 120, 600, 600]);
+        assert_eq!(seconds(3_600, 2), 3_600);
     }
 }

@@ -2,13 +2,14 @@
 //!
 //! Events report a decision at once. The poll covers a missed event, for which refunds would wait forever.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use kit::Desk;
+use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Connection, StoreError, params};
 use stockmesh_desk_core::payments::{Payment, Refund, SETTLED_BY_DISPUTE, Step};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::Reject;
 
 use super::events::hear;
 use super::moves;
@@ -44,17 +45,12 @@ pub fn undecided(connection: &Connection) -> Result<Vec<Payment>, StoreError> {
     connection.all("SELECT * FROM payment WHERE inquiry_minor + open_dispute_minor > 0 ORDER BY number", params![])
 }
 
-/// Asks the provider about undecided disputes, at the start and then at intervals. Never returns.
-pub async fn poll(desk: &Desk) {
-    loop {
-        if let Err(reject) = refresh(desk).await {
-            tracing::debug!(%reject, "disputes are not refreshed");
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
+/// Asks the provider about undecided disputes, at the start and then at intervals.
+pub fn task(desk: &Arc<Desk>) -> Task {
+    Task::periodic("disputes", POLL_INTERVAL, Arc::clone(desk), |desk| Box::pin(refresh(desk)))
 }
 
-async fn refresh(desk: &Desk) -> Result<(), Reject> {
+async fn refresh(desk: &Desk) -> Result<Pace, Cause> {
     for payment in desk.readers.read(|connection| Ok(undecided(connection)?)).await? {
         let Ok(provider) = desk.get::<Gateway>().provider_of(Some(&payment)) else { continue };
         match provider.disputes(&payment.reference).await {
@@ -67,5 +63,5 @@ async fn refresh(desk: &Desk) -> Result<(), Reject> {
             Err(why) => tracing::info!(payment = payment.payment_id, why, "a dispute can't be read now"),
         }
     }
-    Ok(())
+    Ok(Pace::Interval)
 }

@@ -42,9 +42,10 @@ use std::sync::Arc;
 use axum::Router;
 use kit::approvals::{self, Decision};
 use kit::config::{Config, Section};
+use kit::jobs::Task;
 use kit::store::{Arrived, Connection, Stop, StoreError, audit, columns, params};
 use kit::web::service_client::ServiceClient;
-use kit::{Capability, Desk, StartError, TypeMap, Work};
+use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::payments::{Kind, Payment, Step, Verb, forwarded_cause, refund_cause};
 use stockmesh_proto::convert::WAIVER_PREFIX;
@@ -57,7 +58,6 @@ use stockmesh_service::access::judge;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::metrics::Figure;
 use stockmesh_types::{OrderId, Principal, Reason, Reject};
-use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
 use crate::gift_cards;
@@ -328,8 +328,8 @@ impl Capability for Payments {
         routes.add_service(service.max_decoding_message_size(MAX_MESSAGE_BYTES));
     }
 
-    fn work(&self, desk: &Arc<Desk>, stopping: watch::Receiver<bool>) -> Option<Work> {
-        Some(Box::pin(work::work(Arc::clone(desk), stopping)))
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![work::task(desk), disputes::task(desk)]
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {

@@ -9,17 +9,17 @@ use std::time::{Duration, Instant};
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};
 use kit::Desk;
+use kit::jobs::{self, Cause, Pace};
 use kit::store::Connection;
 use stockmesh_desk_core::payments::{Outcome, Verb};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
-use tokio::sync::watch;
 
 use super::look::{self, look};
 use super::provider::{Gateway, PaymentProvider, Task};
 use super::send::{self, Receiver, begin, finish, note_fee, resume};
 use super::statements::{self, Totals};
-use super::{coordinator, disputes, drawers, moves};
+use super::{coordinator, drawers, moves};
 use crate::outbox::Links;
 
 /// Interval for polling changed orders.
@@ -38,42 +38,23 @@ const TO_COORDINATOR: usize = 4;
 /// A command in flight. Resolves to its answer, and to its payment's total fees if the provider states them.
 type Answered = BoxFuture<'static, (u64, Result<Outcome, String>, Option<(String, i64)>)>;
 
-/// Runs until the desk shuts down. Commands then in flight are retried after the next start.
-pub async fn work(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
-    let mut worker = Worker {
-        desk: Arc::clone(&desk),
+/// Commands in flight at a shutdown are retried after the next start.
+pub fn task(desk: &Arc<Desk>) -> jobs::Task {
+    let worker = Worker {
+        desk: Arc::clone(desk),
+        is_resumed: false,
         to_provider: FuturesUnordered::new(),
         to_coordinator: FuturesUnordered::new(),
         totals: Totals::new(),
         totals_due: Instant::now(),
     };
-    let working = async {
-        let id = worker.desk.config.id.clone();
-        let begin = move |connection: &Connection| {
-            resume(connection, now_ms())?;
-            Ok(moves::open(connection, &id)?)
-        };
-        let resumed = worker.desk.writer.run(begin).await;
-        resumed.iter().flatten().for_each(|sent| worker.desk.get::<Links>().tell(sent));
-        if let Err(reject) = resumed {
-            tracing::debug!(%reject, "payments of before wait");
-        }
-        loop {
-            if let Err(reject) = worker.turn().await {
-                tracing::debug!(%reject, "payments wait");
-                tokio::time::sleep(INTERVAL).await;
-            }
-        }
-    };
-    tokio::select! {
-        () = working => {}
-        () = disputes::poll(&desk) => {}
-        _ = stopping.wait_for(|down| *down) => {}
-    }
+    jobs::Task::periodic("payments", INTERVAL, worker, |worker| Box::pin(worker.turn()))
 }
 
 struct Worker {
     desk: Arc<Desk>,
+    /// Whether the commands of the last run are due again.
+    is_resumed: bool,
     to_provider: FuturesUnordered<Answered>,
     to_coordinator: FuturesUnordered<Answered>,
     /// Totals of the gift cards, as last reported.
@@ -83,7 +64,16 @@ struct Worker {
 
 impl Worker {
     /// Plans and sends what is due, and waits a moment for an answer.
-    async fn turn(&mut self) -> Result<(), Reject> {
+    async fn turn(&mut self) -> Result<Pace, Cause> {
+        if !self.is_resumed {
+            let id = self.desk.config.id.clone();
+            let begin = move |connection: &Connection| {
+                resume(connection, now_ms())?;
+                Ok(moves::open(connection, &id)?)
+            };
+            self.desk.writer.run(begin).await?.iter().for_each(|sent| self.desk.get::<Links>().tell(sent));
+            self.is_resumed = true;
+        }
         let read = |connection: &Connection| {
             let now = now_ms();
             let restates = statements::restated_to(connection)?.is_some();
@@ -129,7 +119,7 @@ impl Worker {
             };
             self.desk.writer.run(take).await?;
         }
-        Ok(())
+        Ok(Pace::Now)
     }
 
     /// Reports the totals of the gift cards when they have changed.

@@ -31,6 +31,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use kit::config::{Config, Section};
+use kit::jobs::Task;
 use kit::keys::Keys;
 use kit::store::{Arrived, Connection, StoreError};
 use kit::web::locale::Locale;
@@ -38,7 +39,7 @@ use kit::web::page::Destination;
 use kit::web::request::Visitor;
 use kit::web::service_client::ServiceClient;
 use kit::web::{Icon, Search};
-use kit::{Capability, Desk, StartError, TypeMap, Work};
+use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_pricing::Market;
 use stockmesh_proto::desk::v1::price_service_server::PriceServiceServer;
 use stockmesh_proto::desk::v1::site_price_service_server::SitePriceServiceServer;
@@ -46,7 +47,6 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::MAX_MESSAGE_BYTES;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, Currency, LogTime};
-use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
 pub use markdown::count_markdown;
@@ -129,8 +129,8 @@ impl Capability for Prices {
         routes.add_service(SitePriceServiceServer::new(sites::SitePrices(Arc::clone(desk))));
     }
 
-    fn work(&self, desk: &Arc<Desk>, stopping: watch::Receiver<bool>) -> Option<Work> {
-        Some(Box::pin(holds::work(Arc::clone(desk), stopping)))
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![holds::worker(desk)]
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {

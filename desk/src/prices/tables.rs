@@ -78,6 +78,12 @@ CREATE TABLE price_approved (
 ) STRICT, WITHOUT ROWID;
 INSERT INTO price_approved SELECT item, channel, currency, first_day, last_day, details, withdrawn FROM price;
 ",
+    "
+-- Comparisons become jobs.
+INSERT INTO job (name, key, payload, due_ms)
+    SELECT 'price check', order_id, 'null', look_ms FROM price_hold WHERE look_ms < 9223372036854775807;
+ALTER TABLE price_hold DROP COLUMN look_ms;
+",
 ];
 
 /// End day stored for an open-ended price.

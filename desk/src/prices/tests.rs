@@ -1,6 +1,8 @@
 //! Tests of the price list against its tables: changes, second-person approval, order holds and sites.
 
+use kit::jobs::{Job, Next};
 use kit::store::{Connection, Stop, Store, rebuild, take_entries};
+use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_proto::common::v1::{HoldReason, LinePrice, Order, OrderHold, OrderLine, StockKey};
 use stockmesh_proto::desk::v1 as wire;
 use stockmesh_proto::entry::Head;
@@ -11,7 +13,7 @@ use stockmesh_types::{BusinessDate, FeedId, NodeId, Principal, Reason};
 use tempfile::TempDir;
 
 use super::change::{decide, take};
-use super::holds::{Due, Told, begin, finish};
+use super::holds::{Told, checks, finish, note_of};
 use super::{sites, tables};
 use crate::CAPABILITIES;
 
@@ -81,8 +83,14 @@ impl Shop {
         take_entries(self.connection(), CAPABILITIES, &feed, &[entry]).unwrap();
     }
 
-    fn due(&self, now_ms: i64) -> Vec<Due> {
-        begin(self.connection(), now_ms).unwrap()
+    /// The pending comparison of order `o-1`.
+    fn check(&self) -> Option<Job> {
+        checks().first(self.connection(), "o-1").unwrap()
+    }
+
+    fn finish(&self, job: &Job, told: &Told) {
+        finish(self.connection(), job, told).unwrap();
+        job.finish(self.connection(), &Ok(Next::Done), Backoff::constant(1), 0).unwrap();
     }
 }
 
@@ -340,34 +348,47 @@ fn an_order_on_hold_is_compared_once_and_again_when_it_or_the_list_changes() {
     let mut shop = Shop::new();
     shop.tell(placed(&[(1, 1)], false));
     shop.tell(held("", ""));
-    let due = shop.due(1_000);
-    assert_eq!((due.len(), shop.due(1_000).len()), (1, 0), "one look at a time");
     let left = Told::Left("MUG costs 0.01 GBP".into());
-    finish(shop.connection(), &due[0], &left).unwrap();
+    shop.finish(&shop.check().unwrap(), &left);
     // The coordinator tells what the desk wrote on the hold.
     shop.tell(held("MUG costs 0.01 GBP", ""));
-    assert!(shop.due(i64::MAX - 100_000).is_empty());
+    assert!(shop.check().is_none());
 
     shop.change(&Shop::request(vec![price("MUG", "", 1)]), "ann", "2026-12-01").unwrap();
-    let due = shop.due(2_000);
-    assert_eq!(due[0].note, "MUG costs 0.01 GBP");
+    let running = shop.check().unwrap();
+    assert_eq!(note_of(shop.connection(), "o-1").unwrap().unwrap(), "MUG costs 0.01 GBP");
     // It gets a line while it is compared: the verdict no longer counts.
     shop.tell(placed(&[(2, 1)], true));
     shop.tell(held("", ""));
-    finish(shop.connection(), &due[0], &Told::Gone).unwrap();
-    assert_eq!(shop.due(3_000).len(), 1);
+    shop.finish(&running, &Told::Gone);
+    assert!(shop.check().is_some() && note_of(shop.connection(), "o-1").unwrap().is_some());
 
     // The same follows from the facts alone.
     drop(shop.store.take());
     rebuild(shop.dir.path(), CAPABILITIES).unwrap();
     shop.store = Some(Store::open(shop.dir.path(), "main", CAPABILITIES).unwrap());
-    assert_eq!(shop.due(4_000).len(), 1);
+    assert_eq!(shop.check().unwrap().due_ms, Some(0));
     let lifted = OrderHoldLifted { order_id: "o-1".into(), reason: HoldReason::Price.into(), judged: true };
     shop.tell(Fact::OrderHoldLifted(lifted));
-    assert!(shop.due(i64::MAX - 100_000).is_empty());
+    assert!(shop.check().is_none());
     // A person who holds an order for its prices decides alone.
     shop.tell(held("ask the customer", "user/ann"));
-    assert!(shop.due(i64::MAX - 100_000).is_empty());
+    assert!(shop.check().is_none());
+}
+
+#[test]
+fn comparisons_that_wait_in_an_older_file_become_jobs() {
+    let shop = Shop::new();
+    let older = "DROP TABLE price_hold; \
+                 CREATE TABLE price_hold (order_id TEXT PRIMARY KEY, look_ms INTEGER NOT NULL, note TEXT NOT NULL); \
+                 INSERT INTO price_hold VALUES ('o-1', 70, ''), ('o-2', 9223372036854775807, 'too cheap');";
+    shop.connection().execute_batch(older).unwrap();
+    shop.connection().execute_batch(tables::MIGRATIONS[2]).unwrap();
+    assert_eq!((shop.check().unwrap().due_ms, checks().first(shop.connection(), "o-2").unwrap()), (Some(70), None));
+    assert_eq!(note_of(shop.connection(), "o-2").unwrap().unwrap(), "too cheap");
+    // A change of the list wakes the carried job, and adds none behind it.
+    super::holds::look_again(shop.connection()).unwrap();
+    assert_eq!(shop.check().unwrap().due_ms, Some(0));
 }
 
 #[test]

@@ -27,15 +27,15 @@ use std::sync::Arc;
 
 use axum::Router;
 use kit::config::{Config, Section};
+use kit::jobs::Task;
 use kit::problems::{Problem, Source};
 use kit::store::{Arrived, Connection, StoreError};
-use kit::{Capability, Desk, StartError, TypeMap, Work};
+use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::desk::v1::parcel_service_server::ParcelServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::MAX_MESSAGE_BYTES;
 use stockmesh_service::metrics::Figure;
-use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
 use carrier::Gateway;
@@ -103,8 +103,8 @@ impl Capability for Shipping {
         routes.add_service(service.max_encoding_message_size(MAX_MESSAGE_BYTES));
     }
 
-    fn work(&self, desk: &Arc<Desk>, stopping: watch::Receiver<bool>) -> Option<Work> {
-        Some(Box::pin(track::follow(Arc::clone(desk), stopping)))
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        track::task(desk).into_iter().collect()
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use kit::Desk;
+use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Connection, StoreError};
 use stockmesh_desk_core::shipping::{Delivery, Tracked, turns};
 use stockmesh_proto::desk::v1::DeliveryData;
@@ -14,7 +15,6 @@ use stockmesh_proto::desk::v1::event::Data;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
-use tokio::sync::watch;
 
 use super::carrier::{Carrier, Gateway, Trouble};
 use super::tables::{self, Parcel, State, due, set_scans, update};
@@ -151,9 +151,9 @@ pub async fn void(desk: &Desk, carrier: &dyn Carrier, parcel: Parcel) -> Result<
     desk.writer.run(work).await
 }
 
-async fn turn(desk: &Arc<Desk>, carrier: &dyn Carrier) -> Result<(), Reject> {
+async fn turn(desk: &Arc<Desk>, carrier: &dyn Carrier) -> Result<Pace, Cause> {
     if !desk.get::<Gateway>().health().is_open(now_ms()) {
-        return Ok(());
+        return Ok(Pace::Interval);
     }
     let name = carrier.name();
     let found = desk.readers.read(|connection| Ok(due(connection, now_ms(), AT_ONCE)?)).await?;
@@ -168,22 +168,12 @@ async fn turn(desk: &Arc<Desk>, carrier: &dyn Carrier) -> Result<(), Reject> {
     }
     let asked: Vec<_> = ours.into_iter().map(|parcel| ask(desk, carrier, parcel)).collect();
     let answers: Vec<Result<(), Reject>> = futures::stream::iter(asked).buffer_unordered(AT_ONCE).collect().await;
-    answers.into_iter().collect()
+    answers.into_iter().collect::<Result<(), _>>()?;
+    Ok(Pace::Interval)
 }
 
-/// Polls carriers for tracking data until the desk shuts down.
-pub async fn follow(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
-    let Some(carrier) = desk.get::<Gateway>().carrier() else { return };
-    let following = async {
-        loop {
-            if let Err(reject) = turn(&desk, &*carrier).await {
-                tracing::debug!(%reject, "parcels are not followed now");
-            }
-            tokio::time::sleep(INTERVAL).await;
-        }
-    };
-    tokio::select! {
-        () = following => {}
-        _ = stopping.wait_for(|down| *down) => {}
-    }
+/// Polls the carrier for tracking data; `None`: no carrier is configured.
+pub fn task(desk: &Arc<Desk>) -> Option<Task> {
+    let state = (Arc::clone(desk), desk.get::<Gateway>().carrier()?);
+    Some(Task::periodic("parcel tracking", INTERVAL, state, |(desk, carrier)| Box::pin(turn(desk, &**carrier))))
 }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use kit::store::{Connection, StoreError, columns, from_row, params, to_json};
+use kit::jobs::Queue;
+use kit::store::{Connection, Row, StoreError, columns, from_row, params, to_json};
 
 /// An order that changed in a shop.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,9 +17,6 @@ pub struct Changed {
     /// Reservation of its checkout; empty: none is named yet.
     pub reservation_id: String,
 }
-
-/// Due time that means "not until the order changes".
-pub const NEVER: i64 = i64::MAX;
 
 pub const MIGRATIONS: &[&str] = &[
     "
@@ -56,6 +54,14 @@ CREATE INDEX shop_order_due ON shop_order (shop, due_ms);
 CREATE INDEX shop_order_trouble ON shop_order (shop, id) WHERE trouble != '';
 ",
     "CREATE INDEX shop_order_taken ON shop_order (shop) WHERE state = 'taken';",
+    "
+-- Checks become jobs.
+INSERT INTO job (name, key, payload, due_ms)
+    SELECT 'order check of shop ' || shop, id, 'null', due_ms FROM shop_order WHERE due_ms < 9223372036854775807;
+DROP INDEX shop_order_due;
+ALTER TABLE shop_order DROP COLUMN due_ms;
+ALTER TABLE shop_order DROP COLUMN news;
+",
 ];
 
 /// Orders that a person has to look at, as an index with its condition. Unless a query names its index, SQLite reads all orders of the shop.
@@ -106,8 +112,6 @@ pub struct ShopOrderRow {
     pub recipient: String,
     pub asked: BTreeMap<u32, i64>,
     pub request: Option<Cancelling>,
-    pub news: i64,
-    pub due_ms: i64,
     pub tries: u32,
     pub failed_ms: i64,
     pub trouble: String,
@@ -115,21 +119,24 @@ pub struct ShopOrderRow {
 }
 
 from_row! { |row| ShopOrderRow {
-    shop, id, order_id, recipient, news, due_ms, tries, failed_ms, trouble, closed,
+    shop, id, order_id, recipient, tries, failed_ms, trouble, closed,
     state: row.parse("state", State::from_word)?, lines: row.json("lines")?, asked: row.json("asked")?,
     request: if row.get::<String>("request")?.is_empty() { None } else { row.json("request")? },
 } }
 
-/// Orders that are due, the earliest first.
-pub fn due(connection: &Connection, shop: &str, now_ms: i64, size: usize) -> Result<Vec<ShopOrderRow>, StoreError> {
-    let sql = "SELECT * FROM shop_order WHERE shop = ?1 AND due_ms <= ?2 ORDER BY due_ms LIMIT ?3";
-    connection.all(sql, params![shop, now_ms, size])
+/// Checks of a shop's orders, by their ids in the shop. Each shop has its own queue, so that a slow shop delays no other.
+pub fn checks(shop: &str) -> Queue {
+    Queue::new(format!("order check of shop {shop}"))
+}
+
+/// An order of a shop, by its id there.
+pub fn get(connection: &Connection, shop: &str, id: &str) -> Result<Option<ShopOrderRow>, StoreError> {
+    connection.optional("SELECT * FROM shop_order WHERE shop = ?1 AND id = ?2", params![shop, id])
 }
 
 /// An order of a shop, by its id there or in the network.
 pub fn find(connection: &Connection, shop: &str, id: &str) -> Result<Option<ShopOrderRow>, StoreError> {
-    let sql = "SELECT * FROM shop_order WHERE shop = ?1 AND id = ?2";
-    if let Some(order) = connection.optional(sql, params![shop, id])? {
+    if let Some(order) = get(connection, shop, id)? {
         return Ok(Some(order));
     }
     let sql = "SELECT * FROM shop_order INDEXED BY shop_order_of WHERE order_id = ?2 AND order_id != '' AND shop = ?1";
@@ -157,12 +164,13 @@ pub fn note_changes(
     cursor_ms: i64,
 ) -> Result<(), StoreError> {
     let sql = "INSERT INTO shop_order \
-               (shop, id, order_id, state, mark, lines, recipient, asked, request, news, due_ms, tries, failed_ms, \
-               trouble, closed) \
-               VALUES (?1, ?2, '', 'new', ?3, '[]', '', '{}', '', 1, 0, 0, 0, '', 0) ON CONFLICT (shop, id) \
-               DO UPDATE SET mark = ?3, news = shop_order.news + 1, due_ms = 0 WHERE shop_order.mark != ?3";
+               (shop, id, order_id, state, mark, lines, recipient, asked, request, tries, failed_ms, trouble, closed) \
+               VALUES (?1, ?2, '', 'new', ?3, '[]', '', '{}', '', 0, 0, '', 0) ON CONFLICT (shop, id) \
+               DO UPDATE SET mark = ?3 WHERE shop_order.mark != ?3";
     for Changed { id, mark, .. } in changed {
-        connection.execute(sql, params![shop, id, mark])?;
+        if connection.execute_count(sql, params![shop, id, mark])? > 0 {
+            checks(shop).enqueue(connection, id, &())?;
+        }
     }
     connection.execute("UPDATE shop SET cursor_ms = ?2 WHERE name = ?1 AND cursor_ms < ?2", params![shop, cursor_ms])
 }
@@ -189,39 +197,27 @@ pub fn has_order(connection: &Connection, order_id: &str) -> Result<bool, StoreE
 
 /// Records that an order changed in the network.
 pub fn note_news(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
-    let sql = "UPDATE shop_order SET news = news + 1, due_ms = 0 WHERE order_id = ?1 AND order_id != ''";
-    connection.execute(sql, params![order_id])
+    let sql = "SELECT shop, id FROM shop_order WHERE order_id = ?1 AND order_id != ''";
+    connection.each(sql, params![order_id], |row| enqueue(connection, row))
 }
 
 /// Schedules every order for another check.
 pub fn look_at_all(connection: &Connection) -> Result<(), StoreError> {
-    connection.execute_batch("UPDATE shop_order SET news = news + 1, due_ms = 0")
+    connection.each("SELECT shop, id FROM shop_order", params![], |row| enqueue(connection, row))
 }
 
-/// Writes an order back after a check. A change since then triggers another check.
+fn enqueue(connection: &Connection, order: &Row<'_>) -> Result<(), StoreError> {
+    checks(&order.get::<String>("shop")?).enqueue(connection, &order.get::<String>("id")?, &())
+}
+
+/// Writes an order back.
 pub fn update(connection: &Connection, order: &ShopOrderRow) -> Result<(), StoreError> {
-    let ShopOrderRow {
-        shop,
-        id,
-        order_id,
-        state,
-        lines,
-        recipient,
-        asked,
-        request,
-        news,
-        due_ms,
-        tries,
-        failed_ms,
-        trouble,
-        closed,
-    } = order;
+    let ShopOrderRow { shop, id, order_id, state, lines, recipient, asked, request, tries, failed_ms, trouble, closed } =
+        order;
     let request = request.as_ref().map(to_json).transpose()?.unwrap_or_default();
-    let is_changed = "SELECT 1 FROM shop_order WHERE shop = ?1 AND id = ?2 AND news != ?3";
-    let due_ms = if connection.exists(is_changed, params![shop, id, news])? { 0 } else { *due_ms };
     let row = columns! {
         shop, id, order_id, state: state.word(), lines: to_json(lines)?, recipient, asked: to_json(asked)?, request,
-        due_ms, tries, failed_ms, trouble, closed,
+        tries, failed_ms, trouble, closed,
     };
     connection.update("shop_order", &["shop", "id"], row)
 }
@@ -281,7 +277,7 @@ pub fn counts(connection: &Connection, shop: &str, now_ms: i64) -> Result<[u64; 
     let taken = "SELECT count(*) FROM shop_order INDEXED BY shop_order_taken WHERE state = 'taken' AND shop = ?1";
     Ok([
         connection.one(taken, params![shop])?,
-        connection.one("SELECT count(*) FROM shop_order WHERE due_ms <= ?2 AND shop = ?1", params![shop, now_ms])?,
+        checks(shop).count_due(connection, now_ms)?,
         connection.one(&format!("SELECT count(*) FROM shop_order {PROBLEMS} AND shop = ?1"), params![shop])?,
     ])
 }
@@ -294,14 +290,36 @@ mod tests {
     use crate::CAPABILITIES;
 
     #[test]
+    fn checks_that_wait_in_an_older_file_become_jobs() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = kit::store::Store::open(dir.path(), "main", &[]).unwrap();
+        let connection = store.connection();
+        let rows = "INSERT INTO shop_order VALUES \
+            ('web', 's-1', '', 'new', 'a', '[]', '', '{}', '', 4, 70, 2, 50, 'no SKU', 0), \
+            ('web', 's-2', 'o-2', 'taken', 'a', '[]', '', '{}', '', 4, 9223372036854775807, 0, 0, '', 0);";
+        for sql in [MIGRATIONS[0], MIGRATIONS[1], rows, MIGRATIONS[2]] {
+            connection.execute_batch(sql).unwrap();
+        }
+        let due_ms = |id| checks("web").first(connection, id).unwrap().and_then(|job| job.due_ms);
+        assert_eq!([due_ms("s-1"), due_ms("s-2")], [Some(70), None]);
+        let failed = get(connection, "web", "s-1").unwrap().unwrap();
+        assert_eq!((failed.tries, failed.failed_ms, failed.trouble.as_str()), (2, 50, "no SKU"));
+        look_at_all(connection).unwrap();
+        assert_eq!([due_ms("s-1"), due_ms("s-2")], [Some(0), Some(0)]);
+    }
+
+    #[test]
     fn open_orders_are_found_without_reading_a_shops_history() {
         let history = History::of(
             CAPABILITIES,
-            "INSERT INTO shop_order SELECT 'web', 's-' || n, 'o-' || n, iif(n < 4, 'taken', 'over'), '', '[]', '', '{}', '', 1, \
-             iif(n < 3, 0, 99), 2, 0, iif(n = 1, 'down', ''), 0 FROM series;",
+            "INSERT INTO shop_order SELECT 'web', 's-' || n, 'o-' || n, iif(n < 4, 'taken', 'over'), '', '[]', '', '{}', '', \
+             2, 0, iif(n = 1, 'down', ''), 0 FROM series; \
+             INSERT INTO job (name, key, payload, due_ms) \
+             SELECT 'order check of shop web', 's-' || n, 'null', iif(n < 3, 0, 99) FROM series;",
         );
         assert_eq!(history.little(|file| counts(file, "web", 5)), [3, 2, 1]);
-        assert_eq!(history.little(|file| due(file, "web", 5, 9)).len(), 2);
+        history.little(|file| note_news(file, "o-7"));
+        assert_eq!(history.little(|file| checks("web").count_due(file, 5)), 3);
         assert_eq!(history.little(|file| list(file, "web", "", true, 9)).len(), 1);
         assert_eq!(history.little(|file| list(file, "web", "", false, 9)).len(), 9);
         for (shop, id, found) in

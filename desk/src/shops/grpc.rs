@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use kit::Desk;
-use kit::store::{Connection, Stop, audit};
+use kit::store::{Connection, Stop, StoreError, audit};
 use stockmesh_proto::desk::v1::shop_service_server::ShopService;
 use stockmesh_proto::desk::v1::{
     CloseShopProblemRequest, CloseShopProblemResponse, ListShopOrdersRequest, ListShopOrdersResponse, ListShopsRequest,
@@ -17,7 +17,7 @@ use stockmesh_types::{Principal, Reason, Reject};
 use tonic::{Request, Response, Status};
 
 use super::{ShopConnection, ShopConnections};
-use crate::shop_orders::tables::{self, NEVER, ShopOrderRow};
+use crate::shop_orders::tables::{self, ShopOrderRow};
 
 /// Kind of the list's page tokens.
 const ORDERS: &str = "shop-orders";
@@ -29,16 +29,17 @@ fn refused(reject: Reject) -> Status {
     to_status(&reject)
 }
 
-fn view(order: &ShopOrderRow) -> ShopOrder {
-    ShopOrder {
+fn view(connection: &Connection, order: &ShopOrderRow) -> Result<ShopOrder, StoreError> {
+    let check = tables::checks(&order.shop).first(connection, &order.id)?;
+    Ok(ShopOrder {
         shop: order.shop.clone(),
         id: order.id.clone(),
         order_id: order.order_id.clone(),
         state: order.state.word().to_owned(),
         trouble: order.trouble.clone(),
         failed_time_ms: order.failed_ms,
-        next_time_ms: if order.due_ms == NEVER { 0 } else { order.due_ms },
-    }
+        next_time_ms: check.and_then(|job| job.due_ms).unwrap_or(0),
+    })
 }
 
 fn find(connection: &Connection, shop: &str, id: &str) -> Result<ShopOrderRow, Stop> {
@@ -69,14 +70,14 @@ impl Handlers {
         by: Principal,
         action: &'static str,
         (name, id): (String, String),
-        change: impl FnOnce(&mut ShopOrderRow) + Send + 'static,
+        change: impl FnOnce(&Connection, &mut ShopOrderRow) -> Result<(), StoreError> + Send + 'static,
     ) -> Result<ShopOrder, Status> {
         let work = move |connection: &Connection| {
             let mut order = find(connection, &name, &id)?;
-            change(&mut order);
+            change(connection, &mut order)?;
             tables::update(connection, &order)?;
             audit::record(connection, &by, action, &format!("{name} {id}"))?;
-            Ok(view(&order))
+            Ok(view(connection, &order)?)
         };
         self.0.writer.run(work).await.map_err(refused)
     }
@@ -104,7 +105,10 @@ impl ShopService for Handlers {
         let size = page_size(size).map_err(refused)?;
         let after = decode_token::<String>(ORDERS, &page_token).map_err(refused)?.unwrap_or_default();
         let name = shop.clone();
-        let read = move |connection: &Connection| Ok(tables::list(connection, &shop, &after, problems, size)?);
+        let read = move |connection: &Connection| {
+            let rows = tables::list(connection, &shop, &after, problems, size)?;
+            Ok(rows.iter().map(|order| view(connection, order)).collect::<Result<Vec<_>, _>>()?)
+        };
         let found = self.0.readers.read(read).await.map_err(refused)?;
         // One that left the settings still has its orders.
         if found.is_empty() && !name.is_empty() && !self.0.get::<ShopConnections>().contains_key(&name) {
@@ -112,8 +116,7 @@ impl ShopService for Handlers {
             return Err(refused(Reject::new(Reason::InvalidValue, message).field("shop")));
         }
         let next = found.last().filter(|_| found.len() == size).map(|last| encode_token(ORDERS, &last.id));
-        let orders = found.iter().map(view).collect();
-        Ok(Response::new(ListShopOrdersResponse { orders, next_page_token: next.unwrap_or_default() }))
+        Ok(Response::new(ListShopOrdersResponse { orders: found, next_page_token: next.unwrap_or_default() }))
     }
 
     async fn retry_shop_order(
@@ -122,7 +125,9 @@ impl ShopService for Handlers {
     ) -> Result<Response<RetryShopOrderResponse>, Status> {
         let by = self.by(&request)?;
         let RetryShopOrderRequest { shop, order_id } = request.into_inner();
-        let retry = |order: &mut ShopOrderRow| order.due_ms = 0;
+        let retry = |connection: &Connection, order: &mut ShopOrderRow| {
+            tables::checks(&order.shop).enqueue(connection, &order.id, &())
+        };
         let order = self.change(by, "shop_order.retried", (shop, order_id), retry).await?;
         Ok(Response::new(RetryShopOrderResponse { order: Some(order) }))
     }
@@ -134,10 +139,12 @@ impl ShopService for Handlers {
         let by = self.by(&request)?;
         let CloseShopProblemRequest { shop, order_id } = request.into_inner();
         // It opens again when something else goes wrong.
-        let close = |order: &mut ShopOrderRow| {
-            if !order.trouble.is_empty() {
-                (order.closed, order.due_ms) = (true, NEVER);
+        let close = |connection: &Connection, order: &mut ShopOrderRow| {
+            if order.trouble.is_empty() {
+                return Ok(());
             }
+            order.closed = true;
+            tables::checks(&order.shop).cancel(connection, &order.id)
         };
         let order = self.change(by, "shop_order.problem_closed", (shop, order_id), close).await?;
         Ok(Response::new(CloseShopProblemResponse { order: Some(order) }))

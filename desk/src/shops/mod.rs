@@ -2,17 +2,18 @@
 //!
 //! ```text
 //!   shop ── reserves while a customer pays ──▶ JSON of the desk (`ReservationService`)
-//!   shop ◀── changed orders? ── orders ── look ──▶ places, cancels ──▶ coordinator
+//!   shop ◀── changed orders? ── poll ── orders ──▶ places, cancels ──▶ coordinator
 //!   shop ◀── parcels, cancelled units, refunds ──┘ ◀── facts
 //!   shop ◀── units that can be promised ── stock ◀── coordinator
 //! ```
 //!
 //! The desk polls the shop, so the shop needs nothing but its API. An order that changed in the shop or in the network is reconciled until both sides
-//! agree (`stockmesh_desk_core::shops`). Each order has a database row that says when to check it next. Nothing else is queued, so only those rows
+//! agree (`stockmesh_desk_core::shops`). Each order has at most one job, its next check. Nothing else is queued, so only those jobs
 //! build up during an outage of several days. Must not know: each shop's own API, which is behind [`port`].
 
 mod grpc;
 mod orders;
+mod poll;
 pub mod port;
 mod sold;
 mod stock;
@@ -23,9 +24,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kit::config::{Config, Section};
+use kit::jobs::Task;
+use kit::keys::Keys;
 use kit::problems::{GRACE_MS, Problem, Source};
 use kit::store::{Connection, StoreError};
-use kit::{Capability, Desk, StartError, TypeMap, Work};
+use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_proto::desk::v1::shop_service_server::ShopServiceServer;
 use stockmesh_service::Caller;
 use stockmesh_service::clock::now_ms;
@@ -51,6 +54,8 @@ pub struct ShopConnection {
     credentials: Credentials,
     /// Items whose stock at the shop changed because of an update sent to it.
     touched: Mutex<BTreeSet<String>>,
+    /// Whether the shop answers. Checks of its orders wait while it does not.
+    online: watch::Sender<bool>,
 }
 
 impl ShopConnection {
@@ -59,7 +64,7 @@ impl ShopConnection {
         let roles = vec![RoleGrant { role: Role::OrderRouter, node: None }];
         let credentials = Credentials { caller: Arc::new(Caller { principals: vec![principal] }), roles };
         let (name, settings) = (name.to_owned(), settings.clone());
-        Self { name, settings, shop, credentials, touched: Mutex::default() }
+        Self { name, settings, shop, credentials, touched: Mutex::default(), online: watch::Sender::new(false) }
     }
 
     fn channel(&self) -> &str {
@@ -121,29 +126,18 @@ impl Capability for Shops {
         Ok(())
     }
 
+    fn recover(&self, connection: &Connection, config: &Config, _: &Keys) -> Result<(), StartError> {
+        let names: Vec<String> = config.get::<ShopSettings>().keys().cloned().collect();
+        Ok(tables::follow(connection, &names, now_ms())?)
+    }
+
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         routes.add_service(ShopServiceServer::new(grpc::Handlers(Arc::clone(desk))));
     }
 
-    fn work(&self, desk: &Arc<Desk>, mut stopping: watch::Receiver<bool>) -> Option<Work> {
-        let desk = Arc::clone(desk);
-        Some(Box::pin(async move {
-            let names: Vec<String> = desk.get::<ShopConnections>().keys().cloned().collect();
-            let begin = move |connection: &Connection| Ok(tables::follow(connection, &names, now_ms())?);
-            if let Err(reject) = desk.writer.run(begin).await {
-                tracing::debug!(%reject, "no shop is followed");
-                return;
-            }
-            let links = desk.get::<ShopConnections>().values().map(|link| {
-                let (desk, link) = (Arc::clone(&desk), Arc::clone(link));
-                async move { tokio::join!(orders::follow(&desk, &link), stock::follow(&desk, &link)) }
-            });
-            let all = futures::future::join_all(links);
-            tokio::select! {
-                _ = all => {}
-                _ = stopping.wait_for(|down| *down) => {}
-            }
-        }))
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        let links = desk.get::<ShopConnections>().values();
+        links.flat_map(|link| [poll::task(desk, link), orders::worker(desk, link), stock::task(desk, link)]).collect()
     }
 
     fn problems(&self, _: &Desk) -> Vec<Source> {

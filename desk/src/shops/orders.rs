@@ -1,16 +1,16 @@
-//! Orders of a shop: reads the shop's changes, and reconciles each order that changed on either side until both agree.
+//! Reconciles each order that changed in a shop or in the network, until both agree.
 //!
-//! If a shop does not answer, work on all of its orders pauses. The work resumes within a minute after the shop is back. While the shop is down, its
-//! reservations are kept alive, because some belong to orders that the desk has not seen yet.
+//! If a shop does not answer, work on all of its orders pauses, and resumes within a minute after the shop is back. An order's failures are stored
+//! in its row, where a person can close them. So its job never fails, and raises no second exception.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
-use futures::stream::{self, StreamExt};
 use kit::Desk;
+use kit::jobs::{self, Cause, Job, Task};
 use kit::keys::Keys;
 use kit::store::{Connection, StoreError};
+use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_desk_core::shops::{InShop, Next, ShopCancelled, Sold, next};
 use stockmesh_desk_core::story::Words;
 use stockmesh_formats::orders::Person;
@@ -31,24 +31,22 @@ use tonic::Status;
 use super::port::{Placed, State, Trouble};
 use super::{ShopConnection, sold};
 use crate::payments::claims_of;
-use crate::shop_orders::tables::{self, Cancelling, Changed, NEVER, ShopOrderRow};
+use crate::shop_orders::tables::{self, Cancelling, ShopOrderRow};
 use crate::stories::story_of;
 
-/// Interval at which a shop is asked for changes.
-const INTERVAL: Duration = Duration::from_secs(1);
-/// How far back changes are re-read. A change may become visible after a later change.
-pub(super) const OVERLAP_MS: i64 = 60_000;
-/// Orders checked concurrently, and per turn.
+/// Orders of one shop that are checked at a time.
 const AT_ONCE: usize = 8;
-const PAGE: usize = 64;
-/// Longest retry interval for an unreachable shop.
-const LONGEST: Duration = Duration::from_secs(15);
+/// Time of the next check that means "not until the order changes".
+pub(super) const NEVER: i64 = i64::MAX;
 /// Maximum steps per check. An order that needs more continues in the next check.
 const STEPS: usize = 20;
 /// Delay before rechecking an order whose facts have not arrived yet.
 const SOON_MS: i64 = 3_000;
-/// Delays after each failed check.
-const DELAYS_MS: [i64; 5] = [5_000, MINUTE_MS, 10 * MINUTE_MS, HOUR_MS, 6 * HOUR_MS];
+/// Delays after each check that failed because of its order.
+pub(super) const AFTER_REFUSAL: Backoff = Backoff::Schedule(&[5_000, MINUTE_MS, 10 * MINUTE_MS, HOUR_MS, 6 * HOUR_MS]);
+/// Delays after each check that the shop did not answer. They stay short: a busy shop is slow for minutes, and the order's reservation expires meanwhile.
+pub(super) const AFTER_SILENCE: Backoff =
+    Backoff::Schedule(&[5_000, 10_000, 15_000, 20_000, 25_000, 30_000, 35_000, 40_000, 45_000, 50_000, 55_000, 60_000]);
 /// Pauses between checks of an unpaid order, by its age.
 const PAUSES_MS: [(i64, i64); 4] =
     [(2 * MINUTE_MS, 2_000), (LONG_MS, MINUTE_MS / 2), (24 * HOUR_MS, LONG_MS), (30 * 24 * HOUR_MS, 2 * HOUR_MS)];
@@ -60,8 +58,6 @@ const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 60 * MINUTE_MS;
 /// Length of one extension of a reservation, seconds.
 const KEPT_SECONDS: u32 = 3_600;
-/// Interval for going through the reservations of an unreachable shop.
-const KEEPING: Duration = Duration::from_secs(5 * 60);
 
 /// Problem text for an order whose address differs from the shop's.
 const ELSEWHERE: &str =
@@ -69,7 +65,7 @@ const ELSEWHERE: &str =
 
 /// Failure of a check.
 #[derive(Debug)]
-enum Failure {
+pub(super) enum Failure {
     /// Of this order.
     Order(String),
     /// The shop does not answer.
@@ -120,126 +116,60 @@ macro_rules! ask {
 }
 pub(super) use ask;
 
-/// Follows the orders of a shop.
-pub async fn follow(desk: &Arc<Desk>, link: &ShopConnection) {
-    let (mut pause, mut kept, mut told) = (INTERVAL, None::<Instant>, None::<(String, Instant)>);
-    loop {
-        let trouble = match turn(desk, link).await {
-            Ok(true) => continue,
-            Ok(false) => String::new(),
-            Err(Failure::Order(why) | Failure::Shop(why)) => why,
-            Err(Failure::Network(why)) => {
-                tracing::debug!(shop = link.name, why, "orders of a shop wait");
-                tokio::time::sleep(INTERVAL).await;
-                continue;
-            }
-        };
-        // The table says it when it changes, and now and then how long ago the shop answered.
-        if told.as_ref().is_none_or(|(last, since)| *last != trouble || since.elapsed() > KEEPING) {
-            let (name, trouble) = (link.name.clone(), trouble.clone());
-            if !trouble.is_empty() {
-                tracing::info!(shop = name, trouble, "a shop does not answer: it is tried again");
-            }
-            told = Some((trouble.clone(), Instant::now()));
-            // The desk is going down where this is refused.
-            let _ = desk.writer.run(move |connection| Ok(tables::hear(connection, &name, &trouble, now_ms())?)).await;
-        }
-        if trouble.is_empty() {
-            (pause, kept) = (INTERVAL, None);
-        } else {
-            if kept.is_none_or(|since| since.elapsed() > KEEPING) {
-                kept = Some(Instant::now());
-                keep_all(desk, link).await;
-            }
-            pause = (pause * 2).min(LONGEST);
-        }
-        tokio::time::sleep(pause).await;
-    }
+pub fn worker(desk: &Arc<Desk>, link: &Arc<ShopConnection>) -> Task {
+    let (checks, shared, link) = (tables::checks(&link.name), Arc::clone(desk), Arc::clone(link));
+    let run = move |job, ()| check(Arc::clone(&shared), Arc::clone(&link), job);
+    checks.worker(&desk.readers, &desk.writer, AT_ONCE, Backoff::constant(SOON_MS), run)
 }
 
-/// Reads changes, and checks the orders that are due. Returns whether there are more.
-async fn turn(desk: &Arc<Desk>, link: &ShopConnection) -> Result<bool, Failure> {
-    read_changes(desk, link).await?;
-    let name = link.name.clone();
-    let due = desk.readers.read(move |connection| Ok(tables::due(connection, &name, now_ms(), PAGE)?)).await?;
-    let is_full = due.len() == PAGE;
-    let mut looks = stream::iter(due).map(|order| look(desk, link, order)).buffer_unordered(AT_ONCE);
-    while let Some(answers) = looks.next().await {
-        if !answers? {
-            // The next turn finds out whether the shop answers at all.
-            return Ok(true);
-        }
+/// Checks an order, once its shop answers.
+async fn check(desk: Arc<Desk>, link: Arc<ShopConnection>, job: Job) -> Result<jobs::Next, Cause> {
+    // `link` holds the sender, so this can't fail.
+    let _ = link.online.subscribe().wait_for(|is_online| *is_online).await;
+    let (shop, waited) = (link.name.clone(), job.clone());
+    let read = move |connection: &Connection| {
+        Ok(if waited.is_current(connection)? { tables::get(connection, &shop, &waited.key)? } else { None })
+    };
+    let Some(mut order) = desk.readers.read(read).await? else { return Ok(jobs::Next::Done) };
+    let Some(checked) = steps(&desk, &link, &mut order).await.transpose() else {
+        desk.writer.run(move |connection| Ok(tables::delete(connection, &order)?)).await?;
+        return Ok(jobs::Next::Done);
+    };
+    if matches!(checked, Err(Failure::Shop(_))) {
+        // The next poll finds out whether the shop answers at all.
+        link.online.send_replace(false);
     }
-    Ok(is_full)
+    let due_ms = note_outcome(&mut order, checked, now_ms());
+    desk.writer.run(move |connection| Ok(store_checked(connection, &job, &order)?)).await?;
+    Ok(if due_ms == NEVER { jobs::Next::Done } else { jobs::Next::At(due_ms) })
 }
 
-async fn read_changes(desk: &Arc<Desk>, link: &ShopConnection) -> Result<(), Failure> {
-    let name = link.name.clone();
-    let standing = desk.readers.read(move |connection| Ok(tables::standing(connection, &name)?)).await?;
-    let mut cursor_ms = standing.map_or(0, |standing| standing.cursor_ms);
-    let (mut from, mut has_more) = ((cursor_ms - OVERLAP_MS, 0), true);
-    while has_more {
-        let changed;
-        (changed, has_more) = link.shop.changed(from.0, from.1).await?;
-        from = onward(from, &changed);
-        cursor_ms = changed.iter().map(|one| one.changed_ms).fold(cursor_ms, i64::max);
-        let name = link.name.clone();
-        let unknown = desk.readers.read(move |connection| Ok(tables::unknown(connection, &name, changed)?)).await?;
-        if !unknown.is_empty() {
-            let name = link.name.clone();
-            let note = move |connection: &Connection| Ok(tables::note_changes(connection, &name, &unknown, cursor_ms)?);
-            desk.writer.run(note).await?;
-        }
-    }
-    Ok(())
-}
-
-/// Start of the next page of changes: a time, and the number of known changes with that time. Paging is by time, because an order that changes
-/// meanwhile moves to the end and shifts the later orders up.
-pub(super) fn onward((since_ms, skip): (i64, usize), changed: &[Changed]) -> (i64, usize) {
-    match changed.last() {
-        Some(last) if last.changed_ms > since_ms => (last.changed_ms, 0),
-        _ => (since_ms, skip + changed.len()),
-    }
-}
-
-/// Checks an order, and schedules its next check. Returns whether the shop answered.
-async fn look(desk: &Arc<Desk>, link: &ShopConnection, mut order: ShopOrderRow) -> Result<bool, Failure> {
-    let looked = steps(desk, link, &mut order).await;
-    let (now, answers) = (now_ms(), !matches!(looked, Err(Failure::Shop(_))));
-    match looked {
-        Ok(None) => {
-            desk.writer.run(move |connection| Ok(tables::delete(connection, &order)?)).await?;
-            return Ok(true);
-        }
-        Ok(Some(due_ms)) => {
-            (order.due_ms, order.tries, order.failed_ms) = (recheck_ms(order.tries, due_ms, now), 0, 0);
-            (order.trouble, order.closed) = (String::new(), false);
-        }
-        Err(Failure::Order(why) | Failure::Shop(why)) => {
-            order.due_ms = now + delay_ms(order.tries, answers);
-            order.failed_ms = if order.tries == 0 { now } else { order.failed_ms };
-            order.tries = order.tries.saturating_add(1);
-            order.closed &= order.trouble == why;
-            order.trouble = why;
+/// Notes the outcome of a check in its order, and returns the time of the next check.
+fn note_outcome(order: &mut ShopOrderRow, checked: Result<i64, Failure>, now_ms: i64) -> i64 {
+    let tries = order.tries;
+    let (why, backoff) = match checked {
+        Ok(due_ms) => {
+            (order.tries, order.failed_ms, order.trouble, order.closed) = (0, 0, String::new(), false);
+            return recheck_ms(tries, due_ms, now_ms);
         }
         Err(Failure::Network(why)) => {
             tracing::debug!(shop = order.shop, order = order.id, why, "an order of a shop waits for the network");
-            order.due_ms = now + SOON_MS;
+            return now_ms + SOON_MS;
         }
-    }
-    keep(desk, &order).await?;
-    Ok(answers)
+        Err(Failure::Order(why)) => (why, AFTER_REFUSAL),
+        Err(Failure::Shop(why)) => (why, AFTER_SILENCE),
+    };
+    order.failed_ms = if tries == 0 { now_ms } else { order.failed_ms };
+    order.tries = tries.saturating_add(1);
+    order.closed &= order.trouble == why;
+    order.trouble = why;
+    now_ms + backoff.delay_ms(tries)
 }
 
-/// Delay after a failed check, given the number of earlier failures. A shop's silence is not the order's fault: a busy shop is slow for minutes, and
-/// the order's reservation expires meanwhile.
-pub(super) fn delay_ms(tries: u32, shop_answered: bool) -> i64 {
-    if shop_answered {
-        DELAYS_MS[(tries as usize).min(DELAYS_MS.len() - 1)]
-    } else {
-        (DELAYS_MS[0] * (i64::from(tries) + 1)).min(MINUTE_MS)
-    }
+/// Writes a checked order back. Closing its problem meanwhile has cancelled the job, but the order may need further checks.
+pub(super) fn store_checked(connection: &Connection, job: &Job, order: &ShopOrderRow) -> Result<(), StoreError> {
+    tables::update(connection, order)?;
+    if job.is_current(connection)? { Ok(()) } else { tables::checks(&order.shop).enqueue(connection, &order.id, &()) }
 }
 
 /// Time of the next check after a successful one, given the number of failures before it. A shop lists a refund while its payment provider is still
@@ -469,7 +399,7 @@ pub async fn reservations(desk: &Desk, link: &ShopConnection) -> Result<Vec<Rese
     }
 }
 
-async fn extend(desk: &Desk, link: &ShopConnection, reservation_id: &str) -> Result<(), Status> {
+pub(super) async fn extend(desk: &Desk, link: &ShopConnection, reservation_id: &str) -> Result<(), Status> {
     if reservation_id.is_empty() {
         return Ok(());
     }
@@ -487,18 +417,4 @@ async fn release(desk: &Desk, link: &ShopConnection, reservation_id: &str) -> Re
     }
     let request = ReleaseReservationRequest { request_id: new_request_id(), reservation_id: reservation_id.to_owned() };
     ask!(desk, link, ReservationServiceClient, release_reservation, request).map(drop)
-}
-
-/// Extends the reservations of an unreachable shop.
-async fn keep_all(desk: &Desk, link: &ShopConnection) {
-    let kept = async {
-        for one in reservations(desk, link).await? {
-            // One that ended meanwhile needs nothing.
-            let _ = extend(desk, link, &one.reservation_id).await;
-        }
-        Ok::<_, Status>(())
-    };
-    if let Err(status) = kept.await {
-        tracing::debug!(shop = link.name, error = explain(&status), "reservations of a shop can't be kept now");
-    }
 }

@@ -11,6 +11,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use kit::Desk;
+use kit::jobs::{Cause, Pace, Task};
+use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_proto::common::v1::{Grade, StockKey};
 use stockmesh_proto::coordinator::v1::availability_stream_service_client::AvailabilityStreamServiceClient;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
@@ -23,7 +25,8 @@ use stockmesh_types::{ItemId, Reason};
 use tonic::Status;
 
 use super::ShopConnection;
-use super::orders::{OVERLAP_MS, ask, onward, reservations};
+use super::orders::{ask, reservations};
+use super::poll::{OVERLAP_MS, onward};
 use super::port::{Level, Shop, Trouble};
 use crate::shop_orders::tables;
 
@@ -37,8 +40,10 @@ const MOST: usize = 10_000;
 const ALL: Duration = Duration::from_secs(3_600);
 /// Pause before rechecking items that customers are paying for, and after a failure.
 const REST: Duration = Duration::from_secs(3);
-/// Longest pause after failures.
-const LONGEST: Duration = Duration::from_secs(15);
+/// Pauses after failures of the shop.
+const RETRY: Backoff = Backoff::doubling(6_000, 15_000);
+/// A failure after this long counts as no repeat of the last one.
+const STABLE: Duration = Duration::from_secs(15);
 
 /// Items whose stock must be checked.
 #[derive(Debug, Default)]
@@ -117,26 +122,26 @@ impl From<Status> for Failure {
 }
 
 /// Follows stock for a shop.
-pub async fn follow(desk: &Arc<Desk>, link: &ShopConnection) {
-    let mut pause = REST;
-    loop {
-        let begun = Instant::now();
-        let ended = watch(desk, link).await;
-        if begun.elapsed() > LONGEST {
-            pause = REST;
-        }
-        let why = match ended {
-            Ok(()) => "the stream ended".to_owned(),
-            Err(Failure::Network(status)) => explain(&status),
-            Err(Failure::Shop(Trouble::Refused(why) | Trouble::Silent(why))) => {
-                hear(desk, link, &why).await;
-                pause = (pause * 2).min(LONGEST);
-                why
+pub fn task(desk: &Arc<Desk>, link: &Arc<ShopConnection>) -> Task {
+    let (name, state) = (format!("stock of shop {}", link.name), (Arc::clone(desk), Arc::clone(link)));
+    Task::periodic(name, REST, state, |(desk, link)| Box::pin(follow(desk, link))).backoff(RETRY)
+}
+
+async fn follow(desk: &Arc<Desk>, link: &ShopConnection) -> Result<Pace, Cause> {
+    let begun = Instant::now();
+    let why = match watch(desk, link).await {
+        Ok(()) => "the stream ended".to_owned(),
+        Err(Failure::Network(status)) => explain(&status),
+        Err(Failure::Shop(Trouble::Refused(why) | Trouble::Silent(why))) => {
+            hear(desk, link, &why).await;
+            if begun.elapsed() <= STABLE {
+                return Err(Cause(why));
             }
-        };
-        tracing::debug!(shop = link.name, why, "stock of a shop is followed anew");
-        tokio::time::sleep(pause).await;
-    }
+            why
+        }
+    };
+    tracing::debug!(shop = link.name, why, "stock of a shop is followed anew");
+    Ok(Pace::Interval)
 }
 
 /// Notes whether the stock of a shop is right.

@@ -1,10 +1,13 @@
 //! Tests the conversion of a shop's orders to network requests, and the orders' rows.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use kit::keys::Keys;
 use kit::store::{Store, take_entries};
+use kit::testing::config_of;
 use serde_json::{Value, json};
+use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_desk_core::customers::check;
 use stockmesh_desk_core::shops::{InShop, News, Next};
 use stockmesh_proto::common::v1::{ChargeKind, LinePrice, Money, Order, PartyRef, PaymentTerms};
@@ -12,14 +15,16 @@ use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, OrderPlaced, RefundCommitted};
 use stockmesh_proto::prices::order_total_minor;
+use stockmesh_service::Security;
 use stockmesh_types::{Charge, FeedId};
 
-use super::orders::{delay_ms, next_of, onward, recheck_ms};
-use super::port::fake::order;
+use super::orders::{AFTER_REFUSAL, AFTER_SILENCE, NEVER, next_of, recheck_ms, store_checked};
+use super::poll::onward;
+use super::port::fake::{FakeMedusa, Shared, order, router};
 use super::port::tests::{read, settings};
 use super::{problems, sold};
 use crate::files::order::details;
-use crate::shop_orders::tables::{self, Changed, NEVER, ShopOrderRow, State};
+use crate::shop_orders::tables::{self, Changed, ShopOrderRow, State};
 use crate::{CAPABILITIES, customers};
 
 const SHOP: &str = "web";
@@ -68,9 +73,9 @@ fn an_order_costs_what_the_customer_paid_though_the_shop_does_not_round() {
 
 #[test]
 fn an_order_of_a_slow_shop_is_looked_at_again_within_a_minute() {
-    let seconds = |shop_answered| [0, 1, 2, 3, u32::MAX].map(|tries| delay_ms(tries, shop_answered) / 1_000);
-    assert_eq!(seconds(false), [5, 10, 15, 20, 60]);
-    assert_eq!(seconds(true), [5, 60, 600, 3_600, 21_600]);
+    let seconds = |backoff: Backoff| [0, 1, 2, 3, u32::MAX].map(|tries| backoff.delay_ms(tries) / 1_000);
+    assert_eq!(seconds(AFTER_SILENCE), [5, 10, 15, 20, 60]);
+    assert_eq!(seconds(AFTER_REFUSAL), [5, 60, 600, 3_600, 21_600]);
 }
 
 #[test]
@@ -111,7 +116,7 @@ fn an_address_that_the_shop_changed_is_told_until_it_is_changed_here() {
     tables::follow(connection, &[SHOP.to_owned()], 1_000).unwrap();
     tables::note_changes(connection, SHOP, &changed("o-1", "a"), 5_000).unwrap();
     let recipient = sold::checksum(&read(&shop).recipient, &keys);
-    let known = tables::due(connection, SHOP, 9_000, 10).unwrap().remove(0);
+    let known = tables::get(connection, SHOP, "o-1").unwrap().unwrap();
     let known = ShopOrderRow { order_id: "WEB-3".to_owned(), recipient, ..known };
     let goes_elsewhere = |shop: &Value| sold::goes_elsewhere(connection, &keys, &known, &read(shop).recipient).unwrap();
     assert!(!goes_elsewhere(&shop));
@@ -158,7 +163,7 @@ fn the_shop_hears_of_no_refund_that_pays_for_another_order() {
         order_id: "WEB-3".to_owned(),
         lines: vec!["line LAMP".to_owned()],
         recipient: sold::checksum(&shop.recipient, &keys),
-        ..tables::due(connection, SHOP, 9_000, 10).unwrap().remove(0)
+        ..tables::get(connection, SHOP, "o-1").unwrap().unwrap()
     };
     let in_shop = InShop { lines: BTreeMap::from([("line LAMP".to_owned(), 1)]), ..InShop::default() };
     let next = || next_of(connection, &keys, &known, &in_shop, &shop.recipient).unwrap();
@@ -192,30 +197,37 @@ fn news_during_a_look_bring_about_another_one() {
     tables::follow(connection, &[SHOP.to_owned()], 1_000).unwrap();
     tables::note_changes(connection, SHOP, &changed("o-1", "a"), 5_000).unwrap();
     assert!(tables::unknown(connection, SHOP, changed("o-1", "a")).unwrap().is_empty());
-    let due = || tables::due(connection, SHOP, 9_000, 10).unwrap();
-    let order = due().remove(0);
+    let checks = tables::checks(SHOP);
+    let due = || checks.first(connection, "o-1").unwrap();
+    let order = tables::get(connection, SHOP, "o-1").unwrap().unwrap();
     let taken = ShopOrderRow {
         order_id: "WEB-1".to_owned(),
         state: State::Taken,
         lines: vec!["l-1".to_owned()],
         asked: BTreeMap::from([(1, 2)]),
-        due_ms: NEVER,
         ..order
     };
-    tables::update(connection, &taken).unwrap();
-    assert!(due().is_empty());
+    let finish = |job: kit::jobs::Job| {
+        store_checked(connection, &job, &taken).unwrap();
+        job.finish(connection, &Ok(kit::jobs::Next::Done), AFTER_REFUSAL, 9_000).unwrap();
+    };
+    finish(due().unwrap());
+    tables::note_changes(connection, SHOP, &changed("o-1", "a"), 5_000).unwrap();
+    assert_eq!(due(), None);
     assert_eq!(tables::find(connection, SHOP, "WEB-1").unwrap().as_ref(), Some(&taken));
-    for news in [true, false] {
-        if news {
-            tables::note_news(connection, "WEB-1").unwrap();
-        } else {
-            tables::note_changes(connection, SHOP, &changed("o-1", "b"), 6_000).unwrap();
-        }
-        // The look that is under way knows nothing of it.
-        tables::update(connection, &ShopOrderRow { news: due()[0].news - 1, ..taken.clone() }).unwrap();
-        let again = due().remove(0);
-        tables::update(connection, &ShopOrderRow { due_ms: NEVER, ..again }).unwrap();
-        assert!(due().is_empty());
+    let meanwhile: [&dyn Fn() -> Result<(), kit::store::StoreError>; 3] = [
+        &|| tables::note_news(connection, "WEB-1"),
+        &|| tables::note_changes(connection, SHOP, &changed("o-1", "b"), 6_000),
+        // A person closes its problem.
+        &|| checks.cancel(connection, "o-1"),
+    ];
+    for event in meanwhile {
+        tables::note_news(connection, "WEB-1").unwrap();
+        let running = due().unwrap();
+        event().unwrap();
+        finish(running);
+        finish(due().expect("another check"));
+        assert_eq!(due(), None);
     }
     assert_eq!(tables::standing(connection, SHOP).unwrap().unwrap().cursor_ms, 6_000);
 }
@@ -230,7 +242,7 @@ fn an_order_that_fails_twice_and_a_silent_shop_are_exceptions() {
     let names = |now_ms| -> Vec<String> {
         problems(connection, now_ms).unwrap().into_iter().map(|problem| problem.id).collect()
     };
-    let order = tables::due(connection, SHOP, 9_000, 10).unwrap().remove(0);
+    let order = tables::get(connection, SHOP, "o-1").unwrap().unwrap();
     for (tries, expected) in [(1, 0), (2, 1)] {
         let failed = ShopOrderRow { tries, failed_ms: 7_000, trouble: "no SKU".to_owned(), ..order.clone() };
         tables::update(connection, &failed).unwrap();
@@ -245,4 +257,43 @@ fn an_order_that_fails_twice_and_a_silent_shop_are_exceptions() {
     // The settings name it no more.
     tables::follow(connection, &[], 1_000_000).unwrap();
     assert!(names(2_000_000).is_empty());
+}
+
+#[tokio::test]
+async fn a_running_desk_checks_the_orders_of_a_shop_that_comes_back() {
+    let (dir, fake) = (tempfile::tempdir().unwrap(), Shared::default());
+    let mut orders = vec![order(1, "captured", &[("LAMP", 1)]), order(2, "refunded", &[("MUG", 1)])];
+    orders[0]["items"][0]["variant_sku"] = json!(null);
+    // Changes from before the desk's first start are not read.
+    orders.iter_mut().for_each(|order| order["updated_at"] = json!("2200-01-01T00:00:00.000Z"));
+    *fake.lock().unwrap() = FakeMedusa { orders, down: true, ..FakeMedusa::default() };
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (address, key, data) = (listener.local_addr().unwrap(), dir.path().join("key"), dir.path().join("data"));
+    let (_stop, stopping) = tokio::sync::watch::channel(false);
+    tokio::spawn(kit::web::serve(router(&fake), listener, None, stopping));
+    std::fs::write(&key, "sk_1").unwrap();
+    drop(Store::open(&data, "main", CAPABILITIES).unwrap());
+    let settings = format!(
+        "id = \"main\"\nlisten = \"127.0.0.1:0\"\ndata_dir = {data:?}\n[shops.web]\nkind = \"medusa\"\nkey = {key:?}\nurl = \"http://{address}\"\n"
+    );
+    let file = kit::store::open_reader(&data).unwrap();
+    let until = async |is_met: &dyn Fn() -> bool| {
+        while !is_met() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    let row = |id| tables::get(&file, SHOP, id).unwrap();
+    let job = |id| tables::checks(SHOP).first(&file, id).unwrap();
+    let scenario = async {
+        until(&|| tables::standing(&file, SHOP).unwrap().is_some_and(|shop| !shop.trouble.is_empty())).await;
+        fake.lock().unwrap().down = false;
+        until(&|| row("order_2").is_some_and(|order| order.state == State::Over) && job("order_2").is_none()).await;
+        until(&|| job("order_1").is_some_and(|job| job.due_ms > Some(0))).await;
+    };
+    tokio::select! {
+        ended = kit::serve::run(config_of(&settings, CAPABILITIES), Security::InsecureDev) => panic!("{ended:?}"),
+        done = tokio::time::timeout(Duration::from_secs(120), scenario) => done.expect("both orders are checked"),
+    }
+    assert!(row("order_1").unwrap().trouble.contains("no SKU"));
+    assert_eq!(kit::jobs::failing(&file, 9).unwrap(), [], "the shop's own exception is the only one");
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kit::Desk;
+use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_proto::common::v1::{Grade, StockKey};
 use stockmesh_proto::coordinator::v1::availability_stream_service_client::AvailabilityStreamServiceClient;
@@ -14,7 +15,7 @@ use stockmesh_proto::coordinator::v1::{
 use stockmesh_proto::desk::v1::AvailabilityData;
 use stockmesh_proto::desk::v1::event::Data;
 use stockmesh_service::MAX_MESSAGE_BYTES;
-use stockmesh_service::status::{explain, to_status};
+use stockmesh_service::status::to_status;
 use tokio::sync::watch;
 use tonic::Status;
 
@@ -46,24 +47,23 @@ const REST: Duration = Duration::from_secs(1);
 pub const TYPE: &str = "availability.changed";
 
 /// Follows the coordinator while some endpoint wants it.
-pub async fn follow(desk: Arc<Desk>, mut wanted: watch::Receiver<bool>) {
-    if desk.coordinator.addresses().is_empty() {
-        return;
+pub fn task(desk: &Arc<Desk>, wanted: watch::Receiver<bool>) -> Task {
+    Task::periodic("stock events", REST, (Arc::clone(desk), wanted), |(desk, wanted)| Box::pin(follow(desk, wanted)))
+}
+
+async fn follow(desk: &Arc<Desk>, wanted: &mut watch::Receiver<bool>) -> Result<Pace, Cause> {
+    if wanted.wait_for(|wanted| *wanted).await.is_err() {
+        return Ok(Pace::Interval);
     }
-    while wanted.wait_for(|wanted| *wanted).await.is_ok() {
-        let mut unwanted = wanted.clone();
-        let unwanted = async move { drop(unwanted.wait_for(|wanted| !*wanted).await) };
-        let ended = tokio::select! {
-            ended = watch_totals(&desk) => ended,
-            () = unwanted => {
-                // Changes from now on are nobody's. The desk is going down where this is refused.
-                let _ = desk.writer.run(|connection| Ok(forget(connection)?)).await;
-                continue;
-            }
-        };
-        let error = ended.err().map(|status| explain(&status)).unwrap_or_default();
-        tracing::debug!(error, "changes of stock are followed anew");
-        tokio::time::sleep(REST).await;
+    let unwanted = async { wanted.wait_for(|wanted| !*wanted).await.is_ok() };
+    tokio::select! {
+        ended = watch_totals(desk) => Ok(ended.map(|()| Pace::Interval)?),
+        // An error is the dispatcher's end at a shutdown, and must not drop the cursor.
+        true = unwanted => {
+            // Changes from now on are nobody's.
+            desk.writer.run(|connection| Ok(forget(connection)?)).await?;
+            Ok(Pace::Now)
+        }
     }
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kit::Desk;
+use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Connection, StoreError, columns, params};
 use stockmesh_proto::coordinator::v1::catalog_service_client::CatalogServiceClient;
 use stockmesh_proto::coordinator::v1::{Item, ListItemsRequest, ListItemsResponse};
@@ -40,20 +41,23 @@ const INTERVAL: Duration = Duration::from_secs(5);
 const PAGE: i32 = 1_000;
 
 /// Follows the catalog while some endpoint wants it.
-pub async fn follow(desk: Arc<Desk>, mut wanted: watch::Receiver<bool>) {
-    if desk.coordinator.addresses().is_empty() {
-        return;
+pub fn task(desk: &Arc<Desk>, wanted: watch::Receiver<bool>) -> Task {
+    Task::periodic("item events", INTERVAL, (Arc::clone(desk), wanted), |(desk, wanted)| Box::pin(follow(desk, wanted)))
+}
+
+async fn follow(desk: &Desk, wanted: &mut watch::Receiver<bool>) -> Result<Pace, Cause> {
+    if wanted.wait_for(|wanted| *wanted).await.is_err() {
+        return Ok(Pace::Interval);
     }
-    while wanted.wait_for(|wanted| *wanted).await.is_ok() {
-        if let Err(status) = look(&desk).await {
-            tracing::debug!(error = explain(&status), "changes of items are looked at later");
-        }
-        let unwanted = async { wanted.wait_for(|wanted| !*wanted).await.is_ok() };
-        if tokio::time::timeout(INTERVAL, unwanted).await == Ok(true) {
-            // Changes from now on are nobody's. The desk is going down where this is refused.
-            let _ = desk.writer.run(|connection| Ok(forget(connection)?)).await;
-        }
+    if let Err(status) = look(desk).await {
+        tracing::debug!(error = explain(&status), "changes of items are looked at later");
     }
+    let unwanted = async { wanted.wait_for(|wanted| !*wanted).await.is_ok() };
+    if tokio::time::timeout(INTERVAL, unwanted).await == Ok(true) {
+        // Changes from now on are nobody's.
+        desk.writer.run(|connection| Ok(forget(connection)?)).await?;
+    }
+    Ok(Pace::Now)
 }
 
 async fn page(desk: &Desk, page_size: i32, page_token: String) -> Result<ListItemsResponse, Status> {

@@ -25,9 +25,10 @@ use std::sync::Arc;
 
 use kit::config::Section;
 use kit::http::Proxy;
+use kit::jobs::Task;
 use kit::problems::{Problem, Source};
 use kit::store::{Arrived, Connection, StoreError};
-use kit::{Capability, Desk, Work};
+use kit::{Capability, Desk};
 use serde::Deserialize;
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::webhooks::may_tell;
@@ -36,7 +37,6 @@ use stockmesh_proto::desk::v1::webhook_service_server::WebhookServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::MAX_MESSAGE_BYTES;
 use stockmesh_service::clock::now_ms;
-use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
 use crate::orders::order_of;
@@ -107,8 +107,8 @@ impl Capability for Webhooks {
         routes.add_service(WebhookServiceServer::new(grpc::Endpoints::new(desk)));
     }
 
-    fn work(&self, desk: &Arc<Desk>, stopping: watch::Receiver<bool>) -> Option<Work> {
-        Some(Box::pin(send::run(Arc::clone(desk), stopping)))
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        send::tasks(desk)
     }
 
     fn problems(&self, _: &Desk) -> Vec<Source> {

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use axum::http::{HeaderMap, StatusCode, header};
 use kit::Desk;
 use kit::http::{Client, Reach};
+use kit::jobs::{Cause, Pace, Task};
 use kit::keys::random;
 use kit::store::Connection;
 use stockmesh_desk_core::webhooks::Line;
@@ -127,45 +128,57 @@ impl Sender {
     }
 }
 
-/// Runs one sender for each active endpoint, until the desk shuts down.
-pub async fn run(desk: Arc<Desk>, mut stopping: watch::Receiver<bool>) {
-    let sender = Sender::new(&desk);
-    let (told, heard) = watch::channel(0);
+/// The dispatcher, and the two followers of the coordinator that it turns on and off.
+pub fn tasks(desk: &Arc<Desk>) -> Vec<Task> {
     let ((want_stock, stock), (want_items, items)) = (watch::channel(false), watch::channel(false));
-    // They end with this function.
-    let mut senders = JoinSet::new();
-    senders.spawn(availability::follow(Arc::clone(&desk), stock));
-    senders.spawn(items::follow(Arc::clone(&desk), items));
-    let mut running: BTreeMap<String, (u64, AbortHandle)> = BTreeMap::new();
-    loop {
+    let (sender, head) = (Sender::new(desk), watch::Sender::new(0));
+    let dispatcher =
+        Dispatcher { sender, head, want_stock, want_items, senders: JoinSet::new(), running: BTreeMap::new() };
+    let mut tasks = vec![Task::periodic("webhooks", INTERVAL, dispatcher, |dispatcher| Box::pin(dispatcher.turn()))];
+    if !desk.coordinator.addresses().is_empty() {
+        tasks.extend([availability::task(desk, stock), items::task(desk, items)]);
+    }
+    tasks
+}
+
+/// Keeps one sender running for each active endpoint.
+struct Dispatcher {
+    sender: Sender,
+    /// Number of the log's last event.
+    head: watch::Sender<u64>,
+    want_stock: watch::Sender<bool>,
+    want_items: watch::Sender<bool>,
+    senders: JoinSet<()>,
+    /// Revision and sender of each endpoint.
+    running: BTreeMap<String, (u64, AbortHandle)>,
+}
+
+impl Dispatcher {
+    async fn turn(&mut self) -> Result<Pace, Cause> {
+        let Self { sender, head, want_stock, want_items, senders, running } = self;
         let read = |connection: &Connection| Ok((endpoints::all(connection)?, log::head(connection)?.number));
-        // A file that can't be read is told by the readers, and ends the desk when it is written.
-        if let Ok((mut all, last)) = desk.readers.read(read).await {
-            // One that is paused gets the changes of that time later.
-            want_stock.send_replace(all.iter().any(|endpoint| endpoint.wants(availability::TYPE)));
-            want_items.send_replace(all.iter().any(|endpoint| endpoint.wants(items::TYPE)));
-            all.retain(|endpoint| endpoint.state == ACTIVE);
-            running.retain(|id, (revision, task)| {
-                let stays = all.iter().any(|endpoint| endpoint.id == *id && endpoint.revision == *revision)
-                    && !task.is_finished();
-                if !stays {
-                    task.abort();
-                }
-                stays
-            });
-            for endpoint in all {
-                let revision = endpoint.revision;
-                running
-                    .entry(endpoint.id.clone())
-                    .or_insert_with(|| (revision, senders.spawn(serve(sender.clone(), endpoint, heard.clone()))));
+        let (mut all, last) = sender.desk.readers.read(read).await?;
+        // One that is paused gets the changes of that time later.
+        want_stock.send_replace(all.iter().any(|endpoint| endpoint.wants(availability::TYPE)));
+        want_items.send_replace(all.iter().any(|endpoint| endpoint.wants(items::TYPE)));
+        all.retain(|endpoint| endpoint.state == ACTIVE);
+        running.retain(|id, (revision, task)| {
+            let stays =
+                all.iter().any(|endpoint| endpoint.id == *id && endpoint.revision == *revision) && !task.is_finished();
+            if !stays {
+                task.abort();
             }
-            told.send_if_modified(|known| std::mem::replace(known, last) != last);
+            stays
+        });
+        for endpoint in all {
+            let revision = endpoint.revision;
+            running
+                .entry(endpoint.id.clone())
+                .or_insert_with(|| (revision, senders.spawn(serve(sender.clone(), endpoint, head.subscribe()))));
         }
+        head.send_if_modified(|known| std::mem::replace(known, last) != last);
         while senders.try_join_next().is_some() {}
-        tokio::select! {
-            () = tokio::time::sleep(INTERVAL) => {}
-            _ = stopping.wait_for(|down| *down) => return,
-        }
+        Ok(Pace::Interval)
     }
 }
 

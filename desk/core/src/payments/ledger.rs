@@ -2,6 +2,7 @@
 //! whatever the provider answers.
 
 use super::disputes::Disputes;
+use crate::backoff::Backoff;
 
 /// Kind of a payment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -408,7 +409,7 @@ pub enum Outcome {
 /// Delay after `attempts` attempts without a final answer, milliseconds. It doubles from two seconds up to an hour.
 #[must_use]
 pub fn retry_delay_ms(attempts: u32) -> i64 {
-    (1_000_i64 << attempts.clamp(1, 12)).min(3_600_000)
+    Backoff::doubling(2_000, 3_600_000).delay_ms(attempts.saturating_sub(1))
 }
 
 impl Command {

@@ -5,12 +5,15 @@
 
 use std::collections::BTreeMap;
 
+use crate::backoff::Backoff;
+
 /// Maximum lanes. While all are occupied, no further event is read from the log.
 const LANES: usize = 64;
 /// Maximum events in flight.
 const AT_ONCE: usize = 8;
 /// Delays after each failed try. The last try comes more than three days after the first.
-pub const DELAYS_MS: [i64; 9] =
+pub const RETRY: Backoff = Backoff::Schedule(&DELAYS_MS);
+pub(super) const DELAYS_MS: [i64; 9] =
     [5_000, 5 * MINUTE, 30 * MINUTE, 2 * HOUR, 5 * HOUR, 10 * HOUR, 14 * HOUR, 20 * HOUR, 24 * HOUR];
 const MINUTE: i64 = 60_000;
 const HOUR: i64 = 60 * MINUTE;
@@ -143,7 +146,7 @@ impl Line {
         if was_probe {
             return false;
         }
-        let Some(delay) = usize::try_from(lane.tries).ok().and_then(|tries| DELAYS_MS.get(tries)) else { return true };
+        let Some(delay) = RETRY.next_ms(lane.tries) else { return true };
         lane.tries += 1;
         lane.due_ms = now_ms + delay + delay / 10 * jitter / 1_000;
         false

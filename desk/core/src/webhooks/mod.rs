@@ -14,4 +14,4 @@ mod line;
 mod tests;
 
 pub use events::{TYPES, TellsPromise, data_of, may_tell, name_items, type_of};
-pub use line::{DELAYS_MS, Lane, Line};
+pub use line::{Lane, Line, RETRY};

@@ -9,6 +9,7 @@ use stockmesh_proto::feed::v1::{
     WaitingUnits,
 };
 
+use super::line::DELAYS_MS;
 use super::*;
 
 const MINUTE: i64 = 60_000;

@@ -42,6 +42,23 @@ CREATE TABLE approval (
 CREATE INDEX approval_by_state ON approval (kind, state, requested_ms, subject);
 ",
     super::backfill::MIGRATION,
+    "
+-- Unfinished background jobs.
+CREATE TABLE job (
+    id INTEGER PRIMARY KEY AUTOINCREMENT, -- never reused: a cancelled job may still be running
+    name TEXT NOT NULL,
+    key TEXT NOT NULL,
+    payload TEXT NOT NULL,             -- JSON
+    due_ms INTEGER,                    -- 0: at once; null: an earlier job of its key is unfinished
+    wakes INTEGER NOT NULL DEFAULT 0,  -- repeated enqueues
+    failures INTEGER NOT NULL DEFAULT 0, -- consecutive failed runs
+    failed_ms INTEGER,                 -- the first of them
+    cause TEXT NOT NULL DEFAULT ''     -- of the last of them
+) STRICT;
+CREATE INDEX job_by_key ON job (name, key, id);
+CREATE INDEX job_due ON job (name, due_ms, id);
+CREATE INDEX job_failing ON job (failed_ms, id) WHERE failed_ms IS NOT NULL;
+",
 ];
 
 /// Applies the frame's new migrations. The first one comes with the file, because it creates `step`.
@@ -150,7 +167,7 @@ mod tests {
         assert!(expected.iter().all(Option::is_some));
         let as_released = "ALTER TABLE step DROP COLUMN checksum; DELETE FROM step WHERE capability = 'frame'";
         store.connection().execute_batch(as_released).unwrap();
-        store.connection().execute_batch("DROP TABLE approval").unwrap();
+        store.connection().execute_batch("DROP TABLE approval; DROP TABLE job").unwrap();
         let backfill = "DROP TABLE backfill; DROP TABLE backfill_feed; DROP TABLE backfill_digest";
         store.connection().execute_batch(backfill).unwrap();
         backup(&old, &file).unwrap();

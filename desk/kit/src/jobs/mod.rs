@@ -1,0 +1,38 @@
+//! Background work: durable jobs, and periodic tasks. A capability registers both as [`Task`]s in `Capability::jobs`.
+//!
+//! ```text
+//!   a transaction ── Queue::enqueue ──▶ table `job` ── commit wakes ──▶ Queue::worker ──▶ done | again at a time | failed: backoff
+//!   Task::periodic ──▶ step ──▶ again now | after the interval | failed: backoff
+//! ```
+//!
+//! A job runs at least once, so it must be safe to repeat. Must not know: the meaning of any job.
+
+mod queue;
+mod task;
+#[cfg(test)]
+mod tests;
+mod worker;
+
+use stockmesh_service::status::explain;
+use stockmesh_types::Reject;
+use tonic::Status;
+
+pub(crate) use queue::take_enqueued;
+pub use queue::{FailingJob, Job, Next, Queue, failing, waiting};
+pub use task::{Pace, Task};
+
+/// Cause of a failed run, in words for people.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Cause(pub String);
+
+impl From<Reject> for Cause {
+    fn from(reject: Reject) -> Self {
+        Self(reject.message)
+    }
+}
+
+impl From<Status> for Cause {
+    fn from(status: Status) -> Self {
+        Self(explain(&status))
+    }
+}

@@ -1,0 +1,124 @@
+//! The one background loop: repeats a step, backs off after a failure, survives a panic, and stops at shutdown.
+//!
+//! Must not know: the work of any step.
+
+use std::panic::AssertUnwindSafe;
+use std::time::Duration;
+
+use futures::FutureExt as _;
+use futures::future::BoxFuture;
+use stockmesh_desk_core::backoff::Backoff;
+use tokio::sync::watch;
+
+use super::Cause;
+
+/// Shortest pause after a panic, so that a repeated one does not flood the log.
+const AFTER_PANIC: Duration = Duration::from_secs(10);
+
+/// Time of a task's next step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Pace {
+    /// At once: more work is waiting.
+    Now,
+    /// After the task's interval.
+    Interval,
+}
+
+impl Pace {
+    /// [`Self::Now`] while more work may be waiting.
+    #[must_use]
+    pub fn now_if(has_more: bool) -> Self {
+        if has_more { Self::Now } else { Self::Interval }
+    }
+}
+
+type StepFn<S> = for<'a> fn(&'a mut S) -> BoxFuture<'a, Result<Pace, Cause>>;
+
+/// Hides the type of a task's state, so that the loop is compiled once.
+trait Step: Send {
+    fn step(&mut self) -> BoxFuture<'_, Result<Pace, Cause>>;
+}
+
+impl<S: Send> Step for (S, StepFn<S>) {
+    fn step(&mut self) -> BoxFuture<'_, Result<Pace, Cause>> {
+        (self.1)(&mut self.0)
+    }
+}
+
+/// Background work that runs until the desk shuts down.
+#[must_use]
+pub struct Task {
+    name: String,
+    step: Box<dyn Step>,
+    interval: Duration,
+    backoff: Option<Backoff>,
+    is_graceful: bool,
+    warns: bool,
+}
+
+impl Task {
+    /// Runs `step` on `state` at the start, and again `interval` after each end. A shutdown cancels a running step.
+    pub fn periodic<S: Send + 'static>(name: impl Into<String>, interval: Duration, state: S, step: StepFn<S>) -> Self {
+        let (name, step) = (name.into(), Box::new((state, step)));
+        Self { name, step, interval, backoff: None, is_graceful: false, warns: false }
+    }
+
+    /// Waits by this policy after a failed step, instead of the interval.
+    pub fn backoff(self, backoff: Backoff) -> Self {
+        Self { backoff: Some(backoff), ..self }
+    }
+
+    /// Lets a running step end at a shutdown, for effects that should not be repeated.
+    pub fn graceful(self) -> Self {
+        Self { is_graceful: true, ..self }
+    }
+
+    /// Logs a failure as a warning, because a person should look.
+    pub fn warning(self) -> Self {
+        Self { warns: true, ..self }
+    }
+
+    /// Runs until `stopping` is true. Only the first of consecutive failures is logged.
+    pub async fn run(self, mut stopping: watch::Receiver<bool>) {
+        let Self { name, mut step, interval, backoff, is_graceful, warns } = self;
+        let mut failures = 0_u32;
+        while !*stopping.borrow() {
+            let outcome = tokio::select! {
+                outcome = catch_panic(&name, async { step.step().await }) => outcome,
+                _ = stopping.wait_for(|down| *down), if !is_graceful => return,
+            };
+            let retry = backoff.map_or(interval, |backoff| duration(backoff.delay_ms(failures)));
+            let pause = match &outcome {
+                Some(Ok(Pace::Now)) => Duration::ZERO,
+                Some(Ok(Pace::Interval)) => interval,
+                Some(Err(Cause(cause))) => {
+                    if failures == 0 && warns {
+                        tracing::warn!(task = name, cause, "a background task failed: it is tried again");
+                    } else if failures == 0 {
+                        tracing::info!(task = name, cause, "a background task failed: it is tried again");
+                    }
+                    retry
+                }
+                None => retry.max(AFTER_PANIC),
+            };
+            failures = if matches!(outcome, Some(Ok(_))) { 0 } else { failures.saturating_add(1) };
+            if !pause.is_zero() && tokio::time::timeout(pause, stopping.wait_for(|down| *down)).await.is_ok() {
+                return;
+            }
+        }
+    }
+}
+
+/// A negative time is no time.
+pub(super) fn duration(time_ms: i64) -> Duration {
+    Duration::from_millis(time_ms.try_into().unwrap_or(0))
+}
+
+/// `None`: the work panicked. The panic hook has printed its message and place.
+pub(super) async fn catch_panic<T>(name: &str, work: impl Future<Output = T>) -> Option<T> {
+    let outcome = AssertUnwindSafe(work).catch_unwind().await.ok();
+    if outcome.is_none() {
+        tracing::error!(task = name, "background work panicked: it is tried again; please report this bug");
+    }
+    outcome
+}
