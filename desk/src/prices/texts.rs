@@ -69,7 +69,7 @@ pub const CANCEL: &str = "Cancel";
 pub const LOST: &str = "The file is no longer here: choose it again";
 
 texts! {
-    on(day: &str) = "Prices on {day}";
+    on(day: &str) = "In force on {day}";
     from(quantity: i64, price: &str) = "{price} from {quantity}";
     percent(ppm: u32) = "{}.{:04}", ppm / 10_000, ppm % 10_000;
     rate(ppm: u32) = "{}%", f64::from(ppm) / 10_000.0;

@@ -44,7 +44,8 @@ const STEPS: usize = 20;
 const SOON_MS: i64 = 3_000;
 /// Delays after each check that failed because of its order.
 pub(super) const AFTER_REFUSAL: Backoff = Backoff::Schedule(&[5_000, MINUTE_MS, 10 * MINUTE_MS, HOUR_MS, 6 * HOUR_MS]);
-/// Delays after each check that the shop did not answer. They stay short: a busy shop is slow for minutes, and the order's reservation expires meanwhile.
+/// Delays after each check that the shop did not answer. They stay short: a busy shop is slow for minutes, and the
+/// order's reservation expires meanwhile.
 pub(super) const AFTER_SILENCE: Backoff =
     Backoff::Schedule(&[5_000, 10_000, 15_000, 20_000, 25_000, 30_000, 35_000, 40_000, 45_000, 50_000, 55_000, 60_000]);
 /// Pauses between checks of an unpaid order, by its age.

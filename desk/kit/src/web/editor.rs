@@ -23,6 +23,8 @@ use super::{Cell, Column, Hit, Icon, Table, Tone, hidden, notice, row, texts};
 const MAX_LINES: usize = 200;
 /// The picker's search box.
 const FIND: &str = "find";
+/// The picker's buttons, whose value is the key of the new line.
+const ADD: &str = "add";
 
 type Values = BTreeMap<String, String>;
 
@@ -208,6 +210,12 @@ impl Editor {
         self
     }
 
+    /// Begins with a line for this key, unless it is empty. Call it before [`Self::with_lines`].
+    #[must_use]
+    pub fn with_first_line(self, key: &str) -> Self {
+        self.with(&Field::hidden(ADD), key)
+    }
+
     /// Gives the form repeating lines, and carries out its Add or Remove button. `name` is the request's repeated field, so that refusals
     /// find their line. `key` is the hidden field that the picker fills.
     #[must_use]
@@ -223,7 +231,7 @@ impl Editor {
             numbered.remove(&at);
         }
         let mut lines: Vec<Values> = numbered.into_values().collect();
-        let (old, added) = (lines.len(), self.raw("add"));
+        let (old, added) = (lines.len(), self.raw(ADD));
         lines.extend((!added.is_empty()).then(|| Values::from([(key.name.to_owned(), added.to_owned())])));
         if lines.len() > MAX_LINES {
             lines.truncate(MAX_LINES);
@@ -285,12 +293,14 @@ impl Editor {
     /// The search box that adds lines, with the hits for [`Self::search_text`]. Hits that are lines already are left out.
     pub fn picker(&self, label: &str, hits: &[Hit]) -> Markup {
         let new: Vec<&Hit> = hits.iter().filter(|hit| self.lines.iter().all(|line| line.key != hit.key)).collect();
+        // The box is ready for the next search once its last hit is added.
+        let text = if new.is_empty() && !self.raw(ADD).is_empty() { "" } else { self.search_text() };
         html! {
             div.picker {
                 div.joined {
                     span.search {
                         (Icon::SEARCH)
-                        input type="search" name=(FIND) value=(self.search_text()) maxlength="200" aria-label=(label) placeholder=(label)
+                        input type="search" name=(FIND) value=(text) maxlength="200" aria-label=(label) placeholder=(label)
                             autofocus[self.raw("do") == FIND || !self.raw("remove").is_empty()];
                     }
                     button name="do" value=(FIND) { (texts::FIND) }
@@ -299,7 +309,7 @@ impl Editor {
                     ul.rows {
                         @for hit in new {
                             (row(&hit.title, &hit.note, html! {
-                                button name="add" value=(hit.key) { (Icon::PLUS) (texts::ADD) span.unseen { " " (hit.title) } }
+                                button name=(ADD) value=(hit.key) { (Icon::PLUS) (texts::ADD) span.unseen { " " (hit.title) } }
                             }))
                         }
                     }

@@ -22,7 +22,7 @@ pub(super) const STYLE: &str = concat!(include_str!("office.css"), include_str!(
 /// Address of the stylesheet. It changes with the content, so browsers may cache it for good.
 pub(super) static STYLE_PATH: LazyLock<String> = LazyLock::new(|| {
     let hash = digest(&SHA256, STYLE.as_bytes());
-    format!("/style-{:012x}.css", hash.as_ref()[..6].iter().fold(0, |all, byte| all << 8 | u64::from(*byte)))
+    format!("/style-{:012x}.css", hash.as_ref()[..6].iter().fold(0, |all, byte| (all << 8) | u64::from(*byte)))
 });
 
 /// An entry of the navigation.

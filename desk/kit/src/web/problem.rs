@@ -51,7 +51,9 @@ struct RefusalHeading(String);
 pub fn for_people(message: &str) -> String {
     let is_method = |word: &str| word.trim_start_matches('/').starts_with("stockmesh.") && word.contains("Service/");
     let words: Vec<&str> = message.split(' ').map(|word| if is_method(word) { "this" } else { word }).collect();
-    let text = sentence(&abridged(&words.join(" ")));
+    let text = words.join(" ");
+    // People know each other by name alone, and a name keeps its case.
+    let text = text.strip_prefix("user/").map_or_else(|| sentence(&abridged(&text)), |rest| abridged(rest).to_string());
     if text.is_empty() || text.ends_with(['.', '?', '!']) { text } else { text + "." }
 }
 

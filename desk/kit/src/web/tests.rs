@@ -11,11 +11,12 @@ use super::{Cell, Column, Editor, Entries, ExportFormat, Field, Table};
 const CHANNEL: Field = Field::text("channel", "Channel");
 const ITEM: Field = Field::hidden("item");
 const PRICE: Field = Field::money("price", "Price").path("steps");
-const SENT: &str = "request=R-1&channel=web&prices[0].item=A&prices[0].price=1.50&prices[1].item=B&prices[1].price=%3Cx\
+const REQUEST: &str = "019b0768-6a1c-7c3e-9d20-5b1f3c8e0b03";
+const SENT: &str = "channel=web&prices[0].item=A&prices[0].price=1.50&prices[1].item=B&prices[1].price=%3Cx\
                     &prices[10].item=C&prices[10].price=3";
 
 fn submit(button: &str) -> Editor {
-    let form = Form::of(&format!("/?{SENT}&{button}").parse().unwrap());
+    let form = Form::of(&format!("/?request={REQUEST}&{SENT}&{button}").parse().unwrap());
     Editor::submitted(&Locale::default(), &form).with_lines("prices", &ITEM)
 }
 
@@ -91,14 +92,14 @@ fn only_a_request_without_an_answer_keeps_its_id() {
     for (reason, is_kept) in [(Reason::NoAnswer, true), (Reason::RequestIdReused, false)] {
         let editor = submit("do=save");
         editor.refuse(Reject::new(reason, ""));
-        assert_eq!(render(&editor).contains("\"R-1\""), is_kept);
+        assert_eq!(render(&editor).contains(REQUEST), is_kept);
     }
 }
 
 #[test]
 fn people_never_read_the_name_of_a_method() {
     let message = "user/dana has planner; stockmesh.desk.v1.PriceService/ListPrices takes controller";
-    assert_eq!(for_people(message), "User/dana has planner; this takes controller.");
+    assert_eq!(for_people(message), "dana has planner; this takes controller.");
 }
 
 fn table() -> Table<'static, (&'static str, i64)> {

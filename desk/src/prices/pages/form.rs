@@ -58,8 +58,7 @@ pub fn price(locale: &Locale, terms: &Entries, line: &Entries) -> Result<Price, 
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(CHANGE)?;
     let editor = Editor::new(&visitor.locale).with(&CURRENCY, currency(&visitor).await?).with(&INSIDE, "yes");
-    let editor = editor.with(&Field::hidden("add"), visitor.query.get("item"));
-    render(&visitor, &editor.with_lines("prices", &ITEM)).await
+    render(&visitor, &editor.with_first_line(visitor.query.get("item")).with_lines("prices", &ITEM)).await
 }
 
 pub async fn submit(visitor: Visitor, form: Form) -> Reply {

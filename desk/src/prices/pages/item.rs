@@ -52,7 +52,8 @@ pub async fn show(visitor: Visitor) -> Reply {
             (say::people(&person(&event.by), &person(&event.decided_by))) ", " (locale.since(event.time_ms, now_ms()))
             @if !event.reason.is_empty() { ": " (event.reason) }
         };
-        (html! { (shown(before)) " → " b { (shown(after)) } }, note)
+        let channel = after.or(before).map(|price| &price.channel).filter(|channel| !channel.is_empty());
+        (html! { @if let Some(channel) = channel { (channel) ": " } (shown(before)) " → " b { (shown(after)) } }, note)
     };
     let tax_rate = in_force.iter().find_map(|price| price.tax_ppm).map(say::rate).unwrap_or_default();
     let waiting = waiting(&visitor, item).await?;
