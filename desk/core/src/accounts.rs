@@ -2,9 +2,7 @@
 //!
 //! Must not know: the storage of passwords.
 
-use stockmesh_types::{Reason, Reject, RoleGrant};
-
-use crate::backoff::Backoff;
+use stockmesh_types::{Backoff, Reason, Reject, RoleGrant};
 
 /// Minimum password length, in characters: length makes guessing expensive.
 const MIN_PASSWORD: usize = 12;

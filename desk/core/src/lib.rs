@@ -14,7 +14,6 @@ pub mod about;
 pub mod accounts;
 pub mod alerts;
 pub mod api;
-pub mod backoff;
 pub mod cases;
 pub mod customer_portal;
 pub mod customers;

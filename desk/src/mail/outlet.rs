@@ -19,10 +19,9 @@ use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
 use lettre::transport::smtp::client::{AsyncSmtpConnection, Certificate, CertificateStore, TlsParameters};
 use lettre::transport::smtp::commands::{Data, Mail as MailFrom, Rcpt};
 use lettre::transport::smtp::extension::{ClientId, Extension, MailParameter};
-use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_service::access::provider::http::{TrustError, accepted_cas};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{Backoff, Reason, Reject};
 
 use super::settings::{Settings, Tls, mailbox};
 

@@ -13,12 +13,11 @@ use kit::jobs::{Cause, Pace, Task};
 use kit::keys::hex;
 use kit::store::Connection;
 use ring::digest::{SHA256, digest};
-use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_desk_core::partners::files::{Mark, complete, taken_name};
 use stockmesh_formats::x12::{self, Interchange};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::moment;
-use stockmesh_types::Reject;
+use stockmesh_types::{Backoff, Reject};
 use tokio::time::Instant;
 
 use super::booked::Booked;

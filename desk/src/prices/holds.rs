@@ -8,7 +8,6 @@ use std::sync::Arc;
 use kit::Desk;
 use kit::jobs::{Cause, Job, Next, Queue, Task};
 use kit::store::{Connection, StoreError, columns, params};
-use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_desk_core::prices::orders::{HeldOrder, Verdict};
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
@@ -18,6 +17,7 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::Cluster;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{known_reason, retry_delay};
+use stockmesh_types::Backoff;
 
 use super::{Settings, day_of, tables};
 use crate::orders;

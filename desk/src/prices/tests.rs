@@ -2,14 +2,13 @@
 
 use kit::jobs::{Job, Next};
 use kit::store::{Connection, Stop, Store, rebuild, take_entries};
-use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_proto::common::v1::{HoldReason, LinePrice, Order, OrderHold, OrderLine, StockKey};
 use stockmesh_proto::desk::v1 as wire;
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, OrderHeld, OrderHoldLifted, OrderPlaced};
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{BusinessDate, FeedId, NodeId, Principal, Reason};
+use stockmesh_types::{Backoff, BusinessDate, FeedId, NodeId, Principal, Reason};
 use tempfile::TempDir;
 
 use super::change::{decide, take};

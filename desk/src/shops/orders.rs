@@ -10,7 +10,6 @@ use kit::Desk;
 use kit::jobs::{self, Cause, Job, Task};
 use kit::keys::Keys;
 use kit::store::{Connection, StoreError};
-use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_desk_core::shops::{InShop, Next, ShopCancelled, Sold, next};
 use stockmesh_desk_core::story::Words;
 use stockmesh_formats::orders::Person;
@@ -25,7 +24,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{explain, known_reason, retry_delay};
-use stockmesh_types::{Reason, Reject, Terms};
+use stockmesh_types::{Backoff, Reason, Reject, Terms};
 use tonic::Status;
 
 use super::port::{Placed, State, Trouble};

@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 use kit::Desk;
 use kit::jobs::{Cause, Pace, Task};
 use kit::store::Connection;
-use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::status::explain;
+use stockmesh_types::Backoff;
 use tonic::Status;
 
 use super::ShopConnection;

@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 
 use kit::Desk;
 use kit::jobs::{Cause, Pace, Task};
-use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_proto::common::v1::{Grade, StockKey};
 use stockmesh_proto::coordinator::v1::availability_stream_service_client::AvailabilityStreamServiceClient;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
@@ -21,7 +20,7 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::status::{explain, known_reason};
-use stockmesh_types::{ItemId, Reason};
+use stockmesh_types::{Backoff, ItemId, Reason};
 use tonic::Status;
 
 use super::ShopConnection;

@@ -7,7 +7,6 @@ use kit::keys::Keys;
 use kit::store::{Store, take_entries};
 use kit::testing::config_of;
 use serde_json::{Value, json};
-use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_desk_core::customers::check;
 use stockmesh_desk_core::shops::{InShop, News, Next};
 use stockmesh_proto::common::v1::{ChargeKind, LinePrice, Money, Order, PartyRef, PaymentTerms};
@@ -16,7 +15,7 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, OrderPlaced, RefundCommitted};
 use stockmesh_proto::prices::order_total_minor;
 use stockmesh_service::Security;
-use stockmesh_types::{Charge, FeedId};
+use stockmesh_types::{Backoff, Charge, FeedId};
 
 use super::orders::{AFTER_REFUSAL, AFTER_SILENCE, NEVER, next_of, recheck_ms, store_checked};
 use super::poll::onward;

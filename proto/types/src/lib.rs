@@ -10,6 +10,7 @@
 //! Reading order: [`ids`], [`stock_key`], [`gtin`], [`quantity`], [`currency`], [`money`], [`country`], [`split`], [`account`], [`time`], [`chain`], [`principal`], [`person`], [`role`], [`pickup_code`], [`reject`], [`exception`], [`limits`], [`text`].
 
 pub mod account;
+mod backoff;
 pub mod chain;
 pub mod country;
 pub mod currency;
@@ -30,6 +31,7 @@ pub mod text;
 pub mod time;
 
 pub use account::{OrderAccount, SoldLine, Terms};
+pub use backoff::Backoff;
 pub use chain::{ChainHash, FeedId, chain_hash};
 pub use country::{Country, country_code, jurisdiction, levied_by};
 pub use currency::Currency;

@@ -1,8 +1,9 @@
 //! The state of a payment and of its commands to the payment provider. Only the provider's answers change the amounts. The amounts stay consistent
 //! whatever the provider answers.
 
+use stockmesh_types::Backoff;
+
 use super::disputes::Disputes;
-use crate::backoff::Backoff;
 
 /// Kind of a payment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

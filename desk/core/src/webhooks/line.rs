@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::backoff::Backoff;
+use stockmesh_types::Backoff;
 
 /// Maximum lanes. While all are occupied, no further event is read from the log.
 const LANES: usize = 64;

@@ -7,7 +7,7 @@ use std::cell::Cell;
 use std::marker::PhantomData;
 
 use serde::Serialize;
-use stockmesh_desk_core::backoff::Backoff;
+use stockmesh_types::Backoff;
 
 use super::Cause;
 use crate::store::{Connection, StoreError, columns, from_row, params, to_json};

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use stockmesh_desk_core::backoff::Backoff;
+use stockmesh_types::Backoff;
 use tokio::sync::watch;
 
 use super::Cause;

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use serde::de::DeserializeOwned;
-use stockmesh_desk_core::backoff::Backoff;
 use stockmesh_service::clock::now_ms;
+use stockmesh_types::Backoff;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
