@@ -44,7 +44,7 @@ for service in "${services[@]}"; do
         > "$root/usr/lib/systemd/system/stockmesh-$service.service"
 done
 install -D -m 644 -t "$root/usr/share/doc/stockmesh" ../CHANGELOG.md
-cp -r ../docs/. "$root/usr/share/doc/stockmesh"
+cp -r ../docs "$root/usr/share/doc/stockmesh"
 install -D -m 644 ../LICENSE "$root/usr/share/doc/stockmesh/copyright"
 install -D -m 644 -t "$root/usr/share/doc/stockmesh/monitoring" monitoring/*
 install -D -m 644 -t "$root/usr/share/doc/stockmesh/move-in" move-in/*
