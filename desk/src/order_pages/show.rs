@@ -53,12 +53,12 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
                 @if let Some(subject) = &subject { (money::cards(subject, story, view.money.as_ref())) }
                 (returns(locale, &view))
                 (exchanges::list(&story.order_id, &view.exchanges, locale))
-                (card(say::HISTORY, history(events)))
             }
             div.stack {
                 @if !actions.0.is_empty() { (card(ACTIONS, actions)) }
                 @else if is_fresh { (card(ACTIONS, html! { div.body { p.quiet { (say::NO_ACTIONS) } } })) }
                 (customer(&view))
+                (card(say::HISTORY, history(events)))
             }
         }
     };

@@ -16,9 +16,12 @@ pub const MARKDOWN: &str = "A price below the regular one counts against your li
 kit::texts! {
     title(order: &str) = "{ORDER} {order}";
     back(order: &str) = "Back to order {order}";
-    units(number: i64) = "{}", count(number, "unit", "units");
 }
 
 pub fn refund_of(order: &str) -> String {
     format!("Refund of order {order}")
+}
+
+pub fn units(number: i64) -> String {
+    count(number, "unit", "units")
 }

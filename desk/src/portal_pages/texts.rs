@@ -47,7 +47,6 @@ kit::texts! {
     expected(day: &str) = "Expected {day}";
     at(site: &str) = "At {site}";
     up_to(units: i64) = "Up to {units}";
-    items(units: i64) = "{}", count(units, "item", "items");
     send_to(address: &str) = "Send the parcel to {address}.";
     until(day: &str) = "It should be here by {day}.";
 }
@@ -66,4 +65,8 @@ pub fn parcel(state: &str, is_pickup: bool) -> (Tone, &'static str) {
 /// A return reason, with the fee deducted from the price.
 pub fn reason(text: &str, fee_ppm: u32) -> String {
     if fee_ppm == 0 { text.to_owned() } else { format!("{text} ({} % of the price is kept)", fee_ppm / 10_000) }
+}
+
+pub fn items(units: i64) -> String {
+    count(units, "item", "items")
 }

@@ -12,7 +12,7 @@ use stockmesh_types::Terms;
 use crate::orders::texts::units;
 
 pub const ORDERS: &str = "Orders";
-pub const FILTER: &str = "Order, customer or tracking";
+pub const FILTER: &str = "Find orders";
 pub const LATEST_FIRST: &str = "Latest orders first";
 pub const NO_ORDERS: &str = "No orders yet.";
 pub const HOW_TO_FIND: &str = "Names are found by whole words, phone numbers by their last eight digits, orders and tracking numbers as they are.";
