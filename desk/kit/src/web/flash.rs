@@ -4,7 +4,6 @@
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 
-use axum::http::Uri;
 use axum::response::Response;
 use maud::{Markup, html};
 use stockmesh_service::request::new_request_id;
@@ -18,7 +17,7 @@ use super::{Tone, hidden, notice, texts};
 /// Maximum flashes remembered; the oldest is dropped first.
 const MOST: usize = 2_000;
 /// Query parameter that holds the request's id.
-pub const FLASH: &str = "said";
+const FLASH: &str = "said";
 
 /// An undo form: its target, and its hidden fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -100,19 +99,13 @@ pub struct Flashes(Mutex<VecDeque<(String, String, Flash)>>);
 
 impl Flashes {
     /// Remembers a flash for the person who asked.
-    pub fn keep(&self, request: &str, visitor: &Visitor, flash: Flash) {
+    fn keep(&self, request: &str, visitor: &Visitor, flash: Flash) {
         let mut flashes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         flashes.retain(|(known, ..)| known != request);
         if flashes.len() >= MOST {
             flashes.pop_front();
         }
         flashes.push_back((request.to_owned(), visitor.name().to_owned(), flash));
-    }
-
-    /// The banner that a URL asks for, if the flash belongs to this person.
-    #[must_use]
-    pub fn strip(&self, _uri: &Uri, visitor: &Visitor) -> Markup {
-        self.notice(visitor)
     }
 
     /// The notice that the visitor's address asks for, if the flash belongs to this person.

@@ -9,12 +9,11 @@ use axum::response::{IntoResponse, Response};
 use maud::{DOCTYPE, Markup, PreEscaped, Render, html};
 use ring::digest::{SHA256, digest};
 use stockmesh_service::access::judge;
-use stockmesh_service::output::Table;
 pub use stockmesh_service::text::sentence;
 
 use super::request::Visitor;
 use super::search::{SEARCH_PATH, searches};
-use super::{Icon, download, texts};
+use super::{Icon, texts};
 use crate::Capabilities;
 
 pub(super) const STYLE: &str = concat!(include_str!("office.css"), include_str!("additions.css"));
@@ -181,18 +180,6 @@ fn document(place: &str, title: &str, class: Option<&str>, body: &Markup) -> Res
         }
     };
     ([("content-type", "text/html; charset=utf-8")], text).into_response()
-}
-
-/// A page in the shell that has its own heading.
-#[must_use]
-pub fn page(visitor: &Visitor, title: &str, _current: &str, _query: &str, main: Markup) -> Response {
-    visitor.shell(title, &main)
-}
-
-/// Exports a table for spreadsheets. Text that looks like a formula stays text.
-#[must_use]
-pub fn export(name: &str, table: &Table) -> Response {
-    download(name, format!("\u{feff}{}", table.csv()))
 }
 
 /// A page for a visitor who is not signed in.
