@@ -29,6 +29,6 @@ impl Capability for Figures {
     }
 
     fn destinations(&self) -> &'static [Destination] {
-        &[Destination { path: "/sites", title: "Sites", icon: Icon::SITES, group: "Finance", method: SHOW, rank: 30 }]
+        &[Destination { path: "/sites", title: "Sites", icon: Icon::SITES, group: "Reports", method: SHOW, rank: 30 }]
     }
 }
