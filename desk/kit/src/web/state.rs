@@ -4,16 +4,12 @@ use std::sync::Arc;
 
 use axum::extract::FromRef;
 
-use super::locale::Locale;
 use super::stale_cache::StaleCache;
 use crate::Desk;
 
 /// State of such pages, with content `T`. Cheap to clone.
 pub struct Pages<T> {
-    /// The desk's shared resources.
-    pub desk: Arc<Desk>,
-    /// Form of numbers, money and times.
-    pub locale: Locale,
+    desk: Arc<Desk>,
     /// Last content.
     pub cache: Arc<StaleCache<T>>,
 }
@@ -22,13 +18,13 @@ impl<T> Pages<T> {
     /// Creates the state, without content.
     #[must_use]
     pub fn new(desk: &Arc<Desk>) -> Self {
-        Self { desk: Arc::clone(desk), locale: Locale::new(&desk.config), cache: Arc::default() }
+        Self { desk: Arc::clone(desk), cache: Arc::default() }
     }
 }
 
 impl<T> Clone for Pages<T> {
     fn clone(&self) -> Self {
-        Self { desk: Arc::clone(&self.desk), locale: self.locale.clone(), cache: Arc::clone(&self.cache) }
+        Self { desk: Arc::clone(&self.desk), cache: Arc::clone(&self.cache) }
     }
 }
 
