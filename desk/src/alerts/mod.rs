@@ -43,7 +43,7 @@ impl Capability for Alerts {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        routes.add_service(AlertServiceServer::new(grpc::Handlers(Arc::clone(desk))));
+        routes.add_service(AlertServiceServer::new(grpc::Handlers(desk.into())));
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {

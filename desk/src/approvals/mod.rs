@@ -6,16 +6,13 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use kit::approvals::{Listing, Query, list, position};
-use kit::web::service_client::ServiceClient;
+use kit::grpc::{Context, Reply, cut_page, paging, refused, reply};
 use kit::{Capability, Desk};
 use stockmesh_office_proto::v1::approval_service_server::{ApprovalService, ApprovalServiceServer};
 use stockmesh_office_proto::v1::{Approval, ApprovalState, ListApprovalsRequest, ListApprovalsResponse};
-use stockmesh_service::page::{decode_token, encode_token, page_size};
-use stockmesh_service::principal::Credentials;
-use stockmesh_service::status::to_status;
 use stockmesh_types::{Reason, Reject};
+use tonic::Request;
 use tonic::service::RoutesBuilder;
-use tonic::{Request, Response, Status};
 
 /// Kind of the page tokens.
 const PAGES: &str = "approvals";
@@ -28,7 +25,7 @@ impl Capability for Approvals {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        routes.add_service(ApprovalServiceServer::new(Handlers(Arc::clone(desk))));
+        routes.add_service(ApprovalServiceServer::new(Handlers(desk.into())));
     }
 }
 
@@ -46,36 +43,23 @@ impl FromStr for Last {
     }
 }
 
-fn token_after(last: &Approval) -> String {
+fn key(last: &Approval) -> String {
     let (time_ms, subject, kind, node) = position(last);
-    encode_token(PAGES, format!("{time_ms} {kind} {node} {subject}"))
+    format!("{time_ms} {kind} {node} {subject}")
 }
 
-struct Handlers(Arc<Desk>);
-
-impl Handlers {
-    async fn page(&self, request: Request<ListApprovalsRequest>) -> Result<ListApprovalsResponse, Reject> {
-        let credentials = Credentials::of(&request, &self.0.security)?;
-        let client = ServiceClient::of(&self.0, Credentials::clone(&credentials));
-        let ListApprovalsRequest { kind, state, page_size: size, page_token } = request.into_inner();
-        let state = ApprovalState::try_from(state)
-            .map_err(|_| Reject::new(Reason::InvalidValue, format!("{state} is not a state")).field("state"))?;
-        let (size, after) = (page_size(size)?, decode_token::<Last>(PAGES, &page_token)?.map(|last| last.0));
-        // One more than a page tells whether another one follows.
-        let Listing { mut approvals, missing_kinds } =
-            list(&client, &Query { kind, state, after, size: size + 1 }).await?;
-        let has_more = approvals.len() > size;
-        approvals.truncate(size);
-        let next_page_token = approvals.last().filter(|_| has_more).map(token_after).unwrap_or_default();
-        Ok(ListApprovalsResponse { approvals, next_page_token, missing_kinds })
-    }
-}
+struct Handlers(Context);
 
 impl ApprovalService for Handlers {
-    async fn list_approvals(
-        &self,
-        request: Request<ListApprovalsRequest>,
-    ) -> Result<Response<ListApprovalsResponse>, Status> {
-        self.page(request).await.map(Response::new).map_err(|reject| to_status(&reject))
+    async fn list_approvals(&self, request: Request<ListApprovalsRequest>) -> Reply<ListApprovalsResponse> {
+        let client = self.0.client(&request)?;
+        let ListApprovalsRequest { kind, state, page_size: size, page_token } = request.into_inner();
+        let unknown = |_| refused(Reject::new(Reason::InvalidValue, format!("{state} is not a state")).field("state"));
+        let state = ApprovalState::try_from(state).map_err(unknown)?;
+        let (size, after) = paging::<Last>(PAGES, size, &page_token)?;
+        let query = Query { kind, state, after: after.map(|last| last.0), size: size + 1 };
+        let Listing { mut approvals, missing_kinds } = list(&client, &query).await.map_err(refused)?;
+        let next_page_token = cut_page(PAGES, &mut approvals, size, key);
+        reply(ListApprovalsResponse { approvals, next_page_token, missing_kinds })
     }
 }

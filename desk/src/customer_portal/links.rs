@@ -31,9 +31,6 @@ fn known(connection: &Connection, order_id: &str) -> Result<Option<(u64, i64)>, 
 }
 
 /// Keeps an order's link valid for some days from now. An expired link is replaced.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn open_link(
     connection: &Connection,
     keys: &Keys,
@@ -50,9 +47,6 @@ pub fn open_link(
 }
 
 /// Revokes an order's link and opens a new link. Returns the new link's number.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn replace_link(
     connection: &Connection,
     keys: &Keys,

@@ -21,9 +21,6 @@ pub use returns::{number as return_number, of_order as returns_of};
 pub struct CustomerPortal;
 
 /// URL of an order's page; `None`: the order has no valid link, or no URL for customer pages is configured.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn link(connection: &Connection, desk: &Desk, order_id: &str) -> Result<Option<String>, StoreError> {
     let Some(url) = Mail::of(desk).and_then(|mail| mail.settings.url.as_deref()) else { return Ok(None) };
     let token = links::token_of(connection, &desk.keys, order_id, now_ms())?;

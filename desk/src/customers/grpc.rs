@@ -1,10 +1,10 @@
 //! gRPC methods for customers.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use kit::Desk;
+use kit::grpc::{Context, Reply, refused, reply};
 use kit::store::{Connection, Stop, audit, lists};
 use stockmesh_desk_core::customers::check;
 use stockmesh_proto::convert::required;
@@ -16,9 +16,8 @@ use stockmesh_proto::desk::v1::{
 };
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
-use stockmesh_service::status::to_status;
-use stockmesh_types::{OrderId, Principal, Reason, Reject};
-use tonic::{Request, Response, Status};
+use stockmesh_types::{OrderId, Reason, Reject};
+use tonic::{Request, Status};
 
 use super::addresses::{self, Undelivered};
 use super::{changes, erased, order, tables};
@@ -29,12 +28,7 @@ const COPYING: Duration = Duration::from_millis(2_500);
 /// Most open orders that the refusal of an erasure names.
 const NAMED_ORDERS: usize = 10;
 
-/// The service.
-pub struct Handlers(pub Arc<Desk>);
-
-fn refused(reject: Reject) -> Status {
-    to_status(&reject)
-}
+pub struct Handlers(pub Context);
 
 fn unknown(reference: &str, field: &str) -> Reject {
     Reject::new(Reason::UnknownCustomer, format!("no customer {reference:?} is known here")).field(field)
@@ -49,40 +43,24 @@ fn has_open_orders(open: &BTreeSet<String>) -> Reject {
 }
 
 impl Handlers {
-    fn credentials<T>(&self, request: &Request<T>) -> Result<Arc<Credentials>, Status> {
-        Credentials::of(request, &self.0.security).map_err(refused)
-    }
-
-    fn by<T>(&self, request: &Request<T>) -> Result<Principal, Status> {
-        Ok(self.credentials(request)?.caller.principal().clone())
-    }
-
     /// Orders that were recorded for a customer, and that the coordinator does not have.
     async fn never_placed(&self, credentials: &Credentials, customer: &str) -> Result<BTreeSet<String>, Status> {
-        let (desk, customer) = (Arc::clone(&self.0), customer.to_owned());
-        let read = move |connection: &Connection| {
+        let customer = customer.to_owned();
+        let read = self.0.read(move |connection, desk| {
             let reference = tables::resolve(connection, &customer)?;
             let mut orders = Vec::new();
             for order_id in addresses::undelivered(connection, &desk.keys, &reference)?.unconfirmed {
                 orders.extend(tables::noted(connection, &order_id)?.map(|(named, ..)| (order_id, named)));
             }
             Ok(orders)
-        };
+        });
         let mut never_placed = BTreeSet::new();
-        for (order_id, named) in self.0.readers.read(read).await.map_err(refused)? {
+        for (order_id, named) in read.await? {
             if order::is_unknown(&self.0, credentials, &order_id, &named).await {
                 never_placed.insert(order_id);
             }
         }
         Ok(never_placed)
-    }
-
-    async fn write<T: Send + 'static>(
-        &self,
-        work: impl FnOnce(&Connection, &Desk) -> Result<T, Stop> + Send + 'static,
-    ) -> Result<T, Status> {
-        let desk = Arc::clone(&self.0);
-        self.0.writer.run(move |connection| work(connection, &desk)).await.map_err(refused)
     }
 }
 
@@ -95,44 +73,34 @@ impl CustomerService for Handlers {
     async fn place_order_for_customer(
         &self,
         request: Request<PlaceOrderForCustomerRequest>,
-    ) -> Result<Response<PlaceOrderForCustomerResponse>, Status> {
-        let credentials = self.credentials(&request)?;
-        order::place(&self.0, &credentials, request.into_inner()).await.map(Response::new)
+    ) -> Reply<PlaceOrderForCustomerResponse> {
+        let credentials = self.0.credentials(&request)?;
+        reply(order::place(&self.0, &credentials, request.into_inner()).await?)
     }
 
-    async fn get_customer(
-        &self,
-        request: Request<GetCustomerRequest>,
-    ) -> Result<Response<GetCustomerResponse>, Status> {
-        let (id, desk) = (request.into_inner().customer_id, Arc::clone(&self.0));
-        let read = move |connection: &Connection| shown(connection, &desk, &id, "customer_id");
-        let customer = self.0.readers.read(read).await.map_err(refused)?;
-        Ok(Response::new(GetCustomerResponse { customer: Some(customer) }))
+    async fn get_customer(&self, request: Request<GetCustomerRequest>) -> Reply<GetCustomerResponse> {
+        let id = request.into_inner().customer_id;
+        let customer = self.0.read(move |connection, desk| shown(connection, desk, &id, "customer_id")).await?;
+        reply(GetCustomerResponse { customer: Some(customer) })
     }
 
-    async fn find_customers(
-        &self,
-        request: Request<FindCustomersRequest>,
-    ) -> Result<Response<FindCustomersResponse>, Status> {
-        let (query, desk) = (request.into_inner().query, Arc::clone(&self.0));
-        let read = move |connection: &Connection| {
+    async fn find_customers(&self, request: Request<FindCustomersRequest>) -> Reply<FindCustomersResponse> {
+        let query = request.into_inner().query;
+        let read = self.0.read(move |connection, desk| {
             let found = tables::find(connection, &desk.keys, &query)?;
-            found.iter().map(|reference| shown(connection, &desk, reference, "query")).collect()
-        };
-        let customers = self.0.readers.read(read).await.map_err(refused)?;
-        Ok(Response::new(FindCustomersResponse { customers }))
+            found.iter().map(|reference| shown(connection, desk, reference, "query")).collect()
+        });
+        let customers = read.await?;
+        reply(FindCustomersResponse { customers })
     }
 
-    async fn set_customer(
-        &self,
-        request: Request<SetCustomerRequest>,
-    ) -> Result<Response<SetCustomerResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn set_customer(&self, request: Request<SetCustomerRequest>) -> Reply<SetCustomerResponse> {
+        let by = self.0.by(&request)?;
         let SetCustomerRequest { customer_id, details, expected_version } = request.into_inner();
         let id = OrderId::new(&customer_id).map_err(|reject| refused(reject.field("customer_id")))?.to_string();
         let details = required(&details, "details").map_err(refused)?.clone();
         check(&details).map_err(|reject| refused(reject.within("details")))?;
-        let work = move |connection: &Connection, desk: &Desk| {
+        let work = self.0.write(move |connection, desk| {
             let reference = tables::resolve(connection, &id)?;
             tables::check_version(connection, &desk.keys, &reference, expected_version)?;
             addresses::before_edit(connection, &desk.keys, &reference, &details)?;
@@ -140,17 +108,14 @@ impl CustomerService for Handlers {
             changes::changed(connection, &reference)?;
             audit::record(connection, &by, "customer.changed", &reference)?;
             shown(connection, desk, &reference, "customer_id")
-        };
-        Ok(Response::new(SetCustomerResponse { customer: Some(self.write(work).await?) }))
+        });
+        reply(SetCustomerResponse { customer: Some(work.await?) })
     }
 
-    async fn merge_customers(
-        &self,
-        request: Request<MergeCustomersRequest>,
-    ) -> Result<Response<MergeCustomersResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn merge_customers(&self, request: Request<MergeCustomersRequest>) -> Reply<MergeCustomersResponse> {
+        let by = self.0.by(&request)?;
         let MergeCustomersRequest { customer_id, merged_id } = request.into_inner();
-        let work = move |connection: &Connection, desk: &Desk| {
+        let work = self.0.write(move |connection, desk| {
             let into = shown(connection, desk, &customer_id, "customer_id")?.customer_id;
             let merged = shown(connection, desk, &merged_id, "merged_id")?.customer_id;
             // One customer already: a repeat changes nothing.
@@ -161,20 +126,17 @@ impl CustomerService for Handlers {
                 audit::record(connection, &by, "customer.merged", &format!("{merged} into {into}"))?;
             }
             shown(connection, desk, &into, "customer_id")
-        };
-        Ok(Response::new(MergeCustomersResponse { customer: Some(self.write(work).await?) }))
+        });
+        reply(MergeCustomersResponse { customer: Some(work.await?) })
     }
 
-    async fn erase_customer(
-        &self,
-        request: Request<EraseCustomerRequest>,
-    ) -> Result<Response<EraseCustomerResponse>, Status> {
-        let credentials = self.credentials(&request)?;
+    async fn erase_customer(&self, request: Request<EraseCustomerRequest>) -> Reply<EraseCustomerResponse> {
+        let credentials = self.0.credentials(&request)?;
         let by = credentials.caller.principal().clone();
         let id = OrderId::new(&request.into_inner().customer_id);
         let id = id.map_err(|reject| refused(reject.field("customer_id")))?.to_string();
         let never_placed = self.never_placed(&credentials, &id).await?;
-        let work = move |connection: &Connection, desk: &Desk| {
+        let work = self.0.write(move |connection, desk| {
             let reference = tables::resolve(connection, &id)?;
             let Undelivered { mut open, unconfirmed } = addresses::undelivered(connection, &desk.keys, &reference)?;
             open.extend(unconfirmed.difference(&never_placed).cloned());
@@ -194,9 +156,9 @@ impl CustomerService for Handlers {
                 }
             }
             Ok(gone)
-        };
-        let erased = self.write(work).await?;
+        });
+        let erased = work.await?;
         let unconfirmed = !self.0.changes.reached(COPYING).await;
-        Ok(Response::new(EraseCustomerResponse { erased, unconfirmed }))
+        reply(EraseCustomerResponse { erased, unconfirmed })
     }
 }

@@ -93,7 +93,7 @@ impl Capability for Customers {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        let service = CustomerServiceServer::new(grpc::Handlers(Arc::clone(desk)));
+        let service = CustomerServiceServer::new(grpc::Handlers(desk.into()));
         routes.add_service(service.max_decoding_message_size(MAX_MESSAGE_BYTES));
     }
 

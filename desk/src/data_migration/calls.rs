@@ -35,9 +35,6 @@ impl Calls<'_> {
     }
 
     /// Like `ask`, but returns `None` for something that does not exist.
-    ///
-    /// # Errors
-    /// See [`Self::ask`].
     pub async fn find<A: Message + Default>(
         &self,
         method: &str,
@@ -52,9 +49,6 @@ impl Calls<'_> {
     }
 
     /// All nodes of the network.
-    ///
-    /// # Errors
-    /// See [`Self::ask`].
     pub async fn nodes(&self) -> Result<Vec<Node>, Reject> {
         let (mut nodes, mut page_token) = (Vec::new(), String::new());
         loop {

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use futures::future::join_all;
 use kit::Desk;
+use kit::grpc::{Context, Reply, refused, reply};
 use kit::store::Connection;
 use stockmesh_proto::desk::v1::move_in_service_server::MoveInService;
 use stockmesh_proto::desk::v1::{
@@ -18,9 +19,9 @@ use stockmesh_proto::finance::v1::{
 use stockmesh_service::access::judge;
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::request::new_request_id;
-use stockmesh_service::status::{retry_delay, to_status};
+use stockmesh_service::status::retry_delay;
 use stockmesh_types::{Reason, Reject};
-use tonic::{Request, Response, Status};
+use tonic::Request;
 
 use super::calls::Calls;
 use super::carry_out::{Done, carry_out};
@@ -64,14 +65,10 @@ const CALLED: [&str; 11] = [
 
 /// The service.
 pub struct Handlers {
-    desk: Arc<Desk>,
+    desk: Context,
     /// Created on first use, because they include the desk's own methods.
     services: OnceLock<Services>,
     other_imports: OtherImports,
-}
-
-fn refused(reject: Reject) -> Status {
-    to_status(&reject)
 }
 
 fn bounded(count: usize, most: usize, field: &str) -> Result<(), Reject> {
@@ -106,11 +103,7 @@ fn check_documents(documents: &[MoveDocument]) -> Result<(), Reject> {
 
 impl Handlers {
     pub fn new(desk: &Arc<Desk>) -> Self {
-        Self { desk: Arc::clone(desk), services: OnceLock::new(), other_imports: OtherImports::default() }
-    }
-
-    fn credentials<T>(&self, request: &Request<T>) -> Result<Arc<Credentials>, Status> {
-        Credentials::of(request, &self.desk.security).map_err(refused)
+        Self { desk: desk.into(), services: OnceLock::new(), other_imports: OtherImports::default() }
     }
 
     fn calls<'a>(&'a self, credentials: &'a Credentials) -> Calls<'a> {
@@ -181,8 +174,8 @@ impl Handlers {
 }
 
 impl MoveInService for Handlers {
-    async fn get_move_in(&self, request: Request<GetMoveInRequest>) -> Result<Response<GetMoveInResponse>, Status> {
-        let credentials = self.credentials(&request)?;
+    async fn get_move_in(&self, request: Request<GetMoveInRequest>) -> Reply<GetMoveInResponse> {
+        let credentials = self.desk.credentials(&request)?;
         let calls = self.calls(&credentials);
         let move_id = request.into_inner().move_id;
         check_name(&move_id).map_err(refused)?;
@@ -195,32 +188,29 @@ impl MoveInService for Handlers {
         // People who may not see the books move in what they may.
         found.accounts = chart.map(|chart: ListChartResponse| chart.accounts).unwrap_or_default();
         found.balances = balances.map(|balances: GetTrialBalanceResponse| balances.balances).unwrap_or_default();
-        let read = move |connection: &Connection| {
+        let read = self.desk.read(move |connection, _| {
             Ok((tables::outcomes(connection, &move_id, SHOWN.0)?, tables::booked(connection, &move_id)?))
-        };
-        (found.open, found.booked_rows) = self.desk.readers.read(read).await.map_err(refused)?;
-        Ok(Response::new(GetMoveInResponse { refused_methods, ..found }))
+        });
+        (found.open, found.booked_rows) = read.await?;
+        reply(GetMoveInResponse { refused_methods, ..found })
     }
 
-    async fn find_move_rows(
-        &self,
-        request: Request<FindMoveRowsRequest>,
-    ) -> Result<Response<FindMoveRowsResponse>, Status> {
-        let (FindMoveRowsRequest { move_id, rows }, desk) = (request.into_inner(), Arc::clone(&self.desk));
+    async fn find_move_rows(&self, request: Request<FindMoveRowsRequest>) -> Reply<FindMoveRowsResponse> {
+        let FindMoveRowsRequest { move_id, rows } = request.into_inner();
         bounded(rows.len(), MOST_ROWS.0, "rows").map_err(refused)?;
-        let read = move |connection: &Connection| {
+        let read = self.desk.read(move |connection, desk| {
             let state = |row| tables::row_state(connection, &desk.keys, &move_id, row).map(i32::from);
             Ok(rows.iter().map(state).collect::<Result<Vec<i32>, _>>()?)
-        };
-        let states = self.desk.readers.read(read).await.map_err(refused)?;
-        Ok(Response::new(FindMoveRowsResponse { states }))
+        });
+        let states = read.await?;
+        reply(FindMoveRowsResponse { states })
     }
 
     async fn check_move_documents(
         &self,
         request: Request<CheckMoveDocumentsRequest>,
-    ) -> Result<Response<CheckMoveDocumentsResponse>, Status> {
-        let credentials = self.credentials(&request)?;
+    ) -> Reply<CheckMoveDocumentsResponse> {
+        let credentials = self.desk.credentials(&request)?;
         let calls = self.calls(&credentials);
         let documents = request.into_inner().documents;
         check_documents(&documents).map_err(refused)?;
@@ -235,14 +225,14 @@ impl MoveInService for Handlers {
                 break;
             }
         }
-        Ok(Response::new(CheckMoveDocumentsResponse { outcomes, checked }))
+        reply(CheckMoveDocumentsResponse { outcomes, checked })
     }
 
     async fn book_move_documents(
         &self,
         request: Request<BookMoveDocumentsRequest>,
-    ) -> Result<Response<BookMoveDocumentsResponse>, Status> {
-        let credentials = self.credentials(&request)?;
+    ) -> Reply<BookMoveDocumentsResponse> {
+        let credentials = self.desk.credentials(&request)?;
         let calls = self.calls(&credentials);
         let BookMoveDocumentsRequest { move_id, documents } = request.into_inner();
         check_name(&move_id).and_then(|()| check_documents(&documents)).map_err(refused)?;
@@ -266,16 +256,16 @@ impl MoveInService for Handlers {
                 break;
             }
         }
-        let read = move |connection: &Connection| Ok(tables::count(connection, &move_id, MoveState::Begun)?);
-        let begun = self.desk.readers.read(read).await.map_err(refused)?;
-        Ok(Response::new(BookMoveDocumentsResponse { outcomes, begun }))
+        let read = self.desk.read(move |connection, _| Ok(tables::count(connection, &move_id, MoveState::Begun)?));
+        let begun = read.await?;
+        reply(BookMoveDocumentsResponse { outcomes, begun })
     }
 
     async fn approve_move_documents(
         &self,
         request: Request<ApproveMoveDocumentsRequest>,
-    ) -> Result<Response<ApproveMoveDocumentsResponse>, Status> {
-        let credentials = self.credentials(&request)?;
+    ) -> Reply<ApproveMoveDocumentsResponse> {
+        let credentials = self.desk.credentials(&request)?;
         let calls = self.calls(&credentials);
         let move_id = request.into_inner().move_id;
         check_name(&move_id).map_err(refused)?;
@@ -300,6 +290,6 @@ impl MoveInService for Handlers {
         let more = count == MOST_DOCUMENTS || outcomes.len() < count;
         // Where nobody may approve any, a repeat would find the same.
         let more = more && outcomes.iter().any(|outcome| outcome.state() != MoveState::Waiting);
-        Ok(Response::new(ApproveMoveDocumentsResponse { outcomes, more }))
+        reply(ApproveMoveDocumentsResponse { outcomes, more })
     }
 }

@@ -57,7 +57,7 @@ impl Capability for Decisions {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        routes.add_service(DecisionServiceServer::new(grpc::Handlers(Arc::clone(desk))));
+        routes.add_service(DecisionServiceServer::new(grpc::Handlers(desk.into())));
     }
 
     fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
@@ -154,9 +154,6 @@ pub async fn decide(desk: &Desk, credentials: &Credentials, request: DecideReque
 }
 
 /// Lists, by node, the matters waiting at nodes where the caller has a role. Pages call this as well.
-///
-/// # Errors
-/// `SHUTTING_DOWN`.
 pub async fn matters(desk: &Desk, site: &Site) -> Result<Vec<MattersOfNode>, Reject> {
     let mut all = desk.readers.read(|connection| Ok(tables::all_matters(connection)?)).await?;
     all.retain(|of| !of.matters.is_empty() && counts_at(site, &of.node));

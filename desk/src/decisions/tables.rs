@@ -51,9 +51,6 @@ pub fn add(connection: &Connection, decision: &Decision, until_ms: i64) -> Resul
 }
 
 /// A decision in its current state.
-///
-/// # Errors
-/// The file can't be read.
 pub fn decision(connection: &Connection, decision_id: &str, now_ms: i64) -> Result<Option<Decision>, StoreError> {
     let sql = "SELECT * FROM site_decision WHERE decision_id = ?1";
     connection.optional_with(sql, params![decision_id], |row| Ok(shown(row, now_ms)?.decision))
@@ -98,9 +95,6 @@ pub fn matters(connection: &Connection, node: &str) -> Result<Option<MattersOfNo
 }
 
 /// Matters that wait at all nodes.
-///
-/// # Errors
-/// The file can't be read.
 pub fn all_matters(connection: &Connection) -> Result<Vec<MattersOfNode>, StoreError> {
     connection.all_with("SELECT details FROM site_matters ORDER BY node", params![], |row| row.message("details"))
 }

@@ -62,7 +62,7 @@ impl Capability for Exchanges {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        let service = ExchangeServiceServer::new(grpc::Handlers(Arc::clone(desk)));
+        let service = ExchangeServiceServer::new(grpc::Handlers(desk.into()));
         routes.add_service(service.max_decoding_message_size(MAX_MESSAGE_BYTES));
     }
 

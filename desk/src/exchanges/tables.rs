@@ -155,9 +155,6 @@ pub fn of_request(connection: &Connection, request: &str) -> Result<Option<Excha
 }
 
 /// Exchanges that have this order as their old or new order, the earliest first.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn of_order(connection: &Connection, order_id: &str) -> Result<Vec<api::Exchange>, StoreError> {
     let sql = "SELECT * FROM exchange WHERE order_id = ?1 OR new_order = ?1 ORDER BY created_ms, new_order";
     connection.all_with(sql, params![order_id], |row| row.read().map(|exchange: ExchangeRow| exchange.view()))

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures::future::join_all;
+use kit::grpc::{Context, Reply, refused, reply};
 use kit::store::Connection;
 use kit::{Capability, Desk};
 use stockmesh_proto::common::v1::Order;
@@ -21,10 +22,10 @@ use stockmesh_proto::desk::v1::order_file_service_server::{OrderFileService, Ord
 use stockmesh_proto::desk::v1::{CheckOrdersRequest, CheckOrdersResponse};
 use stockmesh_service::MAX_MESSAGE_BYTES;
 use stockmesh_service::principal::Credentials;
-use stockmesh_service::status::{known_reason, to_status};
+use stockmesh_service::status::known_reason;
 use stockmesh_types::{Reason, Reject};
 use tonic::service::RoutesBuilder;
-use tonic::{Request, Response, Status};
+use tonic::{Request, Status};
 
 use crate::customers;
 
@@ -41,13 +42,12 @@ impl Capability for Files {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        let service = OrderFileServiceServer::new(Handler(Arc::clone(desk)));
+        let service = OrderFileServiceServer::new(Handler(desk.into()));
         routes.add_service(service.max_decoding_message_size(MAX_MESSAGE_BYTES));
     }
 }
 
-/// The service.
-struct Handler(Arc<Desk>);
+struct Handler(Context);
 
 /// Turns a lookup's result into yes or no. A refusal with one of these reasons means no.
 fn is_there<T>(answer: Result<T, Status>, no: [Reason; 2]) -> Result<bool, Status> {
@@ -62,7 +62,7 @@ impl Handler {
     async fn has_order(&self, credentials: &Credentials, order_id: &str) -> Result<bool, Status> {
         let ask = |channel| {
             let request = self.0.asked_by(credentials, GetOrderRequest { order_id: order_id.to_owned() });
-            async move { OrderServiceClient::new(channel).get_order(request.map_err(|reject| to_status(&reject))?).await }
+            async move { OrderServiceClient::new(channel).get_order(request.map_err(refused)?).await }
         };
         is_there(self.0.coordinator.call(ask).await, [Reason::UnknownOrder, Reason::InvalidId])
     }
@@ -81,29 +81,26 @@ impl Handler {
     async fn has_item(&self, credentials: &Credentials, item: &str) -> Result<bool, Status> {
         let ask = |channel| {
             let request = self.0.asked_by(credentials, GetItemRequest { item: item.to_owned() });
-            async move { ItemServiceClient::new(channel).get_item(request.map_err(|reject| to_status(&reject))?).await }
+            async move { ItemServiceClient::new(channel).get_item(request.map_err(refused)?).await }
         };
         is_there(self.0.coordinator.call(ask).await, [Reason::UnknownItem, Reason::InvalidId])
     }
 }
 
 impl OrderFileService for Handler {
-    async fn check_orders(
-        &self,
-        request: Request<CheckOrdersRequest>,
-    ) -> Result<Response<CheckOrdersResponse>, Status> {
-        let credentials = Credentials::of(&request, &self.0.security).map_err(|reject| to_status(&reject))?;
+    async fn check_orders(&self, request: Request<CheckOrdersRequest>) -> Reply<CheckOrdersResponse> {
+        let credentials = self.0.credentials(&request)?;
         let CheckOrdersRequest { order_ids, items, order } = request.into_inner();
         for (names, field) in [(&order_ids, "order_ids"), (&items, "items")] {
             if names.len() > AT_ONCE {
                 let message = format!("{} names, and one question has at most {AT_ONCE}", names.len());
-                return Err(to_status(&Reject::new(Reason::TooManyLines, message).field(field)));
+                return Err(refused(Reject::new(Reason::TooManyLines, message).field(field)));
             }
         }
         if let Some(request) = order {
             let filed = request.order.clone().unwrap_or_default();
             if !filed.order_id.is_empty() && self.has_order(&credentials, &filed.order_id).await? {
-                self.check_repeat(filed).await.map_err(|reject| to_status(&reject))?;
+                self.check_repeat(filed).await.map_err(refused)?;
             } else {
                 customers::check_placement(&self.0, &credentials, request).await?;
             }
@@ -122,6 +119,6 @@ impl OrderFileService for Handler {
                 found.unknown_items.extend((!is_there?).then(|| item.clone()));
             }
         }
-        Ok(Response::new(found))
+        reply(found)
     }
 }

@@ -137,14 +137,12 @@ pub fn handled(
 }
 
 /// Whether a hold of [`handled`] waits for a day after `today`.
-#[must_use]
 pub fn waits_for_day(hold: &wire::OrderHold, today: BusinessDate) -> bool {
     let day = hold.note.strip_prefix(NOT_BEFORE).and_then(|rest| BusinessDate::parse(rest.split(':').next()?).ok());
     hold.reason() == wire::HoldReason::Review && day.is_some_and(|day| today < day)
 }
 
 /// Notes for people on an order that is placed by `request`.
-#[must_use]
 pub fn notes(handling: &Handling, request: &PlaceOrderForCustomerRequest) -> Vec<String> {
     let hold = (!request.review_note.is_empty()).then(|| format!("it begins on hold. {}", request.review_note));
     handling.notes.iter().cloned().chain(hold).collect()

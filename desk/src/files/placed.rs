@@ -76,16 +76,12 @@ fn compare(facts: Vec<Fact>, filed: &Order) -> Option<String> {
 }
 
 /// States both versions if an order of a file differs from the placed one. `None`: they agree, or the desk has not heard of the order yet.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn difference(connection: &Connection, filed: &Order) -> Result<Option<String>, StoreError> {
     let facts = orders::facts(connection, &filed.order_id)?.into_iter().filter_map(|told| told.body.fact);
     Ok(compare(facts.collect(), filed))
 }
 
 /// If the shop has called an order off: what to tell a person while the order is still open here.
-#[must_use]
 pub fn called_off(state: &State) -> Option<String> {
     let State::History(why @ ("cancelled" | "refunded" | "returned")) = state else { return None };
     Some(format!("the file has it as {why}, and it is still open here: cancel it on its page, or it ships"))

@@ -8,6 +8,7 @@
 use std::sync::Arc;
 
 use kit::config::Section;
+use kit::grpc::{Context, Reply, refused, reply};
 use kit::keys::Keys;
 use kit::store::{Connection, Stop, StoreError, params};
 use kit::{Capability, Desk};
@@ -15,10 +16,9 @@ use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::desk::v1::gift_card_service_server::{GiftCardService, GiftCardServiceServer};
 use stockmesh_proto::desk::v1::{GetGiftCardRequest, GetGiftCardResponse, GiftCard};
-use stockmesh_service::status::to_status;
 use stockmesh_types::{Reason, Reject};
+use tonic::Request;
 use tonic::service::RoutesBuilder;
-use tonic::{Request, Response, Status};
 
 const MIGRATIONS: &[&str] = &["
 -- Gift cards.
@@ -55,19 +55,17 @@ impl Capability for GiftCards {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        routes.add_service(GiftCardServiceServer::new(Handler(Arc::clone(desk))));
+        routes.add_service(GiftCardServiceServer::new(Handler(desk.into())));
     }
 }
 
 /// The keyed hash under which a card is stored.
-#[must_use]
 pub fn hash(keys: &Keys, number: &str) -> Vec<u8> {
     let plain = number.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase);
     keys.word(&format!("gift card {}", plain.collect::<String>()))
 }
 
 /// The end of a card number, by which the owner recognises the card: four characters, but never more than half the number.
-#[must_use]
 pub fn shown(number: &str) -> String {
     let plain: Vec<char> = number.chars().filter(|letter| letter.is_alphanumeric()).collect();
     let end = &plain[plain.len() - (plain.len() / 2).min(4)..];
@@ -75,9 +73,6 @@ pub fn shown(number: &str) -> String {
 }
 
 /// Adds cards. An existing card keeps its balance.
-///
-/// # Errors
-/// A fault.
 pub fn add(connection: &Connection, keys: &Keys, cards: &[GiftCard]) -> Result<(), StoreError> {
     let sql = "INSERT INTO gift_card (number, program, currency, balance_minor) VALUES (?1, ?2, ?3, ?4) \
                ON CONFLICT DO NOTHING";
@@ -114,30 +109,23 @@ pub fn spend(connection: &Connection, card: &[u8], currency_code: &str, minor: i
 }
 
 /// Puts an amount onto a card. False: no card of this number and currency is known here.
-///
-/// # Errors
-/// A fault.
 pub fn put_back(connection: &Connection, card: &[u8], currency_code: &str, minor: i64) -> Result<bool, StoreError> {
     let sql = "UPDATE gift_card SET balance_minor = balance_minor + ?3 WHERE number = ?1 AND currency = ?2";
     Ok(connection.execute_count(sql, params![card, currency_code, minor])? > 0)
 }
 
-/// The service.
-struct Handler(Arc<Desk>);
+struct Handler(Context);
 
 impl GiftCardService for Handler {
-    async fn get_gift_card(
-        &self,
-        request: Request<GetGiftCardRequest>,
-    ) -> Result<Response<GetGiftCardResponse>, Status> {
-        let (number, desk) = (request.into_inner().number, Arc::clone(&self.0));
-        let read = move |connection: &Connection| {
+    async fn get_gift_card(&self, request: Request<GetGiftCardRequest>) -> Reply<GetGiftCardResponse> {
+        let number = request.into_inner().number;
+        let read = self.0.read(move |connection, desk| {
             let unknown = || Reject::new(Reason::UnknownGiftCard, "no gift card has this number").field("number");
             let card = find(connection, &hash(&desk.keys, &number))?.ok_or_else(unknown)?;
             Ok(GiftCard { number, ..card })
-        };
-        let card = self.0.readers.read(read).await.map_err(|reject| to_status(&reject))?;
-        Ok(Response::new(GetGiftCardResponse { card: Some(card) }))
+        });
+        let card = read.await?;
+        reply(GetGiftCardResponse { card: Some(card) })
     }
 }
 

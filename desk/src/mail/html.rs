@@ -45,7 +45,6 @@ fn blocks(letter: &Letter, look: Look) -> Markup {
 }
 
 /// The HTML part of a mail.
-#[must_use]
 pub fn part(letter: &Letter) -> String {
     let page = html! {
         (DOCTYPE)

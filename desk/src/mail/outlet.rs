@@ -94,7 +94,6 @@ pub enum Outcome {
 
 impl Outcome {
     /// The cause, if it may stop other mails too. It counts as an outage until the server answers a mail in another way.
-    #[must_use]
     pub fn outage(&self) -> Option<&str> {
         match self {
             Self::Blocked(why) | Self::Silent(why) => Some(why),
@@ -207,9 +206,6 @@ impl Mail {
     }
 
     /// Prepares the configured server or folder; `None`: neither is configured.
-    ///
-    /// # Errors
-    /// See [`MailError`].
     pub fn open(settings: Option<&Settings>) -> Result<Option<Self>, MailError> {
         let Some(settings) = settings.cloned() else { return Ok(None) };
         settings.check()?;
@@ -237,19 +233,16 @@ impl Mail {
     }
 
     /// Name of the shop, as customers read it.
-    #[must_use]
     pub fn shop(&self) -> String {
         self.from.name.clone().unwrap_or_else(|| self.from.email.domain().to_owned())
     }
 
     /// The server's current outage; `None`: none is known.
-    #[must_use]
     pub fn trouble(&self) -> Option<Trouble> {
         self.trouble.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Whether the server may be tried now.
-    #[must_use]
     pub fn may_try(&self, now_ms: i64) -> bool {
         self.trouble().is_none_or(|trouble| trouble.until_ms <= now_ms)
     }
@@ -303,7 +296,6 @@ impl Mail {
     }
 
     /// The whole Message-ID.
-    #[must_use]
     pub fn message_id(&self, id: &str) -> String {
         format!("<{id}@{}>", self.from.email.domain())
     }

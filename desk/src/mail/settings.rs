@@ -135,7 +135,6 @@ impl Settings {
     }
 
     /// A site, as customers read it.
-    #[must_use]
     pub fn site(&self, node: &str) -> String {
         self.sites.get(node).cloned().unwrap_or_else(|| node.to_owned())
     }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kit::Desk;
+use kit::grpc::{Context, Reply, cut_page, paging, refused, reply};
 use kit::store::{Connection, Stop, audit};
 use kit::web::locale::Locale;
 use stockmesh_desk_core::messages::{Kind, Letter, Written, check, write};
@@ -14,12 +15,9 @@ use stockmesh_proto::desk::v1::{
     SetMessageTextResponse, SwitchMessagesRequest, SwitchMessagesResponse, TestMailRequest, TestMailResponse,
 };
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::page::{decode_token, encode_token, page_size};
-use stockmesh_service::principal::Credentials;
 use stockmesh_service::request::new_request_id;
-use stockmesh_service::status::to_status;
 use stockmesh_types::{OrderId, Principal, Reason, Reject};
-use tonic::{Request, Response, Status};
+use tonic::Request;
 
 use super::content;
 use super::tables::{self, MessageRow, Text};
@@ -29,12 +27,7 @@ use crate::{customer_portal, orders};
 /// Kind of the list's page tokens.
 const LIST: &str = "desk-messages";
 
-/// The service.
-pub struct Handlers(pub Arc<Desk>);
-
-fn refused(reject: Reject) -> Status {
-    to_status(&reject)
-}
+pub struct Handlers(pub Context);
 
 /// A kind by its name.
 pub fn kind_of(word: &str) -> Result<Kind, Reject> {
@@ -152,99 +145,75 @@ pub fn mail_of(desk: &Desk) -> Result<&Mail, Reject> {
     Mail::of(desk).ok_or_else(none)
 }
 
-impl Handlers {
-    fn by<T>(&self, request: &Request<T>) -> Result<Principal, Status> {
-        Ok(Credentials::of(request, &self.0.security).map_err(refused)?.caller.principal().clone())
-    }
-}
-
 impl MessageService for Handlers {
-    async fn list_message_texts(
-        &self,
-        _: Request<ListMessageTextsRequest>,
-    ) -> Result<Response<ListMessageTextsResponse>, Status> {
-        let texts = self.0.readers.read(|connection| Ok(tables::texts(connection)?)).await.map_err(refused)?;
-        Ok(Response::new(ListMessageTextsResponse { texts: texts.into_iter().map(message).collect() }))
+    async fn list_message_texts(&self, _: Request<ListMessageTextsRequest>) -> Reply<ListMessageTextsResponse> {
+        let texts = self.0.read(|connection, _| Ok(tables::texts(connection)?)).await?;
+        reply(ListMessageTextsResponse { texts: texts.into_iter().map(message).collect() })
     }
 
-    async fn set_message_text(
-        &self,
-        request: Request<SetMessageTextRequest>,
-    ) -> Result<Response<SetMessageTextResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn set_message_text(&self, request: Request<SetMessageTextRequest>) -> Reply<SetMessageTextResponse> {
+        let by = self.0.by(&request)?;
         let SetMessageTextRequest { kind, subject, text } = request.into_inner();
         let kind = kind_of(&kind).map_err(refused)?;
         let text = set_text(&self.0, by, kind, subject, text).await.map_err(refused)?;
-        Ok(Response::new(SetMessageTextResponse { text: Some(message(text)) }))
+        reply(SetMessageTextResponse { text: Some(message(text)) })
     }
 
-    async fn switch_messages(
-        &self,
-        request: Request<SwitchMessagesRequest>,
-    ) -> Result<Response<SwitchMessagesResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn switch_messages(&self, request: Request<SwitchMessagesRequest>) -> Reply<SwitchMessagesResponse> {
+        let by = self.0.by(&request)?;
         let SwitchMessagesRequest { kind, on } = request.into_inner();
         let kind = kind_of(&kind).map_err(refused)?;
         let text = switch(&self.0, by, kind, on).await.map_err(refused)?;
-        Ok(Response::new(SwitchMessagesResponse { text: Some(message(text)) }))
+        reply(SwitchMessagesResponse { text: Some(message(text)) })
     }
 
-    async fn preview_message(
-        &self,
-        request: Request<PreviewMessageRequest>,
-    ) -> Result<Response<PreviewMessageResponse>, Status> {
+    async fn preview_message(&self, request: Request<PreviewMessageRequest>) -> Reply<PreviewMessageResponse> {
         let PreviewMessageRequest { kind, mut subject, mut text } = request.into_inner();
         let kind = kind_of(&kind).map_err(refused)?;
         if subject.is_empty() && text.is_empty() {
-            let known = self.0.readers.read(move |connection| text_of(connection, kind)).await.map_err(refused)?;
+            let known = self.0.read(move |connection, _| text_of(connection, kind)).await?;
             (subject, text) = (known.subject, known.text);
         }
         let letter = preview(&self.0, kind, &subject, &text).map_err(refused)?;
         let (text, html) = (letter.plain(), html::part(&letter));
-        Ok(Response::new(PreviewMessageResponse { subject: letter.subject, text, html }))
+        reply(PreviewMessageResponse { subject: letter.subject, text, html })
     }
 
     async fn list_customer_messages(
         &self,
         request: Request<ListCustomerMessagesRequest>,
-    ) -> Result<Response<ListCustomerMessagesResponse>, Status> {
+    ) -> Reply<ListCustomerMessagesResponse> {
         let ListCustomerMessagesRequest { order_id, unsent, page_size: size, page_token } = request.into_inner();
-        let size = page_size(size).map_err(refused)?;
-        let before = decode_token::<u64>(LIST, &page_token).map_err(refused)?;
-        let read = move |connection: &Connection| {
+        let (size, before) = paging::<u64>(LIST, size, &page_token)?;
+        let read = self.0.read(move |connection, _| {
             let rows = tables::list(connection, &order_id, unsent, before, size + 1)?;
             if rows.is_empty() {
                 orders::check_known(connection, &order_id)?;
             }
             Ok(rows)
-        };
-        let mut rows = self.0.readers.read(read).await.map_err(refused)?;
-        let more = rows.len() > size;
-        rows.truncate(size);
-        let next = rows.last().filter(|_| more).map(|last| encode_token(LIST, last.number));
+        });
+        let mut rows = read.await?;
+        let next_page_token = cut_page(LIST, &mut rows, size, |last| last.number);
         let messages = rows.into_iter().map(row).collect();
-        Ok(Response::new(ListCustomerMessagesResponse { messages, next_page_token: next.unwrap_or_default() }))
+        reply(ListCustomerMessagesResponse { messages, next_page_token })
     }
 
     async fn repeat_customer_message(
         &self,
         request: Request<RepeatCustomerMessageRequest>,
-    ) -> Result<Response<RepeatCustomerMessageResponse>, Status> {
-        let by = self.by(&request)?;
+    ) -> Reply<RepeatCustomerMessageResponse> {
+        let by = self.0.by(&request)?;
         let repeated = repeat(&self.0, by, request.into_inner().number).await.map_err(refused)?;
-        Ok(Response::new(RepeatCustomerMessageResponse { message: Some(row(repeated)) }))
+        reply(RepeatCustomerMessageResponse { message: Some(row(repeated)) })
     }
 
-    async fn replace_order_link(
-        &self,
-        request: Request<ReplaceOrderLinkRequest>,
-    ) -> Result<Response<ReplaceOrderLinkResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn replace_order_link(&self, request: Request<ReplaceOrderLinkRequest>) -> Reply<ReplaceOrderLinkResponse> {
+        let by = self.0.by(&request)?;
         let message = replace_link(&self.0, by, &request.get_ref().order_id).await.map_err(refused)?;
-        Ok(Response::new(ReplaceOrderLinkResponse { message: message.map(row) }))
+        reply(ReplaceOrderLinkResponse { message: message.map(row) })
     }
 
-    async fn test_mail(&self, request: Request<TestMailRequest>) -> Result<Response<TestMailResponse>, Status> {
+    async fn test_mail(&self, request: Request<TestMailRequest>) -> Reply<TestMailResponse> {
         let address = request.into_inner().address;
         let mail = mail_of(&self.0).map_err(refused)?;
         let subject = format!("Test of {}", mail.shop());
@@ -260,6 +229,6 @@ impl MessageService for Handlers {
         };
         let message = mail.form(&draft).map_err(refused)?;
         mail.send_now(&message).await.map_err(refused)?;
-        Ok(Response::new(TestMailResponse { message_id: mail.message_id(&draft.id) }))
+        reply(TestMailResponse { message_id: mail.message_id(&draft.id) })
     }
 }

@@ -69,7 +69,7 @@ impl Capability for Messages {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        routes.add_service(MessageServiceServer::new(grpc::Handlers(Arc::clone(desk))));
+        routes.add_service(MessageServiceServer::new(grpc::Handlers(desk.into())));
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {

@@ -3,22 +3,21 @@
 use std::sync::Arc;
 
 use kit::Desk;
+use kit::grpc::{Context, Reply, refused, reply};
 use stockmesh_proto::feed::v1::feed_service_server::FeedService;
 use stockmesh_proto::feed::v1::{PullRequest, PullResponse, PushRequest, PushResponse};
 use stockmesh_service::Caller;
 use stockmesh_service::link::{HelloInfo, serve_pull};
-use stockmesh_service::status::to_status;
 use stockmesh_types::{FeedId, PrincipalKind, Reason, Reject};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Response, Status, Streaming};
+use tonic::{Request, Status, Streaming};
 
 use super::Links;
 use super::links::Source;
 
-/// The service.
-pub struct Feeds(pub Arc<Desk>);
+pub struct Feeds(pub Context);
 
-fn refused(reason: Reason, message: String) -> Reject {
+fn feed_reject(reason: Reason, message: String) -> Reject {
     Reject::new(reason, message).field("hello.feed")
 }
 
@@ -29,13 +28,16 @@ fn open(desk: &Arc<Desk>, caller: &Caller, feed: &FeedId) -> Result<Arc<Source>,
         .split_once('/')
         .is_some_and(|(kind, id)| PrincipalKind::from_word(kind).is_some_and(|kind| caller.is(kind, id)));
     if !is_theirs {
-        return Err(refused(Reason::NotAllowed, format!("{} is not whose feed this is: {feed}", caller.principal())));
+        return Err(feed_reject(
+            Reason::NotAllowed,
+            format!("{} is not whose feed this is: {feed}", caller.principal()),
+        ));
     }
-    let unknown = || refused(Reason::UnknownFeed, format!("{feed} is not known yet: report to the desk first"));
+    let unknown = || feed_reject(Reason::UnknownFeed, format!("{feed} is not known yet: report to the desk first"));
     let known = desk.get::<Links>().known(&feed.destination).ok_or_else(unknown)?;
     if known.feed != *feed {
         let message = format!("{feed} is over: the desk goes on with {}", known.feed);
-        return Err(refused(Reason::IncarnationOver, message));
+        return Err(feed_reject(Reason::IncarnationOver, message));
     }
     Ok(Arc::new(Source { desk: Arc::clone(desk), known }))
 }
@@ -44,17 +46,17 @@ fn open(desk: &Arc<Desk>, caller: &Caller, feed: &FeedId) -> Result<Arc<Source>,
 impl FeedService for Feeds {
     type PushStream = ReceiverStream<Result<PushResponse, Status>>;
 
-    async fn push(&self, _: Request<Streaming<PushRequest>>) -> Result<Response<Self::PushStream>, Status> {
+    async fn push(&self, _: Request<Streaming<PushRequest>>) -> Reply<Self::PushStream> {
         let message = "a desk takes no feeds: it reads those of nodes in finance's archive".to_owned();
-        Err(to_status(&refused(Reason::UnknownFeed, message)))
+        Err(refused(feed_reject(Reason::UnknownFeed, message)))
     }
 
     type PullStream = ReceiverStream<Result<PullResponse, Status>>;
 
-    async fn pull(&self, request: Request<Streaming<PullRequest>>) -> Result<Response<Self::PullStream>, Status> {
-        let caller = Caller::of(&request, &self.0.security).map_err(|reject| to_status(&reject))?;
+    async fn pull(&self, request: Request<Streaming<PullRequest>>) -> Reply<Self::PullStream> {
+        let caller = Caller::of(&request, &self.0.security).map_err(refused)?;
         let (desk, stopping) = (Arc::clone(&self.0), self.0.stopping.clone());
         let open = move |feed: &FeedId| open(&desk, &caller, feed);
-        Ok(Response::new(serve_pull(open, request.into_inner(), HelloInfo::default(), stopping)))
+        reply(serve_pull(open, request.into_inner(), HelloInfo::default(), stopping))
     }
 }

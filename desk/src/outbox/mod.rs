@@ -40,7 +40,7 @@ impl Capability for Outbox {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        let service = FeedServiceServer::new(grpc::Feeds(Arc::clone(desk)));
+        let service = FeedServiceServer::new(grpc::Feeds(desk.into()));
         routes.add_service(
             service.max_decoding_message_size(MAX_MESSAGE_BYTES).max_encoding_message_size(MAX_MESSAGE_BYTES),
         );

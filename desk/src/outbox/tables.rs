@@ -83,27 +83,18 @@ fn add(connection: &Connection, sent: &mut Sent, body: Bytes) -> Result<(), Stor
 }
 
 /// Destinations that have a feed, filtered by name prefix.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn destinations(connection: &Connection, beginning: &str) -> Result<Vec<String>, StoreError> {
     let sql = "SELECT destination FROM sent_feed WHERE substr(destination, 1, length(?1)) = ?1 ORDER BY destination";
     connection.all(sql, params![beginning])
 }
 
 /// The feed to a destination, read only; `None`: [`open`] has to begin it.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn standing(connection: &Connection, desk: &str, destination: &str) -> Result<Option<Sent>, StoreError> {
     let Some(epoch) = life(connection)? else { return Ok(None) };
     Ok(find(connection, desk, destination)?.filter(|sent| sent.feed.epoch == epoch))
 }
 
 /// The feed to a destination. In a new incarnation of this file, the feed restarts with its unconfirmed entries.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn open(connection: &Connection, desk: &str, destination: &str) -> Result<Sent, StoreError> {
     let epoch = epoch(connection)?;
     if let Some(sent) = standing(connection, desk, destination)? {
@@ -122,9 +113,6 @@ pub fn open(connection: &Connection, desk: &str, destination: &str) -> Result<Se
 }
 
 /// Adds an entry. Once the transaction is durable, [`Links::tell`](super::Links::tell) wakes the link.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn append(connection: &Connection, desk: &str, destination: &str, body: &EntryBody) -> Result<Sent, StoreError> {
     let mut sent = open(connection, desk, destination)?;
     add(connection, &mut sent, body.encode_to_vec().into())?;

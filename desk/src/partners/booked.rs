@@ -25,9 +25,6 @@ impl Booked {
 }
 
 /// Stores a file's documents, and returns the file's outcome.
-///
-/// # Errors
-/// `SHUTTING_DOWN`.
 pub async fn keep_lines(partner: &Partner, file: &File, format: &str, lines: Vec<Line>) -> Result<Booked, Reject> {
     let number = file.number;
     let keep = move |connection: &Connection| {

@@ -1,9 +1,8 @@
 //! gRPC methods for partners, used by programs and people.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use kit::Desk;
+use kit::grpc::{Context, Reply, paging, refused, reply};
 use kit::store::{Connection, Stop, audit, params};
 use stockmesh_proto::desk::v1::partner_service_server::PartnerService;
 use stockmesh_proto::desk::v1::{
@@ -14,11 +13,10 @@ use stockmesh_proto::desk::v1::{
     SettlePartnerFileResponse,
 };
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::page::{decode_token, encode_token, page_size};
+use stockmesh_service::page::encode_token;
 use stockmesh_service::principal::Credentials;
-use stockmesh_service::status::to_status;
 use stockmesh_types::{Reason, Reject};
-use tonic::{Request, Response, Status};
+use tonic::{Request, Status};
 
 use super::tables::files::{self, File, State};
 use super::tables::orders::{self, State as OrderState};
@@ -36,12 +34,7 @@ const MAX_NOTE: usize = 500;
 /// How long a caller waits for a file to be booked at their request.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// The service.
-pub struct Handlers(pub Arc<Desk>);
-
-fn refused(reject: Reject) -> Status {
-    to_status(&reject)
-}
+pub struct Handlers(pub Context);
 
 fn find(connection: &Connection, number: u64) -> Result<File, Stop> {
     let unknown =
@@ -60,17 +53,9 @@ fn open(connection: &Connection, number: u64) -> Result<File, Stop> {
 }
 
 impl Handlers {
-    fn credentials<T>(&self, request: &Request<T>) -> Result<Arc<Credentials>, Status> {
-        Credentials::of(request, &self.0.security).map_err(refused)
-    }
-
     fn partner(&self, name: &str) -> Result<Partner, Status> {
-        let unknown = || {
-            refused(
-                Reject::new(Reason::UnknownPartner, format!("the settings name no partner {name:?}")).field("partner"),
-            )
-        };
-        Partner::of(&self.0, name).ok_or_else(unknown)
+        let unknown = || Reject::new(Reason::UnknownPartner, format!("the settings name no partner {name:?}"));
+        Partner::of(&self.0, name).ok_or_else(|| refused(unknown().field("partner")))
     }
 
     /// Refuses an empty list if the partner is unknown. A partner removed from the settings still has its files.
@@ -79,21 +64,21 @@ impl Handlers {
     }
 
     async fn view(&self, number: u64) -> Result<PartnerFile, Status> {
-        let read = move |connection: &Connection| {
+        let read = self.0.read(move |connection, _| {
             let file = find(connection, number)?;
             Ok(files::view(connection, file)?)
-        };
-        self.0.readers.read(read).await.map_err(refused)
+        });
+        read.await
     }
 
     /// Waits until a file is processed, up to the callers' time limit.
     async fn done(&self, number: u64) -> Result<PartnerFile, Status> {
         let end = tokio::time::Instant::now() + PATIENCE;
         loop {
-            let read = move |connection: &Connection| {
+            let read = self.0.read(move |connection, _| {
                 Ok(!connection.exists("SELECT 1 FROM partner_file WHERE number = ?1 AND due = 1", params![number])?)
-            };
-            if self.0.readers.read(read).await.map_err(refused)? || tokio::time::Instant::now() >= end {
+            });
+            if read.await? || tokio::time::Instant::now() >= end {
                 return self.view(number).await;
             }
             tokio::time::sleep(Duration::from_millis(200)).await;
@@ -102,9 +87,8 @@ impl Handlers {
 }
 
 impl PartnerService for Handlers {
-    async fn list_partners(&self, _: Request<ListPartnersRequest>) -> Result<Response<ListPartnersResponse>, Status> {
-        let partners = self.0.config.get::<PartnerSettings>().clone();
-        let read = move |connection: &Connection| {
+    async fn list_partners(&self, _: Request<ListPartnersRequest>) -> Reply<ListPartnersResponse> {
+        let read = self.0.read(move |connection, desk| {
             let state = |(name, settings): (&String, &super::settings::Settings)| {
                 let standing = standing(connection, name)?;
                 Ok(PartnerState {
@@ -116,21 +100,18 @@ impl PartnerService for Handlers {
                     waiting: files::waiting(connection, name)?,
                 })
             };
-            partners.iter().map(state).collect::<Result<Vec<_>, Stop>>()
-        };
-        let partners = self.0.readers.read(read).await.map_err(refused)?;
-        Ok(Response::new(ListPartnersResponse { partners }))
+            desk.config.get::<PartnerSettings>().iter().map(state).collect::<Result<Vec<_>, Stop>>()
+        });
+        let partners = read.await?;
+        reply(ListPartnersResponse { partners })
     }
 
-    async fn list_partner_files(
-        &self,
-        request: Request<ListPartnerFilesRequest>,
-    ) -> Result<Response<ListPartnerFilesResponse>, Status> {
+    async fn list_partner_files(&self, request: Request<ListPartnerFilesRequest>) -> Reply<ListPartnerFilesResponse> {
         let ListPartnerFilesRequest { partner, open_only, page_size: size, page_token } = request.into_inner();
-        let size = page_size(size).map_err(refused)?;
-        let before = decode_token::<i64>(FILES, &page_token).map_err(refused)?.unwrap_or(i64::MAX);
+        let (size, before) = paging::<i64>(FILES, size, &page_token)?;
+        let before = before.unwrap_or(i64::MAX);
         let name = partner.clone();
-        let read = move |connection: &Connection| {
+        let read = self.0.read(move |connection, _| {
             let open = if open_only { "open = 1 AND" } else { "" };
             let sql = format!(
                 "SELECT * FROM partner_file WHERE {open} ?1 IN ('', partner) AND number < ?2 \
@@ -140,18 +121,15 @@ impl PartnerService for Handlers {
             let next = found.last().filter(|_| found.len() == size).map(|last| encode_token(FILES, last.number));
             let files = found.into_iter().map(|file| files::view(connection, file)).collect::<Result<_, _>>()?;
             Ok(ListPartnerFilesResponse { files, next_page_token: next.unwrap_or_default() })
-        };
-        let found = self.0.readers.read(read).await.map_err(refused)?;
+        });
+        let found = read.await?;
         self.check_listed(&name, &found.files)?;
-        Ok(Response::new(found))
+        reply(found)
     }
 
-    async fn book_partner_file(
-        &self,
-        request: Request<BookPartnerFileRequest>,
-    ) -> Result<Response<BookPartnerFileResponse>, Status> {
-        let (credentials, number) = (self.credentials(&request)?, request.get_ref().number);
-        let work = move |connection: &Connection| {
+    async fn book_partner_file(&self, request: Request<BookPartnerFileRequest>) -> Reply<BookPartnerFileResponse> {
+        let (credentials, number) = (self.0.credentials(&request)?, request.get_ref().number);
+        let work = self.0.write(move |connection, _| {
             let (file, by) = (open(connection, number)?, credentials.caller.principal());
             if file.path.is_empty() {
                 let message = format!("file {number} is not there any more: it must be sent again");
@@ -163,22 +141,22 @@ impl PartnerService for Handlers {
             let file = File { state: State::Taken, open: false, why: String::new(), asked_by, roles, attempt, ..file };
             files::update(connection, &file, true)?;
             Ok(audit::record(connection, by, "partner.file_booked", &number.to_string())?)
-        };
-        self.0.writer.run(work).await.map_err(refused)?;
-        Ok(Response::new(BookPartnerFileResponse { file: Some(self.done(number).await?) }))
+        });
+        work.await?;
+        reply(BookPartnerFileResponse { file: Some(self.done(number).await?) })
     }
 
     async fn settle_partner_file(
         &self,
         request: Request<SettlePartnerFileRequest>,
-    ) -> Result<Response<SettlePartnerFileResponse>, Status> {
-        let credentials = self.credentials(&request)?;
+    ) -> Reply<SettlePartnerFileResponse> {
+        let credentials = self.0.credentials(&request)?;
         let SettlePartnerFileRequest { number, note: text } = request.into_inner();
         if text.chars().count() > MAX_NOTE {
             let message = format!("the note has more than {MAX_NOTE} characters");
             return Err(refused(Reject::new(Reason::TextTooLong, message).field("note")));
         }
-        let work = move |connection: &Connection| {
+        let work = self.0.write(move |connection, _| {
             let (file, by) = (open(connection, number)?, credentials.caller.principal());
             let is_booked = files::has_any(connection, number)?;
             let state = if is_booked { State::Booked } else { State::Refused };
@@ -186,21 +164,20 @@ impl PartnerService for Handlers {
             let why = format!("settled by {}{told}. Before: {}", by.id, file.why);
             files::update(connection, &File { state, why, open: false, ..file }, true)?;
             Ok(audit::record(connection, by, "partner.file_settled", &number.to_string())?)
-        };
-        self.0.writer.run(work).await.map_err(refused)?;
-        Ok(Response::new(SettlePartnerFileResponse { file: Some(self.view(number).await?) }))
+        });
+        work.await?;
+        reply(SettlePartnerFileResponse { file: Some(self.view(number).await?) })
     }
 
     async fn list_shipping_orders(
         &self,
         request: Request<ListShippingOrdersRequest>,
-    ) -> Result<Response<ListShippingOrdersResponse>, Status> {
+    ) -> Reply<ListShippingOrdersResponse> {
         let ListShippingOrdersRequest { partner, order_id, page_size: size, page_token } = request.into_inner();
-        let size = page_size(size).map_err(refused)?;
-        let before = decode_token::<String>(ORDERS, &page_token).map_err(refused)?;
+        let (size, before) = paging::<String>(ORDERS, size, &page_token)?;
         let before = before.as_deref().map_or(Ok((i64::MAX, String::new())), place_of).map_err(refused)?;
         let name = partner.clone();
-        let read = move |connection: &Connection| {
+        let read = self.0.read(move |connection, _| {
             check_known(connection, &order_id)?;
             let found = orders::list(connection, &partner, &order_id, (before.0, &before.1), size)?;
             // Two partners may have equal control numbers.
@@ -208,19 +185,19 @@ impl PartnerService for Handlers {
             let next = last.map(|last| encode_token(ORDERS, format!("{}\t{}", last.control, last.partner)));
             let orders = found.into_iter().map(orders::view).collect();
             Ok(ListShippingOrdersResponse { orders, next_page_token: next.unwrap_or_default() })
-        };
-        let found = self.0.readers.read(read).await.map_err(refused)?;
+        });
+        let found = read.await?;
         self.check_listed(&name, &found.orders)?;
-        Ok(Response::new(found))
+        reply(found)
     }
 
     async fn resend_shipping_order(
         &self,
         request: Request<ResendShippingOrderRequest>,
-    ) -> Result<Response<ResendShippingOrderResponse>, Status> {
-        let credentials = self.credentials(&request)?;
+    ) -> Reply<ResendShippingOrderResponse> {
+        let credentials = self.0.credentials(&request)?;
         let ResendShippingOrderRequest { partner, number } = request.into_inner();
-        let work = move |connection: &Connection| {
+        let work = self.0.write(move |connection, _| {
             let order = orders::get(connection, &partner, &number)?.ok_or_else(|| {
                 let message = format!("{partner} got no shipping order {number}");
                 Reject::new(Reason::UnknownShippingOrder, message).field("number")
@@ -233,40 +210,40 @@ impl PartnerService for Handlers {
             let order = orders::write_again(connection, order, purpose, now_ms())?;
             audit::record(connection, credentials.caller.principal(), "partner.order_resent", &number)?;
             Ok(order)
-        };
-        let order = self.0.writer.run(work).await.map_err(refused)?;
-        Ok(Response::new(ResendShippingOrderResponse { order: Some(orders::view(order)) }))
+        });
+        let order = work.await?;
+        reply(ResendShippingOrderResponse { order: Some(orders::view(order)) })
     }
 
     async fn list_stock_differences(
         &self,
         request: Request<ListStockDifferencesRequest>,
-    ) -> Result<Response<ListStockDifferencesResponse>, Status> {
+    ) -> Reply<ListStockDifferencesResponse> {
         let partner = request.into_inner().partner;
         let name = partner.clone();
-        let read = move |connection: &Connection| Ok(stock::differences(connection, &partner)?);
-        let mut differences = self.0.readers.read(read).await.map_err(refused)?;
+        let mut differences = self.0.read(move |connection, _| Ok(stock::differences(connection, &partner)?)).await?;
         self.check_listed(&name, &differences)?;
         for one in &mut differences {
             let settings = self.0.config.get::<PartnerSettings>().get(&one.partner);
             let warehouse = settings.and_then(|settings| settings.warehouse.as_ref());
             one.node = warehouse.map(|warehouse| warehouse.node.clone()).unwrap_or_default();
         }
-        Ok(Response::new(ListStockDifferencesResponse { differences }))
+        reply(ListStockDifferencesResponse { differences })
     }
 
     async fn count_stock_difference(
         &self,
         request: Request<CountStockDifferenceRequest>,
-    ) -> Result<Response<CountStockDifferenceResponse>, Status> {
-        let credentials = self.credentials(&request)?;
+    ) -> Reply<CountStockDifferenceResponse> {
+        let credentials = self.0.credentials(&request)?;
         let CountStockDifferenceRequest { partner, item } = request.into_inner();
         let counted = self.partner(&partner)?.count(Credentials::clone(&credentials), &item).await.map_err(refused)?;
         let by = credentials.caller.principal().clone();
         let subject = format!("{partner} {item}");
-        let noted =
-            move |connection: &Connection| Ok(audit::record(connection, &by, "partner.difference_counted", &subject)?);
-        self.0.writer.run(noted).await.map_err(refused)?;
-        Ok(Response::new(counted))
+        let noted = self
+            .0
+            .write(move |connection, _| Ok(audit::record(connection, &by, "partner.difference_counted", &subject)?));
+        noted.await?;
+        reply(counted)
     }
 }

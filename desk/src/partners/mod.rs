@@ -121,7 +121,7 @@ impl Capability for Partners {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        let service = PartnerServiceServer::new(grpc::Handlers(Arc::clone(desk)));
+        let service = PartnerServiceServer::new(grpc::Handlers(desk.into()));
         routes.add_service(service.max_encoding_message_size(MAX_MESSAGE_BYTES));
     }
 

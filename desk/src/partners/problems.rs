@@ -30,9 +30,6 @@ fn about(order: &Order, acknowledge_ms: i64, now_ms: i64) -> Option<(String, i64
 }
 
 /// Everything that needs a person now.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn problems(connection: &Connection, partners: &PartnerSettings, now_ms: i64) -> Result<Vec<Problem>, StoreError> {
     let mut all = Vec::new();
     for (name, settings) in partners {

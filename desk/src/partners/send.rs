@@ -36,9 +36,6 @@ impl Partner {
     }
 
     /// Acknowledges a file's documents, if the partner receives files. A second call does nothing. `is_taken`: the readable documents are accepted.
-    ///
-    /// # Errors
-    /// `SHUTTING_DOWN`.
     pub async fn answer(&self, file: u64, all: &[Interchange], is_taken: bool) -> Result<(), Reject> {
         if self.settings.out.is_none() {
             return Ok(());

@@ -1,10 +1,7 @@
 //! gRPC methods for payments.
 
-use std::sync::Arc;
-
-use kit::Desk;
+use kit::grpc::{Context, Reply, paging, refused, reply};
 use kit::store::{Connection, Stop, StoreError, audit, params};
-use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::payments::{
     Amounts, Claims, Command, Kind, Outcome, Payment, Refund, Step, Verb, command_view, payment_view, unpaid_minor,
 };
@@ -21,11 +18,9 @@ use stockmesh_proto::desk::v1::{
 };
 use stockmesh_service::Caller;
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::page::{decode_token, encode_token, page_size};
-use stockmesh_service::principal::Credentials;
-use stockmesh_service::status::to_status;
+use stockmesh_service::page::encode_token;
 use stockmesh_types::{Currency, NodeId, OrderId, Principal, PrincipalKind, Reason, Reject, Terms};
-use tonic::{Request, Response, Status};
+use tonic::Request;
 
 use super::look::{MOST_WAITING, authorise, claims_of, currency_of, forward, problems};
 use super::reuse::follow;
@@ -41,12 +36,7 @@ const MAX_TEXT: usize = 255;
 /// Maximum payments of one order. With the bound of each amount, it keeps the order's sums within 64 bits.
 const MAX_PAYMENTS: usize = 1_000;
 
-/// The service.
-pub struct Handlers(pub Arc<Desk>);
-
-fn refused(reject: Reject) -> Status {
-    to_status(&reject)
-}
+pub struct Handlers(pub Context);
 
 fn unknown_command(number: u64) -> Reject {
     let message = format!("no command to the payment provider has number {number}");
@@ -231,54 +221,21 @@ pub(super) fn confirm(
     Ok(shown(connection, &command)?)
 }
 
-impl Handlers {
-    fn by<T>(&self, request: &Request<T>) -> Result<Principal, Status> {
-        let credentials = Credentials::of(request, &self.0.security).map_err(refused)?;
-        Ok(credentials.caller.principal().clone())
-    }
-
-    fn client<T>(&self, request: &Request<T>) -> Result<ServiceClient, Status> {
-        let credentials = Credentials::of(request, &self.0.security).map_err(refused)?;
-        Ok(ServiceClient::of(&self.0, Credentials::clone(&credentials)))
-    }
-
-    async fn write<T: Send + 'static>(
-        &self,
-        work: impl FnOnce(&Connection) -> Result<T, Stop> + Send + 'static,
-    ) -> Result<T, Status> {
-        self.0.writer.run(work).await.map_err(refused)
-    }
-
-    async fn read<T: Send + 'static>(
-        &self,
-        read: impl FnOnce(&Connection) -> Result<T, Stop> + Send + 'static,
-    ) -> Result<T, Status> {
-        self.0.readers.read(read).await.map_err(refused)
-    }
-}
-
 impl PaymentService for Handlers {
-    async fn add_payment(&self, request: Request<AddPaymentRequest>) -> Result<Response<AddPaymentResponse>, Status> {
-        let payment = super::add(&self.client(&request)?, request.get_ref()).await.map_err(refused)?;
-        Ok(Response::new(AddPaymentResponse { payment: Some(payment_view(&payment)) }))
+    async fn add_payment(&self, request: Request<AddPaymentRequest>) -> Reply<AddPaymentResponse> {
+        let payment = super::add(&self.0.client(&request)?, request.get_ref()).await.map_err(refused)?;
+        reply(AddPaymentResponse { payment: Some(payment_view(&payment)) })
     }
 
-    async fn get_order_money(
-        &self,
-        request: Request<GetOrderMoneyRequest>,
-    ) -> Result<Response<GetOrderMoneyResponse>, Status> {
+    async fn get_order_money(&self, request: Request<GetOrderMoneyRequest>) -> Reply<GetOrderMoneyResponse> {
         let money = money_of(&self.0, &request.get_ref().order_id).await.map_err(refused)?;
-        Ok(Response::new(GetOrderMoneyResponse { money: Some(money) }))
+        reply(GetOrderMoneyResponse { money: Some(money) })
     }
 
-    async fn list_payments(
-        &self,
-        request: Request<ListPaymentsRequest>,
-    ) -> Result<Response<ListPaymentsResponse>, Status> {
+    async fn list_payments(&self, request: Request<ListPaymentsRequest>) -> Reply<ListPaymentsResponse> {
         let ListPaymentsRequest { page_size: size, page_token } = request.into_inner();
-        let size = page_size(size).map_err(refused)?;
-        let before = decode_token::<i64>(PAYMENTS, &page_token).map_err(refused)?;
-        let answer = self.read(move |connection| {
+        let (size, before) = paging::<i64>(PAYMENTS, size, &page_token)?;
+        let answer = self.0.read(move |connection, _| {
             // One more than a page tells whether another one follows.
             let sql = "SELECT * FROM payment WHERE number <= ?1 ORDER BY number DESC LIMIT ?2";
             let from = before.unwrap_or(i64::MAX);
@@ -290,17 +247,16 @@ impl PaymentService for Handlers {
                 next_page_token: next.map(|number| encode_token(PAYMENTS, number)).unwrap_or_default(),
             })
         });
-        Ok(Response::new(answer.await?))
+        reply(answer.await?)
     }
 
     async fn list_payment_commands(
         &self,
         request: Request<ListPaymentCommandsRequest>,
-    ) -> Result<Response<ListPaymentCommandsResponse>, Status> {
+    ) -> Reply<ListPaymentCommandsResponse> {
         let ListPaymentCommandsRequest { page_size: size, page_token } = request.into_inner();
-        let size = page_size(size).map_err(refused)?;
-        let after = decode_token::<i64>(COMMANDS, &page_token).map_err(refused)?;
-        let answer = self.read(move |connection| {
+        let (size, after) = paging::<i64>(COMMANDS, size, &page_token)?;
+        let answer = self.0.read(move |connection, _| {
             let sql = "SELECT * FROM payment_command WHERE step IN ('waiting', 'by-hand') AND number > ?1 \
                        ORDER BY number LIMIT ?2";
             let found: Vec<Command> = connection.all(sql, params![after.unwrap_or(0), size])?;
@@ -311,17 +267,17 @@ impl PaymentService for Handlers {
                 waiting: tables::waiting(connection)?,
             })
         });
-        Ok(Response::new(answer.await?))
+        reply(answer.await?)
     }
 
     async fn list_payment_problems(
         &self,
         request: Request<ListPaymentProblemsRequest>,
-    ) -> Result<Response<ListPaymentProblemsResponse>, Status> {
+    ) -> Reply<ListPaymentProblemsResponse> {
         let ListPaymentProblemsRequest { page_size: size, page_token } = request.into_inner();
-        let size = page_size(size).map_err(refused)?;
-        let after = decode_token::<String>(PROBLEMS, &page_token).map_err(refused)?.unwrap_or_default();
-        let answer = self.read(move |connection| {
+        let (size, after) = paging::<String>(PROBLEMS, size, &page_token)?;
+        let after = after.unwrap_or_default();
+        let answer = self.0.read(move |connection, _| {
             let mut parts = after.splitn(3, '\t').map(str::to_owned);
             let mut part = || parts.next().unwrap_or_default();
             let problems = problems(connection, &(part(), part(), part()), size)?;
@@ -330,82 +286,67 @@ impl PaymentService for Handlers {
             let next_page_token = next.map(|next| encode_token(PROBLEMS, next)).unwrap_or_default();
             Ok(ListPaymentProblemsResponse { problems, next_page_token })
         });
-        Ok(Response::new(answer.await?))
+        reply(answer.await?)
     }
 
-    async fn release_payment(
-        &self,
-        request: Request<ReleasePaymentRequest>,
-    ) -> Result<Response<ReleasePaymentResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn release_payment(&self, request: Request<ReleasePaymentRequest>) -> Reply<ReleasePaymentResponse> {
+        let by = self.0.by(&request)?;
         let payment = super::release(&self.0, request.into_inner().payment_id, by).await;
         let payment = payment.map_err(refused)?;
-        Ok(Response::new(ReleasePaymentResponse { payment: Some(payment_view(&payment)) }))
+        reply(ReleasePaymentResponse { payment: Some(payment_view(&payment)) })
     }
 
     async fn repeat_payment_command(
         &self,
         request: Request<RepeatPaymentCommandRequest>,
-    ) -> Result<Response<RepeatPaymentCommandResponse>, Status> {
-        let (by, number) = (self.by(&request)?, request.get_ref().number);
-        let command = self.write(move |connection| repeat(connection, number, &by)).await?;
-        Ok(Response::new(RepeatPaymentCommandResponse { command: Some(command) }))
+    ) -> Reply<RepeatPaymentCommandResponse> {
+        let (by, number) = (self.0.by(&request)?, request.get_ref().number);
+        let command = self.0.write(move |connection, _| repeat(connection, number, &by)).await?;
+        reply(RepeatPaymentCommandResponse { command: Some(command) })
     }
 
     async fn confirm_payment_command(
         &self,
         request: Request<ConfirmPaymentCommandRequest>,
-    ) -> Result<Response<ConfirmPaymentCommandResponse>, Status> {
-        let client = self.client(&request)?;
+    ) -> Reply<ConfirmPaymentCommandResponse> {
+        let client = self.0.client(&request)?;
         let ConfirmPaymentCommandRequest { number, reference } = request.into_inner();
         check_text(&reference, "reference").map_err(refused)?;
         let command = super::confirm(&client, number, reference).await.map_err(refused)?;
-        Ok(Response::new(ConfirmPaymentCommandResponse { command: Some(command) }))
+        reply(ConfirmPaymentCommandResponse { command: Some(command) })
     }
 
     async fn pay_back_overpayment(
         &self,
         request: Request<PayBackOverpaymentRequest>,
-    ) -> Result<Response<PayBackOverpaymentResponse>, Status> {
-        let (client, order_id) = (self.client(&request)?, request.into_inner().order_id);
+    ) -> Reply<PayBackOverpaymentResponse> {
+        let (client, order_id) = (self.0.client(&request)?, request.into_inner().order_id);
         let amount_minor = pay_back(&client, &order_id).await.map_err(refused)?;
         let money = money_of(&self.0, &order_id).await.map_err(refused)?;
-        Ok(Response::new(PayBackOverpaymentResponse { amount_minor, money: Some(money) }))
+        reply(PayBackOverpaymentResponse { amount_minor, money: Some(money) })
     }
 
-    async fn waive_payment(
-        &self,
-        request: Request<WaivePaymentRequest>,
-    ) -> Result<Response<WaivePaymentResponse>, Status> {
-        let (by, request) = (self.by(&request)?, request.into_inner());
+    async fn waive_payment(&self, request: Request<WaivePaymentRequest>) -> Reply<WaivePaymentResponse> {
+        let (by, request) = (self.0.by(&request)?, request.into_inner());
         let payment = super::waive(&self.0, request, &by).await.map_err(refused)?;
-        Ok(Response::new(WaivePaymentResponse { payment: Some(payment_view(&payment)) }))
+        reply(WaivePaymentResponse { payment: Some(payment_view(&payment)) })
     }
 
-    async fn approve_waiver(
-        &self,
-        request: Request<ApproveWaiverRequest>,
-    ) -> Result<Response<ApproveWaiverResponse>, Status> {
-        let payment = super::approve_waiver(&self.client(&request)?, &request.get_ref().payment_id).await;
+    async fn approve_waiver(&self, request: Request<ApproveWaiverRequest>) -> Reply<ApproveWaiverResponse> {
+        let payment = super::approve_waiver(&self.0.client(&request)?, &request.get_ref().payment_id).await;
         let payment = payment.map_err(refused)?;
-        Ok(Response::new(ApproveWaiverResponse { payment: Some(payment_view(&payment)) }))
+        reply(ApproveWaiverResponse { payment: Some(payment_view(&payment)) })
     }
 
-    async fn make_payment_link(
-        &self,
-        request: Request<MakePaymentLinkRequest>,
-    ) -> Result<Response<MakePaymentLinkResponse>, Status> {
+    async fn make_payment_link(&self, request: Request<MakePaymentLinkRequest>) -> Reply<MakePaymentLinkResponse> {
         let order_id = request.into_inner().order_id;
         let money = money_of(&self.0, &order_id).await.map_err(refused)?;
         let url = customer_portal::fresh_link(&self.0, &money.order_id).await.map_err(refused)?;
         let amount_minor = if money.by_terms { 0 } else { unpaid_minor(&money) };
-        Ok(Response::new(MakePaymentLinkResponse { url, amount_minor, currency_code: money.currency_code }))
+        reply(MakePaymentLinkResponse { url, amount_minor, currency_code: money.currency_code })
     }
 
-    async fn follow_payments(
-        &self,
-        request: Request<FollowPaymentsRequest>,
-    ) -> Result<Response<FollowPaymentsResponse>, Status> {
+    async fn follow_payments(&self, request: Request<FollowPaymentsRequest>) -> Reply<FollowPaymentsResponse> {
         let caller = Caller::of(&request, &self.0.security).map_err(refused)?;
         let finance = OrderId::new(&request.get_ref().finance).map_err(|reject| refused(reject.field("finance")))?;
         if !caller.is(PrincipalKind::Finance, finance.as_str()) {
@@ -414,16 +355,16 @@ impl PaymentService for Handlers {
         }
         let sent =
             moves::follow(&self.0, finance.as_str(), request.get_ref().books_gift_cards).await.map_err(refused)?;
-        Ok(Response::new(FollowPaymentsResponse { feed: Some((&sent.feed).into()) }))
+        reply(FollowPaymentsResponse { feed: Some((&sent.feed).into()) })
     }
 
     async fn close_payment_problem(
         &self,
         request: Request<ClosePaymentProblemRequest>,
-    ) -> Result<Response<ClosePaymentProblemResponse>, Status> {
-        let by = self.by(&request)?;
+    ) -> Reply<ClosePaymentProblemResponse> {
+        let by = self.0.by(&request)?;
         let ClosePaymentProblemRequest { order_id, code, about } = request.into_inner();
-        let close = move |connection: &Connection| {
+        let close = self.0.write(move |connection, _| {
             let sql =
                 "UPDATE payment_problem SET closed = 1 WHERE order_id = ?1 AND code = ?2 AND about = ?3 AND closed = 0";
             if connection.execute_count(sql, params![order_id, code, about])? == 0 {
@@ -431,8 +372,8 @@ impl PaymentService for Handlers {
                 return Err(Reject::new(Reason::UnknownException, message).field("code").into());
             }
             Ok(audit::record(connection, &by, "payment.exception_closed", &format!("{order_id} {code} {about}"))?)
-        };
-        self.write(close).await?;
-        Ok(Response::new(ClosePaymentProblemResponse {}))
+        });
+        close.await?;
+        reply(ClosePaymentProblemResponse {})
     }
 }

@@ -213,9 +213,6 @@ fn release_payment(connection: &Connection, payment_id: &str, by: &Principal) ->
 
 /// Whether the money of a refund, named by its cause, is on its way to the customer. An order without payments at this desk is paid back
 /// elsewhere. Money that a lost dispute gave the customer is not on its way, nor is a refund of which a part may wait for a dispute.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn is_paid_back(connection: &Connection, order_id: &str, cause: &str) -> Result<bool, StoreError> {
     let mut commands = tables::commands_of(connection, order_id)?;
     commands.retain(|command| !outside::is_outside(command) && command.amount_minor > 0);
@@ -324,7 +321,7 @@ impl Capability for Payments {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        let service = PaymentServiceServer::new(grpc::Handlers(Arc::clone(desk)));
+        let service = PaymentServiceServer::new(grpc::Handlers(desk.into()));
         routes.add_service(service.max_decoding_message_size(MAX_MESSAGE_BYTES));
     }
 

@@ -96,9 +96,6 @@ pub(super) fn is_unpaid(claims: &Claims) -> bool {
 }
 
 /// Whether an order waits for its first payment.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn awaits_first_payment(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
     let is_tracked = tables::followed(connection, order_id)?.is_some();
     Ok(!is_tracked && claims_of(connection, order_id)?.as_ref().is_some_and(is_unpaid))

@@ -18,9 +18,6 @@ fn card(connection: &Connection, order_id: &str) -> Result<Option<Payment>, Stor
 }
 
 /// Whether an order has a card that may pay for another order.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn has_card(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
     Ok(card(connection, order_id)?.is_some())
 }
@@ -51,9 +48,6 @@ pub fn take_over(
 }
 
 /// Schedules an order for payment processing although it has no payment, because another order's refund may pay for it.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn follow(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
     let sql = "INSERT INTO payment_order (order_id, look_ms) VALUES (?1, 0) ON CONFLICT DO NOTHING";
     connection.execute(sql, params![order_id])?;
@@ -61,9 +55,6 @@ pub fn follow(connection: &Connection, order_id: &str) -> Result<(), StoreError>
 }
 
 /// Like `follow`, for a replacement order. Also records the amount that the old goods' refund will pay, minor units.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn expect_credit(connection: &Connection, order_id: &str, minor: i64) -> Result<(), StoreError> {
     follow(connection, order_id)?;
     connection.execute("UPDATE payment_order SET credit_minor = ?2 WHERE order_id = ?1", params![order_id, minor])

@@ -65,9 +65,6 @@ impl Trail {
 }
 
 /// Reads the trail of an order; empty: the order is not known.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn trail(connection: &Connection, order_id: &str) -> Result<Trail, StoreError> {
     let Some(claims) = claims_of(connection, order_id)? else { return Ok(Trail::default()) };
     let credited = claims.grants.iter().map(|grant| (grant.cause.clone(), grant.credited_minor)).collect();

@@ -1,10 +1,8 @@
 //! gRPC methods with which operators manage accounts.
 
-use std::sync::Arc;
-
-use kit::Desk;
+use kit::grpc::{Context, Reply, cut_page, paging, refused, reply};
 use kit::keys::{hex, random};
-use kit::store::{Connection, audit};
+use kit::store::audit;
 use stockmesh_desk_core::accounts::{check_badge_code, check_name, check_password, check_pin, roles};
 use stockmesh_proto::desk::v1::account_service_server::AccountService;
 use stockmesh_proto::desk::v1::{
@@ -14,11 +12,9 @@ use stockmesh_proto::desk::v1::{
 };
 use stockmesh_service::access::secret::{Costs, code_hash, hash, plain_code};
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::page::{decode_token, encode_token, page_size};
-use stockmesh_service::principal::Credentials;
-use stockmesh_service::status::{internal, to_status};
-use stockmesh_types::{Principal, Reason, Reject};
-use tonic::{Request, Response, Status};
+use stockmesh_service::status::internal;
+use stockmesh_types::{Reason, Reject};
+use tonic::{Request, Status};
 
 use super::badges::{self, HashedPin};
 use super::revoked::{self, Revocation, record};
@@ -28,12 +24,7 @@ use super::tables::{self, AccountRow};
 /// Kind of the list's page tokens.
 const ACTIONS: &str = "desk-actions";
 
-/// The service.
-pub struct Accounts(pub Arc<Desk>);
-
-fn refused(reject: Reject) -> Status {
-    to_status(&reject)
-}
+pub struct Accounts(pub Context);
 
 fn message(kept: AccountRow, has_badge: bool) -> Account {
     let AccountRow { name, system, roles, salt: _, secret, closed, created_ms } = kept;
@@ -56,18 +47,9 @@ async fn hashed(password: String) -> Result<(Vec<u8>, Vec<u8>), Status> {
     work.await.map_err(|error| internal(&error))?
 }
 
-impl Accounts {
-    fn by<T>(&self, request: &Request<T>) -> Result<Principal, Status> {
-        Ok(Credentials::of(request, &self.0.security).map_err(refused)?.caller.principal().clone())
-    }
-}
-
 impl AccountService for Accounts {
-    async fn create_account(
-        &self,
-        request: Request<CreateAccountRequest>,
-    ) -> Result<Response<CreateAccountResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn create_account(&self, request: Request<CreateAccountRequest>) -> Reply<CreateAccountResponse> {
+        let by = self.0.by(&request)?;
         let CreateAccountRequest { name, system, roles: words, password, without_password } = request.into_inner();
         check_name(&name).map_err(refused)?;
         let roles = roles(&words).map_err(refused)?;
@@ -87,7 +69,7 @@ impl AccountService for Accounts {
             (String::new(), hashed(password).await?)
         };
         let kept = AccountRow { name, system, roles, salt, secret, closed: false, created_ms: now_ms() };
-        let work = move |connection: &Connection| {
+        let work = self.0.write(move |connection, _| {
             if tables::account(connection, &kept.name)?.is_some() {
                 let message = format!("there is an account {}: change it, or take another name", kept.name);
                 return Err(Reject::new(Reason::AccountExists, message).field("name").into());
@@ -95,16 +77,13 @@ impl AccountService for Accounts {
             tables::put(connection, &kept)?;
             audit::record(connection, &by, "account.created", &kept.name)?;
             Ok(message(kept, false))
-        };
-        let account = self.0.writer.run(work).await.map_err(refused)?;
-        Ok(Response::new(CreateAccountResponse { account: Some(account), key }))
+        });
+        let account = work.await?;
+        reply(CreateAccountResponse { account: Some(account), key })
     }
 
-    async fn change_account(
-        &self,
-        request: Request<ChangeAccountRequest>,
-    ) -> Result<Response<ChangeAccountResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn change_account(&self, request: Request<ChangeAccountRequest>) -> Reply<ChangeAccountResponse> {
+        let by = self.0.by(&request)?;
         let ChangeAccountRequest { name, roles: words, password, closed } = request.into_inner();
         let roles = roles(&words).map_err(refused)?;
         let secret = if password.is_empty() {
@@ -116,7 +95,7 @@ impl AccountService for Accounts {
         // An unset `closed` reads as false, so only a request that asks for nothing else reopens.
         let reopens = !closed && roles.is_empty() && secret.is_none();
         let list = revoked::list(&self.0.config);
-        let work = move |connection: &Connection| {
+        let work = self.0.write(move |connection, _| {
             let before = tables::account(connection, &name)?.ok_or_else(|| unknown(&name))?;
             let mut kept = before.clone();
             if let Some((salt, secret)) = secret {
@@ -138,23 +117,23 @@ impl AccountService for Accounts {
             }
             record(connection, &list, &by, &name, &Revocation::between(&before, &kept))?;
             Ok(message(kept, has_badge))
-        };
-        let account = self.0.writer.run(work).await.map_err(refused)?;
-        Ok(Response::new(ChangeAccountResponse { account: Some(account) }))
+        });
+        let account = work.await?;
+        reply(ChangeAccountResponse { account: Some(account) })
     }
 
-    async fn list_accounts(&self, _: Request<ListAccountsRequest>) -> Result<Response<ListAccountsResponse>, Status> {
-        let read = |connection: &Connection| Ok((tables::accounts(connection)?, badges::holders(connection)?));
-        let (accounts, holders) = self.0.readers.read(read).await.map_err(refused)?;
+    async fn list_accounts(&self, _: Request<ListAccountsRequest>) -> Reply<ListAccountsResponse> {
+        let read = self.0.read(|connection, _| Ok((tables::accounts(connection)?, badges::holders(connection)?)));
+        let (accounts, holders) = read.await?;
         let shown = |kept: AccountRow| {
             let has_badge = holders.contains(&kept.name);
             message(kept, has_badge)
         };
-        Ok(Response::new(ListAccountsResponse { accounts: accounts.into_iter().map(shown).collect() }))
+        reply(ListAccountsResponse { accounts: accounts.into_iter().map(shown).collect() })
     }
 
-    async fn give_badge(&self, request: Request<GiveBadgeRequest>) -> Result<Response<GiveBadgeResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn give_badge(&self, request: Request<GiveBadgeRequest>) -> Reply<GiveBadgeResponse> {
+        let by = self.0.by(&request)?;
         let GiveBadgeRequest { name, pin, code } = request.into_inner();
         check_pin(&pin).map_err(refused)?;
         if !code.is_empty() {
@@ -162,8 +141,8 @@ impl AccountService for Accounts {
         }
         let drawn = badges::draw().map_err(|error| internal(&error))?;
         let (salt, pin) = hashed(pin).await?;
-        let (hashed, desk) = (HashedPin { pin, salt, costs: Costs::USUAL }, Arc::clone(&self.0));
-        let work = move |connection: &Connection| {
+        let hashed = HashedPin { pin, salt, costs: Costs::USUAL };
+        let work = self.0.write(move |connection, desk| {
             let account = tables::account(connection, &name)?.ok_or_else(|| unknown(&name))?;
             if account.system || account.closed {
                 let message = format!("{name} is a system, or closed: badges are for people");
@@ -181,43 +160,36 @@ impl AccountService for Accounts {
                 record(connection, &revoked::list(&desk.config), &by, &name, &[Revocation::Badge])?;
             }
             Ok(code)
-        };
-        let code = self.0.writer.run(work).await.map_err(refused)?;
-        Ok(Response::new(GiveBadgeResponse { code }))
+        });
+        let code = work.await?;
+        reply(GiveBadgeResponse { code })
     }
 
-    async fn take_badge(&self, request: Request<TakeBadgeRequest>) -> Result<Response<TakeBadgeResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn take_badge(&self, request: Request<TakeBadgeRequest>) -> Reply<TakeBadgeResponse> {
+        let by = self.0.by(&request)?;
         let (name, list) = (request.into_inner().name, revoked::list(&self.0.config));
-        let work = move |connection: &Connection| {
+        let work = self.0.write(move |connection, _| {
             tables::account(connection, &name)?.ok_or_else(|| unknown(&name))?;
             if badges::take_back(connection, &name)? {
                 audit::record(connection, &by, "badge.taken", &name)?;
                 record(connection, &list, &by, &name, &[Revocation::Badge])?;
             }
             Ok(())
-        };
-        self.0.writer.run(work).await.map_err(refused)?;
-        Ok(Response::new(TakeBadgeResponse {}))
+        });
+        work.await?;
+        reply(TakeBadgeResponse {})
     }
 
-    async fn list_actions(
-        &self,
-        request: Request<ListActionsRequest>,
-    ) -> Result<Response<ListActionsResponse>, Status> {
+    async fn list_actions(&self, request: Request<ListActionsRequest>) -> Reply<ListActionsResponse> {
         let ListActionsRequest { page_size: size, page_token } = request.into_inner();
-        let size = page_size(size).map_err(refused)?;
-        let before = decode_token::<u64>(ACTIONS, &page_token).map_err(refused)?;
-        let read = move |connection: &Connection| Ok(audit::actions(connection, before, size + 1)?);
-        let mut found = self.0.readers.read(read).await.map_err(refused)?;
-        let more = found.len() > size;
-        found.truncate(size);
-        let next = found.last().filter(|_| more).map(|last| encode_token(ACTIONS, last.number));
+        let (size, before) = paging::<u64>(ACTIONS, size, &page_token)?;
+        let mut found = self.0.read(move |connection, _| Ok(audit::actions(connection, before, size + 1)?)).await?;
+        let next_page_token = cut_page(ACTIONS, &mut found, size, |last| last.number);
         let logged = |action: audit::Action| {
             let audit::Action { number, time_ms, by, action, subject } = action;
             LoggedAction { number, time_ms, by, action, subject }
         };
         let actions = found.into_iter().map(logged).collect();
-        Ok(Response::new(ListActionsResponse { actions, next_page_token: next.unwrap_or_default() }))
+        reply(ListActionsResponse { actions, next_page_token })
     }
 }

@@ -90,7 +90,7 @@ impl Capability for People {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        routes.add_service(AccountServiceServer::new(grpc::Accounts(Arc::clone(desk))));
+        routes.add_service(AccountServiceServer::new(grpc::Accounts(desk.into())));
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {

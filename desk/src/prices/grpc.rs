@@ -1,10 +1,10 @@
 //! gRPC methods for the price list.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use kit::Desk;
-use kit::store::{Connection, Stop};
+use kit::grpc::{Context, Reply, cut_page, paging, refused, reply};
+use kit::store::Connection;
 use kit::web::service_client::soon;
 use stockmesh_desk_core::prices::counting;
 use stockmesh_pricing::price::check_channel;
@@ -15,11 +15,10 @@ use stockmesh_proto::desk::v1::{
     ListPriceChangesResponse, ListPriceOverridesRequest, ListPriceOverridesResponse, ListPricesRequest,
     ListPricesResponse, Price, PriceChange, PriceChangeState, QuotePricesRequest, QuotePricesResponse,
 };
-use stockmesh_service::page::{decode_token, encode_token, page_size};
+use stockmesh_service::page::{decode_token, page_size};
 use stockmesh_service::principal::Credentials;
-use stockmesh_service::status::to_status;
 use stockmesh_types::{BusinessDate, ItemId, Reason, Reject};
-use tonic::{Request, Response, Status};
+use tonic::Request;
 
 use super::{catalog, change, quote, sites, tables, today};
 
@@ -30,12 +29,7 @@ const OVERRIDES: &str = "price-overrides";
 /// Maximum changes of an item in one response.
 const HISTORY: usize = 200;
 
-/// The service.
-pub struct Handlers(pub Arc<Desk>);
-
-fn refused(reject: Reject) -> Status {
-    to_status(&reject)
-}
+pub struct Handlers(pub Context);
 
 /// Prices in force on a day, by item. Pages call this as well.
 ///
@@ -52,14 +46,11 @@ pub async fn list(desk: &Desk, request: ListPricesRequest) -> Result<ListPricesR
     let size = page_size(size)?;
     let after = decode_token::<String>(ITEMS, &page_token)?.unwrap_or_default();
     let read = move |connection: &Connection| {
-        // One more than a page tells whether another one follows.
         let mut items = tables::items(connection, &query, &after, size + 1)?;
-        let next = items.len() > size;
-        items.truncate(size);
+        let next_page_token = cut_page(ITEMS, &mut items, size, String::clone);
         let list = tables::list_of(connection, items.iter().map(String::as_str))?;
         let channel = (!channel.is_empty()).then_some(channel.as_str());
         let prices = items.iter().flat_map(|item| counting(&list, item, channel, &currency_code, day)).collect();
-        let next_page_token = items.last().filter(|_| next).map(|last| encode_token(ITEMS, last)).unwrap_or_default();
         Ok(ListPricesResponse { prices, next_page_token })
     };
     desk.readers.read(read).await
@@ -108,62 +99,41 @@ pub async fn decide(
     desk.writer.run(decide).await
 }
 
-impl Handlers {
-    async fn read<T: Send + 'static>(
-        &self,
-        read: impl FnOnce(&Connection) -> Result<T, Stop> + Send + 'static,
-    ) -> Result<T, Status> {
-        self.0.readers.read(read).await.map_err(refused)
-    }
-}
-
 impl PriceService for Handlers {
-    async fn change_prices(
-        &self,
-        request: Request<ChangePricesRequest>,
-    ) -> Result<Response<ChangePricesResponse>, Status> {
-        let credentials = Credentials::of(&request, &self.0.security).map_err(refused)?;
-        let answer = change::change(&self.0, &credentials, request.into_inner()).await;
-        answer.map(Response::new).map_err(refused)
+    async fn change_prices(&self, request: Request<ChangePricesRequest>) -> Reply<ChangePricesResponse> {
+        let credentials = self.0.credentials(&request)?;
+        reply(change::change(&self.0, &credentials, request.into_inner()).await.map_err(refused)?)
     }
 
     async fn decide_price_change(
         &self,
         request: Request<DecidePriceChangeRequest>,
-    ) -> Result<Response<DecidePriceChangeResponse>, Status> {
-        let credentials = Credentials::of(&request, &self.0.security).map_err(refused)?;
+    ) -> Reply<DecidePriceChangeResponse> {
+        let credentials = self.0.credentials(&request)?;
         let DecidePriceChangeRequest { change_id, approve } = request.into_inner();
         let change = decide(&self.0, &credentials, change_id, approve).await.map_err(refused)?;
-        Ok(Response::new(DecidePriceChangeResponse { change: Some(change) }))
+        reply(DecidePriceChangeResponse { change: Some(change) })
     }
 
-    async fn list_price_changes(
-        &self,
-        request: Request<ListPriceChangesRequest>,
-    ) -> Result<Response<ListPriceChangesResponse>, Status> {
+    async fn list_price_changes(&self, request: Request<ListPriceChangesRequest>) -> Reply<ListPriceChangesResponse> {
         let ListPriceChangesRequest { state, page_size: size, page_token } = request.into_inner();
-        let size = page_size(size).map_err(refused)?;
-        let before = decode_token::<i64>(CHANGES, &page_token).map_err(refused)?.unwrap_or(i64::MAX);
-        let answer = self.read(move |connection| {
+        let (size, before) = paging::<i64>(CHANGES, size, &page_token)?;
+        let before = before.unwrap_or(i64::MAX);
+        let answer = self.0.read(move |connection, _| {
             let mut found = tables::changes(connection, state, before, size + 1)?;
-            let next = found.len() > size;
-            found.truncate(size);
-            let last = found.last().filter(|_| next).map(|(number, _)| encode_token(CHANGES, number));
+            let next_page_token = cut_page(CHANGES, &mut found, size, |(number, _)| *number);
             let changes = found.into_iter().map(|(_, change)| PriceChange { differences: Vec::new(), ..change });
-            Ok(ListPriceChangesResponse { changes: changes.collect(), next_page_token: last.unwrap_or_default() })
+            Ok(ListPriceChangesResponse { changes: changes.collect(), next_page_token })
         });
-        Ok(Response::new(answer.await?))
+        reply(answer.await?)
     }
 
-    async fn list_prices(&self, request: Request<ListPricesRequest>) -> Result<Response<ListPricesResponse>, Status> {
-        list(&self.0, request.into_inner()).await.map(Response::new).map_err(refused)
+    async fn list_prices(&self, request: Request<ListPricesRequest>) -> Reply<ListPricesResponse> {
+        reply(list(&self.0, request.into_inner()).await.map_err(refused)?)
     }
 
-    async fn get_item_prices(
-        &self,
-        request: Request<GetItemPricesRequest>,
-    ) -> Result<Response<GetItemPricesResponse>, Status> {
-        let credentials = Credentials::of(&request, &self.0.security).map_err(refused)?;
+    async fn get_item_prices(&self, request: Request<GetItemPricesRequest>) -> Reply<GetItemPricesResponse> {
+        let credentials = self.0.credentials(&request)?;
         let item = request.into_inner().item;
         let found = of_item(&self.0, &item).await.map_err(refused)?;
         if found.prices.is_empty() && found.history.is_empty() {
@@ -174,36 +144,31 @@ impl PriceService for Handlers {
                 return Err(refused(Reject::new(Reason::UnknownItem, message).field("item")));
             }
         }
-        Ok(Response::new(found))
+        reply(found)
     }
 
-    async fn quote_prices(
-        &self,
-        request: Request<QuotePricesRequest>,
-    ) -> Result<Response<QuotePricesResponse>, Status> {
-        quote::quote(&self.0, request.into_inner()).await.map(Response::new).map_err(refused)
+    async fn quote_prices(&self, request: Request<QuotePricesRequest>) -> Reply<QuotePricesResponse> {
+        reply(quote::quote(&self.0, request.into_inner()).await.map_err(refused)?)
     }
 
-    async fn get_price_key(&self, _: Request<GetPriceKeyRequest>) -> Result<Response<GetPriceKeyResponse>, Status> {
+    async fn get_price_key(&self, _: Request<GetPriceKeyRequest>) -> Reply<GetPriceKeyResponse> {
         let public_key = quote::public_key(&self.0.keys).map_err(refused)?;
-        Ok(Response::new(GetPriceKeyResponse { public_key }))
+        reply(GetPriceKeyResponse { public_key })
     }
 
     async fn list_price_overrides(
         &self,
         request: Request<ListPriceOverridesRequest>,
-    ) -> Result<Response<ListPriceOverridesResponse>, Status> {
+    ) -> Reply<ListPriceOverridesResponse> {
         let ListPriceOverridesRequest { page_size: size, page_token } = request.into_inner();
-        let size = page_size(size).map_err(refused)?;
-        let before = decode_token::<i64>(OVERRIDES, &page_token).map_err(refused)?.unwrap_or(i64::MAX);
-        let answer = self.read(move |connection| {
+        let (size, before) = paging::<i64>(OVERRIDES, size, &page_token)?;
+        let before = before.unwrap_or(i64::MAX);
+        let answer = self.0.read(move |connection, _| {
             let mut found = sites::overrides(connection, before, size + 1)?;
-            let next = found.len() > size;
-            found.truncate(size);
-            let last = found.last().filter(|_| next).map(|(number, _)| encode_token(OVERRIDES, number));
+            let next_page_token = cut_page(OVERRIDES, &mut found, size, |(number, _)| *number);
             let overrides = found.into_iter().map(|(_, reported)| reported).collect();
-            Ok(ListPriceOverridesResponse { overrides, next_page_token: last.unwrap_or_default() })
+            Ok(ListPriceOverridesResponse { overrides, next_page_token })
         });
-        Ok(Response::new(answer.await?))
+        reply(answer.await?)
     }
 }

@@ -1,8 +1,6 @@
 //! gRPC methods for parcels, used by programs and people.
 
-use std::sync::Arc;
-
-use kit::Desk;
+use kit::grpc::{Context, Reply, refused, reply};
 use kit::store::{Connection, Stop, audit, params};
 use stockmesh_proto::desk::v1::parcel_service_server::ParcelService;
 use stockmesh_proto::desk::v1::{
@@ -10,10 +8,8 @@ use stockmesh_proto::desk::v1::{
     VoidParcelRequest, VoidParcelResponse,
 };
 use stockmesh_service::page::{decode_token, encode_token, page_size};
-use stockmesh_service::principal::Credentials;
-use stockmesh_service::status::to_status;
 use stockmesh_types::{Principal, Reason, Reject};
-use tonic::{Request, Response, Status};
+use tonic::{Request, Status};
 
 use super::carrier::Gateway;
 use super::tables::{self, State};
@@ -23,12 +19,7 @@ use crate::orders;
 /// Kind of the list's page tokens.
 const PARCELS: &str = "parcels";
 
-/// The service.
-pub struct Handlers(pub Arc<Desk>);
-
-fn refused(reject: Reject) -> Status {
-    to_status(&reject)
-}
+pub struct Handlers(pub Context);
 
 fn find(connection: &Connection, number: u64) -> Result<tables::Parcel, Stop> {
     let unknown = || Reject::new(Reason::UnknownParcel, format!("no parcel has number {number}")).field("number");
@@ -53,35 +44,26 @@ fn list(connection: &Connection, request: &ListParcelsRequest, size: usize) -> R
 }
 
 impl Handlers {
-    fn by<T>(&self, request: &Request<T>) -> Result<Principal, Status> {
-        let credentials = Credentials::of(request, &self.0.security).map_err(refused)?;
-        Ok(credentials.caller.principal().clone())
-    }
-
     /// Logs an action on a parcel, and returns the updated parcel.
     async fn done(&self, by: Principal, action: &'static str, number: u64) -> Result<Parcel, Status> {
-        let work = move |connection: &Connection| {
+        let work = self.0.write(move |connection, _| {
             audit::record(connection, &by, action, &number.to_string())?;
             Ok(tables::view(connection, find(connection, number)?)?)
-        };
-        self.0.writer.run(work).await.map_err(refused)
+        });
+        work.await
     }
 }
 
 impl ParcelService for Handlers {
-    async fn list_parcels(
-        &self,
-        request: Request<ListParcelsRequest>,
-    ) -> Result<Response<ListParcelsResponse>, Status> {
+    async fn list_parcels(&self, request: Request<ListParcelsRequest>) -> Reply<ListParcelsResponse> {
         let request = request.into_inner();
         let size = page_size(request.page_size).map_err(refused)?;
-        let answer = self.0.readers.read(move |connection| list(connection, &request, size)).await;
-        answer.map(Response::new).map_err(refused)
+        reply(self.0.read(move |connection, _| list(connection, &request, size)).await?)
     }
 
-    async fn void_parcel(&self, request: Request<VoidParcelRequest>) -> Result<Response<VoidParcelResponse>, Status> {
-        let (by, number) = (self.by(&request)?, request.get_ref().number);
-        let parcel = self.0.readers.read(move |connection| find(connection, number)).await.map_err(refused)?;
+    async fn void_parcel(&self, request: Request<VoidParcelRequest>) -> Reply<VoidParcelResponse> {
+        let (by, number) = (self.0.by(&request)?, request.get_ref().number);
+        let parcel = self.0.read(move |connection, _| find(connection, number)).await?;
         let carrier = self.0.get::<Gateway>().carrier().filter(|carrier| carrier.name() == parcel.provider);
         if parcel.state != State::Voided {
             if parcel.state != State::Labelled {
@@ -96,24 +78,24 @@ impl ParcelService for Handlers {
             track::void(&self.0, &*carrier, parcel).await.map_err(refused)?;
         }
         let parcel = Some(self.done(by, "parcel.voided", number).await?);
-        Ok(Response::new(VoidParcelResponse { parcel }))
+        reply(VoidParcelResponse { parcel })
     }
 
     async fn close_parcel_problem(
         &self,
         request: Request<CloseParcelProblemRequest>,
-    ) -> Result<Response<CloseParcelProblemResponse>, Status> {
-        let (by, number) = (self.by(&request)?, request.get_ref().number);
-        let close = move |connection: &Connection| {
+    ) -> Reply<CloseParcelProblemResponse> {
+        let (by, number) = (self.0.by(&request)?, request.get_ref().number);
+        let close = self.0.write(move |connection, _| {
             let parcel = find(connection, number)?;
             if tables::problem(&parcel).is_none() {
                 let message = format!("parcel {number} has no exception");
                 return Err(Stop::from(Reject::new(Reason::ParcelState, message).field("number")));
             }
             Ok(tables::update(connection, &tables::Parcel { closed: true, ..parcel })?)
-        };
-        self.0.writer.run(close).await.map_err(refused)?;
+        });
+        close.await?;
         let parcel = Some(self.done(by, "parcel.problem_closed", number).await?);
-        Ok(Response::new(CloseParcelProblemResponse { parcel }))
+        reply(CloseParcelProblemResponse { parcel })
     }
 }

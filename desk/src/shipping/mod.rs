@@ -99,7 +99,7 @@ impl Capability for Shipping {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        let service = ParcelServiceServer::new(grpc::Handlers(Arc::clone(desk)));
+        let service = ParcelServiceServer::new(grpc::Handlers(desk.into()));
         routes.add_service(service.max_encoding_message_size(MAX_MESSAGE_BYTES));
     }
 

@@ -146,9 +146,6 @@ pub fn of_shipment(connection: &Connection, node: &str, shipment_id: &str) -> Re
 }
 
 /// Whether a carrier refused a parcel of an order that was not packed again since.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn is_refused(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
     let sql = format!("SELECT 1 FROM parcel WHERE order_id = ?1 AND state = 'refused' AND {IN_TROUBLE}");
     connection.exists(&sql, params![order_id])

@@ -188,9 +188,6 @@ pub fn unknown(connection: &Connection, shop: &str, changed: Vec<Changed>) -> Re
 }
 
 /// Whether an order came from a connected shop.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn has_order(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
     connection.exists("SELECT 1 FROM shop_order WHERE order_id = ?1 AND order_id != ''", params![order_id])
 }

@@ -1,8 +1,6 @@
 //! gRPC methods for shops, used by programs and people.
 
-use std::sync::Arc;
-
-use kit::Desk;
+use kit::grpc::{Context, Reply, paging, refused, reply};
 use kit::store::{Connection, Stop, StoreError, audit};
 use stockmesh_proto::desk::v1::shop_service_server::ShopService;
 use stockmesh_proto::desk::v1::{
@@ -10,11 +8,9 @@ use stockmesh_proto::desk::v1::{
     ListShopsResponse, RetryShopOrderRequest, RetryShopOrderResponse, Shop, ShopOrder,
 };
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::page::{decode_token, encode_token, page_size};
-use stockmesh_service::principal::Credentials;
-use stockmesh_service::status::to_status;
+use stockmesh_service::page::encode_token;
 use stockmesh_types::{Principal, Reason, Reject};
-use tonic::{Request, Response, Status};
+use tonic::{Request, Status};
 
 use super::{ShopConnection, ShopConnections};
 use crate::shop_orders::tables::{self, ShopOrderRow};
@@ -22,12 +18,7 @@ use crate::shop_orders::tables::{self, ShopOrderRow};
 /// Kind of the list's page tokens.
 const ORDERS: &str = "shop-orders";
 
-/// The service.
-pub struct Handlers(pub Arc<Desk>);
-
-fn refused(reject: Reject) -> Status {
-    to_status(&reject)
-}
+pub struct Handlers(pub Context);
 
 fn view(connection: &Connection, order: &ShopOrderRow) -> Result<ShopOrder, StoreError> {
     let check = tables::checks(&order.shop).first(connection, &order.id)?;
@@ -59,11 +50,6 @@ fn shop(connection: &Connection, link: &ShopConnection, now_ms: i64) -> Result<S
 }
 
 impl Handlers {
-    fn by<T>(&self, request: &Request<T>) -> Result<Principal, Status> {
-        let credentials = Credentials::of(request, &self.0.security).map_err(refused)?;
-        Ok(credentials.caller.principal().clone())
-    }
-
     /// Changes an order, notes the action, and gives the order.
     async fn change(
         &self,
@@ -72,71 +58,61 @@ impl Handlers {
         (name, id): (String, String),
         change: impl FnOnce(&Connection, &mut ShopOrderRow) -> Result<(), StoreError> + Send + 'static,
     ) -> Result<ShopOrder, Status> {
-        let work = move |connection: &Connection| {
+        let work = self.0.write(move |connection, _| {
             let mut order = find(connection, &name, &id)?;
             change(connection, &mut order)?;
             tables::update(connection, &order)?;
             audit::record(connection, &by, action, &format!("{name} {id}"))?;
             Ok(view(connection, &order)?)
-        };
-        self.0.writer.run(work).await.map_err(refused)
+        });
+        work.await
     }
 }
 
 impl ShopService for Handlers {
-    async fn list_shops(&self, _: Request<ListShopsRequest>) -> Result<Response<ListShopsResponse>, Status> {
-        let desk = Arc::clone(&self.0);
-        let read = move |connection: &Connection| {
+    async fn list_shops(&self, _: Request<ListShopsRequest>) -> Reply<ListShopsResponse> {
+        let read = self.0.read(move |connection, desk| {
             let now = now_ms();
             desk.get::<ShopConnections>()
                 .values()
                 .map(|link| shop(connection, link, now))
                 .collect::<Result<Vec<_>, Stop>>()
-        };
-        let shops = self.0.readers.read(read).await.map_err(refused)?;
-        Ok(Response::new(ListShopsResponse { shops }))
+        });
+        let shops = read.await?;
+        reply(ListShopsResponse { shops })
     }
 
-    async fn list_shop_orders(
-        &self,
-        request: Request<ListShopOrdersRequest>,
-    ) -> Result<Response<ListShopOrdersResponse>, Status> {
+    async fn list_shop_orders(&self, request: Request<ListShopOrdersRequest>) -> Reply<ListShopOrdersResponse> {
         let ListShopOrdersRequest { shop, problems, page_size: size, page_token } = request.into_inner();
-        let size = page_size(size).map_err(refused)?;
-        let after = decode_token::<String>(ORDERS, &page_token).map_err(refused)?.unwrap_or_default();
+        let (size, after) = paging::<String>(ORDERS, size, &page_token)?;
+        let after = after.unwrap_or_default();
         let name = shop.clone();
-        let read = move |connection: &Connection| {
+        let read = self.0.read(move |connection, _| {
             let rows = tables::list(connection, &shop, &after, problems, size)?;
             Ok(rows.iter().map(|order| view(connection, order)).collect::<Result<Vec<_>, _>>()?)
-        };
-        let found = self.0.readers.read(read).await.map_err(refused)?;
+        });
+        let found = read.await?;
         // One that left the settings still has its orders.
         if found.is_empty() && !name.is_empty() && !self.0.get::<ShopConnections>().contains_key(&name) {
             let message = format!("the settings name no shop {name:?}");
             return Err(refused(Reject::new(Reason::InvalidValue, message).field("shop")));
         }
         let next = found.last().filter(|_| found.len() == size).map(|last| encode_token(ORDERS, &last.id));
-        Ok(Response::new(ListShopOrdersResponse { orders: found, next_page_token: next.unwrap_or_default() }))
+        reply(ListShopOrdersResponse { orders: found, next_page_token: next.unwrap_or_default() })
     }
 
-    async fn retry_shop_order(
-        &self,
-        request: Request<RetryShopOrderRequest>,
-    ) -> Result<Response<RetryShopOrderResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn retry_shop_order(&self, request: Request<RetryShopOrderRequest>) -> Reply<RetryShopOrderResponse> {
+        let by = self.0.by(&request)?;
         let RetryShopOrderRequest { shop, order_id } = request.into_inner();
         let retry = |connection: &Connection, order: &mut ShopOrderRow| {
             tables::checks(&order.shop).enqueue(connection, &order.id, &())
         };
         let order = self.change(by, "shop_order.retried", (shop, order_id), retry).await?;
-        Ok(Response::new(RetryShopOrderResponse { order: Some(order) }))
+        reply(RetryShopOrderResponse { order: Some(order) })
     }
 
-    async fn close_shop_problem(
-        &self,
-        request: Request<CloseShopProblemRequest>,
-    ) -> Result<Response<CloseShopProblemResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn close_shop_problem(&self, request: Request<CloseShopProblemRequest>) -> Reply<CloseShopProblemResponse> {
+        let by = self.0.by(&request)?;
         let CloseShopProblemRequest { shop, order_id } = request.into_inner();
         // It opens again when something else goes wrong.
         let close = |connection: &Connection, order: &mut ShopOrderRow| {
@@ -147,6 +123,6 @@ impl ShopService for Handlers {
             tables::checks(&order.shop).cancel(connection, &order.id)
         };
         let order = self.change(by, "shop_order.problem_closed", (shop, order_id), close).await?;
-        Ok(Response::new(CloseShopProblemResponse { order: Some(order) }))
+        reply(CloseShopProblemResponse { order: Some(order) })
     }
 }

@@ -132,7 +132,7 @@ impl Capability for Shops {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        routes.add_service(ShopServiceServer::new(grpc::Handlers(Arc::clone(desk))));
+        routes.add_service(ShopServiceServer::new(grpc::Handlers(desk.into())));
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {

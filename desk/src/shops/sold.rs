@@ -98,9 +98,6 @@ pub fn checksum(recipient: &Person, keys: &Keys) -> String {
 }
 
 /// Whether an order's recipient was changed in the shop, but not here, after the network took the order.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn goes_elsewhere(
     connection: &Connection,
     keys: &Keys,

@@ -1,8 +1,7 @@
 //! The service for nodes. Each node fetches the recipients of its orders and the badges of its people, and reports its pending matters.
 
-use std::sync::Arc;
-
 use kit::Desk;
+use kit::grpc::{Context, Reply, refused, reply};
 use kit::keys::Keys;
 use kit::store::{Connection, StoreError};
 use stockmesh_proto::desk::v1::site_service_server::SiteService;
@@ -11,9 +10,8 @@ use stockmesh_proto::desk::v1::{
     ReportMattersRequest, ReportMattersResponse, RequestLabelRequest, RequestLabelResponse,
 };
 use stockmesh_service::Caller;
-use stockmesh_service::status::to_status;
 use stockmesh_types::{NodeId, PrincipalKind, Reason, Reject};
-use tonic::{Request, Response, Status};
+use tonic::Request;
 
 use super::labels::label;
 use crate::customers::{self, Changes};
@@ -27,8 +25,7 @@ use crate::{decisions, orders};
 /// Maximum orders per request, and changes per response.
 const AT_ONCE: usize = 500;
 
-/// The service.
-pub struct Handlers(pub Arc<Desk>);
+pub struct Handlers(pub Context);
 
 /// The recipient of an order at a node; `None`: the desk has not heard of it yet.
 fn recipient(
@@ -87,59 +84,37 @@ impl Handlers {
 }
 
 impl SiteService for Handlers {
-    async fn fetch_recipients(
-        &self,
-        request: Request<FetchRecipientsRequest>,
-    ) -> Result<Response<FetchRecipientsResponse>, Status> {
-        let checked = || {
-            let body = request.get_ref();
-            let node = self.node(&request, &body.node)?;
-            if body.order_ids.len() > AT_ONCE {
-                let message = format!("{} orders, and one question names at most {AT_ONCE}", body.order_ids.len());
-                return Err(Reject::new(Reason::TooManyLines, message).field("order_ids"));
-            }
-            Ok(node)
-        };
-        let node = checked().map_err(|reject: Reject| to_status(&reject))?;
-        let (request, desk) = (request.into_inner(), Arc::clone(&self.0));
-        let read = move |connection: &Connection| Ok(answer(connection, &desk, node.as_str(), &request)?);
-        let answer = self.0.readers.read(read).await.map_err(|reject| to_status(&reject))?;
+    async fn fetch_recipients(&self, request: Request<FetchRecipientsRequest>) -> Reply<FetchRecipientsResponse> {
+        let node = self.node(&request, &request.get_ref().node).map_err(refused)?;
+        let request = request.into_inner();
+        if request.order_ids.len() > AT_ONCE {
+            let message = format!("{} orders, and one question names at most {AT_ONCE}", request.order_ids.len());
+            return Err(refused(Reject::new(Reason::TooManyLines, message).field("order_ids")));
+        }
+        let answer =
+            self.0.read(move |connection, desk| Ok(answer(connection, desk, node.as_str(), &request)?)).await?;
         let has_carrier = self.0.get::<Gateway>().carrier().is_some();
-        Ok(Response::new(FetchRecipientsResponse { has_carrier, ..answer }))
+        reply(FetchRecipientsResponse { has_carrier, ..answer })
     }
 
-    async fn request_label(
-        &self,
-        request: Request<RequestLabelRequest>,
-    ) -> Result<Response<RequestLabelResponse>, Status> {
-        let node = self.node(&request, &request.get_ref().node).map_err(|reject| to_status(&reject))?;
-        let (request, desk) = (request.into_inner(), Arc::clone(&self.0));
-        let order_id = request.order_id.clone();
-        let read = move |connection: &Connection| Ok(concerns(connection, &order_id, node.as_str())?);
-        let label = async {
-            // The desk hears of an order a moment after the node.
-            let is_there = desk.readers.read(read).await?;
-            if is_there { label(&desk, request).await } else { Ok(RequestLabelResponse::default()) }
-        };
-        label.await.map(Response::new).map_err(|reject: Reject| to_status(&reject))
+    async fn request_label(&self, request: Request<RequestLabelRequest>) -> Reply<RequestLabelResponse> {
+        let node = self.node(&request, &request.get_ref().node).map_err(refused)?;
+        let order_id = request.get_ref().order_id.clone();
+        // The desk hears of an order a moment after the node.
+        if !self.0.read(move |connection, _| Ok(concerns(connection, &order_id, node.as_str())?)).await? {
+            return reply(RequestLabelResponse::default());
+        }
+        reply(label(&self.0, request.into_inner()).await.map_err(refused)?)
     }
 
-    async fn fetch_badges(
-        &self,
-        request: Request<FetchBadgesRequest>,
-    ) -> Result<Response<FetchBadgesResponse>, Status> {
-        let node = self.node(&request, &request.get_ref().node).map_err(|reject| to_status(&reject))?;
-        let (version, desk) = (request.into_inner().version, Arc::clone(&self.0));
-        let read = move |connection: &Connection| Ok(badges::of_node(connection, &desk.keys, &node, &version)?);
-        self.0.readers.read(read).await.map(Response::new).map_err(|reject| to_status(&reject))
+    async fn fetch_badges(&self, request: Request<FetchBadgesRequest>) -> Reply<FetchBadgesResponse> {
+        let node = self.node(&request, &request.get_ref().node).map_err(refused)?;
+        let version = request.into_inner().version;
+        reply(self.0.read(move |connection, desk| Ok(badges::of_node(connection, &desk.keys, &node, &version)?)).await?)
     }
 
-    async fn report_matters(
-        &self,
-        request: Request<ReportMattersRequest>,
-    ) -> Result<Response<ReportMattersResponse>, Status> {
-        let node = self.node(&request, &request.get_ref().node).map_err(|reject| to_status(&reject))?;
-        let answer = decisions::report(&self.0, &node, request.into_inner()).await;
-        answer.map(Response::new).map_err(|reject| to_status(&reject))
+    async fn report_matters(&self, request: Request<ReportMattersRequest>) -> Reply<ReportMattersResponse> {
+        let node = self.node(&request, &request.get_ref().node).map_err(refused)?;
+        reply(decisions::report(&self.0, &node, request.into_inner()).await.map_err(refused)?)
     }
 }

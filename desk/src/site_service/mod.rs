@@ -23,7 +23,7 @@ impl Capability for SiteApi {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        let service = SiteServiceServer::new(grpc::Handlers(Arc::clone(desk)));
+        let service = SiteServiceServer::new(grpc::Handlers(desk.into()));
         routes.add_service(service.max_encoding_message_size(MAX_MESSAGE_BYTES));
     }
 }

@@ -24,9 +24,6 @@ pub fn concerns(connection: &Connection, order_id: &str, node: &str) -> Result<b
 }
 
 /// Whether any order concerns a node. Scans the table.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn has_orders(connection: &Connection, node: &str) -> Result<bool, StoreError> {
     connection.exists("SELECT 1 FROM site_order WHERE node = ?1", params![node])
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use axum::extract::FromRef;
 use kit::Desk;
+use kit::grpc::{Reply, cut_page, refused, reply};
 use kit::store::Connection;
 use kit::web::locale::Locale;
 use stockmesh_desk_core::story::{Told, Track, Words, items_of, story, track};
@@ -13,10 +14,9 @@ use stockmesh_proto::desk::v1::{
     FindOrdersRequest, FindOrdersResponse, FoundOrder, GetOrderStoryRequest, GetOrderStoryResponse, OrderStory,
 };
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::page::{decode_token, encode_token, page_size};
-use stockmesh_service::status::to_status;
+use stockmesh_service::page::{decode_token, page_size};
 use stockmesh_types::{OrderId, Reason, Reject};
-use tonic::{Request, Response, Status};
+use tonic::Request;
 
 use super::queries::{OrderRow, find, story_of};
 use crate::customers;
@@ -86,9 +86,7 @@ impl Stories {
         let desk = Arc::clone(&self.desk);
         let read = move |connection: &Connection| {
             let mut rows = find(connection, &desk.keys, &query, before.as_ref(), size + 1)?;
-            let more = rows.len() > size;
-            rows.truncate(size);
-            let next = rows.last().filter(|_| more).map(|row| format!("{}\t{}", row.placed_ms, row.order_id));
+            let next_page_token = cut_page(LIST, &mut rows, size, |row| format!("{}\t{}", row.placed_ms, row.order_id));
             let mut orders = Vec::with_capacity(rows.len());
             for OrderRow { order_id, placed_ms, channel, customer } in rows {
                 let (items, day_of) = (BTreeMap::new(), |_| String::new());
@@ -102,7 +100,6 @@ impl Stories {
                     customer_id: customer,
                 });
             }
-            let next_page_token = next.map(|next| encode_token(LIST, next)).unwrap_or_default();
             Ok(FindOrdersResponse { orders, next_page_token })
         };
         self.desk.readers.read(read).await
@@ -118,15 +115,12 @@ pub fn place_of(text: &str) -> Result<(i64, String), Reject> {
 }
 
 impl OrderStoryService for Stories {
-    async fn get_order_story(
-        &self,
-        request: Request<GetOrderStoryRequest>,
-    ) -> Result<Response<GetOrderStoryResponse>, Status> {
-        let story = self.story(&request.into_inner().order_id).await.map_err(|reject| to_status(&reject))?;
-        Ok(Response::new(GetOrderStoryResponse { story: Some(story) }))
+    async fn get_order_story(&self, request: Request<GetOrderStoryRequest>) -> Reply<GetOrderStoryResponse> {
+        let story = self.story(&request.into_inner().order_id).await.map_err(refused)?;
+        reply(GetOrderStoryResponse { story: Some(story) })
     }
 
-    async fn find_orders(&self, request: Request<FindOrdersRequest>) -> Result<Response<FindOrdersResponse>, Status> {
-        self.find(request.into_inner()).await.map(Response::new).map_err(|reject| to_status(&reject))
+    async fn find_orders(&self, request: Request<FindOrdersRequest>) -> Reply<FindOrdersResponse> {
+        reply(self.find(request.into_inner()).await.map_err(refused)?)
     }
 }

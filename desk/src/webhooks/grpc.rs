@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use axum::http::Uri;
 use kit::Desk;
+use kit::grpc::{Context, Reply, refused, reply};
 use kit::store::{Connection, Stop, StoreError, audit};
 use stockmesh_desk_core::webhooks::{Line, TYPES};
 use stockmesh_proto::desk::v1::event_service_server::EventService;
@@ -17,10 +18,9 @@ use stockmesh_proto::desk::v1::{
 };
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::page_size;
-use stockmesh_service::principal::Credentials;
-use stockmesh_service::status::{internal, to_status};
+use stockmesh_service::status::internal;
 use stockmesh_types::{OrderId, Principal, Reason, Reject};
-use tonic::{Request, Response, Status};
+use tonic::{Request, Status};
 
 use super::endpoints::{self, ACTIVE, Endpoint};
 use super::log::{self, Cursor};
@@ -36,16 +36,12 @@ const COUNTED: usize = 10_000;
 const OLD_MS: i64 = 24 * 3_600_000;
 
 /// Events.
-pub struct Events(pub Arc<Desk>);
+pub struct Events(pub Context);
 
 /// Endpoints.
 pub struct Endpoints {
-    desk: Arc<Desk>,
+    desk: Context,
     sender: Sender,
-}
-
-fn refused(reject: Reject) -> Status {
-    to_status(&reject)
 }
 
 fn check_types(types: &[String]) -> Result<(), Reject> {
@@ -100,15 +96,15 @@ fn events(
 }
 
 impl EventService for Events {
-    async fn list_events(&self, request: Request<ListEventsRequest>) -> Result<Response<ListEventsResponse>, Status> {
+    async fn list_events(&self, request: Request<ListEventsRequest>) -> Reply<ListEventsResponse> {
         let ListEventsRequest { after, since_time_ms, page_size: size, types, order_id } = request.into_inner();
         let size = page_size(size).map_err(refused)?;
         check_types(&types).map_err(refused)?;
-        let read = move |connection: &Connection| {
+        let read = self.0.read(move |connection, _| {
             let first = start(connection, &after, since_time_ms)?.unwrap_or(0);
             events(connection, first, size, &types, &order_id)
-        };
-        self.0.readers.read(read).await.map(Response::new).map_err(refused)
+        });
+        reply(read.await?)
     }
 }
 
@@ -145,11 +141,7 @@ fn known(connection: &Connection, id: &str) -> Result<Endpoint, Stop> {
 
 impl Endpoints {
     pub fn new(desk: &Arc<Desk>) -> Self {
-        Self { desk: Arc::clone(desk), sender: Sender::new(desk) }
-    }
-
-    fn by<T>(&self, request: &Request<T>) -> Result<Principal, Status> {
-        Ok(Credentials::of(request, &self.desk.security).map_err(refused)?.caller.principal().clone())
+        Self { desk: desk.into(), sender: Sender::new(desk) }
     }
 
     /// A secret, both as shown and as stored.
@@ -166,21 +158,18 @@ impl Endpoints {
         id: String,
         change: impl FnOnce(&Connection, Endpoint) -> Result<T, Stop> + Send + 'static,
     ) -> Result<T, Status> {
-        let work = move |connection: &Connection| {
+        let work = self.desk.write(move |connection, _| {
             let endpoint = known(connection, &id)?;
             audit::record(connection, &by, action, &id)?;
             change(connection, endpoint)
-        };
-        self.desk.writer.run(work).await.map_err(refused)
+        });
+        work.await
     }
 }
 
 impl WebhookService for Endpoints {
-    async fn create_webhook(
-        &self,
-        request: Request<CreateWebhookRequest>,
-    ) -> Result<Response<CreateWebhookResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn create_webhook(&self, request: Request<CreateWebhookRequest>) -> Reply<CreateWebhookResponse> {
+        let by = self.desk.by(&request)?;
         let CreateWebhookRequest { webhook_id, url, types, since_time_ms } = request.into_inner();
         let id = OrderId::new(&webhook_id).map_err(|reject| refused(reject.field("webhook_id")))?.to_string();
         check_types(&types).map_err(refused)?;
@@ -191,7 +180,7 @@ impl WebhookService for Endpoints {
             return Err(refused(Reject::new(Reason::AddressNotPublic, message).field("url")));
         }
         let (shown, secret) = self.secret(&id)?;
-        let work = move |connection: &Connection| {
+        let work = self.desk.write(move |connection, _| {
             if endpoints::get(connection, &id)?.is_some() {
                 let message = format!("there is an endpoint {id}: remove it, or take another name");
                 return Err(Reject::new(Reason::WebhookExists, message).field("webhook_id").into());
@@ -222,41 +211,34 @@ impl WebhookService for Endpoints {
             endpoints::put(connection, &endpoint)?;
             audit::record(connection, &by, "webhook.created", &id)?;
             Ok(message(connection, endpoint)?)
-        };
-        let webhook = self.desk.writer.run(work).await.map_err(refused)?;
-        Ok(Response::new(CreateWebhookResponse { webhook: Some(webhook), secret: shown }))
+        });
+        let webhook = work.await?;
+        reply(CreateWebhookResponse { webhook: Some(webhook), secret: shown })
     }
 
-    async fn get_webhook(&self, request: Request<GetWebhookRequest>) -> Result<Response<GetWebhookResponse>, Status> {
+    async fn get_webhook(&self, request: Request<GetWebhookRequest>) -> Reply<GetWebhookResponse> {
         let id = request.into_inner().webhook_id;
-        let read = move |connection: &Connection| Ok(message(connection, known(connection, &id)?)?);
-        let webhook = self.desk.readers.read(read).await.map_err(refused)?;
-        Ok(Response::new(GetWebhookResponse { webhook: Some(webhook) }))
+        let webhook = self.desk.read(move |connection, _| Ok(message(connection, known(connection, &id)?)?)).await?;
+        reply(GetWebhookResponse { webhook: Some(webhook) })
     }
 
-    async fn list_webhooks(&self, _: Request<ListWebhooksRequest>) -> Result<Response<ListWebhooksResponse>, Status> {
-        let read = |connection: &Connection| {
+    async fn list_webhooks(&self, _: Request<ListWebhooksRequest>) -> Reply<ListWebhooksResponse> {
+        let read = self.desk.read(|connection, _| {
             let all = endpoints::all(connection)?.into_iter().map(|endpoint| message(connection, endpoint));
             Ok(all.collect::<Result<_, _>>()?)
-        };
-        let webhooks = self.desk.readers.read(read).await.map_err(refused)?;
-        Ok(Response::new(ListWebhooksResponse { webhooks }))
+        });
+        let webhooks = read.await?;
+        reply(ListWebhooksResponse { webhooks })
     }
 
-    async fn test_webhook(
-        &self,
-        request: Request<TestWebhookRequest>,
-    ) -> Result<Response<TestWebhookResponse>, Status> {
+    async fn test_webhook(&self, request: Request<TestWebhookRequest>) -> Reply<TestWebhookResponse> {
         let id = request.into_inner().webhook_id;
-        let endpoint = self.desk.readers.read(move |connection| known(connection, &id)).await.map_err(refused)?;
-        Ok(Response::new(self.sender.test(&endpoint).await))
+        let endpoint = self.desk.read(move |connection, _| known(connection, &id)).await?;
+        reply(self.sender.test(&endpoint).await)
     }
 
-    async fn replay_webhook(
-        &self,
-        request: Request<ReplayWebhookRequest>,
-    ) -> Result<Response<ReplayWebhookResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn replay_webhook(&self, request: Request<ReplayWebhookRequest>) -> Reply<ReplayWebhookResponse> {
+        let by = self.desk.by(&request)?;
         let ReplayWebhookRequest { webhook_id, after, since_time_ms } = request.into_inner();
         let replay = move |connection: &Connection, mut endpoint: Endpoint| {
             let lanes = match start(connection, &after, since_time_ms)? {
@@ -277,14 +259,14 @@ impl WebhookService for Endpoints {
             Ok(message(connection, endpoint)?)
         };
         let webhook = self.change(by, "webhook.replayed", webhook_id, replay).await?;
-        Ok(Response::new(ReplayWebhookResponse { webhook: Some(webhook) }))
+        reply(ReplayWebhookResponse { webhook: Some(webhook) })
     }
 
     async fn rotate_webhook_secret(
         &self,
         request: Request<RotateWebhookSecretRequest>,
-    ) -> Result<Response<RotateWebhookSecretResponse>, Status> {
-        let by = self.by(&request)?;
+    ) -> Reply<RotateWebhookSecretResponse> {
+        let by = self.desk.by(&request)?;
         let id = request.into_inner().webhook_id;
         let (shown, secret) = self.secret(&id)?;
         let old_until_ms = now_ms() + OLD_MS;
@@ -292,18 +274,15 @@ impl WebhookService for Endpoints {
             Ok(endpoints::put_secret(connection, &endpoint.id, &secret, old_until_ms)?)
         };
         self.change(by, "webhook.secret_rotated", id, rotate).await?;
-        Ok(Response::new(RotateWebhookSecretResponse { secret: shown, old_until_time_ms: old_until_ms }))
+        reply(RotateWebhookSecretResponse { secret: shown, old_until_time_ms: old_until_ms })
     }
 
-    async fn delete_webhook(
-        &self,
-        request: Request<DeleteWebhookRequest>,
-    ) -> Result<Response<DeleteWebhookResponse>, Status> {
-        let by = self.by(&request)?;
+    async fn delete_webhook(&self, request: Request<DeleteWebhookRequest>) -> Reply<DeleteWebhookResponse> {
+        let by = self.desk.by(&request)?;
         let id = request.into_inner().webhook_id;
         let delete = |connection: &Connection, endpoint: Endpoint| Ok(endpoints::delete(connection, &endpoint.id)?);
         self.change(by, "webhook.removed", id, delete).await?;
-        Ok(Response::new(DeleteWebhookResponse {}))
+        reply(DeleteWebhookResponse {})
     }
 }
 

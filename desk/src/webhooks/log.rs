@@ -167,9 +167,6 @@ pub fn replace(connection: &Connection, subject: &str, time_ms: i64, data: Data)
 }
 
 /// Adds an event that has no fact. `subject`: its order; any other subject contains a blank. `id`: the same each time the event is reported.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn tell(connection: &Connection, subject: &str, id: &str, time_ms: i64, data: Data) -> Result<(), StoreError> {
     let (head, kind) = (head(connection)?, type_of(&data));
     let event = Event {

@@ -102,7 +102,7 @@ impl Capability for Webhooks {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        let events = EventServiceServer::new(grpc::Events(Arc::clone(desk)));
+        let events = EventServiceServer::new(grpc::Events(desk.into()));
         routes.add_service(events.max_encoding_message_size(MAX_MESSAGE_BYTES));
         routes.add_service(WebhookServiceServer::new(grpc::Endpoints::new(desk)));
     }

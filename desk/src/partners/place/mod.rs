@@ -57,9 +57,6 @@ fn nowhere() -> Trouble {
 
 impl Visit {
     /// Files that lie in the folder, with size and time.
-    ///
-    /// # Errors
-    /// See [`Trouble`].
     pub async fn list(&self) -> Result<BTreeMap<String, Mark>, Trouble> {
         match self {
             Self::Local(local) => local.list().await,
@@ -68,9 +65,6 @@ impl Visit {
     }
 
     /// Content of a file below the folder; `None`: it is not there.
-    ///
-    /// # Errors
-    /// See [`Trouble`].
     pub async fn read(&self, path: &str) -> Result<Option<Vec<u8>>, Trouble> {
         match self {
             Self::Local(local) => local.read(path).await,
@@ -79,9 +73,6 @@ impl Visit {
     }
 
     /// Moves a file within the folder to a unique name; `false`: neither name exists. If the target exists, the file was already moved.
-    ///
-    /// # Errors
-    /// See [`Trouble`].
     pub async fn rename(&self, from: &str, to: &str) -> Result<bool, Trouble> {
         match self {
             Self::Local(local) => local.rename(from, to).await,
@@ -90,9 +81,6 @@ impl Visit {
     }
 
     /// Writes a text file beside the files in the folder, replacing any file of that name.
-    ///
-    /// # Errors
-    /// See [`Trouble`].
     pub async fn note(&self, path: &str, text: &str) -> Result<(), Trouble> {
         match self {
             Self::Local(local) => local.note(path, text).await,
@@ -101,9 +89,6 @@ impl Visit {
     }
 
     /// Writes a file for the partner atomically, replacing any file of that name.
-    ///
-    /// # Errors
-    /// See [`Trouble`].
     pub async fn give(&self, name: &str, text: &str) -> Result<(), Trouble> {
         match self {
             Self::Local(local) => local.give(name, text).await,

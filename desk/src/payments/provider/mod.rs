@@ -166,9 +166,6 @@ pub struct Gateway(Option<Arc<dyn PaymentProvider>>);
 
 impl Gateway {
     /// Sets up the configured provider.
-    ///
-    /// # Errors
-    /// See [`GatewayError`].
     pub fn open(settings: Option<&Settings>) -> Result<Self, GatewayError> {
         let Some(settings) = settings else { return Ok(Self(None)) };
         if settings.provider == Name::Simulated {
@@ -183,7 +180,6 @@ impl Gateway {
     }
 
     /// The provider.
-    #[must_use]
     pub fn provider(&self) -> Option<Arc<dyn PaymentProvider>> {
         self.0.clone()
     }

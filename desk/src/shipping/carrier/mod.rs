@@ -101,7 +101,6 @@ impl Trouble {
     }
 
     /// Redacts the recipient's details, because carriers repeat the address that they refuse.
-    #[must_use]
     pub fn without(self, to: &CustomerDetails) -> Self {
         match self {
             Self::Refused(why) => Self::Refused(impersonal(&why, to)),
@@ -290,9 +289,6 @@ pub struct Gateway {
 
 impl Gateway {
     /// Sets up the configured carrier.
-    ///
-    /// # Errors
-    /// See [`GatewayError`].
     pub fn open(settings: Option<&Settings>) -> Result<Self, GatewayError> {
         let Some(settings) = settings else { return Ok(Self::of(None, BTreeMap::new(), "")) };
         let (senders, prefix) = (settings.senders.clone(), settings.gs1_prefix.as_str());
@@ -319,13 +315,11 @@ impl Gateway {
     }
 
     /// The carrier.
-    #[must_use]
     pub fn carrier(&self) -> Option<Arc<dyn Carrier>> {
         self.carrier.clone()
     }
 
     /// The sender of a node's parcels.
-    #[must_use]
     pub fn sender(&self, node: &str) -> CustomerDetails {
         let sender = self.senders.get(node).or_else(|| self.senders.get(ANY)).cloned().unwrap_or_default();
         let Sender { name, lines, city, postal_code, region, country, phone, email } = sender;

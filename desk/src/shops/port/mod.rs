@@ -209,13 +209,11 @@ impl Settings {
     }
 
     /// The sales channel.
-    #[must_use]
     pub fn channel<'a>(&'a self, name: &'a str) -> &'a str {
         self.channel.as_deref().unwrap_or(name)
     }
 
     /// The prefix of order numbers.
-    #[must_use]
     pub fn prefix(&self, name: &str) -> String {
         self.prefix.clone().unwrap_or_else(|| format!("{}-", name.to_uppercase()))
     }
@@ -245,9 +243,6 @@ pub enum ShopError {
 }
 
 /// Sets the shop of these settings up.
-///
-/// # Errors
-/// See [`ShopError`].
 pub fn open(name: &str, settings: &Settings) -> Result<Arc<dyn Shop>, ShopError> {
     let unread = |error| ShopError::File { name: name.to_owned(), path: settings.key.clone(), error };
     let key = std::fs::read_to_string(&settings.key).map_err(unread)?;

@@ -118,9 +118,6 @@ fn may_get_reservation(placed: &Placed, now_ms: i64) -> bool {
 
 impl Medusa {
     /// Sets it up.
-    ///
-    /// # Errors
-    /// See [`TrustError`].
     pub fn open(settings: &Settings, key: &str) -> Result<Self, TrustError> {
         let (url, client) = Client::for_server(&settings.url, &[], settings.ca.as_deref(), settings.proxy.clone())?;
         let location = OnceCell::new_with(settings.location.clone());
