@@ -9,10 +9,13 @@ use stockmesh_service::access::{ask_for, carry_token};
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::{Cluster, Security};
 use stockmesh_types::{Principal, Reject};
+use tonic::transport::Channel;
+use tonic::{Request, Response, Status};
 
 use crate::TypeMap;
 use crate::config::Config;
 use crate::feeds::Following;
+use crate::grpc::refused;
 use crate::keys::Keys;
 use crate::readers::Readers;
 use crate::standby::{Changes, Retiring};
@@ -87,8 +90,8 @@ impl Desk {
     ///
     /// # Errors
     /// `INVALID_ID` for a name that can't be passed on.
-    pub fn asked_by<T>(&self, credentials: &Credentials, message: T) -> Result<tonic::Request<T>, Reject> {
-        let mut request = tonic::Request::new(message);
+    pub fn asked_by<T>(&self, credentials: &Credentials, message: T) -> Result<Request<T>, Reject> {
+        let mut request = Request::new(message);
         if matches!(self.security, Security::Mtls(_)) {
             ask_for(&mut request, credentials)?;
             if let Some(token) = self.token_of(credentials.caller.principal()) {
@@ -96,5 +99,21 @@ impl Desk {
             }
         }
         Ok(request)
+    }
+
+    /// Calls a service on behalf of a person or system, with the same message until there is a final answer.
+    pub async fn call_as<M: Clone, R, Fut: Future<Output = Result<Response<R>, Status>>>(
+        &self,
+        credentials: &Credentials,
+        service: &Cluster,
+        message: M,
+        call: impl Fn(Channel, Request<M>) -> Fut,
+    ) -> Result<R, Status> {
+        let ask = |channel| {
+            let request = self.asked_by(credentials, message.clone()).map_err(refused);
+            let asked = request.map(|request| call(channel, request));
+            async move { asked?.await }
+        };
+        service.call(ask).await
     }
 }

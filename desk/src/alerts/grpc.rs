@@ -81,8 +81,7 @@ impl AlertService for Handlers {
             audit::record(connection, &by, "alert.set", &alert.alert_id)?;
             Ok(alert)
         });
-        let alert = change.await?;
-        reply(SetAlertResponse { alert: Some(alert) })
+        reply(SetAlertResponse { alert: Some(change.await?) })
     }
 
     async fn list_alerts(&self, _: Request<ListAlertsRequest>) -> Reply<ListAlertsResponse> {

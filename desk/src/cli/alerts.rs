@@ -6,7 +6,7 @@ use stockmesh_proto::desk::v1::{
     Alert, DeleteAlertRequest, ListAlertsRequest, ListOpenExceptionsRequest, OpenException, SetAlertRequest,
 };
 use stockmesh_service::output::{OutputFormat, Table, print};
-use stockmesh_service::{Cluster, moment};
+use stockmesh_service::{Cluster, ask, moment};
 
 use super::client::Failure;
 
@@ -97,22 +97,19 @@ pub(super) async fn call(cluster: &Cluster, command: AlertCommand, output: Outpu
     match command {
         AlertCommand::Set { id, to, owners, codes, node, daily } => {
             let alert = Alert { alert_id: id, address: to, owners, codes, node, daily };
-            let request = &SetAlertRequest { alert: Some(alert) };
-            let ask = |channel| async move { AlertServiceClient::new(channel).set_alert(request.clone()).await };
-            show(output, cluster.call(ask).await?.alert.as_slice());
+            let request = SetAlertRequest { alert: Some(alert) };
+            show(output, ask!(cluster, AlertServiceClient, set_alert, request)?.alert.as_slice());
         }
         AlertCommand::Open { owner, code, node } => {
             let wanted = ListOpenExceptionsRequest { page_size: 1_000, page_token: String::new(), owner, code, node };
             show_open(output, &open(cluster, wanted).await?);
         }
         AlertCommand::List => {
-            let ask = |channel| async move { AlertServiceClient::new(channel).list_alerts(ListAlertsRequest {}).await };
-            show(output, &cluster.call(ask).await?.alerts);
+            show(output, &ask!(cluster, AlertServiceClient, list_alerts, ListAlertsRequest {})?.alerts);
         }
         AlertCommand::Remove { id } => {
-            let request = &DeleteAlertRequest { alert_id: id };
-            let ask = |channel| async move { AlertServiceClient::new(channel).delete_alert(request.clone()).await };
-            cluster.call(ask).await?;
+            let request = DeleteAlertRequest { alert_id: id };
+            ask!(cluster, AlertServiceClient, delete_alert, request)?;
             let table = Table::new(&["removed"]).row(vec![request.alert_id.clone()]);
             print(output, &table, &json!({ "removed": request.alert_id }));
         }

@@ -7,6 +7,17 @@ use stockmesh_service::program::wait;
 
 use super::{Common, customers, orders, people, status};
 
+// A page of a list. Not a doc comment: clap would take it for the command's help.
+#[derive(clap::Args, Clone, Debug)]
+pub(super) struct Page {
+    /// At most this many
+    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
+    pub limit: i32,
+    /// Continue after the page that returned this token
+    #[arg(long, default_value = "", value_name = "TOKEN")]
+    pub page_token: String,
+}
+
 /// Commands that the running desk answers.
 pub(super) enum Verb {
     Status,

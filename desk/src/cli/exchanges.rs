@@ -7,7 +7,7 @@ use stockmesh_proto::desk::v1::exchange_service_client::ExchangeServiceClient;
 use stockmesh_proto::desk::v1::{Exchange, ExchangeGoodsRequest, ExchangeTime, ListExchangesRequest};
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::request::new_request_id;
-use stockmesh_service::{Cluster, moment, say};
+use stockmesh_service::{Cluster, ask, moment, say};
 use stockmesh_tables::typed;
 use stockmesh_types::Currency;
 
@@ -100,13 +100,10 @@ async fn ask(
     preview: bool,
     output: OutputFormat,
 ) -> Result<(), Failure> {
-    let request = &request;
     let exchange = if preview {
-        let ask = |channel| async move { ExchangeServiceClient::new(channel).preview_exchange(request.clone()).await };
-        cluster.call(ask).await?.exchange
+        ask!(cluster, ExchangeServiceClient, preview_exchange, request)?.exchange
     } else {
-        let ask = |channel| async move { ExchangeServiceClient::new(channel).exchange_goods(request.clone()).await };
-        cluster.call(ask).await?.exchange
+        ask!(cluster, ExchangeServiceClient, exchange_goods, request)?.exchange
     };
     let exchange = exchange.unwrap_or_default();
     if output == OutputFormat::Table
@@ -127,9 +124,8 @@ async fn ask(
 
 /// Lists the exchanges of an order.
 pub(super) async fn list(cluster: &Cluster, order_id: String, output: OutputFormat) -> Result<(), Failure> {
-    let request = &ListExchangesRequest { order_id };
-    let ask = |channel| async move { ExchangeServiceClient::new(channel).list_exchanges(request.clone()).await };
-    let exchanges = cluster.call(ask).await?.exchanges;
+    let request = ListExchangesRequest { order_id };
+    let exchanges = ask!(cluster, ExchangeServiceClient, list_exchanges, request)?.exchanges;
     show(output, &exchanges, &json!(exchanges));
     Ok(())
 }

@@ -11,7 +11,7 @@ use stockmesh_proto::desk::v1::{
 };
 use stockmesh_service::output::{OutputFormat, Table, print, print_document};
 use stockmesh_service::status::to_status;
-use stockmesh_service::{Cluster, hint, moment};
+use stockmesh_service::{Cluster, ask, hint, moment};
 use stockmesh_types::{Reason, Reject};
 
 use super::client::Failure;
@@ -127,9 +127,8 @@ async fn set(cluster: &Cluster, request: &SetMessageTextRequest, output: OutputF
 }
 
 async fn switch(cluster: &Cluster, kind: String, on: bool, output: OutputFormat) -> Result<(), Failure> {
-    let request = &SwitchMessagesRequest { kind, on };
-    let ask = |channel| async move { MessageServiceClient::new(channel).switch_messages(request.clone()).await };
-    texts(output, cluster.call(ask).await?.text.as_slice());
+    let request = SwitchMessagesRequest { kind, on };
+    texts(output, ask!(cluster, MessageServiceClient, switch_messages, request)?.text.as_slice());
     Ok(())
 }
 
@@ -169,10 +168,8 @@ pub(super) async fn call(cluster: &Cluster, command: MessagesCommand, output: Ou
         MessagesCommand::On { kind } => switch(cluster, kind, true, output).await?,
         MessagesCommand::Off { kind } => switch(cluster, kind, false, output).await?,
         MessagesCommand::Preview { kind, html } => {
-            let request = &PreviewMessageRequest { kind, ..PreviewMessageRequest::default() };
-            let ask =
-                |channel| async move { MessageServiceClient::new(channel).preview_message(request.clone()).await };
-            let answer = cluster.call(ask).await?;
+            let request = PreviewMessageRequest { kind, ..PreviewMessageRequest::default() };
+            let answer = ask!(cluster, MessageServiceClient, preview_message, request)?;
             if output == OutputFormat::Json {
                 let value = json!({ "subject": answer.subject, "text": answer.text, "html": answer.html });
                 print(output, &Table::new(&[]), &value);
@@ -190,25 +187,21 @@ pub(super) async fn call(cluster: &Cluster, command: MessagesCommand, output: Ou
             messages(output, &answer.messages, &answer.next_page_token);
         }
         MessagesCommand::Repeat { number } => {
-            let request = &RepeatCustomerMessageRequest { number };
-            let ask =
-                |channel| async move { MessageServiceClient::new(channel).repeat_customer_message(*request).await };
-            messages(output, cluster.call(ask).await?.message.as_slice(), "");
+            let request = RepeatCustomerMessageRequest { number };
+            let message = ask!(cluster, MessageServiceClient, repeat_customer_message, request)?.message;
+            messages(output, message.as_slice(), "");
         }
         MessagesCommand::Link { order } => {
-            let request = &ReplaceOrderLinkRequest { order_id: order };
-            let ask =
-                |channel| async move { MessageServiceClient::new(channel).replace_order_link(request.clone()).await };
-            let message = cluster.call(ask).await?.message;
+            let request = ReplaceOrderLinkRequest { order_id: order };
+            let message = ask!(cluster, MessageServiceClient, replace_order_link, request)?.message;
             if message.is_none() {
                 hint!("the old link is dead. Nobody is told: messages of the kind `linked` are switched off");
             }
             messages(output, message.as_slice(), "");
         }
         MessagesCommand::Test { to } => {
-            let request = &TestMailRequest { address: to };
-            let ask = |channel| async move { MessageServiceClient::new(channel).test_mail(request.clone()).await };
-            let answer = cluster.call(ask).await?;
+            let request = TestMailRequest { address: to };
+            let answer = ask!(cluster, MessageServiceClient, test_mail, request)?;
             let table = Table::new(&["taken", "message id"]).row(vec!["yes".to_owned(), answer.message_id.clone()]);
             print(output, &table, &json!({ "message_id": answer.message_id }));
         }

@@ -7,7 +7,7 @@ use stockmesh_proto::desk::v1::{FindOrdersRequest, GetOrderStoryRequest, OrderSt
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::{Cluster, ask, moment, say};
 
-use super::client::Failure;
+use super::client::{Failure, Page};
 
 /// Commands for orders
 #[derive(clap::Subcommand, Clone, Debug)]
@@ -22,12 +22,8 @@ pub(super) enum OrderCommand {
         /// Order, customer, e-mail, phone or tracking number
         #[arg(default_value = "")]
         query: String,
-        /// At most this many
-        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
-        limit: i32,
-        /// Continue after the page that returned this token
-        #[arg(long, default_value = "", value_name = "TOKEN")]
-        page_token: String,
+        #[command(flatten)]
+        page: Page,
     },
     /// Exchange shipped goods: the refund of the old goods pays for the new goods
     Exchange(super::exchanges::ExchangeArgs),
@@ -47,7 +43,7 @@ pub(super) async fn call(cluster: &Cluster, command: OrderCommand, output: Outpu
             let story = ask!(cluster, OrderStoryServiceClient, get_order_story, request)?.story.unwrap_or_default();
             show(output, &story);
         }
-        OrderCommand::Find { query, limit, page_token } => {
+        OrderCommand::Find { query, page: Page { limit, page_token } } => {
             let request = FindOrdersRequest { query, page_size: limit, page_token };
             let answer = ask!(cluster, OrderStoryServiceClient, find_orders, request)?;
             let mut table = Table::new(&["order", "placed", "channel", "customer", "state"]);

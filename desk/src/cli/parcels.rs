@@ -4,9 +4,9 @@ use serde_json::json;
 use stockmesh_proto::desk::v1::parcel_service_client::ParcelServiceClient;
 use stockmesh_proto::desk::v1::{CloseParcelProblemRequest, ListParcelsRequest, Parcel, VoidParcelRequest};
 use stockmesh_service::output::{OutputFormat, Table, print};
-use stockmesh_service::{Cluster, moment};
+use stockmesh_service::{Cluster, ask, moment};
 
-use super::client::Failure;
+use super::client::{Failure, Page};
 
 /// Commands for parcels
 #[derive(clap::Subcommand, Clone, Debug)]
@@ -19,12 +19,8 @@ pub(super) enum ParcelVerb {
         /// Only parcels with an open exception: refused by a carrier, on the way back, lost
         #[arg(long)]
         problems: bool,
-        /// At most this many
-        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
-        limit: i32,
-        /// Continue after the page that returned this token
-        #[arg(long, default_value = "", value_name = "TOKEN")]
-        page_token: String,
+        #[command(flatten)]
+        page: Page,
     },
     /// Void the label of a parcel that will not ship
     Void {
@@ -63,7 +59,7 @@ fn show(output: OutputFormat, parcels: &[Parcel], json: &serde_json::Value) {
 
 pub(super) async fn call(cluster: &Cluster, command: ParcelVerb, output: OutputFormat) -> Result<(), Failure> {
     let parcel = match command {
-        ParcelVerb::List { order, problems, limit, page_token } => {
+        ParcelVerb::List { order, problems, page: Page { limit, page_token } } => {
             let request = &ListParcelsRequest { order_id: order, problems, page_size: limit, page_token };
             let ask = |channel| async move { ParcelServiceClient::new(channel).list_parcels(request.clone()).await };
             let answer = cluster.call(ask).await?;
@@ -72,14 +68,12 @@ pub(super) async fn call(cluster: &Cluster, command: ParcelVerb, output: OutputF
             return Ok(());
         }
         ParcelVerb::Void { number } => {
-            let request = &VoidParcelRequest { number };
-            let ask = |channel| async move { ParcelServiceClient::new(channel).void_parcel(*request).await };
-            cluster.call(ask).await?.parcel
+            let request = VoidParcelRequest { number };
+            ask!(cluster, ParcelServiceClient, void_parcel, request)?.parcel
         }
         ParcelVerb::Close { number } => {
-            let request = &CloseParcelProblemRequest { number };
-            let ask = |channel| async move { ParcelServiceClient::new(channel).close_parcel_problem(*request).await };
-            cluster.call(ask).await?.parcel
+            let request = CloseParcelProblemRequest { number };
+            ask!(cluster, ParcelServiceClient, close_parcel_problem, request)?.parcel
         }
     };
     show(output, parcel.as_slice(), &json!(parcel));

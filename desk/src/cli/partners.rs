@@ -10,18 +10,7 @@ use stockmesh_proto::desk::v1::{
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::{Cluster, moment};
 
-use super::client::Failure;
-
-/// A page of a list
-#[derive(clap::Args, Clone, Debug)]
-pub(super) struct Page {
-    /// At most this many
-    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
-    limit: i32,
-    /// Continue after the page that returned this token
-    #[arg(long, default_value = "", value_name = "TOKEN")]
-    page_token: String,
-}
+use super::client::{Failure, Page};
 
 /// Commands for partners who exchange files
 #[derive(clap::Subcommand, Clone, Debug)]

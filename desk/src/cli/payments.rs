@@ -15,7 +15,7 @@ use stockmesh_service::{Cluster, ask, moment, say};
 use stockmesh_tables::typed;
 use stockmesh_types::Currency;
 
-use super::client::Failure;
+use super::client::{Failure, Page};
 
 /// Commands for payments
 #[derive(clap::Subcommand, Clone, Debug)]
@@ -35,12 +35,8 @@ pub(super) enum PaymentVerb {
         /// Open exceptions, by order
         #[arg(long)]
         problems: bool,
-        /// At most this many
-        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
-        limit: i32,
-        /// Continue after the page that returned this token
-        #[arg(long, default_value = "", value_name = "TOKEN")]
-        page_token: String,
+        #[command(flatten)]
+        page: Page,
     },
     /// Release the amount that is authorised but not captured
     Release {
@@ -245,7 +241,7 @@ async fn add(cluster: &Cluster, args: AddArgs) -> Result<Option<Payment>, Failur
 async fn list(
     cluster: &Cluster,
     (waiting, problems): (bool, bool),
-    (page_size, page_token): (i32, String),
+    Page { limit: page_size, page_token }: Page,
     output: OutputFormat,
 ) -> Result<(), Failure> {
     if waiting {
@@ -280,9 +276,7 @@ pub(super) async fn call(cluster: &Cluster, command: PaymentVerb, output: Output
                 &ask!(cluster, PaymentServiceClient, get_order_money, request)?.money.unwrap_or_default(),
             );
         }
-        PaymentVerb::List { waiting, problems, limit, page_token } => {
-            list(cluster, (waiting, problems), (limit, page_token), output).await?;
-        }
+        PaymentVerb::List { waiting, problems, page } => list(cluster, (waiting, problems), page, output).await?,
         PaymentVerb::Release { payment } => {
             let request = ReleasePaymentRequest { payment_id: payment };
             let released = ask!(cluster, PaymentServiceClient, release_payment, request)?.payment;
@@ -320,10 +314,8 @@ pub(super) async fn call(cluster: &Cluster, command: PaymentVerb, output: Output
             print(output, &Table::new(&["to pay", "page"]).row(vec![amount, link.url]), &json);
         }
         PaymentVerb::PayBack { order } => {
-            let request = &PayBackOverpaymentRequest { order_id: order };
-            let ask =
-                |channel| async move { PaymentServiceClient::new(channel).pay_back_overpayment(request.clone()).await };
-            let answer = cluster.call(ask).await?;
+            let request = PayBackOverpaymentRequest { order_id: order };
+            let answer = ask!(cluster, PaymentServiceClient, pay_back_overpayment, request)?;
             if output == OutputFormat::Table {
                 let money = answer.money.as_ref().map(|money| money.currency_code.as_str()).unwrap_or_default();
                 say!("{} go back", money_text(answer.amount_minor, money));

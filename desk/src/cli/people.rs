@@ -11,7 +11,7 @@ use stockmesh_proto::desk::v1::{
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::{Cluster, ask, hint, moment};
 
-use super::client::Failure;
+use super::client::{Failure, Page};
 
 /// Commands for accounts
 #[derive(clap::Subcommand, Clone, Debug)]
@@ -68,12 +68,8 @@ pub(super) enum AccountCommand {
     List,
     /// Actions of people and systems at the desk, the latest first
     Log {
-        /// At most this many
-        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
-        limit: i32,
-        /// Continue after the page that returned this token
-        #[arg(long, default_value = "", value_name = "TOKEN")]
-        page_token: String,
+        #[command(flatten)]
+        page: Page,
     },
 }
 
@@ -138,7 +134,7 @@ pub(super) async fn call(cluster: &Cluster, command: AccountCommand, output: Out
         AccountCommand::List => {
             show(output, &ask!(cluster, AccountServiceClient, list_accounts, ListAccountsRequest {})?.accounts);
         }
-        AccountCommand::Log { limit, page_token } => {
+        AccountCommand::Log { page: Page { limit, page_token } } => {
             let request = ListActionsRequest { page_size: limit, page_token };
             let answer = ask!(cluster, AccountServiceClient, list_actions, request)?;
             let mut table = Table::new(&["when", "who", "what", "about"]);

@@ -8,7 +8,7 @@ use stockmesh_proto::desk::v1::{
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::{Cluster, ask, moment};
 
-use super::client::Failure;
+use super::client::{Failure, Page};
 
 /// Commands for connected shops
 #[derive(clap::Subcommand, Clone, Debug)]
@@ -22,12 +22,8 @@ pub(super) enum ShopVerb {
         /// Only orders that wait for a person
         #[arg(long)]
         problems: bool,
-        /// At most this many
-        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(i32).range(1..=1_000))]
-        limit: i32,
-        /// Continue after the page that returned this token
-        #[arg(long, default_value = "", value_name = "TOKEN")]
-        page_token: String,
+        #[command(flatten)]
+        page: Page,
     },
     /// Check an order again at once
     Retry {
@@ -84,7 +80,7 @@ pub(super) async fn call(cluster: &Cluster, command: ShopVerb, output: OutputFor
             print(output, &table, &json!({ "shops": shops }));
             return Ok(());
         }
-        ShopVerb::Orders { shop, problems, limit, page_token } => {
+        ShopVerb::Orders { shop, problems, page: Page { limit, page_token } } => {
             let request = ListShopOrdersRequest { shop, problems, page_size: limit, page_token };
             let answer = ask!(cluster, ShopServiceClient, list_shop_orders, request)?;
             let json = json!({ "orders": answer.orders, "next_page_token": answer.next_page_token });

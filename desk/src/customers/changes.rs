@@ -55,9 +55,6 @@ pub(super) fn erased(connection: &Connection, reference: &str) -> Result<(), Sto
 }
 
 /// Whether the customer with this reference was ever erased. They may have come back since.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn was_erased(connection: &Connection, reference: &str) -> Result<bool, StoreError> {
     connection.exists("SELECT 1 FROM erased_customer WHERE reference = ?1", params![reference])
 }
@@ -74,9 +71,6 @@ fn number_of(connection: &Connection, position: &str) -> Result<Option<i64>, Sto
 }
 
 /// Changes after a position, at most `limit`.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn changes(connection: &Connection, position: &str, limit: usize) -> Result<Changes, StoreError> {
     let row = |row: &Row<'_>| {
         let (number, mark): (i64, String) = (row.get("number")?, row.get("mark")?);

@@ -23,9 +23,6 @@ fn latest(erasures: &[(i64, String)]) -> BTreeMap<&str, i64> {
 }
 
 /// Adds every erasure in the action log to the list. A desk that began as a copy has the log, but keeps a list of its own.
-///
-/// # Errors
-/// See [`ListError`].
 pub fn complete_erased(connection: &Connection, path: &Path) -> Result<(), ListError> {
     let (listed, logged) = (read(path)?, audit::subjects(connection, ACTION)?);
     let listed = latest(&listed);
@@ -39,9 +36,6 @@ pub fn complete_erased(connection: &Connection, path: &Path) -> Result<(), ListE
 
 /// Atomically erases every listed customer who has reappeared. Erasures missing from the action log are added to it, so that a copy of this desk can
 /// complete its own list.
-///
-/// # Errors
-/// See [`ListError`].
 pub fn apply_erased(connection: &Connection, path: &Path) -> Result<usize, ListError> {
     let listed = read(path)?;
     let transaction = connection.transaction()?;

@@ -90,8 +90,7 @@ impl CustomerService for Handlers {
             let found = tables::find(connection, &desk.keys, &query)?;
             found.iter().map(|reference| shown(connection, desk, reference, "query")).collect()
         });
-        let customers = read.await?;
-        reply(FindCustomersResponse { customers })
+        reply(FindCustomersResponse { customers: read.await? })
     }
 
     async fn set_customer(&self, request: Request<SetCustomerRequest>) -> Reply<SetCustomerResponse> {

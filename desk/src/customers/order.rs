@@ -105,11 +105,9 @@ fn outcome(noted: &Noted, status: &Status) -> Outcome {
 
 /// Whether the coordinator certainly has no order of this id and customer.
 pub(super) async fn is_unknown(desk: &Desk, credentials: &Credentials, order_id: &str, customer: &str) -> bool {
-    let get = |channel| {
-        let request = desk.asked_by(credentials, GetOrderRequest { order_id: order_id.to_owned() });
-        async move { OrderServiceClient::new(channel).get_order(request.map_err(|reject| to_status(&reject))?).await }
-    };
-    match desk.coordinator.call(get).await {
+    let message = GetOrderRequest { order_id: order_id.to_owned() };
+    let get = |channel, request| async move { OrderServiceClient::new(channel).get_order(request).await };
+    match desk.call_as(credentials, &desk.coordinator, message, get).await {
         Ok(answer) => {
             let order = answer.status.and_then(|status| status.order).unwrap_or_default();
             order.customer.is_none_or(|named| named.id != customer)
@@ -147,24 +145,16 @@ pub async fn check_placement(
     order.customer = Some(PartyRef { id: earlier.or(given).unwrap_or_else(|| "new".to_owned()) });
     let compute_taxes = request.compute_taxes;
     let message = QuoteOrderRequest { order: Some(order), compute_taxes, amendment: None, check_placement: true };
-    let ask = |channel| {
-        let request = desk.asked_by(credentials, message.clone());
-        async move {
-            OrderStreamServiceClient::new(channel).quote_order(request.map_err(|reject| to_status(&reject))?).await
-        }
-    };
-    desk.coordinator.call(ask).await.map(drop)
+    let ask = |channel, request| async move { OrderStreamServiceClient::new(channel).quote_order(request).await };
+    desk.call_as(credentials, &desk.coordinator, message, ask).await.map(drop)
 }
 
 /// Writes the note of an order's review hold.
 async fn note_review(desk: &Desk, credentials: &Credentials, order_id: &str, note: String) -> Result<(), Status> {
     let (request_id, order_id, reason) = (new_request_id(), order_id.to_owned(), HoldReason::Review.into());
     let message = HoldOrderRequest { request_id, order_id, reason, note, only_note: true };
-    let ask = |channel| {
-        let request = desk.asked_by(credentials, message.clone());
-        async move { OrderHoldServiceClient::new(channel).hold_order(request.map_err(|reject| to_status(&reject))?).await }
-    };
-    match desk.coordinator.call(ask).await {
+    let ask = |channel, request| async move { OrderHoldServiceClient::new(channel).hold_order(request).await };
+    match desk.call_as(credentials, &desk.coordinator, message, ask).await {
         // The order is placed all the same: its hold was lifted since, or the caller may place orders and not edit holds.
         Err(status) if matches!(known_reason(&status), Some(Reason::NotOnHold | Reason::NotAllowed)) => Ok(()),
         answer => answer.map(drop),
@@ -210,11 +200,8 @@ pub async fn place(
         holds: if review_note.is_empty() { Vec::new() } else { vec![HoldReason::Review.into()] },
         ..PlaceOrderRequest::default()
     };
-    let ask = |channel| {
-        let request = desk.asked_by(credentials, message.clone());
-        async move { OrderServiceClient::new(channel).place_order(request.map_err(|reject| to_status(&reject))?).await }
-    };
-    let answer = match desk.coordinator.call(ask).await {
+    let ask = |channel, request| async move { OrderServiceClient::new(channel).place_order(request).await };
+    let answer = match desk.call_as(credentials, &desk.coordinator, message, ask).await {
         Ok(answer) => answer,
         Err(status) => {
             let forgets = match outcome(&noted, &status) {

@@ -67,9 +67,6 @@ pub fn get(connection: &Connection, keys: &Keys, reference: &str) -> Result<Opti
 }
 
 /// Replaces a customer's details; `reference` must not be an alias. The time serves as the version, so no two changes share a time.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn put(
     connection: &Connection,
     keys: &Keys,
@@ -246,9 +243,6 @@ pub fn set_recipient(
 }
 
 /// Copies another order's recipient, if known, to an order.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn copy_recipient(connection: &Connection, keys: &Keys, from: &str, to: &str) -> Result<(), StoreError> {
     let Some((named, ..)) = noted(connection, from)? else { return Ok(()) };
     // They may have been erased.
@@ -278,9 +272,6 @@ pub fn check_addressee(connection: &Connection, keys: &Keys, order_id: &str, cus
 }
 
 /// Changes an order's address. The recipient stays the same person.
-///
-/// # Errors
-/// See [`check_addressee`].
 pub fn readdress(
     connection: &Connection,
     keys: &Keys,

@@ -202,8 +202,7 @@ impl MoveInService for Handlers {
             let state = |row| tables::row_state(connection, &desk.keys, &move_id, row).map(i32::from);
             Ok(rows.iter().map(state).collect::<Result<Vec<i32>, _>>()?)
         });
-        let states = read.await?;
-        reply(FindMoveRowsResponse { states })
+        reply(FindMoveRowsResponse { states: read.await? })
     }
 
     async fn check_move_documents(

@@ -60,11 +60,10 @@ fn is_there<T>(answer: Result<T, Status>, no: [Reason; 2]) -> Result<bool, Statu
 
 impl Handler {
     async fn has_order(&self, credentials: &Credentials, order_id: &str) -> Result<bool, Status> {
-        let ask = |channel| {
-            let request = self.0.asked_by(credentials, GetOrderRequest { order_id: order_id.to_owned() });
-            async move { OrderServiceClient::new(channel).get_order(request.map_err(refused)?).await }
-        };
-        is_there(self.0.coordinator.call(ask).await, [Reason::UnknownOrder, Reason::InvalidId])
+        let message = GetOrderRequest { order_id: order_id.to_owned() };
+        let ask = |channel, request| async move { OrderServiceClient::new(channel).get_order(request).await };
+        let answer = self.0.call_as(credentials, &self.0.coordinator, message, ask).await;
+        is_there(answer, [Reason::UnknownOrder, Reason::InvalidId])
     }
 
     /// Refuses an order that differs from the one that was placed under its id.
@@ -79,11 +78,10 @@ impl Handler {
     }
 
     async fn has_item(&self, credentials: &Credentials, item: &str) -> Result<bool, Status> {
-        let ask = |channel| {
-            let request = self.0.asked_by(credentials, GetItemRequest { item: item.to_owned() });
-            async move { ItemServiceClient::new(channel).get_item(request.map_err(refused)?).await }
-        };
-        is_there(self.0.coordinator.call(ask).await, [Reason::UnknownItem, Reason::InvalidId])
+        let message = GetItemRequest { item: item.to_owned() };
+        let ask = |channel, request| async move { ItemServiceClient::new(channel).get_item(request).await };
+        let answer = self.0.call_as(credentials, &self.0.coordinator, message, ask).await;
+        is_there(answer, [Reason::UnknownItem, Reason::InvalidId])
     }
 }
 

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use kit::config::Section;
-use kit::grpc::{Context, Reply, refused, reply};
+use kit::grpc::{Context, Reply, reply};
 use kit::keys::Keys;
 use kit::store::{Connection, Stop, StoreError, params};
 use kit::{Capability, Desk};
@@ -124,8 +124,7 @@ impl GiftCardService for Handler {
             let card = find(connection, &hash(&desk.keys, &number))?.ok_or_else(unknown)?;
             Ok(GiftCard { number, ..card })
         });
-        let card = read.await?;
-        reply(GetGiftCardResponse { card: Some(card) })
+        reply(GetGiftCardResponse { card: Some(read.await?) })
     }
 }
 

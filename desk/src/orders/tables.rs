@@ -16,9 +16,6 @@ pub fn facts(connection: &Connection, order_id: &str) -> Result<Vec<Told>, Store
 }
 
 /// Reference of the customer of an order, empty where it names none; `None`: no such order is known.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn customer_of(connection: &Connection, order_id: &str) -> Result<Option<String>, StoreError> {
     connection.optional("SELECT customer FROM placed_order WHERE order_id = ?1", params![order_id])
 }
@@ -43,18 +40,12 @@ pub fn check_known(connection: &Connection, order_id: &str) -> Result<(), Stop> 
 }
 
 /// An order's customer reference and sales channel.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn customer_and_channel(connection: &Connection, order_id: &str) -> Result<Option<(String, String)>, StoreError> {
     let sql = "SELECT customer, channel FROM placed_order WHERE order_id = ?1";
     connection.optional_with(sql, params![order_id], |row| Ok((row.get("customer")?, row.get("channel")?)))
 }
 
 /// Whether any order of this customer satisfies a predicate. The latest order is checked first.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn any_of_customer(
     connection: &Connection,
     customer: &str,
@@ -70,17 +61,11 @@ pub fn any_of_customer(
 }
 
 /// Orders that name a customer by this reference.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn of_customer(connection: &Connection, customer: &str) -> Result<Vec<String>, StoreError> {
     connection.all("SELECT order_id FROM placed_order WHERE customer = ?1", params![customer])
 }
 
 /// Whether some units of an order are neither shipped nor cancelled; `None`: no fact says that it was placed.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn is_open(connection: &Connection, order_id: &str) -> Result<Option<bool>, StoreError> {
     let words = Words { items: &BTreeMap::new(), day_of: &|_| String::new() };
     let story = story(facts(connection, order_id)?, &words);
@@ -88,9 +73,6 @@ pub fn is_open(connection: &Connection, order_id: &str) -> Result<Option<bool>, 
 }
 
 /// Orders placed in a time range that name a customer, each with its customer.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn placed_between(connection: &Connection, from_ms: i64, to_ms: i64) -> Result<Vec<(String, String)>, StoreError> {
     let sql = "SELECT order_id, customer FROM placed_order WHERE placed_ms BETWEEN ?1 AND ?2 AND customer != '' \
                ORDER BY placed_ms, order_id";

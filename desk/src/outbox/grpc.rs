@@ -28,10 +28,8 @@ fn open(desk: &Arc<Desk>, caller: &Caller, feed: &FeedId) -> Result<Arc<Source>,
         .split_once('/')
         .is_some_and(|(kind, id)| PrincipalKind::from_word(kind).is_some_and(|kind| caller.is(kind, id)));
     if !is_theirs {
-        return Err(feed_reject(
-            Reason::NotAllowed,
-            format!("{} is not whose feed this is: {feed}", caller.principal()),
-        ));
+        let message = format!("{} is not whose feed this is: {feed}", caller.principal());
+        return Err(feed_reject(Reason::NotAllowed, message));
     }
     let unknown = || feed_reject(Reason::UnknownFeed, format!("{feed} is not known yet: report to the desk first"));
     let known = desk.get::<Links>().known(&feed.destination).ok_or_else(unknown)?;

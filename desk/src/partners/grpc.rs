@@ -102,8 +102,7 @@ impl PartnerService for Handlers {
             };
             desk.config.get::<PartnerSettings>().iter().map(state).collect::<Result<Vec<_>, Stop>>()
         });
-        let partners = read.await?;
-        reply(ListPartnersResponse { partners })
+        reply(ListPartnersResponse { partners: read.await? })
     }
 
     async fn list_partner_files(&self, request: Request<ListPartnerFilesRequest>) -> Reply<ListPartnerFilesResponse> {
@@ -240,10 +239,8 @@ impl PartnerService for Handlers {
         let counted = self.partner(&partner)?.count(Credentials::clone(&credentials), &item).await.map_err(refused)?;
         let by = credentials.caller.principal().clone();
         let subject = format!("{partner} {item}");
-        let noted = self
-            .0
-            .write(move |connection, _| Ok(audit::record(connection, &by, "partner.difference_counted", &subject)?));
-        noted.await?;
+        let action = "partner.difference_counted";
+        self.0.write(move |connection, _| Ok(audit::record(connection, &by, action, &subject)?)).await?;
         reply(counted)
     }
 }

@@ -118,8 +118,7 @@ impl AccountService for Accounts {
             record(connection, &list, &by, &name, &Revocation::between(&before, &kept))?;
             Ok(message(kept, has_badge))
         });
-        let account = work.await?;
-        reply(ChangeAccountResponse { account: Some(account) })
+        reply(ChangeAccountResponse { account: Some(work.await?) })
     }
 
     async fn list_accounts(&self, _: Request<ListAccountsRequest>) -> Reply<ListAccountsResponse> {
@@ -161,8 +160,7 @@ impl AccountService for Accounts {
             }
             Ok(code)
         });
-        let code = work.await?;
-        reply(GiveBadgeResponse { code })
+        reply(GiveBadgeResponse { code: work.await? })
     }
 
     async fn take_badge(&self, request: Request<TakeBadgeRequest>) -> Reply<TakeBadgeResponse> {

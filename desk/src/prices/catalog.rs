@@ -9,7 +9,7 @@ use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
 use stockmesh_proto::coordinator::v1::{GetItemRequest, ListItemsRequest};
 use stockmesh_service::MAX_MESSAGE_BYTES;
 use stockmesh_service::principal::Credentials;
-use stockmesh_service::status::{explain, known_reason, reject_of, to_status};
+use stockmesh_service::status::{explain, known_reason, reject_of};
 use stockmesh_types::{Reason, Reject};
 use tonic::Status;
 
@@ -25,11 +25,9 @@ fn no_answer(status: &Status) -> Reject {
 }
 
 async fn is_unknown(desk: &Desk, credentials: &Credentials, item: &str) -> Result<bool, Reject> {
-    let ask = |channel| {
-        let request = desk.asked_by(credentials, GetItemRequest { item: item.to_owned() });
-        async move { ItemServiceClient::new(channel).get_item(request.map_err(|reject| to_status(&reject))?).await }
-    };
-    match desk.coordinator.call(ask).await {
+    let message = GetItemRequest { item: item.to_owned() };
+    let ask = |channel, request| async move { ItemServiceClient::new(channel).get_item(request).await };
+    match desk.call_as(credentials, &desk.coordinator, message, ask).await {
         Ok(_) => Ok(false),
         Err(status) if known_reason(&status) == Some(Reason::UnknownItem) => Ok(true),
         Err(status) => Err(no_answer(&status)),
@@ -61,14 +59,12 @@ pub async fn unknown(
     let mut page_token = String::new();
     while !left.is_empty() {
         let message = ListItemsRequest { page_size: PAGE, page_token, ..ListItemsRequest::default() };
-        let ask = |channel| {
-            let request = desk.asked_by(credentials, message.clone());
-            async move {
-                let mut client = CatalogServiceClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES);
-                client.list_items(request.map_err(|reject| to_status(&reject))?).await
-            }
+        let ask = |channel, request| async move {
+            let mut client = CatalogServiceClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES);
+            client.list_items(request).await
         };
-        let page = desk.coordinator.call(ask).await.map_err(|status| no_answer(&status))?;
+        let page =
+            desk.call_as(credentials, &desk.coordinator, message, ask).await.map_err(|status| no_answer(&status))?;
         page.items.iter().for_each(|item| _ = left.remove(&item.item));
         page_token = page.next_page_token;
         if page_token.is_empty() {

@@ -73,9 +73,6 @@ pub async fn of_item(desk: &Desk, item: &str) -> Result<GetItemPricesResponse, R
 }
 
 /// Changes that wait for a second person, with their differences, the latest first.
-///
-/// # Errors
-/// `SHUTTING_DOWN`.
 pub async fn waiting(desk: &Desk, size: usize) -> Result<Vec<PriceChange>, Reject> {
     let read = move |connection: &Connection| {
         let found = tables::changes(connection, PriceChangeState::Waiting.into(), i64::MAX, size)?;

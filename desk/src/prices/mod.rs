@@ -126,7 +126,7 @@ impl Capability for Prices {
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         let service = PriceServiceServer::new(grpc::Handlers(desk.into()));
         routes.add_service(service.max_decoding_message_size(MAX_CHANGE_BYTES));
-        routes.add_service(SitePriceServiceServer::new(sites::SitePrices(Arc::clone(desk))));
+        routes.add_service(SitePriceServiceServer::new(sites::SitePrices(desk.into())));
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {

@@ -3,18 +3,15 @@
 //! A node's position consists of a change's number and id. After a restore from a backup, the desk's file may have another change under that number.
 //! The id then differs, and the node starts over.
 
-use std::sync::Arc;
-
-use kit::Desk;
+use kit::grpc::{Context, Reply, refused, reply};
 use kit::store::{Connection, StoreError, params};
 use prost::Message;
 use stockmesh_pricing::price::check_channel;
 use stockmesh_proto::desk::v1::site_price_service_server::SitePriceService;
 use stockmesh_proto::desk::v1::{FetchPricesRequest, FetchPricesResponse, Price, PriceOverride, ReportedOverride};
 use stockmesh_service::Caller;
-use stockmesh_service::status::to_status;
 use stockmesh_types::{NodeId, PrincipalKind, Reason, Reject};
-use tonic::{Request, Response, Status};
+use tonic::Request;
 
 use super::Settings;
 
@@ -105,7 +102,7 @@ pub fn overrides(
 }
 
 /// The service for nodes.
-pub struct SitePrices(pub Arc<Desk>);
+pub struct SitePrices(pub Context);
 
 impl SitePrices {
     /// Identifies the calling node by its certificate.
@@ -133,19 +130,13 @@ impl SitePrices {
 }
 
 impl SitePriceService for SitePrices {
-    async fn fetch_prices(
-        &self,
-        request: Request<FetchPricesRequest>,
-    ) -> Result<Response<FetchPricesResponse>, Status> {
-        let node = self.check(&request).map_err(|reject| to_status(&reject))?;
+    async fn fetch_prices(&self, request: Request<FetchPricesRequest>) -> Reply<FetchPricesResponse> {
+        let node = self.check(&request).map_err(refused)?;
         let FetchPricesRequest { channel, position, overrides, .. } = request.into_inner();
-        let (desk, needs_reason) = (&self.0, self.0.config.get::<Settings>().governed);
         if !overrides.is_empty() {
-            let keep = move |connection: &Connection| Ok(keep(connection, &node, &overrides)?);
-            desk.writer.run(keep).await.map_err(|reject| to_status(&reject))?;
+            self.0.write(move |connection, _| Ok(keep(connection, &node, &overrides)?)).await?;
         }
-        let read = move |connection: &Connection| Ok(changed(connection, &channel, &position)?);
-        let answer = desk.readers.read(read).await.map_err(|reject| to_status(&reject))?;
-        Ok(Response::new(FetchPricesResponse { needs_reason, ..answer }))
+        let answer = self.0.read(move |connection, _| Ok(changed(connection, &channel, &position)?)).await?;
+        reply(FetchPricesResponse { needs_reason: self.0.config.get::<Settings>().governed, ..answer })
     }
 }

@@ -78,8 +78,7 @@ impl ShopService for Handlers {
                 .map(|link| shop(connection, link, now))
                 .collect::<Result<Vec<_>, Stop>>()
         });
-        let shops = read.await?;
-        reply(ListShopsResponse { shops })
+        reply(ListShopsResponse { shops: read.await? })
     }
 
     async fn list_shop_orders(&self, request: Request<ListShopOrdersRequest>) -> Reply<ListShopOrdersResponse> {

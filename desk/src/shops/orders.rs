@@ -102,16 +102,10 @@ impl From<Status> for Failure {
 /// Calls the coordinator for a shop.
 macro_rules! ask {
     ($desk:expr, $link:expr, $client:ident, $method:ident, $message:expr) => {{
-        let message = &$message;
-        let call = |channel| {
-            let request = $desk.asked_by(&$link.credentials, message.clone());
-            async move {
-                let request = request.map_err(|reject| stockmesh_service::status::to_status(&reject))?;
-                let mut client = $client::new(channel).max_decoding_message_size(stockmesh_service::MAX_MESSAGE_BYTES);
-                client.$method(request).await
-            }
+        let call = |channel, request| async move {
+            $client::new(channel).max_decoding_message_size(stockmesh_service::MAX_MESSAGE_BYTES).$method(request).await
         };
-        $desk.coordinator.call(call).await
+        $desk.call_as(&$link.credentials, &$desk.coordinator, Clone::clone(&$message), call).await
     }};
 }
 pub(super) use ask;

@@ -25,9 +25,6 @@ pub struct OrderRow {
 from_row! { OrderRow { order_id, placed_ms, channel, customer } }
 
 /// An order's story, from its facts and tracking data; `None`: no fact says that it was placed.
-///
-/// # Errors
-/// See [`StoreError`].
 pub fn story_of(connection: &Connection, order_id: &str, words: &Words<'_>) -> Result<Option<OrderStory>, StoreError> {
     let mut told = story(facts(connection, order_id)?, words);
     if let Some(told) = &mut told {

@@ -227,8 +227,7 @@ impl WebhookService for Endpoints {
             let all = endpoints::all(connection)?.into_iter().map(|endpoint| message(connection, endpoint));
             Ok(all.collect::<Result<_, _>>()?)
         });
-        let webhooks = read.await?;
-        reply(ListWebhooksResponse { webhooks })
+        reply(ListWebhooksResponse { webhooks: read.await? })
     }
 
     async fn test_webhook(&self, request: Request<TestWebhookRequest>) -> Reply<TestWebhookResponse> {

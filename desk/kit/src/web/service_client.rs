@@ -8,7 +8,7 @@ use std::time::Duration;
 use stockmesh_service::Cluster;
 use stockmesh_service::access::{Site, judge};
 use stockmesh_service::principal::Credentials;
-use stockmesh_service::status::{explain, reject_of, to_status};
+use stockmesh_service::status::{explain, reject_of};
 use stockmesh_types::{NodeId, Principal, PrincipalKind, Reason, Reject, RejectKind, is_second_person};
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
@@ -133,12 +133,7 @@ impl ServiceClient {
         F: Fn(Channel, Request<M>) -> Fut,
         Fut: Future<Output = Result<Response<R>, Status>>,
     {
-        let ask = |channel| {
-            let request = self.desk.asked_by(&self.credentials, message.clone()).map_err(|reject| to_status(&reject));
-            let asked = request.map(|request| call(channel, request));
-            async move { asked?.await }
-        };
-        service.call(ask).await.map_err(|status| refusal(&status))
+        self.desk.call_as(&self.credentials, service, message, call).await.map_err(|status| refusal(&status))
     }
 }
 
