@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::{ExplainOrderResponse, NetworkException, OrderStatus};
-use stockmesh_types::{ExceptionCode, Severity};
+use stockmesh_types::{ExceptionCode, Reason, Reject, Severity};
 
 /// Cause of a case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,6 +26,8 @@ pub struct Subject {
     pub order_id: String,
     /// Order line; 0: the whole order.
     pub line: u32,
+    /// Number of lines of an order on hold; 0: not known.
+    pub lines: usize,
     /// Exception at the coordinator; 0: an order on hold.
     pub exception: u64,
     /// Only its node can close the exception.
@@ -36,6 +38,18 @@ pub struct Subject {
     pub text: String,
     /// Since when, milliseconds since 1970-01-01T00:00:00Z.
     pub since_ms: i64,
+}
+
+/// Refuses to release an order that has gained lines since a page showed it with `seen` lines. Pages of earlier releases give 0.
+///
+/// # Errors
+/// `REVISION_CHANGED`.
+pub fn check_lines_seen(order: &OrderStatus, seen: usize) -> Result<(), Reject> {
+    if seen == 0 || seen == order.lines.len() {
+        return Ok(());
+    }
+    let order_id = order.order.as_ref().map_or("", |order| order.order_id.as_str());
+    Err(Reject::new(Reason::RevisionChanged, format!("items were added to order {order_id} meanwhile: check it again")))
 }
 
 /// Held orders or exceptions that share a cause and wait for a person.
@@ -123,6 +137,7 @@ pub fn cases(held: &[OrderStatus], exceptions: &[NetworkException]) -> Vec<Case>
             }
             let subject = Subject {
                 order_id: order_id.clone(),
+                lines: order.lines.len(),
                 text: hold.note.clone(),
                 since_ms: hold.since_time_ms,
                 ..Subject::default()
@@ -135,6 +150,7 @@ pub fn cases(held: &[OrderStatus], exceptions: &[NetworkException]) -> Vec<Case>
         let subject = Subject {
             order_id: if is_order { raised.document_id.clone() } else { String::new() },
             line: if is_order { raised.line } else { 0 },
+            lines: 0,
             exception: raised.exception_number,
             at_node: !raised.node_exception_id.is_empty(),
             units: raised.quantity,
@@ -229,6 +245,17 @@ mod tests {
             raised_time_ms: i64::try_from(number).unwrap(),
             ..NetworkException::default()
         }
+    }
+
+    #[test]
+    fn an_order_that_gained_a_line_is_not_released_from_an_older_page() {
+        let hold = OrderHold { reason: HoldReason::Price.into(), ..OrderHold::default() };
+        let mut order =
+            OrderStatus { holds: vec![hold], lines: vec![OrderLineStatus::default()], ..OrderStatus::default() };
+        let seen = cases(std::slice::from_ref(&order), &[])[0].subjects[0].lines;
+        check_lines_seen(&order, seen).unwrap();
+        order.lines.push(OrderLineStatus::default());
+        assert_eq!(check_lines_seen(&order, seen).unwrap_err().reason, Reason::RevisionChanged);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use kit::web::request::{Form, Visitor};
 use kit::web::service_client::{ServiceClient, is_down};
 use kit::web::{Field, Reply, action};
 use maud::{Markup, html};
+use stockmesh_desk_core::cases::check_lines_seen;
 use stockmesh_desk_core::effects::Standing;
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::convert::{principal, principal_text};
@@ -43,6 +44,9 @@ pub async fn submit(State(stories): State<Stories>, visitor: Visitor, Path(id): 
     let view = OrderView::load(&stories, &visitor, &id).await?;
     let (subject, forms) = (view.subject(&visitor.locale)?, Forms::new(&visitor, &id));
     let (request, action) = (form.request()?, Action::read(&form, &subject)?);
+    if let Err(reject) = check_lines_seen(&subject.standing.status, form.number("lines").unwrap_or(0)) {
+        return Ok(forms.finish(Err(reject)));
+    }
     Ok(match action.carry_out(&visitor.client(), &view.story.order_id, &request, &subject).await {
         Ok(flash) => forms.finish(Ok(flash)),
         Err(reject) if is_down(&reject) => {

@@ -118,6 +118,9 @@ impl Subject<'_> {
 
     /// Answer for a refund that was committed.
     fn refunded(&self, minor: i64) -> Flash {
+        if minor == 0 {
+            return Flash::done(say::NOTHING_TO_REFUND);
+        }
         let answer = Flash::done(say::done::granted(&self.money(minor)));
         if self.paid_here.is_some() { answer.with(say::done::GOES_BACK) } else { answer }
     }
@@ -140,7 +143,10 @@ impl Action {
     pub fn read(form: &Form, subject: &Subject<'_>) -> Result<Self, Reject> {
         let line = form.number("line").unwrap_or(0);
         let reason = HoldReason::try_from(form.number::<i32>("reason").unwrap_or(0)).unwrap_or(HoldReason::Unspecified);
-        let amount = || subject.locale.read_money(form.get("amount"), &subject.standing.refunds.currency_code);
+        let amount = || match subject.locale.read_money(form.get("amount"), &subject.standing.refunds.currency_code)? {
+            0 => Err(missing("amount", "enter an amount above 0")),
+            minor => Ok(minor),
+        };
         Ok(match form.get("do") {
             "cancel" => {
                 let named = form.fields().filter_map(|(name, units)| {
@@ -209,7 +215,10 @@ impl Action {
             Self::ApproveWaiver(payment) => ("approve-waiver", vec![field("payment", payment)]),
             Self::RejectWaiver(payment) => ("reject-waiver", vec![field("payment", payment)]),
             Self::Hold { reason, note } => ("hold", vec![field("reason", &i32::from(*reason)), field("note", note)]),
-            Self::Release(reason) => ("release", vec![field("reason", &i32::from(*reason))]),
+            Self::Release(reason) => (
+                "release",
+                vec![field("reason", &i32::from(*reason)), field("lines", &subject.standing.status.lines.len())],
+            ),
             Self::Approve(refund) => ("approve", vec![field("refund", refund)]),
             Self::Reject(refund) => ("reject", vec![field("refund", refund)]),
         };
@@ -405,6 +414,10 @@ impl Action {
             }
             Self::RejectWaiver(payment) => {
                 judge(REJECT_WAIVER, client.credentials())?;
+                let mut payments = subject.paid_here.iter().flat_map(|money| &money.payments);
+                if payments.any(|known| known.payment_id == *payment && known.state == "captured") {
+                    return Err(Reject::new(Reason::PaymentDecided, say::WAIVED_MEANWHILE));
+                }
                 // A form that is sent again finds it decided.
                 if subject.waivers.iter().any(|waived| waived.payment_id == *payment) {
                     payments::release(&client.desk, payment.clone(), client.credentials().caller.principal().clone())

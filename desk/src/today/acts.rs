@@ -7,7 +7,7 @@ use kit::web::request::Form;
 use kit::web::service_client::{ServiceClient, ask};
 use kit::web::{Tone, hidden};
 use maud::Markup;
-use stockmesh_desk_core::cases::{Cause, Subject, nth_request};
+use stockmesh_desk_core::cases::{Cause, Subject, check_lines_seen, nth_request};
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
 use stockmesh_proto::coordinator::v1::exception_service_client::ExceptionServiceClient;
@@ -19,7 +19,7 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_types::{Reason, Reject};
 
-use super::board::Open;
+use super::board::{Open, held};
 use super::texts as say;
 use crate::payments::pay_back;
 
@@ -30,17 +30,18 @@ const AT_ONCE: usize = 8;
 /// Address of the forms.
 pub const ADDRESS: &str = "/today/act";
 
-/// Encodes a case's subject as a form value: order, line, units, exception. Ids contain no blanks.
+/// Encodes a case's subject as a form value: order, line, units, exception, lines. Ids contain no blanks.
 pub fn written(subject: &Subject) -> String {
-    let Subject { order_id, line, units, exception, .. } = subject;
-    format!("{order_id} {line} {units} {exception}")
+    let Subject { order_id, line, units, exception, lines, .. } = subject;
+    format!("{order_id} {line} {units} {exception} {lines}")
 }
 
 fn read(text: &str) -> Option<Subject> {
     let mut parts = text.split(' ');
     let (order_id, line, units) = (parts.next()?.to_owned(), parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
     let exception = parts.next()?.parse().ok()?;
-    Some(Subject { order_id, line, units, exception, ..Subject::default() })
+    let lines = parts.next().map_or(Some(0), |lines| lines.parse().ok())?;
+    Some(Subject { order_id, line, units, exception, lines, ..Subject::default() })
 }
 
 /// Hidden fields that request the proposed resolution, and keep the filter of `query`.
@@ -142,7 +143,13 @@ impl Act {
 pub async fn act(client: &ServiceClient, request: &str, form: &Form) -> Result<Flash, Reject> {
     let act = &Act::read(form)?;
     let subjects: Vec<Subject> = form.all("of").filter_map(read).take(MOST).collect();
-    let calls = subjects.iter().enumerate().map(|(n, subject)| act.on(client, nth_request(request, n), subject));
+    let on_hold = &if matches!(act, Act::Release(_)) { held(client).await? } else { Vec::new() };
+    let calls = subjects.iter().enumerate().map(|(n, subject)| async move {
+        let status =
+            on_hold.iter().find(|status| status.order.as_ref().is_some_and(|order| order.order_id == subject.order_id));
+        status.map_or(Ok(()), |status| check_lines_seen(status, subject.lines))?;
+        act.on(client, nth_request(request, n), subject).await
+    });
     let calls: Vec<_> = calls.collect();
     let answer = run(calls, |count| act.done(count)).await?;
     let can_undo = matches!(act, Act::Close(_)) && answer.tone == Tone::Fine;
@@ -177,7 +184,7 @@ mod tests {
     fn things_come_back_from_a_form_as_they_went() {
         for subject in [
             Subject { order_id: "A/1.x_y-2".into(), line: 3, units: 12, exception: 7, ..Subject::default() },
-            Subject { exception: 9, ..Subject::default() },
+            Subject { exception: 9, lines: 2, ..Subject::default() },
         ] {
             assert_eq!(read(&written(&subject)), Some(subject));
         }

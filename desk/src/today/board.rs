@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use kit::approvals::{Query, list};
+use kit::approvals::{Listing, Query, list};
 use kit::problems::{Problem, Source, sources};
 use kit::store::{Connection, StoreError};
 use kit::web::service_client::{ServiceClient, ask, soon};
@@ -79,6 +79,8 @@ pub struct Board {
     pub nodes: usize,
     pub silent: Vec<Silent>,
     pub approvals: Vec<Approval>,
+    /// A service that keeps approvals did not answer.
+    pub lacks_approvals: bool,
     pub short: Vec<Short>,
     /// More orders wait than `short` counts.
     pub more_wait: bool,
@@ -142,12 +144,12 @@ fn exception(Problem { id, code, node, order_id, text, since_ms }: Problem) -> N
 }
 
 /// Pending approvals that the viewer may decide or has requested, oldest first. Those of a service that does not answer are left out.
-async fn approvals(client: &ServiceClient) -> Result<Vec<Approval>, Reject> {
-    let mut pending = list(client, &Query::pending(MAX_PAGE_SIZE)).await?.approvals;
+async fn approvals(client: &ServiceClient) -> Result<Listing, Reject> {
+    let Listing { approvals: mut pending, missing_kinds } = list(client, &Query::pending(MAX_PAGE_SIZE)).await?;
     pending.retain(|one| one.has_role || one.is_own);
     transfers::merge(&mut pending);
     pending.sort_by_key(|one| one.requested_time_ms);
-    Ok(pending)
+    Ok(Listing { approvals: pending, missing_kinds })
 }
 
 fn own(connection: &Connection, sources: &[Source], silent: &[String]) -> Result<Own, StoreError> {
@@ -168,7 +170,7 @@ fn most() -> i32 {
     i32::try_from(MAX_PAGE_SIZE).unwrap_or(i32::MAX)
 }
 
-async fn held(client: &ServiceClient) -> Result<Vec<OrderStatus>, Reject> {
+pub async fn held(client: &ServiceClient) -> Result<Vec<OrderStatus>, Reject> {
     let message = ListHeldOrdersRequest { page_size: most(), ..ListHeldOrdersRequest::default() };
     let mut orders = ask!(client, coordinator, OrderHoldServiceClient::list_held_orders, message).await?.orders;
     hide_not_due(&mut orders, LogTime(now_ms()).date());
@@ -260,11 +262,13 @@ pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
     let proposed: Vec<_> = proposed.collect();
     let mut open: Vec<Open> = futures::stream::iter(proposed).buffered(AT_ONCE).collect().await;
     open.sort_by_key(|open| urgency(&open.case));
+    let approvals = approvals?;
     Ok(Board {
         open,
         nodes: nodes.len(),
         silent,
-        approvals: approvals?,
+        lacks_approvals: !approvals.missing_kinds.is_empty(),
+        approvals: approvals.approvals,
         short: own.short.0,
         more_wait: own.short.1,
         next: own.next,

@@ -122,7 +122,7 @@ fn sidebar(locale: &Locale, board: &Board, now: i64) -> Markup {
                 html! { (one.requester) ", " (locale.since(one.requested_time_ms, now)) @if one.is_own { ". " (say::YOU_ASKED) } },
                 html! { @if one.amount.is_some() || one.quantity != 0 { b.number { (say::amount(locale, one)) } } },
             ))
-        } } }))
+        } } @if board.lacks_approvals { footer { (badge(Tone::Care, say::INCOMPLETE)) small { (say::LACKS_APPROVALS) } } } }))
         (card(&say::offline(silent.len(), *nodes), html! { ul.rows { @for site in silent {
             @let age = html! { @if site.since_ms > 0 { (badge(Tone::Care, &length(now - site.since_ms))) } };
             (row(&site.node, html! { (site.text) " " (say::standing(site.standing)) }, age))

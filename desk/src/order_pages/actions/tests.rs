@@ -48,6 +48,7 @@ fn a_form_comes_back_as_the_action_that_made_it() {
         assert_eq!(Action::read(&form, &subject).unwrap(), action);
     }
     let wrong = |query: &str| Action::read(&Form::of(&query.parse().unwrap()), &subject).unwrap_err().field;
+    assert_eq!(wrong("/?do=allow&of=line-1&amount=0"), "amount");
     assert_eq!(wrong("/?do=cancel&units.1=&units.2=0"), "units", "nothing is not everything");
     assert_eq!(
         (wrong("/?do=allow&of=line-1&amount=ten"), wrong("/?do=allow"), wrong("/")),
