@@ -34,6 +34,15 @@ fn off(rehearsed: &Value) -> Vec<&Value> {
     totals.filter(|total| total["books_now"] != "" && total["books_now"] != total["files"]).collect()
 }
 
+/// Waits until the sites of a folder's stock have reported to the desk, which they do on their own schedule.
+async fn sites_report(desk: &Desk, folder: &str) {
+    eventually("the sites report to the desk", || async {
+        let preview = desk.try_office(&["move-in", folder, "--currency", "GBP"]).await.answer.to_string();
+        if preview.contains("does not report") { Err(preview) } else { Ok(()) }
+    })
+    .await;
+}
+
 fn replace(file: &Path, old: &str, new: &str) {
     let text = std::fs::read_to_string(file).unwrap();
     assert!(text.contains(old), "{old} is not in {}", file.display());
@@ -57,6 +66,7 @@ async fn a_shop_moves_in_once_whoever_dies_meanwhile() {
     }
     let old = folder.to_str().unwrap();
     let [ana, ben] = ["ana", "ben"].map(|name| Desk::of(&world).joined_by(PrincipalKind::User, name, ROLES));
+    sites_report(&ana, old).await;
 
     replace(&folder.join("stock.csv"), "Warehouse,TEA-1,200,600.00", "Attic,TEA-1,200,600.00");
     let wrong = ana.try_office(&["move-in", old, "--book"]).await;
@@ -127,6 +137,7 @@ async fn opening_stock_of_another_import_stops_the_booking() {
     std::fs::write(folder.join("stock.csv"), stock).unwrap();
     let ana = Desk::of(&world).joined_by(PrincipalKind::User, "ana", ROLES);
     let book = ["move-in", folder.to_str().unwrap(), "--currency", "GBP", "--book"];
+    sites_report(&ana, book[1]).await;
 
     let stopped = ana.try_office(&book).await;
     assert!(!stopped.done && stopped.complaint.contains("wrong rows: 1"), "{stopped:?}");
