@@ -9,13 +9,13 @@ use kit::Desk;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
-use kit::web::service_client::is_down;
 use kit::web::{Cell, Editor, Field, Reply, Table, card, post_form};
 use maud::{Markup, html};
 use stockmesh_desk_core::effects::Standing;
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::desk::v1::{Exchange, ExchangeGoodsRequest, ExchangeTime};
 use stockmesh_service::request::new_request_id;
+use stockmesh_service::status::retry_delay;
 use stockmesh_types::Reject;
 
 use super::{steps, texts as say};
@@ -124,7 +124,8 @@ async fn submit(visitor: Visitor, Path(id): Path<String>, sent: Form) -> Reply {
         let request = read(&sent, &id, &order.currency_code, &visitor.locale)?;
         if sent.get("sure") == "1" {
             sent.request()?;
-            return Ok(forms.finish(Ok(flash(steps::exchange(&client, &request).await)?)));
+            // A refused exchange may be kept. The order's page lists it; a filled form would invite a second one.
+            return Ok(forms.finish(flash(steps::exchange(&client, &request).await)));
         }
         let preview = preview(&steps::preview(&client, &request).await?, &request, &visitor.locale);
         let request_id = sent.request().unwrap_or_else(|_| new_request_id());
@@ -143,7 +144,20 @@ fn flash(arranged: Result<Exchange, Reject>) -> Result<Flash, Reject> {
             let rest = if exchange.state == "done" { "" } else { say::state(&exchange.state) };
             Ok(Flash::done(say::arranged(&exchange.new_order_id)).with(rest))
         }
-        Err(reject) if is_down(&reject) => Ok(no_answer(say::state("arranging"))),
+        Err(reject) if retry_delay(reject.reason).is_some() => Ok(no_answer(say::state("arranging"))),
         Err(reject) => Err(reject),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_types::Reason;
+
+    use super::*;
+
+    #[test]
+    fn an_exchange_that_goes_on_in_the_background_is_not_called_refused() {
+        let goes_on = |reason| flash(Err(Reject::new(reason, "no"))).is_ok();
+        assert_eq!([Reason::Overloaded, Reason::NoAnswer, Reason::UnknownItem].map(goes_on), [true, true, false]);
     }
 }

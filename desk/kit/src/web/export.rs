@@ -13,8 +13,8 @@ use super::request::{Form, Visitor, address};
 use super::table::{Cell, Table, Value};
 use super::{Icon, Reply, texts};
 
-/// Maximum rows of an export.
-pub(super) const MAX_ROWS: usize = 250_000;
+/// Maximum rows of an export. A worksheet holds 1,048,576.
+pub(super) const MAX_ROWS: usize = 1_000_000;
 /// Maximum characters of a workbook's cell.
 const MAX_CHARACTERS: usize = 32_767;
 /// Digits that a spreadsheet's numbers keep exactly.

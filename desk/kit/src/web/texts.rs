@@ -96,8 +96,11 @@ pub(super) fn not_one_of(label: &str, value: &str, allowed: &[&str]) -> Reject {
 }
 
 pub(super) fn too_many_rows() -> Reject {
-    let limit = super::export::MAX_ROWS / 1_000;
-    Reject::new(Reason::TooManyLines, format!("an export has at most {limit},000 rows: narrow the list with a filter"))
+    let limit = super::export::MAX_ROWS / 1_000_000;
+    Reject::new(
+        Reason::TooManyLines,
+        format!("an export has at most {limit} million rows: narrow the list with a filter"),
+    )
 }
 
 /// `1 unit`, `3 units`.
