@@ -15,10 +15,10 @@ use crate::config::{Config, Section};
 use crate::jobs::Task;
 use crate::keys::Keys;
 use crate::store::{Arrived, Connection, StoreError};
-use crate::web::Search;
 use crate::web::page::Destination;
 use crate::web::request::Visitor;
 use crate::web::service_client::ServiceClient;
+use crate::web::{Counting, KnownSite, Search};
 use crate::{Desk, TypeMap, approvals, problems};
 
 /// The capabilities of a desk. The kit calls them in this order, so each stands after those that it uses.
@@ -111,6 +111,17 @@ pub trait Capability: Send + Sync {
     /// Its entries of the navigation bar.
     fn destinations(&self) -> &'static [Destination] {
         &[]
+    }
+
+    /// The work that waits for the visitor at one of its destinations; `None`: that has no count. It is called at most every ten seconds for each
+    /// person, and after each of their forms, so it must read little.
+    fn waiting<'a>(&self, _visitor: &'a Visitor, _path: &str) -> Option<Counting<'a>> {
+        None
+    }
+
+    /// The sites that [`Desk::sites`] begins with. One capability supplies them, and keeps them current.
+    fn sites(&self, _connection: &Connection) -> Result<Vec<KnownSite>, StoreError> {
+        Ok(Vec::new())
     }
 
     /// Its part of the one search; `None`: it has none, or not for this visitor.

@@ -20,7 +20,9 @@ use crate::keys::Keys;
 use crate::readers::Readers;
 use crate::standby::{Changes, Retiring};
 use crate::web::flash::Flashes;
+use crate::web::locale::Locale;
 use crate::web::page::Destination;
+use crate::web::{SiteDirectory, WaitingCache};
 use crate::writer::Writer;
 
 /// Shared resources that the kit gives to capabilities.
@@ -43,12 +45,15 @@ pub struct Desk {
     pub changes: Arc<Changes>,
     /// Outcomes of submitted forms.
     pub flashes: Flashes,
+    /// The network's sites, with their names.
+    pub sites: SiteDirectory,
     /// Becomes true when the process shuts down.
     pub stopping: tokio::sync::watch::Receiver<bool>,
     pub(crate) following: Arc<Following>,
     pub(crate) retiring: Arc<Retiring>,
     /// Entries of the navigation bar, by rank.
     pub(crate) destinations: Arc<[&'static Destination]>,
+    pub(crate) waiting: WaitingCache,
     pub(crate) resources: TypeMap,
 }
 
@@ -74,6 +79,12 @@ impl Desk {
     #[track_caller]
     pub fn get<T: Send + Sync + 'static>(&self) -> &T {
         self.resources.get()
+    }
+
+    /// The locale of the settings, with the current names of sites.
+    #[must_use]
+    pub fn locale(&self) -> Locale {
+        Locale::new(&self.config).with_sites(&self.sites)
     }
 
     pub(crate) fn authenticator(&self) -> &dyn Authenticator {

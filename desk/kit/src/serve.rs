@@ -142,9 +142,12 @@ async fn serve_desk(config: Config, security: Security) -> Result<(), ServeError
     };
     let store = Store::open(&config.data_dir, &config.id, capabilities)?;
     let keys = Keys::open(&config.key_file())?;
+    let (sites, mut known_sites) = (web::SiteDirectory::default(), Vec::new());
     for capability in capabilities {
         capability.recover(store.connection(), &config, &keys).map_err(ServeError::Capability)?;
+        known_sites.extend(capability.sites(store.connection())?);
     }
+    sites.replace(known_sites);
     let (changes, mut log) = (Arc::new(Changes::new(&config.data_dir)), None);
     let (noted, dir) = (Arc::clone(&changes), config.data_dir.clone());
     let committed = move || noted.committed(&dir, &mut log);
@@ -157,6 +160,8 @@ async fn serve_desk(config: Config, security: Security) -> Result<(), ServeError
         coordinator: Cluster::new(Dialer::new(security.clone()), config.coordinator.clone(), TIMEOUT),
         finance: Cluster::new(Dialer::new(security.clone()), config.finance.clone(), TIMEOUT),
         flashes: web::flash::Flashes::default(),
+        sites,
+        waiting: web::WaitingCache::default(),
         writer: writer.clone(),
         security: security.clone(),
         keys,

@@ -1,10 +1,11 @@
-//! Small parts of pages: cards, badges, notices, facts, history, changes, and forms without fields.
+//! Small parts of pages: cards, badges, notices, facts, menus, history, changes, and forms without fields.
 //!
 //! Layout needs no function: `div.split`, `div.stack`, `div.body` and `ul.rows` are in `office.css`. Must not know: any capability.
 
 use maud::{Markup, Render, html};
 use stockmesh_service::request::new_request_id;
 
+use super::request::Visitor;
 use super::{Icon, texts};
 
 /// Meaning of a colour. A word always says the same.
@@ -47,12 +48,27 @@ pub fn notice(tone: Tone, content: impl Render) -> Markup {
 
 /// A titled card. Tables and `ul.rows` reach its edges; other content belongs in a `div.body`.
 pub fn card(title: &str, content: Markup) -> Markup {
-    html! { section.card { header { h2 { (title) } } (content) } }
+    card_with(title, html! {}, content)
+}
+
+/// A card with more in its header, such as a note, a badge or [`more`].
+pub fn card_with(title: &str, header: Markup, content: Markup) -> Markup {
+    html! { section.card { header { h2 { (title) } (header) } (content) } }
+}
+
+/// The link at the end of a card's header.
+pub fn more(href: &str, text: &str) -> Markup {
+    html! { " " a.more.last href=(href) { (text) } }
 }
 
 /// An entry of `ul.rows`: a name, a note below it, and a figure, badge or button at its end.
 pub fn row(name: impl Render, note: impl Render, end: impl Render) -> Markup {
     html! { li { div.what { (name) " " small { (note) } } " " (end) } }
+}
+
+/// Like [`row`], and a link as a whole. In `ul.rows.bars`, `end` closes with a [`meter`](super::meter).
+pub fn link_row(href: &str, name: impl Render, note: impl Render, end: impl Render) -> Markup {
+    html! { li { a.plain href=(href) { span.what { (name) " " small { (note) } } " " (end) } } }
 }
 
 /// Labels with their values, for a card. Empty values are left out.
@@ -61,12 +77,54 @@ pub fn facts(facts: &[(&str, &dyn Render)]) -> Markup {
     html! { div.body { dl.facts { @for (label, value) in shown { div { dt { (label) } dd { (value) } } } } } }
 }
 
-/// Large figures side by side, for a card: each with a label, its value, and its period or basis.
-pub fn figures(figures: &[[String; 3]]) -> Markup {
+/// Amounts that add up, for a card: the last is the total.
+pub fn amounts(lines: &[(&str, String)]) -> Markup {
     html! {
-        ul.figures {
-            @for [label, value, note] in figures {
-                li { div { span { (label) } " " span.figure { (value) } " " small { (note) } } }
+        div.body { dl.facts {
+            @for (at, (label, amount)) in lines.iter().enumerate() {
+                div class=[(at + 1 == lines.len()).then_some("total grand")] { dt { (label) } dd { (amount) } }
+            }
+        } }
+    }
+}
+
+/// A button that opens a menu of links, each with its address and text. Without links there is no button.
+pub fn menu(label: &str, links: &[(String, &str)]) -> Markup {
+    html! {
+        @if !links.is_empty() {
+            details.menu { summary.button { (label) (Icon::DOWN) } div { @for (href, text) in links { a href=(href) { (text) } } } }
+        }
+    }
+}
+
+/// The menu that sets the address's parameter `site` to one of `ids`, or to all of them.
+pub fn site_menu(visitor: &Visitor, ids: &[String]) -> Markup {
+    let name = |id: &str| if id.is_empty() { texts::ALL_SITES.to_owned() } else { visitor.locale.site(id) };
+    let ids: Vec<&str> = [""].into_iter().chain(ids.iter().map(String::as_str)).collect();
+    let names: Vec<String> = ids.iter().copied().map(name).collect();
+    let href = |id: &str| visitor.query.address_with(&visitor.path, &[("site", id)]);
+    let links: Vec<(String, &str)> = ids.iter().zip(&names).map(|(id, name)| (href(id), name.as_str())).collect();
+    menu(&name(visitor.query.get("site")), &links)
+}
+
+/// Tabs below a page's head, which lead to its sibling pages. `current` is a position among the links.
+pub fn tabs(label: &str, links: &[(String, &str)], current: usize) -> Markup {
+    html! {
+        nav.tabs aria-label=(label) {
+            @for (at, (href, text)) in links.iter().enumerate() { a href=(href) aria-current=[(at == current).then_some("true")] { (text) } }
+        }
+    }
+}
+
+/// The steps of a task, for the header of a card. Those before `current` are done.
+pub fn steps(names: &[&str], current: usize) -> Markup {
+    html! {
+        ol.steps.last {
+            @for (at, name) in names.iter().enumerate() {
+                li aria-current=[(at == current).then_some("step")] {
+                    @if at < current { span.mark.done { (Icon::CHECK) span.unseen { (texts::DONE) } } } @else { span.mark { (at + 1) } }
+                    (name)
+                }
             }
         }
     }

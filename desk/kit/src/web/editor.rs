@@ -67,7 +67,7 @@ impl Entries {
     /// # Errors
     /// The value is missing or does not fit; the refusal names the field.
     pub fn text(&self, field: &Field<'_>) -> Result<String, Reject> {
-        field.check(self.get(field)).map_err(|reject| self.blame(field, reject))?;
+        field.check_in(self.get(field), &self.shared.locale).map_err(|reject| self.blame(field, reject))?;
         Ok(self.get(field).to_owned())
     }
 
@@ -111,7 +111,7 @@ impl Entries {
                         label for=(id) { (field.label) @if field.is_optional { " " small { (texts::OPTIONAL) } } }
                         (input)
                     }
-                    @if let Some(reject) = error { (error_text(&note, reject)) }
+                    @if let Some(reject) = error { (self.error_text(&note, reject)) }
                     @else if !field.hint.is_empty() { small id=(note) { (field.hint) } }
                 }
             }
@@ -128,7 +128,7 @@ impl Entries {
         let (id, name) = (&self.id(field.name), &self.name(field.name));
         let (value, is_invalid) = (self.raw(field.name), self.error(field).is_some());
         let has_focus = self.is_new && !field.is_optional;
-        field.input(&Input { id, name, value, aria_label, described_by, is_invalid, has_focus })
+        field.input(&Input { id, name, value, aria_label, described_by, is_invalid, has_focus }, &self.shared.locale)
     }
 
     fn raw(&self, name: &str) -> &str {
@@ -153,10 +153,14 @@ impl Entries {
         ((is_named(field.name) || is_named(field.path)) && *self.shared.marked.get_or_init(|| id.clone()) == id)
             .then_some(reject)
     }
-}
 
-fn error_text(id: &str, reject: &Reject) -> Markup {
-    html! { span.error id=(id) { (Icon::ALERT) (for_people(&reject.message)) } }
+    fn message(&self, reject: &Reject) -> String {
+        self.shared.locale.with_site_names(&for_people(&reject.message))
+    }
+
+    fn error_text(&self, id: &str, reject: &Reject) -> Markup {
+        html! { span.error id=(id) { (Icon::ALERT) (self.message(reject)) } }
+    }
 }
 
 /// A form: its entries, its lines, and its refusal.
@@ -207,6 +211,15 @@ impl Editor {
     #[must_use]
     pub fn with(mut self, field: &Field<'_>, value: impl Into<String>) -> Self {
         self.entries.values.insert(field.name.to_owned(), value.into());
+        self
+    }
+
+    /// Begins with a line for each key, such as the ticked rows of a list. Call it before [`Self::with_lines`], with the same `name` and `key`.
+    #[must_use]
+    pub fn with_keys<'k>(mut self, name: &str, key: &Field<'_>, keys: impl IntoIterator<Item = &'k str>) -> Self {
+        for (at, value) in keys.into_iter().enumerate() {
+            self.entries.values.insert(format!("{name}[{at}].{}", key.name), value.to_owned());
+        }
         self
     }
 
@@ -284,7 +297,7 @@ impl Editor {
             };
             // A field above the lines may have taken the refusal.
             if self.shared.marked.get_or_init(|| line.id("error")).starts_with(&line.id("")) {
-                grid.error = Some((at, error_text(&line.id("error"), reject)));
+                grid.error = Some((at, self.error_text(&line.id("error"), reject)));
             }
         }
         grid.render(&self.shared.locale)
@@ -339,7 +352,7 @@ impl Editor {
         let has_lines = self.line_names.is_some();
         html! {
             @if let Some(reject) = reject {
-                @let message = for_people(&reject.message);
+                @let message = self.message(reject);
                 (notice(Tone::Stop, html! {
                     b { (texts::NOT_SAVED) } " "
                     @if let Some(id) = self.shared.marked.get() { a href={ "#" (id) } { (message) } } @else { (message) }

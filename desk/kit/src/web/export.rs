@@ -9,7 +9,7 @@ use stockmesh_service::text::csv_field;
 use stockmesh_types::{Reason, Reject};
 
 use super::locale::Locale;
-use super::request::{Form, Visitor, address};
+use super::request::{Form, Visitor};
 use super::table::{Cell, Table, Value};
 use super::{Icon, Reply, texts};
 
@@ -46,10 +46,7 @@ impl ExportFormat {
 
 /// The menu that exports all rows of the current address.
 pub fn export_menu(visitor: &Visitor) -> Markup {
-    let link = |format| {
-        let kept = visitor.query.fields().filter(|(name, _)| !["page_token", "back", "said"].contains(name));
-        address(&visitor.path, &kept.chain([("export", format)]).collect::<Vec<_>>())
-    };
+    let link = |format: &str| visitor.query.address_with(&visitor.path, &[("export", format)]);
     html! {
         details.menu {
             summary.button { (Icon::EXPORT) (texts::EXPORT) }
@@ -123,12 +120,7 @@ impl Export {
     }
 
     fn write(&mut self, row: &[Cell]) -> Result<(), XlsxError> {
-        let plain = |cell: &Cell| match &cell.value {
-            Value::Empty => String::new(),
-            Value::Text(text) | Value::Decimal(text) | Value::Day(text) => text.clone(),
-            Value::Money(minor, currency_code) => Locale::plain(*minor, currency_code),
-            Value::Time(time_ms) => self.locale.exact(*time_ms),
-        };
+        let plain = |cell: &Cell| cell.plain(&self.locale);
         match &mut self.file {
             File::Csv(csv) => {
                 let fields: Vec<String> = row.iter().map(|cell| csv_field(&plain(cell)).to_string()).collect();
@@ -195,7 +187,8 @@ pub fn download(name: &str, csv: String) -> Response {
     attachment(name, "csv", "text/csv; charset=utf-8", csv.into_bytes())
 }
 
-fn attachment(name: &str, extension: &str, media_type: &str, content: Vec<u8>) -> Response {
+/// A file of any type to save.
+pub fn attachment(name: &str, extension: &str, media_type: &str, content: Vec<u8>) -> Response {
     let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric() && !"-_.".contains(letter), "-");
     let disposition = format!("attachment; filename=\"{name}.{extension}\"");
     ([("content-type", media_type), ("content-disposition", &disposition)], content).into_response()

@@ -5,6 +5,8 @@
 use maud::{Markup, html};
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
+use super::locale::Locale;
+use super::names::{countries, country_name};
 use super::texts;
 
 /// Maximum characters of a text, unless the field has its own limit.
@@ -13,14 +15,26 @@ const MAX_LENGTH: usize = 200;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind<'a> {
     Text,
-    Area { rows: u8 },
+    Area {
+        rows: u8,
+    },
     Search,
-    Number { min: i64, max: i64 },
+    Number {
+        min: i64,
+        max: i64,
+    },
     Money,
     Date,
     Choice(&'a [(&'a str, &'a str)]),
+    /// `None`: any known site.
+    Site(Option<&'a [String]>),
+    Channel(&'a [String]),
+    Country,
+    Password,
     Checkbox,
-    Upload { accept: &'a str },
+    Upload {
+        accept: &'a str,
+    },
     Hidden,
 }
 
@@ -103,6 +117,31 @@ impl<'a> Field<'a> {
         Self::new(name, label, Kind::Choice(options))
     }
 
+    /// The id of a known site, chosen by name. Retired sites are offered too, as filters need them; forms narrow it with [`Self::among`].
+    pub const fn site(name: &'a str, label: &'a str) -> Self {
+        Self::new(name, label, Kind::Site(None))
+    }
+
+    /// Narrows a site field to these sites, such as [`Visitor::open_sites`](super::request::Visitor::open_sites).
+    pub const fn among(self, ids: &'a [String]) -> Self {
+        Self { kind: Kind::Site(Some(ids)), ..self }
+    }
+
+    /// One of these sales channels, chosen by name.
+    pub const fn channel(name: &'a str, label: &'a str, codes: &'a [String]) -> Self {
+        Self::new(name, label, Kind::Channel(codes))
+    }
+
+    /// The ISO 3166-1 code of a country, chosen by name.
+    pub const fn country(name: &'a str, label: &'a str) -> Self {
+        Self::new(name, label, Kind::Country)
+    }
+
+    /// A secret, which no page shows again. Read it with [`Form::get`](super::request::Form::get), which keeps its blanks.
+    pub const fn password(name: &'a str, label: &'a str) -> Self {
+        Self::new(name, label, Kind::Password)
+    }
+
     /// Yes or no.
     pub const fn checkbox(name: &'a str, label: &'a str) -> Self {
         Self::new(name, label, Kind::Checkbox).optional()
@@ -171,8 +210,46 @@ impl<'a> Field<'a> {
         checked.map_err(|reject| reject.field(self.name))
     }
 
+    /// Like [`Self::check`], and also refuses an unknown site, channel or country.
+    pub(super) fn check_in(&self, value: &str, locale: &Locale) -> Result<(), Reject> {
+        self.check(value)?;
+        let checked = match self.kind {
+            _ if value.is_empty() => Ok(()),
+            Kind::Site(among) => locale.sites.get(value).and_then(|site| match among {
+                Some(ids) if !ids.contains(&site.id) => {
+                    Err(Reject::new(Reason::InvalidValue, texts::not_offered(&site.name)))
+                }
+                _ => Ok(()),
+            }),
+            Kind::Channel(codes) if codes.iter().all(|code| code != value) => {
+                Err(Reject::new(Reason::InvalidValue, texts::no_such("channel", value)))
+            }
+            Kind::Country => country_name(value).map(drop),
+            _ => Ok(()),
+        };
+        checked.map_err(|reject| reject.field(self.name))
+    }
+
+    /// Values with their labels; `None`: the field offers no choice.
+    fn options(&self, locale: &Locale) -> Option<Vec<(String, String)>> {
+        let owned = |(value, label): (&str, &str)| (value.to_owned(), label.to_owned());
+        Some(match self.kind {
+            Kind::Choice(options) => options.iter().copied().map(owned).collect(),
+            Kind::Site(None) => locale.sites.all().into_iter().map(|site| (site.id, site.name)).collect(),
+            Kind::Site(Some(ids)) => ids.iter().map(|id| (id.clone(), locale.site(id))).collect(),
+            Kind::Channel(codes) => codes.iter().map(|code| (code.clone(), locale.channel(code))).collect(),
+            Kind::Country => countries().map(owned).collect(),
+            _ => return None,
+        })
+    }
+
+    /// The label of a choice.
+    pub(super) fn label_of(&self, value: &str, locale: &Locale) -> Option<String> {
+        self.options(locale)?.into_iter().find(|(option, _)| option == value).map(|(_, label)| label)
+    }
+
     /// The input alone.
-    pub(super) fn input(&self, input: &Input<'_>) -> Markup {
+    pub(super) fn input(&self, input: &Input<'_>, locale: &Locale) -> Markup {
         let Input { id, name, value, aria_label, described_by, is_invalid, has_focus } = input;
         let (invalid, required) = (is_invalid.then_some("true"), !self.is_optional);
         let (kind, mode) = match self.kind {
@@ -180,11 +257,20 @@ impl<'a> Field<'a> {
             Kind::Checkbox => {
                 return html! { input type="checkbox" id=(id) name=(name) value="yes" checked[is_ticked(value)] aria-label=[aria_label]; };
             }
-            Kind::Choice(options) => {
+            Kind::Choice(_) | Kind::Site(_) | Kind::Channel(_) | Kind::Country => {
+                let options = self.options(locale).unwrap_or_default();
+                // The first of many sites or countries must not be taken unseen.
+                let is_open = options.len() > 1 && options.iter().all(|(option, _)| option.as_str() != *value);
+                let blank = match self.kind {
+                    Kind::Country if self.is_optional => Some(texts::CHOOSE),
+                    _ if self.is_optional => Some(texts::ANY),
+                    Kind::Choice(_) => None,
+                    _ => is_open.then_some(texts::CHOOSE),
+                };
                 return html! {
                     select id=(id) name=(name) aria-label=[aria_label] aria-describedby=[described_by] aria-invalid=[invalid] {
-                        @if self.is_optional { option value="" { (texts::ANY) } }
-                        @for (option, label) in options { option value=(option) selected[option == value] { (label) } }
+                        @if let Some(blank) = blank { option value="" { (blank) } }
+                        @for (option, label) in &options { option value=(option) selected[option.as_str() == *value] { (label) } }
                     }
                 };
             }
@@ -196,6 +282,7 @@ impl<'a> Field<'a> {
                 };
             }
             Kind::Text => ("text", None),
+            Kind::Password => ("password", None),
             Kind::Search => ("search", None),
             Kind::Number { .. } => ("number", None),
             Kind::Money => ("text", Some("decimal")),
@@ -205,7 +292,7 @@ impl<'a> Field<'a> {
         let bounds = if let Kind::Number { min, max } = self.kind { Some((min, max)) } else { None };
         let accept = if let Kind::Upload { accept } = self.kind { Some(accept) } else { None };
         html! {
-            input type=(kind) id=(id) name=(name) value=[accept.is_none().then_some(value)] inputmode=[mode] accept=[accept]
+            input type=(kind) id=(id) name=(name) value=[(!matches!(kind, "file" | "password")).then_some(value)] inputmode=[mode] accept=[accept]
                 min=[bounds.map(|(min, _)| min)] max=[bounds.map(|(_, max)| max).filter(|max| *max < i64::MAX)]
                 maxlength=[matches!(kind, "text" | "search").then_some(self.max_length)]
                 placeholder=[(self.kind == Kind::Search).then_some(self.label)]

@@ -18,6 +18,8 @@ use super::{Tone, hidden, notice, texts};
 const MOST: usize = 2_000;
 /// Query parameter that holds the request's id.
 const FLASH: &str = "said";
+/// Most reasons in the report of a bulk action.
+const MAX_REASONS: usize = 10;
 
 /// An undo form: its target, and its hidden fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -68,6 +70,30 @@ impl Flash {
                 Ok(Self { tone: Tone::Care, rest, ..Self::done(done(count)) })
             }
         }
+    }
+
+    /// The outcome of one action on several named records, with the reason for each that was refused. `done` words the number of successes.
+    pub(super) fn report(answers: &[(String, Result<(), Reject>)], done: impl Fn(usize) -> String) -> Self {
+        let mut reasons: Vec<(&str, Vec<&str>)> = Vec::new();
+        for (name, answer) in answers {
+            let Err(reject) = answer else { continue };
+            match reasons.iter().position(|(message, _)| *message == reject.message) {
+                Some(at) => reasons[at].1.push(name.as_str()),
+                None => reasons.push((reject.message.as_str(), vec![name.as_str()])),
+            }
+        }
+        let refused: usize = reasons.iter().map(|(_, names)| names.len()).sum();
+        let mut rest = Vec::new();
+        for (message, names) in reasons.iter().take(MAX_REASONS) {
+            rest.push(format!("{}: {}", texts::names(names.iter().copied()), for_people(message)));
+        }
+        rest.extend((reasons.len() > MAX_REASONS).then(|| texts::MORE_REASONS.to_owned()));
+        let (tone, text) = match (answers.len() - refused, refused) {
+            (0, _) => (Tone::Stop, texts::NOT_DONE.to_owned()),
+            (count, 0) => (Tone::Fine, done(count)),
+            (count, _) => (Tone::Care, texts::partly_done(&done(count), refused)),
+        };
+        Self { tone, text, rest: rest.join(" "), undo: None }
     }
 
     /// Adds details.
@@ -122,7 +148,10 @@ impl Visitor {
     #[must_use]
     pub fn finish(&self, back: &str, outcome: Result<Flash, Reject>) -> Response {
         let key = new_request_id();
-        self.desk.flashes.keep(&key, self, outcome.unwrap_or_else(|reject| Flash::refused(texts::NOT_DONE, &reject)));
+        let mut flash = outcome.unwrap_or_else(|reject| Flash::refused(texts::NOT_DONE, &reject));
+        flash.rest = self.locale.with_site_names(&flash.rest);
+        self.desk.flashes.keep(&key, self, flash);
+        self.outdate_counts();
         redirect(&format!("{back}{}{FLASH}={key}", if back.contains('?') { '&' } else { '?' }))
     }
 }
@@ -141,5 +170,21 @@ mod tests {
         let partly = Flash { tone: Tone::Care, ..Flash::done("1 moved").with("1 failed: There is none.") };
         assert_eq!(tally(&[Ok(()), refused()]).unwrap(), partly);
         assert_eq!(tally(&[refused()]).unwrap_err().message, "there is none");
+    }
+
+    #[test]
+    fn a_bulk_action_names_each_refused_record_with_its_reason() {
+        let answer = |name: &str, refusal: &str| {
+            let refused = Err(Reject::new(Reason::InvalidValue, refusal));
+            (name.to_owned(), if refusal.is_empty() { Ok(()) } else { refused })
+        };
+        let answers =
+            [answer("A", ""), answer("B", "it has shipped"), answer("C", "it is held"), answer("D", "it has shipped")];
+        let report =
+            |range: std::ops::Range<usize>| Flash::report(&answers[range], |count| format!("{count} cancelled"));
+        assert_eq!(report(0..1), Flash::done("1 cancelled"));
+        let partly = Flash::done("1 cancelled, 3 not").with("B and D: It has shipped. C: It is held.");
+        assert_eq!(report(0..4), Flash { tone: Tone::Care, ..partly });
+        assert_eq!(report(2..3), Flash { tone: Tone::Stop, ..Flash::done("Not done").with("C: It is held.") });
     }
 }

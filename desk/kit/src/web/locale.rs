@@ -4,8 +4,9 @@ use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use maud::{Markup, html};
-use stockmesh_types::{Currency, Money, Reason, Reject};
+use stockmesh_types::{BusinessDate, Currency, Money, Reason, Reject};
 
+use super::{Period, SiteDirectory, texts};
 use crate::config::Config;
 
 /// A country's formatting conventions.
@@ -56,11 +57,12 @@ const LOCALES: &[Terms] = &[
 /// The default locale.
 pub const USUAL: &str = LOCALES[0].tag;
 
-/// A locale and a time zone. Cheap to clone.
+/// A locale, a time zone and the names of sites. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Locale {
     terms: &'static Terms,
     zone: TimeZone,
+    pub(super) sites: SiteDirectory,
 }
 
 /// Refuses a locale that is not known here.
@@ -88,18 +90,22 @@ fn grouped(digits: &str, group: char) -> String {
 
 impl Default for Locale {
     fn default() -> Self {
-        Self { terms: &LOCALES[0], zone: TimeZone::UTC }
+        Self { terms: &LOCALES[0], zone: TimeZone::UTC, sites: SiteDirectory::default() }
     }
 }
 
 impl Locale {
-    /// Builds the locale from the settings, which were checked when the desk started.
+    /// Builds the locale from the settings, which were checked when the desk started. It knows no sites: [`Desk::locale`](crate::Desk::locale) does.
     #[must_use]
     pub fn new(config: &Config) -> Self {
         let (zone, tag) =
             config.pages.as_ref().map_or(("UTC", USUAL), |pages| (pages.time_zone.as_str(), pages.locale.as_str()));
         let terms = LOCALES.iter().find(|known| known.tag == tag).unwrap_or(&LOCALES[0]);
-        Self { terms, zone: TimeZone::get(zone).unwrap_or(TimeZone::UTC) }
+        Self { terms, zone: TimeZone::get(zone).unwrap_or(TimeZone::UTC), sites: SiteDirectory::default() }
+    }
+
+    pub(crate) fn with_sites(self, sites: &SiteDirectory) -> Self {
+        Self { sites: sites.clone(), ..self }
     }
 
     /// ISO 4217 code of the country's own currency.
@@ -234,6 +240,25 @@ impl Locale {
         read.map_or_else(|_| date.to_owned(), |day| day.strftime(&format!("%a {}", self.day_form())).to_string())
     }
 
+    /// A day without its weekday: `11 Dec`.
+    #[must_use]
+    pub fn short_day(&self, day: BusinessDate) -> String {
+        let date = day.to_string();
+        date.parse::<Date>().map_or(date, |day| day.strftime(self.day_form()).to_string())
+    }
+
+    /// A period with its year: `10 Nov to 9 Dec 2026`.
+    #[must_use]
+    pub fn period(&self, period: Period) -> String {
+        let Period { first, last } = period;
+        let with_year = |day: BusinessDate| format!("{} {}", self.short_day(day), day.civil().0);
+        if first == last {
+            return with_year(last);
+        }
+        let start = if first.civil().0 == last.civil().0 { self.short_day(first) } else { with_year(first) };
+        texts::from_to(&start, &with_year(last))
+    }
+
     /// A month, YYYY-MM: `November 2026`.
     #[must_use]
     pub fn month(&self, period: &str) -> String {
@@ -296,6 +321,18 @@ impl Locale {
     }
 }
 
+/// A share to a tenth of a percent: `52.4%`; a dash if the whole is 0.
+#[must_use]
+pub fn percent(part: i64, whole: i64) -> String {
+    if whole == 0 {
+        return texts::NOT_KNOWN.to_owned();
+    }
+    let (above, below) = (i128::from(part).abs(), i128::from(whole).abs());
+    let tenths = (2_000 * above + below) / (2 * below);
+    let sign = if tenths > 0 && (part < 0) != (whole < 0) { "−" } else { "" };
+    format!("{sign}{}.{}%", tenths / 10, tenths % 10)
+}
+
 /// A duration in its largest unit, plus the next unit if it is short: `49 min`, `2 h 14 min`, `3 days`.
 #[must_use]
 pub fn length(ms: i64) -> String {
@@ -315,7 +352,7 @@ mod tests {
 
     fn locale(tag: &str) -> Locale {
         let terms = LOCALES.iter().find(|known| known.tag == tag).unwrap();
-        Locale { terms, zone: TimeZone::get("Europe/London").unwrap() }
+        Locale { terms, zone: TimeZone::get("Europe/London").unwrap(), ..Locale::default() }
     }
 
     #[test]
@@ -338,6 +375,12 @@ mod tests {
         for wrong in ["", "£", "5,00", "1,2345", "5.001", "-5", "five", "1,23,456", "5.0.0", "99999999999999999999"] {
             assert_eq!(british.read_money(wrong, "GBP").unwrap_err().field, "amount", "{wrong}");
         }
+    }
+
+    #[test]
+    fn percentages_are_rounded_half_away_from_zero() {
+        let shares = [(2, 3), (-1, 2_000), (-1, 3_000), (1, -4), (1, 0)].map(|(part, whole)| percent(part, whole));
+        assert_eq!(shares, ["66.7%", "−0.1%", "0.0%", "−25.0%", "–"]);
     }
 
     #[test]

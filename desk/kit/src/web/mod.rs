@@ -5,18 +5,23 @@
 
 mod chart;
 mod components;
+mod day_chart;
 mod editor;
 mod export;
 mod field;
+mod figures;
 pub mod flash;
 mod icon;
 mod list;
 pub mod locale;
+mod names;
 pub mod page;
+mod period;
 pub mod problem;
 pub mod request;
 mod search;
 pub mod service_client;
+mod site_directory;
 pub mod stale_cache;
 pub mod state;
 mod table;
@@ -24,6 +29,8 @@ mod table;
 mod tests;
 pub mod texts;
 pub mod upload;
+mod waiting;
+mod wording;
 
 use std::sync::Arc;
 
@@ -36,17 +43,25 @@ use tokio::sync::watch;
 
 pub use self::chart::trend;
 pub use self::components::{
-    Change, Tone, action, badge, card, facts, figures, hidden, history, notice, post_form, row,
+    Change, Tone, action, amounts, badge, card, card_with, facts, hidden, history, link_row, menu, more, notice,
+    post_form, row, site_menu, steps, tabs,
 };
+pub use self::day_chart::{ChartUnit, DayChart};
 pub use self::editor::{Editor, Entries};
-pub use self::export::{ExportFormat, download, export_menu};
+pub use self::export::{ExportFormat, attachment, download, export_menu};
 pub use self::field::Field;
+pub use self::figures::{KeyFigure, due_meter, figures, meter};
 pub use self::icon::Icon;
 pub use self::list::{Batch, List, ListPage, Selection};
+pub use self::names::country_name;
 pub use self::page::Head;
+pub use self::period::{Period, period_picker};
 pub use self::problem::{Refusal, Reply};
 pub use self::search::{Hit, MAX_HITS, Search};
+pub use self::site_directory::{KnownSite, SiteDirectory};
 pub use self::table::{Cell, Column, Table};
+pub(crate) use self::waiting::WaitingCache;
+pub use self::waiting::{Counting, MAX_WAITING, Waiting};
 use crate::Desk;
 use crate::config::Pages;
 

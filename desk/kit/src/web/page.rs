@@ -124,6 +124,7 @@ impl Visitor {
     fn shell(&self, title: &str, main: &Markup) -> Response {
         let destinations: Vec<&Destination> = self.destinations().collect();
         let current = self.destination().map(|destination| destination.path);
+        let counts = self.counts();
         let groups: Vec<&str> = searches(self, "").iter().map(|search| search.group).collect();
         let initials: String = self.name().chars().take(2).flat_map(char::to_uppercase).collect();
         let body = html! {
@@ -140,10 +141,13 @@ impl Visitor {
                 }
                 details.menu.me.last {
                     summary {
-                        span.unseen { (texts::ACCOUNT) " " } span.name.quiet { (self.name()) }
+                        span.unseen { (texts::SIGNED_IN_AS) " " } span.name.quiet { (self.name()) }
                         span.avatar aria-hidden="true" { (initials) } (Icon::DOWN)
                     }
-                    div { form method="post" action="/sign-out" { button.bare { (texts::SIGN_OUT) } } }
+                    div {
+                        a href="/account" { (texts::ACCOUNT) }
+                        form method="post" action="/sign-out" { button.bare { (texts::SIGN_OUT) } }
+                    }
                 }
             }
             nav.side id="side" popover aria-label=(texts::NAVIGATION) {
@@ -155,7 +159,9 @@ impl Visitor {
                     @if let Some(heading) = heading { p { (heading) } }
                     ul aria-label=[heading] {
                         @for Destination { path, title, icon, .. } in group {
-                            li { a href=(path) aria-current=[(Some(*path) == current).then_some("page")] { (icon) (title) } }
+                            li { a href=(path) aria-current=[(Some(*path) == current).then_some("page")] {
+                                (icon) (title) @if let Some(waiting) = counts.get(*path) { (waiting) }
+                            } }
                         }
                     }
                 }

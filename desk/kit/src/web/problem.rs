@@ -6,14 +6,14 @@ use axum::extract::Request;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use maud::html;
+use maud::{Markup, html};
 use stockmesh_service::web::problem::{PROBLEM, details, passes, status_of};
-use stockmesh_types::text::abridged;
 use stockmesh_types::{Reason, Reject};
 
-use super::page::{Head, bare, sentence};
+use super::page::{Head, bare};
 use super::request::Visitor;
 use super::texts;
+pub use super::wording::for_people;
 
 /// The result of a page's handler. `?` turns a [`Reject`] into its page.
 pub type Reply = Result<Response, Refusal>;
@@ -42,20 +42,9 @@ impl IntoResponse for Refusal {
 /// Receives the visitor of a page once that is known.
 pub(super) type VisitorSlot = Arc<OnceLock<Visitor>>;
 
-/// Marks a refusal's page, with its heading.
+/// Marks a refusal's page, with its message.
 #[derive(Clone)]
-struct RefusalHeading(String);
-
-/// A refusal's message as a sentence, without the names of gRPC methods.
-#[must_use]
-pub fn for_people(message: &str) -> String {
-    let is_method = |word: &str| word.trim_start_matches('/').starts_with("stockmesh.") && word.contains("Service/");
-    let words: Vec<&str> = message.split(' ').map(|word| if is_method(word) { "this" } else { word }).collect();
-    let text = words.join(" ");
-    // People know each other by name alone, and a name keeps its case.
-    let text = text.strip_prefix("user/").map_or_else(|| sentence(&abridged(&text)), |rest| abridged(rest).to_string());
-    if text.is_empty() || text.ends_with(['.', '?', '!']) { text } else { text + "." }
-}
+struct RefusalMessage(String);
 
 /// Shows a refusal within the shell if the visitor is signed in, so that navigation and search stay at hand.
 pub(super) async fn in_shell(mut request: Request, next: Next) -> Response {
@@ -63,15 +52,19 @@ pub(super) async fn in_shell(mut request: Request, next: Next) -> Response {
     request.extensions_mut().insert(Arc::clone(&slot));
     let response = next.run(request).await;
     match (response.extensions().get(), slot.get()) {
-        (Some(RefusalHeading(heading)), Some(visitor)) => {
-            (response.status(), visitor.page(Head::new(heading), way_home())).into_response()
+        (Some(RefusalMessage(message)), Some(visitor)) => {
+            let (heading, content) = refusal_parts(&visitor.locale.with_site_names(message));
+            (response.status(), visitor.page(Head::new(heading), content)).into_response()
         }
         _ => response,
     }
 }
 
-fn way_home() -> maud::Markup {
-    html! { p { a href="/" { (texts::HOME) } } }
+/// The heading of a refusal's page, which is the first sentence, and the content below.
+fn refusal_parts(message: &str) -> (String, Markup) {
+    let (first, rest) = message.split_once(". ").unwrap_or((message, ""));
+    let content = html! { @if !rest.is_empty() { p { (rest) } } p { a href="/" { (texts::HOME) } } };
+    (first.trim_end_matches('.').to_owned(), content)
 }
 
 /// Format of a response.
@@ -97,9 +90,10 @@ pub fn refuse(wants: Wants, reject: &Reject) -> Response {
     let status = status_of(reject.reason);
     match wants {
         Wants::Page => {
-            let heading = for_people(&reject.message).trim_end_matches('.').to_owned();
-            let page = bare(texts::REFUSED, html! { h1 { (heading) } (way_home()) });
-            (status, axum::Extension(RefusalHeading(heading)), page).into_response()
+            let message = for_people(&reject.message);
+            let (heading, content) = refusal_parts(&message);
+            let page = bare(texts::REFUSED, html! { h1 { (heading) } (content) });
+            (status, axum::Extension(RefusalMessage(message)), page).into_response()
         }
         Wants::Json => problem(status, reject.reason.code(), &reject.message, &reject.field),
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::extract::{FromRef, FromRequest, FromRequestParts, Request};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, Uri, header};
+use axum::http::{HeaderMap, Method, Uri, header};
 use axum::response::{IntoResponse, Response};
 use stockmesh_service::access::judge;
 use stockmesh_service::principal::Credentials;
@@ -16,13 +16,15 @@ use stockmesh_types::{Reason, Reject, RequestId};
 use super::locale::Locale;
 use super::page::redirect;
 use super::problem::{VisitorSlot, Wants, refuse};
-use super::service_client::ServiceClient;
+use super::service_client::{ServiceClient, may_at};
 use crate::Desk;
 
 /// Name of the cookie that the browser of a person keeps.
 pub const SESSION: &str = "desk_session";
 /// Maximum size of a form, bytes.
 const MAX_FORM: usize = 64 * 1024;
+/// Parameters that concern one view of a page, and that its links leave behind.
+const TRANSIENT: [&str; 5] = ["page_token", "back", "said", "export", "select"];
 
 /// A query parameter.
 #[must_use]
@@ -90,6 +92,22 @@ impl Form {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
+    /// The parameters that a link from this query keeps, without those in `except`.
+    pub(super) fn kept(&self, except: &[&str]) -> Vec<(&str, &str)> {
+        let mut kept: Vec<(&str, &str)> = self.fields().map(|(name, value)| (name, value.trim())).collect();
+        kept.retain(|(name, value)| !value.is_empty() && !TRANSIENT.contains(name) && !except.contains(name));
+        kept
+    }
+
+    /// An address with this query's choices, such as period, site and filters, and with some changed. An empty value removes a parameter.
+    #[must_use]
+    pub fn address_with(&self, path: &str, changes: &[(&str, &str)]) -> String {
+        let names: Vec<&str> = changes.iter().map(|(name, _)| *name).collect();
+        let mut parameters = self.kept(&names);
+        parameters.extend_from_slice(changes);
+        address(path, &parameters)
+    }
+
     /// A number; `None` when there is none.
     #[must_use]
     pub fn number<N: std::str::FromStr>(&self, name: &str) -> Option<N> {
@@ -144,6 +162,13 @@ impl Visitor {
         ServiceClient::new(&self.desk, self)
     }
 
+    /// Ids of the sites where the visitor may call a method, by name and without retired ones: the choices for [`Field::among`](super::Field::among).
+    #[must_use]
+    pub fn open_sites(&self, method: &str) -> Vec<String> {
+        let sites = self.desk.sites.all().into_iter().filter(|site| !site.is_retired);
+        sites.map(|site| site.id).filter(|id| may_at(&self.credentials, method, id)).collect()
+    }
+
     /// Name.
     #[must_use]
     pub fn name(&self) -> &str {
@@ -167,8 +192,7 @@ where
         };
         let visitor = |credentials| {
             let (path, query) = (parts.uri.path().to_owned(), Form::of(&parts.uri));
-            let visitor =
-                Self { credentials, wants, desk: Arc::clone(&desk), locale: Locale::new(&desk.config), path, query };
+            let visitor = Self { credentials, wants, desk: Arc::clone(&desk), locale: desk.locale(), path, query };
             if let (Wants::Page, Some(slot)) = (wants, parts.extensions.get::<VisitorSlot>()) {
                 slot.get_or_init(|| visitor.clone());
             }
@@ -184,7 +208,13 @@ where
             None => None,
         };
         match (signed_in, wants) {
-            (Some(credentials), _) => Ok(visitor(credentials)),
+            (Some(credentials), _) => {
+                let visitor = visitor(credentials);
+                if wants == Wants::Page && parts.method == Method::GET {
+                    visitor.renew_counts().await;
+                }
+                Ok(visitor)
+            }
             (None, Wants::Json) => {
                 let message = "sign in, or send `Authorization: Bearer KEY` with the key of a system";
                 Err(refused(Reject::new(Reason::Unauthenticated, message)))

@@ -5,6 +5,7 @@
 use maud::{Markup, html};
 
 use super::locale::Locale;
+use super::texts;
 
 /// The typed content of a cell. Pages format it by locale; files keep its type.
 #[derive(Clone, Debug, Default)]
@@ -16,6 +17,7 @@ pub(super) enum Value {
     Money(i64, String),
     Day(String),
     Time(i64),
+    Site(String),
 }
 
 /// One cell. Links, notes and markup appear on pages only.
@@ -25,7 +27,7 @@ pub struct Cell {
     pub(super) value: Value,
     shown: Option<Markup>,
     href: Option<String>,
-    note: String,
+    pub(super) note: String,
 }
 
 impl Cell {
@@ -58,6 +60,11 @@ impl Cell {
         Self::of(Value::Time(time_ms))
     }
 
+    /// A site by its id; may be empty. Pages and files show its name.
+    pub fn site(id: &str) -> Self {
+        Self::of(Value::Site(id.to_owned()))
+    }
+
     /// Markup without a value for files.
     pub fn markup(markup: Markup) -> Self {
         Self::default().shown(markup)
@@ -85,6 +92,26 @@ impl Cell {
         Self { note: note.into(), ..self }
     }
 
+    /// The value as files have it.
+    pub(super) fn plain(&self, locale: &Locale) -> String {
+        match &self.value {
+            Value::Empty => String::new(),
+            Value::Text(text) | Value::Decimal(text) | Value::Day(text) => text.clone(),
+            Value::Money(minor, currency_code) => Locale::plain(*minor, currency_code),
+            Value::Time(time_ms) => locale.exact(*time_ms),
+            Value::Site(id) => locale.site(id),
+        }
+    }
+
+    /// A whole number, or minor units.
+    pub(super) fn integer(&self) -> Option<i64> {
+        match &self.value {
+            Value::Money(minor, _) => Some(*minor),
+            Value::Decimal(text) => text.parse().ok(),
+            _ => None,
+        }
+    }
+
     fn render(&self, locale: &Locale) -> Markup {
         let content = self.shown.clone().unwrap_or_else(|| match &self.value {
             Value::Empty => html! {},
@@ -93,6 +120,7 @@ impl Cell {
             Value::Money(minor, currency_code) => html! { (locale.money(*minor, currency_code)) },
             Value::Day(date) => html! { (locale.day(date)) },
             Value::Time(time_ms) => locale.time(*time_ms),
+            Value::Site(id) => html! { (locale.site(id)) },
         });
         html! {
             @if let Some(href) = &self.href { a href=(href) { (content) } } @else { (content) }
@@ -110,13 +138,15 @@ pub struct Column<'a> {
     /// Heading in files, and value of `sort` in addresses. `None`: not in files.
     pub(super) name: Option<&'a str>,
     pub(super) sort_sql: Option<&'static str>,
+    pub(super) has_total: bool,
     class: &'static str,
+    group: &'static str,
 }
 
 impl<'a> Column<'a> {
     /// A column with a label for the page, and a name for files and addresses.
     pub const fn new(label: &'a str, name: &'a str) -> Self {
-        Self { label: Some(label), name: Some(name), sort_sql: None, class: "" }
+        Self { label: Some(label), name: Some(name), sort_sql: None, has_total: false, class: "", group: "" }
     }
 
     /// A column that files leave out.
@@ -129,9 +159,19 @@ impl<'a> Column<'a> {
         Self { label: None, ..Self::new("", name) }
     }
 
-    /// Lets people sort a list by this SQL expression, which must never be `NULL`.
+    /// Lets people sort a list by this SQL expression, which must never be `NULL`. Rows in memory are sorted by their cells, so any text does.
     pub const fn sort(self, sql: &'static str) -> Self {
         Self { sort_sql: Some(sql), ..self }
+    }
+
+    /// Shows the column's sum in a list's totals.
+    pub const fn total(self) -> Self {
+        Self { has_total: true, ..self }
+    }
+
+    /// Puts a heading above neighbouring columns with the same group.
+    pub const fn group(self, group: &'static str) -> Self {
+        Self { group, ..self }
     }
 
     /// Classes of its cells, such as `number`, `thin`, `full` or `wide-only`. Numbers and money get `number` by themselves.
@@ -203,16 +243,33 @@ pub(super) struct Grid<'a> {
     pub totals: Vec<Vec<Cell>>,
     /// By column: the link that sorts by it, and the value of `aria-sort`.
     pub sort_links: Vec<Option<(Markup, Option<&'static str>)>>,
+    /// The link that ticks all rows, and each row's tick box.
+    pub ticks: Option<(Markup, Vec<Markup>)>,
     /// Index of a refused row, with the reason.
     pub error: Option<(usize, Markup)>,
 }
 
 impl Grid<'_> {
+    /// Sets a list's totals. Columns without a sum stay empty, and no sum is a link.
+    pub fn set_totals(&mut self, totals: Vec<Vec<Cell>>) {
+        self.totals = totals;
+        for row in &mut self.totals {
+            for (at, cell) in row.iter_mut().enumerate() {
+                match (at, self.columns[at].has_total) {
+                    (0, _) => *cell = Cell::text(texts::TOTAL),
+                    (_, true) => cell.href = None,
+                    (_, false) => *cell = Cell::default(),
+                }
+            }
+        }
+    }
+
     pub fn render(&self, locale: &Locale) -> Markup {
         let is_number = |cell: &Cell| matches!(cell.value, Value::Decimal(_) | Value::Money(..));
         let class = |(at, column): (usize, &Column<'_>)| {
             let has_numbers = self.rows.iter().any(|row| is_number(&row[at]));
-            format!("{}{}", if has_numbers { "number " } else { "" }, column.class)
+            let divide = if at > 0 && column.group != self.columns[at - 1].group { "divide " } else { "" };
+            format!("{}{divide}{}", if has_numbers { "number " } else { "" }, column.class)
         };
         let classes: Vec<String> = self.columns.iter().enumerate().map(class).collect();
         let cells = |row: &[Cell]| {
@@ -224,25 +281,41 @@ impl Grid<'_> {
                 }
             }
         };
+        let no_tick = html! { @if self.ticks.is_some() { td.pick {} } };
         html! {
             div.scroll { table.fold {
-                thead { tr {
-                    @for (at, column) in self.columns.iter().enumerate() {
-                        @match (self.sort_links.get(at), column.label.unwrap_or_default()) {
-                            (Some(Some((link, order))), _) => th scope="col" class=(classes[at]) aria-sort=[order] { (link) },
-                            (_, "") => td {},
-                            (_, label) => th scope="col" class=(classes[at]) { (label) },
+                thead {
+                    @if self.columns.iter().any(|column| !column.group.is_empty()) {
+                        tr.spans {
+                            (no_tick)
+                            @for span in self.columns.chunk_by(|one, next| one.group == next.group) {
+                                @if span[0].group.is_empty() { td colspan=(span.len()) {} }
+                                @else { th.divide.number colspan=(span.len()) { (span[0].group) } }
+                            }
                         }
                     }
-                } }
+                    tr {
+                        @if let Some((all, _)) = &self.ticks { td.pick { (all) } }
+                        @for (at, column) in self.columns.iter().enumerate() {
+                            @match (self.sort_links.get(at), column.label.unwrap_or_default()) {
+                                (Some(Some((link, order))), _) => th scope="col" class=(classes[at]) aria-sort=[order] { (link) },
+                                (_, "") => td {},
+                                (_, label) => th scope="col" class=(classes[at]) { (label) },
+                            }
+                        }
+                    }
+                }
                 tbody {
                     @for (at, row) in self.rows.iter().enumerate() {
                         @let error = self.error.as_ref().filter(|(refused, _)| *refused == at);
-                        tr class=[error.map(|_| "wrong")] { (cells(row)) }
+                        tr class=[error.map(|_| "wrong")] {
+                            @if let Some((_, ticks)) = &self.ticks { td.pick { (ticks[at]) } }
+                            (cells(row))
+                        }
                         @if let Some((_, error)) = error { tr.wrong.why { td.full colspan=(row.len()) { (error) } } }
                     }
                 }
-                @if !self.totals.is_empty() { tfoot { @for row in &self.totals { tr { (cells(row)) } } } }
+                @if !self.totals.is_empty() { tfoot { @for row in &self.totals { tr { (no_tick) (cells(row)) } } } }
             } }
         }
     }

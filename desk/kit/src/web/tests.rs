@@ -1,12 +1,12 @@
 //! Forms keep their entries and mark refusals; tables and exports keep text as text.
 
 use maud::html;
+use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_types::{Reason, Reject};
 
 use super::locale::Locale;
-use super::problem::for_people;
 use super::request::Form;
-use super::{Cell, Column, Editor, Entries, ExportFormat, Field, Table};
+use super::{Cell, Column, Editor, Entries, ExportFormat, Field, KnownSite, SiteDirectory, Table};
 
 const CHANNEL: Field = Field::text("channel", "Channel");
 const ITEM: Field = Field::hidden("item");
@@ -14,6 +14,19 @@ const PRICE: Field = Field::money("price", "Price").path("steps");
 const REQUEST: &str = "019b0768-6a1c-7c3e-9d20-5b1f3c8e0b03";
 const SENT: &str = "channel=web&prices[0].item=A&prices[0].price=1.50&prices[1].item=B&prices[1].price=%3Cx\
                     &prices[10].item=C&prices[10].price=3";
+
+/// Knows Leeds, and York, which is retired.
+pub(super) fn locale() -> Locale {
+    let site = |id: &str, name: &str| KnownSite {
+        id: id.to_owned(),
+        name: name.to_owned(),
+        kind: NodeKind::Store,
+        is_retired: name == "York",
+    };
+    let sites = SiteDirectory::default();
+    sites.replace(vec![site("store-1", "Leeds"), site("outlet", "York")]);
+    Locale::default().with_sites(&sites)
+}
 
 fn submit(button: &str) -> Editor {
     let form = Form::of(&format!("/?request={REQUEST}&{SENT}&{button}").parse().unwrap());
@@ -97,9 +110,32 @@ fn only_a_request_without_an_answer_keeps_its_id() {
 }
 
 #[test]
-fn people_never_read_the_name_of_a_method() {
-    let message = "user/dana has planner; stockmesh.desk.v1.PriceService/ListPrices takes controller";
-    assert_eq!(for_people(message), "dana has planner; this takes controller.");
+fn sites_and_countries_are_chosen_by_name_and_unknown_ones_are_refused() {
+    let own = ["store-1".to_owned()];
+    let (site, country) = (Field::site("site", "Site"), Field::country("country", "Country"));
+    for (field, value, refusal) in [
+        (site, "outlet", None),
+        (site, "dc-9", Some("there is no site “dc-9”")),
+        (site, "", Some("Site is missing")),
+        (site.among(&own), "store-1", None),
+        (site.among(&own), "outlet", Some("York can't be chosen here")),
+        (country, "GB", None),
+        (country, "ZZ", Some("there is no country “ZZ”")),
+    ] {
+        let refused = Editor::new(&locale()).with(&field, value).text(&field).err();
+        let expected = refusal.map(|message| (field.name.to_owned(), message.to_owned()));
+        assert_eq!(refused.map(|reject| (reject.field, reject.message)), expected, "{value}");
+    }
+    let shown = |field: &Field<'_>| Editor::new(&locale()).field(field).into_string();
+    assert!(shown(&site).contains("Choose…</option><option value=\"store-1\">Leeds<"), "{}", shown(&site));
+    assert!(!shown(&site.among(&own)).contains("Choose"), "the only site needs no choice");
+}
+
+#[test]
+fn a_password_is_never_sent_back() {
+    let field = Field::password("password", "Password");
+    let page = Editor::new(&locale()).with(&field, "hush").field(&field).into_string();
+    assert!(page.contains("type=\"password\"") && !page.contains("hush"), "{page}");
 }
 
 fn table() -> Table<'static, (&'static str, i64)> {

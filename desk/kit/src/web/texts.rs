@@ -27,6 +27,8 @@ pub(super) const CLOSE_MENU: &str = ": close menu";
 pub(super) const NAVIGATION: &str = "Main";
 pub(super) const BREADCRUMB: &str = "Breadcrumb";
 pub(super) const ACCOUNT: &str = "Account";
+pub(super) const SIGNED_IN_AS: &str = "Signed in as";
+pub(super) const LATE: &str = "late";
 pub(super) const SIGN_OUT: &str = "Sign out";
 pub(super) const SEARCH: &str = "Search";
 pub(super) const SEARCH_HINT: &str =
@@ -57,7 +59,40 @@ pub(super) const EXPORT: &str = "Export";
 pub(super) const CSV: &str = "CSV";
 pub(super) const WORKBOOK: &str = "Excel workbook";
 pub(super) const EXPORT_FAILED: &str = "the file can't be written: the desk's log says why";
+pub(super) const TOTAL: &str = "Total";
+pub(super) const BULK: &str = "Actions for the selected rows";
+pub(super) const SELECTED: &str = "selected";
+pub(super) const SELECT_PAGE: &str = "Select all on this page";
+pub(super) const CLEAR_SELECTION: &str = "Clear selection";
+pub(super) const MORE_REASONS: &str = "Others were refused for other reasons.";
 
+pub(super) const PERIOD: &str = "Period";
+/// Names in addresses, with their labels.
+pub(super) const PERIODS: [(&str, &str); 7] = [
+    ("yesterday", "Yesterday"),
+    ("7d", "7 days"),
+    ("30d", "30 days"),
+    ("year", "Year"),
+    ("today", "Today"),
+    ("month", "This month"),
+    ("last-month", "Last month"),
+];
+pub(super) const ALL_TIME: &str = "All time";
+pub(super) const DATES: &str = "Other dates";
+pub(super) const FROM: &str = "From";
+pub(super) const TO: &str = "To";
+pub(super) const THIS_YEAR: &str = "This year";
+pub(super) const LAST_YEAR: &str = "Last year";
+pub(super) const VIEW_REPORT: &str = "View report";
+pub(super) const NOT_KNOWN: &str = "–";
+pub(super) const POINTS: &str = " pts";
+pub(super) const ALL_SITES: &str = "All sites";
+pub(super) const STORES: &str = "Stores";
+pub(super) const WEB_SHOP: &str = "Web shop";
+pub(super) const NO_CHANNEL: &str = "No channel";
+pub(super) const DONE: &str = "Done:";
+
+pub(super) const CHOOSE: &str = "Choose…";
 pub(super) const OPTIONAL: &str = "optional";
 pub(super) const UPDATE: &str = "Update";
 pub(super) const SHOW: &str = "Show";
@@ -82,6 +117,20 @@ texts! {
     too_many_lines(limit: usize) = "a form has at most {limit} lines";
     missing(label: &str) = "{label} is missing";
     too_long(label: &str, limit: usize) = "{label} has more than {limit} characters";
+    not_offered(site: &str) = "{site} can't be chosen here";
+    no_such(kind: &str, value: &str) = "there is no {kind} {}", quoted(&value.chars().take(40).collect::<String>());
+    no_access(name: &str, needed: &str, held: &str) = "{name} has no access to this. It takes {needed}; {name} has {held}";
+    in_minor_units(minor: i64) = "{minor} (in pence or cents)";
+    select(row: &str) = "Select {row}";
+    tick_rows(limit: usize) = "select 1 to {limit} rows";
+    partly_done(done: &str, refused: usize) = "{done}, {refused} not";
+    no_period(years: i64) = "a period ends on or after its first day, and has at most {years} years";
+    from_to(first: &str, last: &str) = "{first} to {last}";
+    versus(before: &str) = "vs {before}";
+    per_day(name: &str, period: &str) = "{name} per day, {period}.";
+    highest(day: &str, value: &str) = "Highest on {day} at {value}.";
+    above_last_year(above: usize, days: usize) = "Above last year on {above} of {days} days.";
+    and_last_year(text: &str, before: &str) = "{text}, last year {before}";
     not_a_date(label: &str) = "{label} must be a date, written like 2026-12-31";
 }
 

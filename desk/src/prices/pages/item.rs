@@ -2,7 +2,9 @@
 
 use kit::store::Connection;
 use kit::web::request::{Visitor, address};
-use kit::web::{Cell, Column, Head, Reply, Table, Tone, badge, card, facts, figures, history, post_form, row};
+use kit::web::{
+    Cell, Column, Head, KeyFigure, Reply, Table, Tone, badge, card, facts, figures, history, post_form, row,
+};
 use maud::{Markup, html};
 use stockmesh_desk_core::prices::counting;
 use stockmesh_proto::desk::v1::{Price, PriceEvent};
@@ -28,11 +30,8 @@ pub async fn show(visitor: Visitor) -> Reply {
 
     let figure = |price: &Price| {
         let each = price.steps.first().map(|step| locale.money(step.each_minor, &price.currency_code));
-        [
-            say::channel(price).to_owned(),
-            each.unwrap_or_default(),
-            format!("{}, {}", say::taxes(price), days(locale, price)),
-        ]
+        let note = format!("{}, {}", say::taxes(price), days(locale, price));
+        KeyFigure::new(say::channel(price), each.unwrap_or_default()).note(note)
     };
     let mut table = Table::<Price>::new()
         .column(say::CHANNEL, |price| Cell::text(say::channel(price)))
@@ -62,7 +61,7 @@ pub async fn show(visitor: Visitor) -> Reply {
             div.stack {
                 (waiting)
                 @if !in_force.is_empty() {
-                    section.card { h2.unseen { (say::IN_FORCE) } (figures(&in_force.iter().map(figure).collect::<Vec<_>>())) }
+                    section.card { h2.unseen { (say::IN_FORCE) } (figures(in_force.iter().map(figure))) }
                 }
                 (card(say::ALL_PRICES, html! {
                     @if found.prices.is_empty() { p.empty { (say::NO_PRICE) } } @else { (table.render(locale, &found.prices)) }

@@ -1,8 +1,10 @@
 //! List pages: views, filters, sort and paging, all kept in the address, and the export of all matching rows.
 //!
 //! A list declares its filters in a [`List`] and its columns in a [`Table`]. Its rows come from a function of the [`Selection`], which
-//! either runs [`Selection::select`] on the desk's store or asks another service. Must not know: any table.
+//! either runs [`Selection::select`] on the desk's store or asks another service; or they are in memory. Must not know: any table.
 
+mod bulk;
+mod memory;
 mod sql;
 #[cfg(test)]
 mod tests;
@@ -10,14 +12,19 @@ mod tests;
 use maud::{Markup, html};
 use stockmesh_types::Reject;
 
+use self::bulk::{BulkForm, KeyOf};
 pub use self::sql::{Batch, Selection};
 use super::field::{Input, Kind};
+use super::locale::Locale;
 use super::request::{Form, Visitor, address};
 use super::table::Grid;
-use super::{Column, ExportFormat, Field, Icon, Reply, Table, hidden, texts};
+use super::{Cell, Column, ExportFormat, Field, Icon, Reply, Table, hidden, period, texts};
 
 /// Earlier pages that an address remembers. Beyond them, the way back leads to the first page.
 const TRAIL: usize = 8;
+
+/// A filter with its condition, in which `?` stands for the value.
+type Filter<'a> = (Field<'a>, &'static str);
 
 /// The views and filters of a list. SQL conditions are empty where the source reads the [`Selection`] itself.
 pub struct List {
@@ -35,8 +42,33 @@ impl List {
     /// # Errors
     /// A view, filter, sort or export that the list does not have.
     pub fn open<'a, R>(&'static self, visitor: &'a Visitor, table: Table<'a, R>) -> Result<ListPage<'a, R>, Reject> {
-        let selection = Selection::read(self, &table.columns, &visitor.query)?;
-        Ok(ListPage { controls: Controls { list: self, visitor, selection }, table })
+        self.open_with(visitor, table, &[])
+    }
+
+    /// Like [`Self::open`], with more filters, whose choices are known only at run time.
+    ///
+    /// # Errors
+    /// As [`Self::open`].
+    pub fn open_with<'a, R>(
+        &'static self,
+        visitor: &'a Visitor,
+        table: Table<'a, R>,
+        more: &[(Field<'a>, &'static str)],
+    ) -> Result<ListPage<'a, R>, Reject> {
+        self.open_at((&visitor.path, &visitor.query, &visitor.locale), table, more)
+    }
+
+    fn open_at<'a, R>(
+        &'static self,
+        (path, query, locale): (&'a str, &'a Form, &'a Locale),
+        table: Table<'a, R>,
+        more: &[Filter<'a>],
+    ) -> Result<ListPage<'a, R>, Reject> {
+        let mut filters: Vec<Filter<'a>> = self.filters.to_vec();
+        filters.extend_from_slice(more);
+        let selection = Selection::read(self, &filters, &table.columns, query, locale)?;
+        let controls = Controls { list: self, filters, path, query, locale, selection, counts: Vec::new(), bulk: None };
+        Ok(ListPage { controls, table, totals: Vec::new(), key: None })
     }
 }
 
@@ -44,9 +76,35 @@ impl List {
 pub struct ListPage<'a, R> {
     controls: Controls<'a>,
     table: Table<'a, R>,
+    totals: Vec<Vec<Cell>>,
+    key: Option<KeyOf<'a, R>>,
 }
 
-impl<R> ListPage<'_, R> {
+impl<'a, R> ListPage<'a, R> {
+    /// Sorts by a column unless the address has its own order: `net`, or `-net` for the largest first. Call it before [`Self::selection`].
+    ///
+    /// # Errors
+    /// No column of this name can be sorted.
+    pub fn sorted_by(mut self, name: &str) -> Result<Self, Reject> {
+        let default = sql::sort(&self.table.columns, name)?;
+        self.controls.selection.sort = self.controls.selection.sort.or(default);
+        Ok(self)
+    }
+
+    /// Shows a number on the tab of each named view.
+    #[must_use]
+    pub fn counts(mut self, counts: &[(&'static str, i64)]) -> Self {
+        self.controls.counts = counts.to_vec();
+        self
+    }
+
+    /// Shows the totals of all matching rows at the foot of each page, a row for each currency. Only columns with [`Column::total`] are filled.
+    #[must_use]
+    pub fn totals(mut self, totals: &[R]) -> Self {
+        self.totals = self.table.grid(totals).rows;
+        self
+    }
+
     /// The rows to load.
     #[must_use]
     pub fn selection(&self) -> Selection {
@@ -69,7 +127,7 @@ impl<R> ListPage<'_, R> {
     {
         let mut selection = self.selection();
         let format = selection.export.unwrap_or(ExportFormat::Csv);
-        let mut export = self.table.begin_export(&self.controls.visitor.locale, format).await?;
+        let mut export = self.table.begin_export(self.controls.locale, format).await?;
         loop {
             let Batch { rows, next_page_token } = load(selection.clone()).await?;
             export = export.append(self.table.export_cells(&rows)).await?;
@@ -82,56 +140,69 @@ impl<R> ListPage<'_, R> {
 
     /// The list's card. `first_step` is the one action that a list without any rows offers.
     pub fn card(&self, batch: &Batch<R>, first_step: Markup) -> Markup {
-        self.controls.card(self.table.grid(&batch.rows), &batch.next_page_token, &first_step)
+        self.controls.card(self.grid(&batch.rows), &batch.next_page_token, &first_step)
+    }
+
+    fn grid(&self, rows: &[R]) -> Grid<'a> {
+        let mut grid = self.table.grid(rows);
+        grid.set_totals(self.totals.clone());
+        if let Some(key) = &self.key {
+            self.controls.add_ticks(&mut grid, &rows.iter().map(key).collect::<Vec<_>>());
+        }
+        let shown = self.table.columns.iter().enumerate().filter(|(_, column)| column.label.is_some());
+        grid.sort_links = shown.map(|(at, column)| self.controls.sort_link(at, column)).collect();
+        grid
     }
 }
 
-/// Tabs, filters, sort links and pager.
+/// Tabs, filters, sort links and pager. Their links keep the page's own parameters too.
 struct Controls<'a> {
     list: &'static List,
-    visitor: &'a Visitor,
+    filters: Vec<Filter<'a>>,
+    path: &'a str,
+    query: &'a Form,
+    locale: &'a Locale,
     selection: Selection,
+    counts: Vec<(&'static str, i64)>,
+    bulk: Option<BulkForm>,
 }
 
 impl Controls<'_> {
-    /// The address's view, filters and sort, without the page and without the names in `except`.
-    fn parameters(&self, except: &[&str]) -> Vec<(&str, &str)> {
-        let query: &Form = &self.visitor.query;
-        let names = self.list.filters.iter().map(|(field, _)| field.name).chain(["view", "sort"]);
-        let kept = names.filter(|name| !except.contains(name)).map(|name| (name, query.get(name).trim()));
-        kept.filter(|(_, value)| !value.is_empty()).collect()
-    }
-
     /// The first page, with one parameter changed; an empty value removes it.
     fn link(&self, name: &str, value: &str) -> String {
-        address(&self.visitor.path, &[self.parameters(&[name]), vec![(name, value)]].concat())
+        self.query.address_with(self.path, &[(name, value)])
     }
 
-    fn card(&self, mut grid: Grid<'_>, next_page_token: &str, first_step: &Markup) -> Markup {
-        let visible = self.list.filters.iter().map(|(field, _)| field).filter(|field| field.kind != Kind::Hidden);
+    fn card(&self, grid: Grid<'_>, next_page_token: &str, first_step: &Markup) -> Markup {
+        let visible = self.filters.iter().map(|(field, _)| field).filter(|field| field.kind != Kind::Hidden);
         let (search, others): (Vec<&Field<'_>>, Vec<&Field<'_>>) =
             visible.partition(|field| field.kind == Kind::Search);
-        let set = search.iter().chain(&others).filter(|field| !self.selection.get(field).is_empty());
-        let set: Vec<&str> = set.map(|field| field.name).collect();
-        let cleared = address(&self.visitor.path, &self.parameters(&set));
+        let mut set: Vec<&str> = search.iter().chain(&others).map(|field| field.name).collect();
+        // A hidden filter may have one of these names, and is never cleared.
+        set.extend(
+            period::PARAMETERS.into_iter().filter(|name| self.filters.iter().all(|(field, _)| field.name != *name)),
+        );
+        set.retain(|name| !self.query.get(name).trim().is_empty());
+        let cleared = address(self.path, &self.query.kept(&set));
         let is_default_view = self.list.views.first().is_none_or(|(name, ..)| *name == self.selection.view);
-        grid.sort_links = grid.columns.iter().map(|column| self.sort_link(column)).collect();
+        let content = html! {
+            @if !grid.rows.is_empty() { (grid.render(self.locale)) }
+            @else if !set.is_empty() { div.empty { p { (texts::NO_MATCH) } a.button href=(cleared) { (texts::CLEAR_FILTERS) } } }
+            @else if !is_default_view { div.empty { p { (texts::EMPTY_VIEW) } a.button href=(self.link("view", "")) { (texts::SHOW_ALL) } } }
+            @else { div.empty { p { (self.list.empty) } (first_step) } }
+            (self.foot(grid.rows.len(), next_page_token))
+        };
+        let bulk = self.bulk.as_ref().filter(|_| !grid.rows.is_empty());
         html! {
             div.card {
-                @if !self.list.views.is_empty() {
-                    nav.tabs aria-label=(texts::VIEWS) {
-                        @for (name, label, _) in self.list.views {
-                            a href=(self.link("view", name)) aria-current=[(*name == self.selection.view).then_some("true")] { (label) }
-                        }
-                    }
-                }
+                (self.tabs())
                 div.filters {
                     @for field in &search {
-                        form.search action=(self.visitor.path) {
-                            (Icon::SEARCH) (hidden(&self.parameters(&[field.name]))) (self.input(field))
+                        form.search action=(self.path) {
+                            (Icon::SEARCH) (hidden(&self.query.kept(&[field.name]))) (self.input(field))
                         }
                     }
-                    (self.filters(&others))
+                    (self.chips(&others))
                     @if !set.is_empty() { a.more href=(cleared) { (texts::CLEAR_ALL) } }
                     // Folded tables have no headings to sort by.
                     @if grid.sort_links.iter().any(Option::is_some) {
@@ -141,12 +212,24 @@ impl Controls<'_> {
                         }
                     }
                 }
-                div.list {
-                    @if !grid.rows.is_empty() { (grid.render(&self.visitor.locale)) }
-                    @else if !set.is_empty() { div.empty { p { (texts::NO_MATCH) } a.button href=(cleared) { (texts::CLEAR_FILTERS) } } }
-                    @else if !is_default_view { div.empty { p { (texts::EMPTY_VIEW) } a.button href=(self.link("view", "")) { (texts::SHOW_ALL) } } }
-                    @else { div.empty { p { (self.list.empty) } (first_step) } }
-                    (self.pager(grid.rows.len(), next_page_token))
+                @if let Some(bulk) = bulk { form.list method="post" action=(bulk.action) { (content) } }
+                @else { div.list { (content) } }
+            }
+        }
+    }
+
+    fn tabs(&self) -> Markup {
+        html! {
+            @if !self.list.views.is_empty() {
+                nav.tabs aria-label=(texts::VIEWS) {
+                    @for (name, label, _) in self.list.views {
+                        a href=(self.link("view", name)) aria-current=[(*name == self.selection.view).then_some("true")] {
+                            (label)
+                            @if let Some((_, count)) = self.counts.iter().find(|(view, _)| view == name) {
+                                " " span.count { (self.locale.number(*count)) }
+                            }
+                        }
+                    }
                 }
             }
         }
@@ -156,18 +239,15 @@ impl Controls<'_> {
         let (id, name, value) = (&format!("filter-{}", field.name), field.name, self.selection.get(field));
         let aria_label = (field.kind == Kind::Search).then(|| field.label.to_owned());
         let input = Input { id, name, value, aria_label, described_by: None, is_invalid: false, has_focus: false };
-        field.optional().input(&input)
+        field.optional().input(&input, self.locale)
     }
 
     /// A chip for each filter that is set, and the menu that sets them.
-    fn filters(&self, fields: &[&Field<'_>]) -> Markup {
+    fn chips(&self, fields: &[&Field<'_>]) -> Markup {
         let names: Vec<&str> = fields.iter().map(|field| field.name).collect();
         let shown = |field: &Field<'_>| match (field.kind, self.selection.get(field)) {
-            (Kind::Date, date) => self.visitor.locale.day(date),
-            (Kind::Choice(options), value) => {
-                options.iter().find(|(option, _)| *option == value).map_or(value, |(_, label)| label).to_owned()
-            }
-            (_, value) => value.to_owned(),
+            (Kind::Date, date) => self.locale.day(date),
+            (_, value) => field.label_of(value, self.locale).unwrap_or_else(|| value.to_owned()),
         };
         html! {
             @for field in fields.iter().filter(|field| !self.selection.get(field).is_empty()) {
@@ -179,8 +259,8 @@ impl Controls<'_> {
             @if !fields.is_empty() {
                 details.menu.left {
                     summary.chip.add { (Icon::PLUS) (texts::ADD_FILTER) }
-                    div { form.body action=(self.visitor.path) {
-                        (hidden(&self.parameters(&names)))
+                    div { form.body action=(self.path) {
+                        (hidden(&self.query.kept(&names)))
                         @for field in fields {
                             div.field { label for={ "filter-" (field.name) } { (field.label) } (self.input(field)) }
                         }
@@ -191,12 +271,12 @@ impl Controls<'_> {
         }
     }
 
-    fn sort_link(&self, column: &Column<'_>) -> Option<(Markup, Option<&'static str>)> {
-        let (name, sql) = column.name.zip(column.sort_sql)?;
-        let (next, state) = match self.selection.sort {
-            Some((current, false)) if current == sql => (format!("-{name}"), Some(("ascending", Icon::ASCENDING))),
-            Some((current, true)) if current == sql => (name.to_owned(), Some(("descending", Icon::DESCENDING))),
-            _ => (name.to_owned(), None),
+    fn sort_link(&self, at: usize, column: &Column<'_>) -> Option<(Markup, Option<&'static str>)> {
+        let name = column.name.filter(|_| column.sort_sql.is_some())?;
+        let (next, state) = match self.selection.sort.filter(|sort| sort.column == at).map(|sort| sort.is_descending) {
+            Some(false) => (format!("-{name}"), Some(("ascending", Icon::ASCENDING))),
+            Some(true) => (name.to_owned(), Some(("descending", Icon::DESCENDING))),
+            None => (name.to_owned(), None),
         };
         let link = html! {
             a href=(self.link("sort", &next)) { (column.label.unwrap_or_default()) @if let Some((_, icon)) = state { (icon) } }
@@ -204,15 +284,15 @@ impl Controls<'_> {
         Some((link, state.map(|(order, _)| order)))
     }
 
-    /// Page tokens only lead forward, so the address keeps those of the pages before.
-    fn pager(&self, rows: usize, next_page_token: &str) -> Markup {
+    /// The bulk actions and the pager. Page tokens only lead forward, so the address keeps those of the pages before.
+    fn foot(&self, rows: usize, next_page_token: &str) -> Markup {
         let current = self.selection.page_token.as_str();
-        let mut trail: Vec<&str> = self.visitor.query.all("back").collect();
+        let mut trail: Vec<&str> = self.query.all("back").collect();
         trail.drain(..trail.len().saturating_sub(TRAIL));
         let page = |token: &str, trail: &[&str]| {
-            let mut parameters = self.parameters(&[]);
+            let mut parameters = self.query.kept(&[]);
             parameters.extend(trail.iter().map(|token| ("back", *token)).chain([("page_token", token)]));
-            address(&self.visitor.path, &parameters)
+            address(self.path, &parameters)
         };
         let previous = (!current.is_empty())
             .then(|| trail.split_last().map_or_else(|| page("", &[]), |(last, rest)| page(last, rest)));
@@ -224,8 +304,8 @@ impl Controls<'_> {
             }
         };
         html! {
-            @if previous.is_some() || next.is_some() {
-                div.foot { nav.pager aria-label=(texts::PAGES) {
+            @if previous.is_some() || next.is_some() || (self.bulk.is_some() && rows > 0) {
+                div.foot { (self.bulk_bar()) nav.pager aria-label=(texts::PAGES) {
                     p { (texts::rows_shown(rows)) }
                     (button(previous, "prev", if trail.is_empty() { texts::FIRST_PAGE } else { texts::PREVIOUS_PAGE }, Icon::LEFT))
                     (button(next, "next", texts::NEXT_PAGE, Icon::RIGHT))

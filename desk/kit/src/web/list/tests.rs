@@ -1,9 +1,10 @@
-//! Lists over a real store: order, paging, filters, and refusals of bad addresses.
+//! Lists over a real store and over rows in memory: order, paging, filters, totals, ticks, and refusals of bad addresses.
 
 use super::*;
 use crate::params;
 use crate::store::{Connection, Stop};
 use crate::web::export::MAX_ROWS;
+use crate::web::tests::locale;
 
 const LIST: List = List {
     views: &[("all", "All", ""), ("low", "Low", "units < 2")],
@@ -28,8 +29,12 @@ fn store(rows: usize) -> Connection {
     connection
 }
 
+fn form(query: &str) -> Form {
+    Form::of(&format!("/?{query}").parse().unwrap())
+}
+
 fn load(connection: &Connection, query: &str, is_shown: fn(&i64) -> bool) -> Result<Batch<i64>, Reject> {
-    let selection = Selection::read(&LIST, &COLUMNS, &Form::of(&format!("/?{query}").parse().unwrap()))?;
+    let selection = Selection::read(&LIST, LIST.filters, &COLUMNS, &form(query), &locale())?;
     selection.select(connection, "stock", &["id"], |row| Ok(Some(row.get("id")?).filter(is_shown))).map_err(|stop| {
         match stop {
             Stop::Reject(reject) => reject,
@@ -103,4 +108,101 @@ fn an_export_past_the_limit_is_refused_before_any_row_is_read() {
     let connection = store(MAX_ROWS + 1);
     assert_eq!(load(&connection, "export=csv", |_| panic!("a row was read")).err(), Some(texts::too_many_rows()));
     assert_eq!(load(&connection, "export=csv&view=low", |_| true).unwrap().rows.len(), 1_000);
+}
+
+#[test]
+fn a_grouped_list_is_filtered_before_its_sums_and_paged_by_them() {
+    const GROUPED: List = List {
+        views: &[("all", "All", ""), ("large", "Large", "HAVING sold >= {large}")],
+        filters: &[(Field::date("day", "Until"), "day <= ?")],
+        empty: "",
+    };
+    const FROM: &str = "(SELECT id % 120 AS item, sum(units) AS sold FROM stock {where} GROUP BY id % 120) AS sums";
+    let connection = store(400);
+    let columns = [Column::new("Sold", "sold").sort("sold")];
+    let select = |query: &str| {
+        let query = form(&format!("day=1970-10-28&sort=-sold&{query}"));
+        let selection = Selection::read(&GROUPED, GROUPED.filters, &columns, &query, &locale()).unwrap();
+        selection.bind("large", &5_i64).bind("unused", &0_i64)
+    };
+    let last_day = 300;
+    for (view, least) in [("all", 0), ("large", 5)] {
+        let sold = |item: i64| (1..=last_day).filter(|id: &i64| id % 120 == item).map(|id| id % 7).sum::<i64>();
+        let mut expected: Vec<(i64, i64)> = (0..120).map(|item| (sold(item), item)).collect();
+        expected.retain(|(sold, _)| *sold >= least);
+        expected.sort_unstable();
+        expected.reverse();
+        let (mut found, mut token): (Vec<(i64, i64)>, _) = (Vec::new(), String::new());
+        while found.is_empty() || !token.is_empty() {
+            let selection = select(&format!("view={view}&page_token={token}"));
+            let batch =
+                selection.select(&connection, FROM, &["item"], |row| Ok([(row.get("sold")?, row.get("item")?)]));
+            let Batch::<(i64, i64)> { rows, next_page_token } = batch.unwrap();
+            found.extend(rows);
+            token = next_page_token;
+        }
+        assert!(found.len() > 50 && found == expected, "{view}: {found:?}");
+        let selection = select(&format!("view={view}"));
+        let totals = selection.totals(&connection, FROM, "sum(sold) AS sold", "", |row| row.get::<i64>("sold"));
+        assert_eq!(totals.unwrap(), [expected.iter().map(|(sold, _)| sold).sum::<i64>()]);
+    }
+}
+
+/// Name, site, minor units and currency.
+type Debt = (String, &'static str, i64, &'static str);
+
+/// Opens a list of 60 debts at Leeds of 1 to 60 pounds, and one at York of 5 euros. Returns the names of the matching rows, and the card.
+fn debts(query: &str) -> (Vec<String>, String) {
+    const DEBTS: List = List {
+        views: &[("all", "All", "")],
+        filters: &[(Field::search("q", "Search"), ""), (Field::site("site", "Site"), "")],
+        empty: "",
+    };
+    let mut rows: Vec<Debt> = (1..=60).map(|n| (format!("Firm {n}"), "store-1", n * 100, "GBP")).collect();
+    rows.push(("<Müller>".to_owned(), "outlet", 500, "EUR"));
+    let table = Table::<Debt>::new()
+        .column("name", |row| Cell::text(&row.0))
+        .column("site", |row| Cell::site(row.1))
+        .column(Column::new("Owed", "owed").sort("owed").total(), |row| Cell::money(row.2, row.3));
+    let (query, locale) = (form(query), locale());
+    let list = DEBTS.open_at(("/debts", &query, &locale), table, &[]).unwrap().sorted_by("-owed").unwrap();
+    let list = list.counts(&[("all", 1_061)]).bulk("/debts/remind", |row| row.0.clone(), html! {});
+    let rows = list.matching(rows);
+    let card = list.card_of_rows(&rows, html! {}).unwrap().into_string();
+    (rows.into_iter().map(|row| row.0).collect(), card)
+}
+
+#[test]
+fn rows_in_memory_are_searched_filtered_and_sorted_by_their_cells() {
+    for (query, first, count) in [
+        ("", "Firm 60", 61),
+        ("sort=owed", "<Müller>", 61),
+        ("sort=owed&site=store-1", "Firm 1", 60),
+        ("q=york+M%C3%9C", "<Müller>", 1),
+    ] {
+        let (names, _) = debts(query);
+        assert_eq!((names[0].as_str(), names.len()), (first, count), "{query}");
+    }
+}
+
+#[test]
+fn totals_cover_all_pages_and_never_mix_currencies() {
+    let (_, card) = debts("");
+    let (body, foot) = card.split_once("<tfoot>").unwrap();
+    assert_eq!((body.matches("type=\"checkbox\"").count(), foot.matches(">Total<").count()), (50, 2));
+    assert!(foot.contains(">£1,830.00<") && foot.contains(">€5.00<"), "{foot}");
+    assert!(body.contains("aria-sort=\"descending\"") && body.contains(">1,061<"), "{body}");
+}
+
+#[test]
+fn links_and_the_bulk_form_keep_the_choices_of_the_address() {
+    let (_, card) = debts("period=7d&site=outlet&select=page&said=1");
+    for part in [
+        "href=\"/debts?period=7d&amp;site=outlet&amp;sort=owed\"",
+        "name=\"list\" value=\"period=7d&amp;site=outlet\"",
+        "name=\"key\" value=\"&lt;Müller&gt;\" aria-label=\"Select &lt;Müller&gt;\" checked",
+        "<b>York</b>",
+    ] {
+        assert!(card.contains(part), "{part}: {card}");
+    }
 }

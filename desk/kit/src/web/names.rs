@@ -1,0 +1,110 @@
+//! Names that people know, for the codes of sites, channels, countries and roles.
+//!
+//! `countries.txt` has the codes of [`stockmesh_types::Country`], with names after the tz database's `iso3166.tab` (public domain).
+
+use stockmesh_service::text::sentence;
+use stockmesh_types::{Reason, Reject, country_code};
+
+use super::locale::Locale;
+use super::texts;
+
+/// Codes with their names, by name.
+pub(super) fn countries() -> impl Iterator<Item = (&'static str, &'static str)> {
+    include_str!("countries.txt").lines().filter_map(|line| line.split_once(' '))
+}
+
+/// The name of a country, by its code of two capital letters.
+///
+/// # Errors
+/// `INVALID_PLACE` for a code that ISO 3166-1 has not assigned.
+pub fn country_name(code: &str) -> Result<&'static str, Reject> {
+    let found = countries().find(|(known, _)| *known == country_code(code));
+    found.map(|(_, name)| name).ok_or_else(|| Reject::new(Reason::InvalidPlace, texts::no_such("country", code)))
+}
+
+/// A role for use in a sentence: `AP clerk`; `store manager at store-1` for `store-manager@store-1`.
+pub(super) fn role_name(grant: &str) -> String {
+    let (word, site) = grant.split_once('@').unwrap_or((grant, ""));
+    let role = match word {
+        "ap-clerk" => "AP clerk".to_owned(),
+        "ar-clerk" => "AR clerk".to_owned(),
+        _ => word.replace('-', " "),
+    };
+    if site.is_empty() { role } else { format!("{role} at {site}") }
+}
+
+impl Locale {
+    /// The name of a site, or its id if it has none.
+    #[must_use]
+    pub fn site(&self, id: &str) -> String {
+        self.sites.get(id).map_or_else(|_| id.to_owned(), |site| site.name)
+    }
+
+    /// The name of a sales channel. Finance books all sales of tills under `store`.
+    #[must_use]
+    pub fn channel(&self, code: &str) -> String {
+        match code {
+            "" => texts::NO_CHANNEL.to_owned(),
+            "store" => texts::STORES.to_owned(),
+            "web" => texts::WEB_SHOP.to_owned(),
+            _ => sentence(&code.replace(['-', '_'], " ")),
+        }
+    }
+
+    /// The name of a country, or its code if that is unknown.
+    #[must_use]
+    pub fn country(&self, code: &str) -> String {
+        country_name(code).unwrap_or(code).to_owned()
+    }
+
+    /// A role, or a role at one site: `Store manager at Leeds`.
+    #[must_use]
+    pub fn role(&self, grant: &str) -> String {
+        sentence(&self.with_site_names(&role_name(grant)))
+    }
+
+    /// Replaces the ids of sites in a sentence of another service. An id that is a plain word, such as `outlet`, counts only after "site" or "at".
+    #[must_use]
+    pub fn with_site_names(&self, text: &str) -> String {
+        let (mut words, mut before) = (Vec::new(), "");
+        for word in text.split(' ') {
+            let id = word.trim_end_matches(['.', ',', ':', ';', ')']);
+            let is_id = ["site", "Site", "at"].contains(&before) || !id.bytes().all(|byte| byte.is_ascii_alphabetic());
+            words.push(if is_id { self.site(id) + &word[id.len()..] } else { word.to_owned() });
+            before = word;
+        }
+        words.join(" ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use stockmesh_types::Country;
+
+    use super::*;
+    use crate::web::tests::locale;
+
+    #[test]
+    fn every_country_of_the_network_has_a_name_and_no_other_code_has() {
+        let letters = || 'A'..='Z';
+        let codes = letters().flat_map(|first| letters().map(move |second| format!("{first}{second}")));
+        let known: BTreeSet<_> = codes.filter_map(|code| Country::entered(&code).ok().map(Country::code)).collect();
+        assert_eq!(countries().map(|(code, _)| code).collect::<BTreeSet<_>>(), known);
+        assert_eq!(country_name("UK"), Ok("United Kingdom"));
+        assert_eq!(country_name("ZZ").unwrap_err().reason, Reason::InvalidPlace);
+    }
+
+    #[test]
+    fn ids_in_sentences_become_names_but_plain_words_and_quotations_stay() {
+        for (text, named) in [
+            ("store-1 has 3 units, dc-9 none.", "Leeds has 3 units, dc-9 none."),
+            ("the outlet of site outlet: ask at store-1.", "the outlet of site York: ask at Leeds."),
+            ("the note \"store-1\" is too short", "the note \"store-1\" is too short"),
+        ] {
+            assert_eq!(locale().with_site_names(text), named);
+        }
+        assert_eq!(locale().role("store-manager@store-1"), "Store manager at Leeds");
+    }
+}
