@@ -19,7 +19,7 @@ use crate::mail::Mail;
 use crate::messages::{pickups, tells_codes};
 use crate::people::badges;
 use crate::shipping::carrier::Gateway;
-use crate::sites::concerns;
+use crate::sites::{concerns, heard_from};
 use crate::{decisions, orders};
 
 /// Maximum orders per request, and changes per response.
@@ -115,6 +115,7 @@ impl SiteService for Handlers {
 
     async fn report_matters(&self, request: Request<ReportMattersRequest>) -> Reply<ReportMattersResponse> {
         let node = self.node(&request, &request.get_ref().node).map_err(refused)?;
+        heard_from(&self.0, &node);
         reply(decisions::report(&self.0, &node, request.into_inner()).await.map_err(refused)?)
     }
 }

@@ -1,32 +1,40 @@
-//! The orders that concern each site. An order concerns a node once it was promised at that node, or the node accepted it.
+//! Sites: names, addresses and opening hours of the coordinator's nodes, and the orders that concern each.
 //!
-//! Must not know: other capabilities.
+//! It keeps `desk.sites` current, from which all pages take the names of sites. Must not know: other capabilities.
 
-use kit::Capability;
-use kit::store::{Arrived, Connection, StoreError, params};
+mod directory;
+mod grpc;
+mod pages;
+mod rules;
+mod tables;
+#[cfg(test)]
+mod tests;
+mod texts;
+
+use std::sync::Arc;
+
+use axum::Router;
+use kit::config::Config;
+use kit::jobs::Task;
+use kit::store::{Arrived, Connection, StoreError};
+use kit::web::page::Destination;
+use kit::web::{Icon, KnownSite};
+use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_desk_core::about::about;
+use stockmesh_office_proto::v1::site_directory_service_server::SiteDirectoryServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
+use tonic::service::RoutesBuilder;
+
+pub use directory::{heard_from, known};
+pub use tables::{concerns, has_orders};
 
 pub struct Sites;
 
-const MIGRATIONS: &[&str] = &["
--- Orders that concern a node.
-CREATE TABLE site_order (
-    order_id TEXT NOT NULL,
-    node TEXT NOT NULL,
-    PRIMARY KEY (order_id, node)
-) STRICT, WITHOUT ROWID;
-"];
-
-/// Whether an order concerns a node.
-pub fn concerns(connection: &Connection, order_id: &str, node: &str) -> Result<bool, StoreError> {
-    connection.exists("SELECT 1 FROM site_order WHERE order_id = ?1 AND node = ?2", params![order_id, node])
-}
-
-/// Whether any order concerns a node. Scans the table.
-pub fn has_orders(connection: &Connection, node: &str) -> Result<bool, StoreError> {
-    connection.exists("SELECT 1 FROM site_order WHERE node = ?1", params![node])
-}
+const ADDRESS: &str = "/settings/sites";
+/// Anyone who may call this method may see the pages.
+const SHOW: &str = "stockmesh.office.v1.SiteDirectoryService/GetSite";
+const SET_DETAILS: &str = "stockmesh.office.v1.SiteDirectoryService/SetSiteDetails";
+const SET_HOURS: &str = "stockmesh.office.v1.SiteDirectoryService/SetSiteHours";
 
 impl Capability for Sites {
     fn name(&self) -> &'static str {
@@ -34,7 +42,12 @@ impl Capability for Sites {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        MIGRATIONS
+        tables::MIGRATIONS
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(directory::Contacts::default());
+        Ok(())
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
@@ -43,24 +56,49 @@ impl Capability for Sites {
     }
 
     fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
-        let note = |order_id: &str, node: &str| -> Result<(), StoreError> {
-            let sql = "INSERT INTO site_order (order_id, node) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
-            connection.execute(sql, params![order_id, node])
-        };
         match arrived.fact {
-            Fact::OrderPromised(promised) => {
-                promised.parts.iter().try_for_each(|part| note(&promised.order_id, &part.node))
-            }
+            Fact::OrderPromised(promised) => promised
+                .parts
+                .iter()
+                .try_for_each(|part| tables::note_order(connection, &promised.order_id, &part.node)),
             // Orders older than the desk are known by this fact alone.
             Fact::AllocationAccepted(accepted) => match arrived.participant.strip_prefix("node/") {
-                Some(node) => note(&accepted.order_id, node),
+                Some(node) => tables::note_order(connection, &accepted.order_id, node),
                 None => Ok(()),
             },
             _ => Ok(()),
         }
     }
 
+    /// Profiles are not derived from facts, so they stay.
     fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
         connection.execute_batch("DELETE FROM site_order")
+    }
+
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        routes.add_service(SiteDirectoryServiceServer::new(grpc::Handlers(desk.into())));
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![directory::task(desk)]
+    }
+
+    fn pages(&self, desk: &Arc<Desk>) -> Router {
+        pages::routes(desk)
+    }
+
+    fn destinations(&self) -> &'static [Destination] {
+        &[Destination {
+            path: ADDRESS,
+            title: texts::SITES,
+            icon: Icon::SITES,
+            group: "Settings",
+            method: SHOW,
+            rank: 80,
+        }]
+    }
+
+    fn sites(&self, connection: &Connection) -> Result<Vec<KnownSite>, StoreError> {
+        tables::known(connection)
     }
 }

@@ -43,6 +43,7 @@ mod shared_tables;
 mod shop_images;
 mod signed_in;
 mod site;
+mod site_names;
 mod store_day;
 mod till_files;
 mod upgrades;
