@@ -29,6 +29,13 @@ impl Capability for Figures {
     }
 
     fn destinations(&self) -> &'static [Destination] {
-        &[Destination { path: "/sites", title: "Sites", icon: Icon::SITES, group: "Reports", method: SHOW, rank: 30 }]
+        &[Destination {
+            path: "/sites",
+            title: texts::TITLE,
+            icon: Icon::PERFORMANCE,
+            group: "Reports",
+            method: SHOW,
+            rank: 51,
+        }]
     }
 }

@@ -14,18 +14,18 @@ use kit::web::request::Visitor;
 use kit::web::service_client::{ServiceClient, ask, soon};
 use kit::web::{Cell, Column, Editor, ExportFormat, Field, Head, Reply, Table, Tone, badge, export_menu, trend};
 use maud::{Markup, html};
-use stockmesh_proto::coordinator::v1::ListNodesRequest;
-use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
+use stockmesh_proto::finance::v1::GetMetricsRequest;
 use stockmesh_proto::finance::v1::metric_service_client::MetricServiceClient;
-use stockmesh_proto::finance::v1::{GetMetricsRequest, GetMetricsResponse};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
-use super::rows::{Row, rows};
+use super::rows::{METRICS, Row, rows};
 use super::{SHOW, texts as say};
+use crate::sites::known;
 
 const WEEKS: Field = Field::choice("weeks", say::PERIOD, &say::PERIODS);
-const NODES: &str = "stockmesh.coordinator.v1.NetworkService/ListNodes";
+/// Finance tells the figures of the whole company to the callers of this method.
+const BOOKS: &str = "stockmesh.finance.v1.ReportService/GetMargin";
 
 /// A site's figures, and the sites that the person may choose.
 #[derive(Clone, Debug, Default)]
@@ -43,47 +43,37 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
     Router::new().route("/sites", get(show)).with_state(Pages::new(desk))
 }
 
-async fn metrics(client: &ServiceClient, message: GetMetricsRequest) -> Result<GetMetricsResponse, Reject> {
-    ask!(client, finance, MetricServiceClient::get_metrics, message).await
-}
-
 /// Sites that the person may see: their own, or all sites.
-async fn sites(client: &ServiceClient, today: &str) -> Result<Vec<String>, Reject> {
-    if let Some(own) = client.sites(SHOW) {
-        return Ok(own);
-    }
-    if client.may(NODES) {
-        let message = ListNodesRequest { page_size: 1_000, page_token: String::new() };
-        let nodes = ask!(client, coordinator, NetworkServiceClient::list_nodes, message).await?.nodes;
-        return Ok(nodes.into_iter().map(|node| node.node).collect());
-    }
-    // Clerks don't ask the coordinator. The books know every site that has stock.
-    let (ids, from_date) = (vec!["stockout-rate".to_owned()], today.to_owned());
-    let found = metrics(client, GetMetricsRequest { ids, from_date, ..GetMetricsRequest::default() }).await?;
-    let nodes: BTreeSet<String> =
-        found.values.into_iter().filter(|value| value.by == "node").map(|value| value.key).collect();
-    Ok(nodes.into_iter().collect())
+fn sites(client: &ServiceClient) -> Vec<String> {
+    client.sites(SHOW).unwrap_or_else(|| client.desk.sites.all().into_iter().map(|site| site.id).collect())
 }
 
 async fn look(client: &ServiceClient, wanted: &str, weeks: u32, today: &str) -> Result<Figures, Reject> {
-    let sites = sites(client, today).await?;
-    let site = if wanted.is_empty() { sites.first().cloned().unwrap_or_default() } else { wanted.to_owned() };
+    let site = if wanted.is_empty() { sites(client).into_iter().next().unwrap_or_default() } else { wanted.to_owned() };
     if site.is_empty() {
         return Ok(Figures::default());
     }
+    // Finance withholds the money of all sites from a question about one site. Readers of the books may ask about all.
+    let (node, ids) = if client.may(BOOKS) {
+        known(&client.desk, &site).await?;
+        (String::new(), METRICS.map(str::to_owned).to_vec())
+    } else {
+        (site.clone(), Vec::new())
+    };
     // The last step ends today, so that a new site has figures on its first day.
     let first = today.parse::<Date>().ok().and_then(|day| day.checked_sub((i64::from(weeks) * 7 - 1).days()).ok());
     let message = GetMetricsRequest {
         from_date: first.map_or_else(|| today.to_owned(), |day| day.to_string()),
         to_date: today.to_owned(),
-        node: site.clone(),
+        node,
+        ids,
         step_days: 7,
         ..GetMetricsRequest::default()
     };
-    let found = metrics(client, message).await?;
+    let found = ask!(client, finance, MetricServiceClient::get_metrics, message).await?;
     let days: BTreeSet<String> =
         found.values.iter().map(|value| value.from_date.clone()).filter(|day| !day.is_empty()).collect();
-    Ok(Figures { rows: rows(&found, &site), sites, site, days: days.into_iter().collect() })
+    Ok(Figures { rows: rows(&found, &site), sites: sites(client), site, days: days.into_iter().collect() })
 }
 
 /// A headline about the figure that compares worst with all sites.
@@ -97,13 +87,13 @@ fn headline(locale: &Locale, figures: &Figures) -> String {
     match worse.max_by(|one, other| one.0.total_cmp(&other.0)) {
         Some((_, row, here, all)) => {
             let shown = |value| row.shown(locale, value);
-            say::headline(&figures.site, &row.definition.name, &shown(here), &shown(all))
+            say::headline(&locale.site(&figures.site), &row.definition.name, &shown(here), &shown(all))
         }
-        None => say::all_well(&figures.site),
+        None => say::all_well(&locale.site(&figures.site)),
     }
 }
 
-fn table(locale: &Locale, weeks: u32, rows: &[Row]) -> Markup {
+fn table(locale: &Locale, weeks: u32, rows: &[Row], reads_books: bool) -> Markup {
     let last = |row: &Row, values: &[String]| {
         Row::last(values).map_or(say::NOT_KNOWN.to_owned(), |value| row.shown(locale, value))
     };
@@ -112,7 +102,7 @@ fn table(locale: &Locale, weeks: u32, rows: &[Row]) -> Markup {
         match here.iter().flatten().count() {
             0 => Cell::default().note(&row.missing),
             1 => Cell::default().note(say::NO_TREND),
-            _ => Cell::markup(trend(&here, &Row::numbers(&row.all), &label)),
+            _ => Cell::markup(trend(&here, &Row::numbers(row.comparable()), &label)),
         }
     };
     let comparison = |row: &Row| {
@@ -126,13 +116,20 @@ fn table(locale: &Locale, weeks: u32, rows: &[Row]) -> Markup {
     };
     Table::<Row>::new()
         .column(say::FIGURE, |row| {
-            Cell::markup(html! { b id=(row.definition.id) { (row.definition.name) } }).note(&row.definition.formula)
+            Cell::markup(html! { b id=(row.definition.id) { (row.definition.name) } })
+                .note(say::formula(&row.definition.formula))
         })
         .column(Column::page_only(say::TREND).class("full medium"), chart)
         .column(Column::page_only(say::LAST).class("number"), |row| {
             Cell::markup(html! { b { (last(row, &row.here)) } })
         })
-        .column(Column::page_only(say::ALL_SITES).class("number"), |row| Cell::text(last(row, &row.all)))
+        .column(Column::page_only(say::ALL_SITES).class("number"), |row| {
+            if row.needs_books() && !reads_books {
+                Cell::default().note(say::WITHHELD)
+            } else {
+                Cell::text(last(row, &row.all))
+            }
+        })
         .column(say::COMPARED, comparison)
         .render(locale, rows)
 }
@@ -168,11 +165,10 @@ async fn show(State(pages): State<Pages>, visitor: Visitor) -> Reply {
     if let Some(format) = ExportFormat::of(&visitor.query)? {
         return export(locale, format, figures).await;
     }
-    let sites: Vec<(&str, &str)> = figures.sites.iter().map(|site| (&**site, &**site)).collect();
-    let site = Field::choice("site", say::SITE, &sites);
+    let site = Field::site("site", say::SITE).among(&figures.sites);
     let editor = Editor::new(locale).with(&site, &figures.site).with(&WEEKS, weeks.to_string());
     let actions = html! { (editor.chooser("/sites", &[site, WEEKS])) (export_menu(&visitor)) };
-    let main =
-        html! { (shown.strip(locale, say::FINANCE)) div.card { div.list { (table(locale, weeks, &figures.rows)) } } };
+    let content = table(locale, weeks, &figures.rows, visitor.client().may(BOOKS));
+    let main = html! { (shown.strip(locale, say::FINANCE)) div.card { div.list { (content) } } };
     Ok(visitor.page(Head::new(say::TITLE).line(headline(locale, figures)).actions(actions), main))
 }

@@ -7,6 +7,18 @@ use stockmesh_proto::finance::v1::{GetMetricsResponse, MetricDefinition, MetricV
 
 use super::texts as say;
 
+const NET_SALES: &str = "net-sales";
+const GROSS_MARGIN: &str = "gross-margin";
+/// The metrics that finance reports by site.
+pub const METRICS: [&str; 6] = [
+    NET_SALES,
+    GROSS_MARGIN,
+    "stockout-rate",
+    "items-not-found",
+    "return-processing-time",
+    "fulfilment-cost-per-order",
+];
+
 /// A row of the page.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Row {
@@ -43,6 +55,16 @@ impl Row {
         values.last().map(String::as_str).filter(|value| !value.is_empty())
     }
 
+    /// Whether only readers of the books get the value of all sites.
+    pub fn needs_books(&self) -> bool {
+        [NET_SALES, GROSS_MARGIN].contains(&self.definition.id.as_str())
+    }
+
+    /// The values of all sites, unless they are a sum, which no single site can be measured against.
+    pub fn comparable(&self) -> &[String] {
+        if self.definition.id == NET_SALES { &[] } else { &self.all }
+    }
+
     /// A value with its unit.
     pub fn shown(&self, locale: &Locale, value: &str) -> String {
         if self.definition.unit == "money" {
@@ -65,7 +87,7 @@ impl Row {
     /// Compares the last value with that of all sites, or else with the mean of the weeks before.
     pub fn compared(&self) -> Option<Compared> {
         let here = number(Self::last(&self.here)?)?;
-        let all = Self::last(&self.all).and_then(number);
+        let all = Self::last(self.comparable()).and_then(number);
         let before: Vec<f64> = self.here.iter().rev().skip(1).filter_map(|value| number(value)).collect();
         let weeks = f64::from(u32::try_from(before.len()).ok()?);
         let other = match all {
@@ -103,7 +125,8 @@ pub fn rows(answer: &GetMetricsResponse, node: &str) -> Vec<Row> {
             match value.by.as_str() {
                 "node" if value.key == node => currencies.entry(currency).or_default().0.push(value),
                 "total" if value.missing.is_empty() => currencies.entry(currency).or_default().1.push(value),
-                _ => missing.clone_from(&value.missing),
+                "total" => missing.clone_from(&value.missing),
+                _ => {}
             }
         }
         if currencies.is_empty() {
@@ -151,5 +174,18 @@ mod tests {
         let missing = MetricValue { missing: "nothing".into(), ..value("total", "", "") };
         let none = rows(&answer(vec![missing]), "store-1");
         assert_eq!((none[0].missing.as_str(), none[0].compared()), ("nothing", None));
+    }
+
+    #[test]
+    fn net_sales_of_all_sites_are_shown_but_are_no_yardstick() {
+        let definition = MetricDefinition { id: NET_SALES.into(), better: "higher".into(), ..Default::default() };
+        let (first, last) = ("2026-12-01", "2026-12-08");
+        let other_site = MetricValue { key: "dc-1".into(), ..value("node", last, "70.00") };
+        let values =
+            [value("node", first, "10.00"), value("node", last, "30.00"), other_site, value("total", last, "100.00")];
+        let values = values.map(|value| MetricValue { id: NET_SALES.into(), ..value }).to_vec();
+        let found = rows(&GetMetricsResponse { definitions: vec![definition], values }, "store-1");
+        assert_eq!((Row::last(&found[0].here), Row::last(&found[0].all)), (Some("30.00"), Some("100.00")));
+        assert_eq!(found[0].compared(), Some(Compared { difference: 20.0, better: Some(true), with_sites: false }));
     }
 }

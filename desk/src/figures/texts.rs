@@ -1,6 +1,6 @@
-//! Texts of the sites page: figures, their trend, and how a site compares.
+//! Texts of the site performance page: figures, their trend, and how a site compares.
 
-pub const TITLE: &str = "Sites";
+pub const TITLE: &str = "Site performance";
 pub const FINANCE: &str = "Finance";
 pub const NO_SITES: &str = "No site has figures yet";
 pub const SITE: &str = "Site";
@@ -13,6 +13,7 @@ pub const LAST: &str = "Last 7 days";
 pub const ALL_SITES: &str = "All sites";
 pub const COMPARED: &str = "Compared";
 pub const NO_TREND: &str = "a trend takes two weeks with figures";
+pub const WITHHELD: &str = "Not for your role";
 pub const NOT_KNOWN: &str = "–";
 
 kit::texts! {
@@ -29,6 +30,11 @@ pub fn compared(amount: &str, better: Option<bool>, with_sites: bool) -> String 
         Some(false) => format!("{amount} worse{than}"),
         None => format!("{amount} apart{than}"),
     }
+}
+
+/// A formula of finance, in the words of pages.
+pub fn formula(formula: &str) -> String {
+    formula.replace("node", "site")
 }
 
 pub fn unit(value: &str, unit: &str) -> String {

@@ -23,12 +23,21 @@ pub(super) fn net_sales(reader: &Reader, question: &Question) -> Result<Vec<Figu
 
 pub(super) fn gross_margin(reader: &Reader, question: &Question) -> Result<Vec<Figure>, StoreError> {
     let sales = reader.site_sales(&question.entity, &question.steps())?;
-    let sold = sales.into_iter().filter(|((_, node, _), (net, _))| !node.is_empty() && *net != 0);
-    Ok(sold
-        .map(|((step, node, currency), (net, gross))| Figure {
-            step,
-            currency,
-            ..Figure::new("node", node, gross, net)
-        })
-        .collect())
+    let mut totals: BTreeMap<(usize, String), (i64, i64)> = BTreeMap::new();
+    for ((step, _, currency), (net, gross)) in &sales {
+        let total = totals.entry((*step, currency.clone())).or_default();
+        *total = (total.0 + net, total.1 + gross);
+    }
+    let by_node = sales.into_iter().filter(|((_, node, _), _)| !node.is_empty());
+    let by_node = by_node.map(|((step, node, currency), (net, gross))| Figure {
+        step,
+        currency,
+        ..Figure::new("node", node, gross, net)
+    });
+    let total = totals.into_iter().map(|((step, currency), (net, gross))| Figure {
+        step,
+        currency,
+        ..Figure::new("total", "", gross, net)
+    });
+    Ok(by_node.chain(total).filter(|figure| figure.denominator != 0).collect())
 }

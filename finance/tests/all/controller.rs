@@ -84,6 +84,9 @@ fn a_controller_finds_what_they_expect() {
     let found = &row(&by_step["metrics"], "id", "items-not-found")["values"][0];
     assert_eq!((&found["value"], &found["by"]), (&"0.0".into(), &"total".into()));
     assert!(by_step["metrics"].as_array().unwrap().iter().all(|metric| metric["id"] != "manual-journals"));
+    // Without a site, the margin of days that are no whole months has a total too.
+    let by_days = finance.json(&["metrics", "show", "gross-margin", "--from", "2026-01-01", "--to", "2026-04-01"]);
+    assert_eq!(row(&row(&by_days["metrics"], "id", "gross-margin")["values"], "by", "total")["value"], "89.0");
     refused(&["metrics", "show", "--from", "2026-01-01", "--to", "2026-03-31", "--every", "1"], 1, "INVALID_VALUE");
     assert!(done(&["metrics", "list"]).contains("inventory-turns"));
     refused(&["metrics", "show", "happiness", "--from", "2026-01"], 1, "UNKNOWN_METRIC");
