@@ -109,7 +109,7 @@ def help_a_customer(browser: Browser, checks: Checks, shop: Shop) -> None:
     """Customer service cancels, refunds and holds, each after a look at what it does."""
     sign_in(browser, shop, "dana")
     bar = browser.text("nav.side")
-    checks.that("Orders" in bar and "Books" not in bar and "Sites" not in bar, f"customer service sees its own pages: {bar!r}")
+    checks.that("Orders" in bar and "Close" not in bar and "Site" not in bar, f"customer service sees its own pages: {bar!r}")
     order = shop.door["address"] + "orders/SHOP-1002"
     browser.go(order)
     browser.press("Cancel items")
@@ -307,7 +307,7 @@ def plan_the_stock(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.press("1 transfer to release")
     browser.press("Cancel selected")
     checks.that("1 transfer cancelled" in browser.text("[role=status]"), "the other one is cancelled")
-    browser.press("Sites")
+    browser.press("Site performance")
     checks.that(bool(browser.all("[name=site] option")), "a planner sees the figures of all sites")
 
 
@@ -368,7 +368,7 @@ def look_at_a_site(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.go(shop.door["address"] + "sites?site=dc-1")
     checks.that("counts at store-1 only" in browser.text("h1"), "another site is refused in words")
     browser.go(shop.door["address"] + "books")
-    checks.that("Books" not in browser.text("nav.side") and "takes" in browser.text("h1"), "the books are not theirs")
+    checks.that("Close" not in browser.text("nav.side") and "takes one of the roles" in browser.text("main"), "the books are not theirs")
 
 
 def look_around(browser: Browser, checks: Checks, shop: Shop) -> None:

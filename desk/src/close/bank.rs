@@ -85,7 +85,7 @@ pub fn lines(view: &MonthView<'_>, lines: &[OpenBankLine], accounts: &[String]) 
             Cell::text(text(line)).note(format!("{} {reference}", view.locale.day(&line.date)))
         })
         .column(say::BANK, |line| Cell::money(line.amount_minor, &line.currency_code))
-        .column(say::TITLE, |line| {
+        .column(say::BOOKS, |line| {
             line.candidates
                 .first()
                 .map_or(Cell::text("–"), |best| Cell::money(best.amount_minor, &line.currency_code))

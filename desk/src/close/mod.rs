@@ -36,7 +36,7 @@ impl Capability for Close {
     }
 
     fn destinations(&self) -> &'static [Destination] {
-        &[Destination { path: "/books", title: "Books", icon: Icon::BOOKS, group: "Finance", method: SHOW, rank: 40 }]
+        &[Destination { path: "/books", title: "Close", icon: Icon::BOOKS, group: "Finance", method: SHOW, rank: 64 }]
     }
 
     fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {

@@ -1,6 +1,7 @@
 //! Texts of the books' pages: the checklist of a month, and the items that block its close.
 
-pub const TITLE: &str = "Books";
+pub const TITLE: &str = "Close";
+pub const BOOKS: &str = "Books";
 pub const FINANCE: &str = "Finance";
 pub const ENTITY: &str = "Legal entity";
 pub const MONTH: &str = "Month";

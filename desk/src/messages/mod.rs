@@ -85,9 +85,9 @@ impl Capability for Messages {
             path: "/messages",
             title: "Messages",
             icon: Icon::MAIL,
-            group: "Customers",
+            group: "Settings",
             method: SHOW,
-            rank: 50,
+            rank: 83,
         }]
     }
 

@@ -148,7 +148,7 @@ impl Capability for Prices {
             icon: Icon::PRICES,
             group: "Catalogue",
             method: SHOW,
-            rank: 60,
+            rank: 40,
         }]
     }
 
