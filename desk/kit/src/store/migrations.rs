@@ -59,6 +59,7 @@ CREATE INDEX job_by_key ON job (name, key, id);
 CREATE INDEX job_due ON job (name, due_ms, id);
 CREATE INDEX job_failing ON job (failed_ms, id) WHERE failed_ms IS NOT NULL;
 ",
+    super::search::MIGRATION,
 ];
 
 /// Applies the frame's new migrations. The first one comes with the file, because it creates `step`.
@@ -170,6 +171,8 @@ mod tests {
         store.connection().execute_batch("DROP TABLE approval; DROP TABLE job").unwrap();
         let backfill = "DROP TABLE backfill; DROP TABLE backfill_feed; DROP TABLE backfill_digest";
         store.connection().execute_batch(backfill).unwrap();
+        let search = "DROP TABLE search_record; DROP TABLE search_word; DROP TABLE search_backfill";
+        store.connection().execute_batch(search).unwrap();
         backup(&old, &file).unwrap();
         restore(&file, &new).unwrap();
 

@@ -13,6 +13,7 @@ pub mod lists;
 mod local;
 mod migrations;
 mod row;
+pub mod search;
 #[cfg(test)]
 mod tests;
 mod value;

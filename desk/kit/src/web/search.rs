@@ -19,7 +19,7 @@ pub const MAX_HITS: usize = 10;
 /// A record that a search found.
 #[derive(Clone, Debug)]
 pub struct Hit {
-    /// Its id, which a picker puts into the new line.
+    /// Its id, which a picker puts into the new line. Typing it into the search opens the record.
     pub key: String,
     /// Its name for people.
     pub title: String,
@@ -39,9 +39,27 @@ pub struct Search<'a> {
     pub hits: BoxFuture<'a, Result<Vec<Hit>, Reject>>,
 }
 
-/// The searches that are open to a visitor.
+/// The searches that are open to a visitor, in the order of their lists in the navigation.
 pub(super) fn searches<'a>(visitor: &'a Visitor, text: &'a str) -> Vec<Search<'a>> {
-    visitor.desk.config.capabilities.iter().filter_map(|capability| capability.search(visitor, text)).collect()
+    let capabilities = visitor.desk.config.capabilities.iter();
+    let mut searches: Vec<_> = capabilities.filter_map(|capability| capability.search(visitor, text)).collect();
+    searches.sort_by_key(|search| {
+        let list = visitor.desk.destinations.iter().find(|list| search.all.split('?').next() == Some(list.path));
+        list.map_or(u16::MAX, |list| list.rank)
+    });
+    searches
+}
+
+/// The hit whose whole id is the text, unless another group's hit is as likely meant: `1002` may be an SKU, or order SHOP-1002.
+fn identified<'a>(text: &str, groups: &[&'a [Hit]]) -> Option<&'a Hit> {
+    let is_number = text.bytes().all(|byte| byte.is_ascii_digit());
+    let may_be_meant = |hit: &Hit| hit.key.eq_ignore_ascii_case(text) || (is_number && hit.key.ends_with(text));
+    let mut rivals = groups.iter().copied().filter(|hits| hits.iter().any(may_be_meant));
+    let (Some(hits), None) = (rivals.next(), rivals.next()) else { return None };
+    // `hoodie` asks for all hoodies, even if one has the SKU `HOODIE`.
+    let is_word = text.chars().all(char::is_alphabetic);
+    let in_any_case = hits.iter().find(|hit| !is_word && hit.key.eq_ignore_ascii_case(text));
+    hits.iter().find(|hit| hit.key == text).or(in_any_case)
 }
 
 pub(super) async fn show(visitor: Visitor) -> Reply {
@@ -58,6 +76,10 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     if let ([only], true) = (hits.as_slice(), is_complete) {
         return Ok(redirect(&only.href));
     }
+    let by_group: Vec<&[Hit]> = results.iter().flatten().map(Vec::as_slice).collect();
+    if let Some(hit) = identified(text, &by_group) {
+        return Ok(redirect(&hit.href));
+    }
     let title = if hits.is_empty() && is_complete { texts::nothing_found(text) } else { texts::results(text) };
     let main = html! {
         @if hits.is_empty() && is_complete { p { (texts::SEARCH_HINT) } }
@@ -73,4 +95,30 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         }
     };
     Ok(visitor.page(Head::new(title), main))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_whole_id_opens_its_record_unless_another_kind_may_be_meant() {
+        let hit =
+            |key: &str| Hit { key: key.to_owned(), title: String::new(), note: String::new(), href: String::new() };
+        let orders = ["SHOP-10021", "SHOP-1002", "a-1", "A-1", "77", "BOTH-1"].map(hit);
+        let items = ["1002", "HOODIE", "HOODIE-RED", "BOTH-1"].map(hit);
+        for (text, expected) in [
+            ("SHOP-1002", Some("SHOP-1002")),
+            ("shop-1002", Some("SHOP-1002")),
+            ("A-1", Some("A-1")),
+            ("77", Some("77")),
+            ("HOODIE", Some("HOODIE")),
+            ("hoodie", None),
+            ("1002", None),
+            ("10021", None),
+            ("BOTH-1", None),
+        ] {
+            assert_eq!(identified(text, &[&orders[..], &items[..]]).map(|hit| hit.key.as_str()), expected, "{text}");
+        }
+    }
 }

@@ -8,6 +8,7 @@ use stockmesh_service::page::{decode_token, encode_token};
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use super::{Filter, List};
+use crate::store::search::Index;
 use crate::store::{Connection, FromValue, Row, Stop, StoreError, ToValue, Value, containing, to_json};
 use crate::web::export::MAX_ROWS;
 use crate::web::field::Kind;
@@ -158,6 +159,24 @@ impl Selection {
     pub fn and(mut self, condition: &'static str, value: &dyn ToValue) -> Self {
         self.add(condition, Parameter::of(value));
         self
+    }
+
+    /// Keeps the rows whose record in a search index matches a filter's text, if the filter is set. `column` has the record's key, and names its
+    /// table: `price.item`.
+    pub fn matching(
+        mut self,
+        connection: &Connection,
+        filter: &Field<'_>,
+        index: Index,
+        column: &'static str,
+    ) -> Result<Self, StoreError> {
+        let text = self.get(filter).to_owned();
+        if !text.is_empty() {
+            for (condition, value) in index.conditions(connection, column, &text)? {
+                self.add(&condition, Parameter::Text(Some(value)));
+            }
+        }
+        Ok(self)
     }
 
     fn add(&mut self, condition: &str, parameter: Parameter) {

@@ -1,0 +1,185 @@
+//! The word index: finds records by the beginnings of their words.
+//!
+//! Each word of a record is one row, so a beginning is a range of rows. A search reads the range of its rarest term, at most [`MAX_READ`] rows, and
+//! checks the other terms against the words of each record. Its cost does not grow with the number of records.
+//! Must not know: any kind of record.
+
+mod backfill;
+#[cfg(test)]
+mod tests;
+mod words;
+
+use std::collections::BTreeSet;
+
+pub use backfill::IndexBatch;
+use words::Term;
+pub use words::{Match, Query, Words};
+
+use super::{Connection, StoreError, columns, params, to_json};
+
+/// The frame's migration that creates the index. Tests of capabilities apply it before their own.
+pub const MIGRATION: &str = "
+-- Records that a search can find.
+CREATE TABLE search_record (
+    id INTEGER PRIMARY KEY,            -- higher for later records
+    kind TEXT NOT NULL,
+    key TEXT NOT NULL,
+    words TEXT NOT NULL,               -- each after a blank; of personal data only keyed hashes
+    UNIQUE (kind, key)
+) STRICT;
+
+CREATE TABLE search_word (
+    kind TEXT NOT NULL,
+    word TEXT NOT NULL,
+    record INTEGER NOT NULL,
+    PRIMARY KEY (kind, word, record)
+) STRICT, WITHOUT ROWID;
+
+-- Progress of indexing the records that are older than their index. No row: not begun.
+CREATE TABLE search_backfill (
+    kind TEXT PRIMARY KEY,
+    position TEXT                      -- null: finished
+) STRICT;
+";
+
+/// Rows of the index that one search reads at most.
+const MAX_READ: usize = 20_000;
+
+/// Takes the key of a matching record, and returns whether the search goes on.
+type Visit<'a> = &'a mut dyn FnMut(String, Match) -> Result<bool, StoreError>;
+
+/// The records of one kind.
+#[derive(Clone, Copy, Debug)]
+pub struct Index {
+    kind: &'static str,
+}
+
+impl Index {
+    /// `kind` is one word that no other index has. Every row stores it, so keep it short, and never change it.
+    #[must_use]
+    pub const fn new(kind: &'static str) -> Self {
+        Self { kind }
+    }
+
+    /// Adds a record, or replaces its words. Unchanged words cost no write.
+    pub fn put(self, connection: &Connection, key: &str, words: &Words) -> Result<(), StoreError> {
+        let joined = words.joined();
+        match self.record(connection, key)? {
+            Some((_, old)) if old == joined => return Ok(()),
+            Some(_) => self.remove(connection, key)?,
+            None => {}
+        }
+        let sql = "INSERT INTO search_record (kind, key, words) VALUES (?1, ?2, ?3) RETURNING id";
+        let record: i64 = connection.one(sql, params![self.kind, key, joined])?;
+        for word in &words.0 {
+            connection.insert("search_word", columns! { kind: self.kind, word, record })?;
+        }
+        Ok(())
+    }
+
+    /// Removes a record with all its words, if it is there.
+    pub fn remove(self, connection: &Connection, key: &str) -> Result<(), StoreError> {
+        let Some((id, words)) = self.record(connection, key)? else { return Ok(()) };
+        for word in words.split_whitespace() {
+            let sql = "DELETE FROM search_word WHERE kind = ?1 AND word = ?2 AND record = ?3";
+            connection.execute(sql, params![self.kind, word, id])?;
+        }
+        connection.execute("DELETE FROM search_record WHERE id = ?1", params![id])
+    }
+
+    /// Removes all records, for [`Capability::reset`](crate::Capability::reset).
+    pub fn clear(self, connection: &Connection) -> Result<(), StoreError> {
+        connection.execute("DELETE FROM search_word WHERE kind = ?1", params![self.kind])?;
+        connection.execute("DELETE FROM search_record WHERE kind = ?1", params![self.kind])
+    }
+
+    /// Keys of up to `limit` matching records, whole words first. Of the records that share a word, the latest are taken.
+    pub fn find(self, connection: &Connection, text: &str, limit: usize) -> Result<Vec<(String, Match)>, StoreError> {
+        let mut found = Vec::new();
+        self.scan(connection, &Query::new(text), &mut |key, quality| {
+            found.push((key, quality));
+            Ok(found.len() < limit)
+        })?;
+        found.sort_by_key(|(_, quality)| *quality);
+        Ok(found)
+    }
+
+    /// Passes each matching record to `visit` once, until it returns `false`. Matches may be missed if every term is in over 20,000 records.
+    pub fn scan(self, connection: &Connection, query: &Query, visit: Visit<'_>) -> Result<(), StoreError> {
+        let Some((term, _)) = self.rarest(connection, query)? else { return Ok(()) };
+        let sql = "SELECT key, words FROM search_word CROSS JOIN search_record ON search_record.id = search_word.record \
+                   WHERE search_word.kind = ?1 AND word >= ?2 AND word < ?3 ORDER BY word DESC, record DESC";
+        let (mut seen, mut read, mut goes_on) = (BTreeSet::new(), 0, true);
+        for (from, to) in ranges(term, Match::Whole).chain(ranges(term, Match::Part)) {
+            connection.each_while(sql, params![self.kind, from, to], &mut |row| {
+                if let Some(quality) = query.matches_joined(&row.get::<String>("words")?) {
+                    let key: String = row.get("key")?;
+                    goes_on = !seen.insert(key.clone()) || visit(key, quality)?;
+                }
+                read += 1;
+                goes_on &= read < MAX_READ;
+                Ok(goes_on)
+            })?;
+            if !goes_on {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// SQL conditions that all matching rows of a list meet, each with the value of its `?`. A rare term gives the keys of the rows. Common terms
+    /// are checked row by row instead, so that the list reads in its own order and stops when its page is full.
+    pub(crate) fn conditions(
+        self,
+        connection: &Connection,
+        column: &str,
+        text: &str,
+    ) -> Result<Vec<(String, String)>, StoreError> {
+        let query = Query::new(text);
+        if self.rarest(connection, &query)?.is_none_or(|(_, rows)| rows < MAX_READ) {
+            let keys: Vec<String> = self.find(connection, text, MAX_READ)?.into_iter().map(|(key, _)| key).collect();
+            return Ok(vec![(format!("{column} IN (SELECT value FROM json_each(?))"), to_json(&keys)?)]);
+        }
+        let has_word = format!(
+            "EXISTS (SELECT 1 FROM search_record CROSS JOIN json_each(?) \
+             WHERE kind = '{}' AND search_record.key = {column} AND words LIKE value)",
+            self.kind
+        );
+        let patterns = |term: &Term| term.iter().map(|start| format!("% {start}%")).collect::<Vec<_>>();
+        query.0.iter().map(|term| Ok((has_word.clone(), to_json(&patterns(term))?))).collect()
+    }
+
+    /// Id and words of a record.
+    fn record(self, connection: &Connection, key: &str) -> Result<Option<(i64, String)>, StoreError> {
+        let sql = "SELECT id, words FROM search_record WHERE kind = ?1 AND key = ?2";
+        connection.optional_with(sql, params![self.kind, key], |row| Ok((row.get("id")?, row.get("words")?)))
+    }
+
+    /// The term with the fewest rows, and their number up to [`MAX_READ`]. Among common terms it is the rarest whole word: `1` of `SHOP-1`.
+    fn rarest<'q>(self, connection: &Connection, query: &'q Query) -> Result<Option<(&'q Term, usize)>, StoreError> {
+        let count = |term: &Term, quality: Match| -> Result<usize, StoreError> {
+            let sql = "SELECT count(*) FROM \
+                       (SELECT 1 FROM search_word WHERE kind = ?1 AND word >= ?2 AND word < ?3 LIMIT ?4) AS counted";
+            let mut rows = 0_usize;
+            for (from, to) in ranges(term, quality) {
+                let more: usize = connection.one(sql, params![self.kind, from, to, MAX_READ - rows])?;
+                rows += more;
+            }
+            Ok(rows)
+        };
+        let mut counted = Vec::new();
+        for term in &query.0 {
+            let whole = count(term, Match::Whole)?;
+            counted.push(((whole + count(term, Match::Part)?).min(MAX_READ), whole, term));
+        }
+        Ok(counted.into_iter().min().map(|(rows, _, term)| (term, rows)))
+    }
+}
+
+/// Ranges of the words that equal a term, or of the longer words that it begins. Every letter sorts after a blank.
+fn ranges(term: &Term, quality: Match) -> impl Iterator<Item = (String, String)> {
+    term.iter().map(move |start| match quality {
+        Match::Whole => (start.clone(), format!("{start} ")),
+        Match::Part => (format!("{start} "), format!("{start}{}", char::MAX)),
+    })
+}
