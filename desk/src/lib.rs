@@ -8,6 +8,7 @@
 mod alerts;
 mod api;
 mod approvals;
+mod catalog;
 pub mod cli;
 mod close;
 mod customer_portal;
@@ -45,6 +46,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &outbox::Outbox,
     &decisions::Decisions,
     &sites::Sites,
+    &catalog::Catalog,
     &api::Api,
     &approvals::Approvals,
     &orders::Orders,

@@ -20,7 +20,7 @@ use stockmesh_types::{OrderId, Reason, Reject};
 use tonic::{Request, Status};
 
 use super::addresses::{self, Undelivered};
-use super::{changes, erased, order, tables};
+use super::{changes, erased, order, search, tables};
 
 /// How long an erasure waits for the copy of the desk.
 const COPYING: Duration = Duration::from_millis(2_500);
@@ -87,8 +87,8 @@ impl CustomerService for Handlers {
     async fn find_customers(&self, request: Request<FindCustomersRequest>) -> Reply<FindCustomersResponse> {
         let query = request.into_inner().query;
         let read = self.0.read(move |connection, desk| {
-            let found = tables::find(connection, &desk.keys, &query)?;
-            found.iter().map(|reference| shown(connection, desk, reference, "query")).collect()
+            let found = search::find(connection, &desk.keys, &query, tables::MOST)?;
+            Ok(found.into_iter().map(|known| tables::message(connection, known)).collect::<Result<Vec<_>, _>>()?)
         });
         reply(FindCustomersResponse { customers: read.await? })
     }

@@ -9,6 +9,7 @@ mod changes;
 mod erased;
 mod grpc;
 mod order;
+mod search;
 mod tables;
 mod take_over;
 
@@ -16,8 +17,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kit::config::Config;
+use kit::jobs::Task;
 use kit::keys::Keys;
 use kit::store::{Connection, StoreError, params};
+use kit::web::Search;
+use kit::web::request::Visitor;
 use kit::{Capability, Desk, StartError};
 use stockmesh_proto::desk::v1::customer_service_server::CustomerServiceServer;
 use stockmesh_proto::desk::v1::{CustomerDetails, GetDeskStatusResponse};
@@ -97,6 +101,14 @@ impl Capability for Customers {
         routes.add_service(service.max_decoding_message_size(MAX_MESSAGE_BYTES));
     }
 
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![search::INDEX.backfill(desk, search::index_batch)]
+    }
+
+    fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
+        search::group(visitor, text)
+    }
+
     fn status(&self, connection: &Connection, status: &mut GetDeskStatusResponse) -> Result<(), StoreError> {
         status.take_over.as_mut().map_or(Ok(()), |last| take_over::add_losses(connection, last))
     }
@@ -108,13 +120,27 @@ fn check_key(connection: &Connection, keys: &Keys) -> Result<(), StoreError> {
     one.map_or(Ok(()), |reference| tables::get(connection, keys, &reference).map(drop))
 }
 
-/// Every reference that orders may use for the customers matching a query.
+/// Every reference that orders may use for the customers matching a query exactly.
 ///
 /// # Errors
 /// See [`StoreError`].
 pub fn references(connection: &Connection, keys: &Keys, query: &str) -> Result<BTreeSet<String>, StoreError> {
+    with_aliases(connection, tables::find(connection, keys, query)?)
+}
+
+/// Like [`references`], for a query of parts of words.
+pub(crate) fn references_by_parts(
+    connection: &Connection,
+    keys: &Keys,
+    query: &str,
+) -> Result<BTreeSet<String>, StoreError> {
+    let found = search::by_parts(connection, keys, query, tables::MOST)?;
+    with_aliases(connection, found.into_iter().map(|known| known.reference).collect())
+}
+
+fn with_aliases(connection: &Connection, customers: Vec<String>) -> Result<BTreeSet<String>, StoreError> {
     let mut references = BTreeSet::new();
-    for customer in tables::find(connection, keys, query)? {
+    for customer in customers {
         references.extend(tables::aliases(connection, &customer)?);
         references.insert(customer);
     }
@@ -151,4 +177,10 @@ pub fn recipient(
         Some(details) => Ok(Some(details)),
         None => Ok(tables::get(connection, keys, customer)?.map(|known| known.details)),
     }
+}
+
+/// A database with the tables of customers and the search index.
+#[cfg(test)]
+fn in_memory() -> Connection {
+    Connection::in_memory(&[&[kit::store::search::MIGRATION][..], MIGRATIONS].concat())
 }

@@ -10,9 +10,10 @@ use stockmesh_proto::desk::v1::{Customer, CustomerDetails, PostalAddress};
 use stockmesh_types::{Reason, Reject};
 
 use super::changes::changed;
+use super::search;
 
 /// Maximum customers per search.
-const MOST: usize = 100;
+pub const MOST: usize = 100;
 
 /// A stored customer.
 #[derive(Clone, Debug, PartialEq)]
@@ -89,7 +90,7 @@ pub fn put(
     for word in words(details) {
         connection.execute(sql, params![keys.word(&word.text()), reference])?;
     }
-    Ok(())
+    search::index(connection, keys, reference, details)
 }
 
 /// The first [`MOST`] customers that have all these word hashes. Each word's cursor skips ahead to the reference that another has reached, so the
@@ -114,7 +115,8 @@ fn with_words(connection: &Connection, words: &[Vec<u8>]) -> Result<Vec<String>,
     Ok(found)
 }
 
-/// Customers that match a query.
+/// Customers with this reference, e-mail address or phone number, or these whole words in their name. Orders identify a returning customer by it, so
+/// it must never match by parts.
 pub fn find(connection: &Connection, keys: &Keys, query: &str) -> Result<Vec<String>, StoreError> {
     let reference = resolve(connection, query.trim())?;
     let mut found: BTreeSet<String> = salt(connection, &reference)?.map(|_| reference).into_iter().collect();
@@ -174,6 +176,8 @@ pub fn merge(connection: &Connection, keys: &Keys, reference: &str, merged: &str
     }
     connection.execute("UPDATE customer_alias SET reference = ?1 WHERE reference = ?2", params![reference, merged])?;
     connection.execute("INSERT INTO customer_alias (alias, reference) VALUES (?1, ?2)", params![merged, reference])?;
+    // The whole words stay, and lead to `reference`.
+    search::INDEX.remove(connection, merged)?;
     connection.execute("DELETE FROM customer WHERE reference = ?1", params![merged])
 }
 
@@ -186,6 +190,7 @@ pub fn erase(connection: &Connection, reference: &str, made_by_ms: i64) -> Resul
     let sql = "DELETE FROM customer_word WHERE reference = ?1 \
                OR reference IN (SELECT alias FROM customer_alias WHERE reference = ?1)";
     connection.execute(sql, params![reference])?;
+    search::INDEX.remove(connection, reference)?;
     connection.execute("DELETE FROM customer_alias WHERE reference = ?1", params![reference])?;
     connection.execute("DELETE FROM recipient WHERE reference = ?1", params![reference])?;
     Ok(true)
@@ -312,9 +317,7 @@ pub fn forget_recipient(connection: &Connection, order_id: &str, new_customer: O
 
 #[cfg(test)]
 mod tests {
-    use kit::Capability;
-
-    use super::super::{Customers, references};
+    use super::super::{in_memory, references};
     use super::*;
 
     fn details(name: &str, email: &str) -> CustomerDetails {
@@ -325,7 +328,7 @@ mod tests {
     fn a_refused_order_takes_only_an_untouched_customer_with_it() {
         let dir = tempfile::tempdir().unwrap();
         let keys = Keys::open(&dir.path().join("key")).unwrap();
-        let connection = Connection::in_memory(Customers.migrations());
+        let connection = in_memory();
         for (customer, changed) in [("c-1", false), ("c-2", true)] {
             put(&connection, &keys, customer, &details("J. Example", ""), 10).unwrap();
             put_recipient(&connection, &keys, "o-1", customer, None, true).unwrap();
@@ -341,7 +344,7 @@ mod tests {
     fn a_customer_is_found_however_many_share_a_part_of_their_name() {
         let dir = tempfile::tempdir().unwrap();
         let keys = Keys::open(&dir.path().join("key")).unwrap();
-        let connection = Connection::in_memory(Customers.migrations());
+        let connection = in_memory();
         for (customer, name) in [("a", "John Example"), ("b", "Ann Example"), ("z", "John Example"), ("z1", "John")] {
             put(&connection, &keys, customer, &details(name, ""), 10).unwrap();
         }
@@ -357,7 +360,7 @@ mod tests {
     fn each_change_makes_another_version_and_older_ones_are_refused() {
         let dir = tempfile::tempdir().unwrap();
         let keys = Keys::open(&dir.path().join("key")).unwrap();
-        let connection = Connection::in_memory(Customers.migrations());
+        let connection = in_memory();
         let change = |name: &str| {
             put(&connection, &keys, "c-1", &details(name, ""), 10).unwrap();
             let known = get(&connection, &keys, "c-1").unwrap().unwrap();
@@ -381,7 +384,7 @@ mod tests {
     fn an_address_is_kept_or_refused() {
         let dir = tempfile::tempdir().unwrap();
         let keys = Keys::open(&dir.path().join("key")).unwrap();
-        let connection = Connection::in_memory(Customers.migrations());
+        let connection = in_memory();
         put(&connection, &keys, "c-1", &details("J. Example", ""), 10).unwrap();
         let address = PostalAddress { city: "Leeds".to_owned(), ..PostalAddress::default() };
         let send = |customer: &str| readdress(&connection, &keys, "o-1", customer, address.clone());
@@ -398,7 +401,7 @@ mod tests {
     fn customers_are_found_merged_and_erased_with_all_that_is_theirs() {
         let dir = tempfile::tempdir().unwrap();
         let keys = Keys::open(&dir.path().join("key")).unwrap();
-        let connection = Connection::in_memory(Customers.migrations());
+        let connection = in_memory();
         put(&connection, &keys, "c-1", &details("J. Example", "j@example.com"), 10).unwrap();
         put(&connection, &keys, "c-2", &details("Jo Example", "jo@example.com"), 20).unwrap();
         let gift = details("A. Example", "");

@@ -59,7 +59,11 @@ pub async fn show(visitor: Visitor) -> Reply {
     let batch = load(&visitor, list.selection()).await?;
     let line = match (batch.rows.as_slice(), is_search) {
         ([only], true) if batch.next_page_token.is_empty() => return Ok(redirect(&order_address(&only.order_id))),
+        ([first, ..], true) if first.order_id.eq_ignore_ascii_case(list.selection().get(&QUERY)) => {
+            return Ok(redirect(&order_address(&first.order_id)));
+        }
         ([], true) => say::HOW_TO_FIND,
+        _ if !list.selection().get(&QUERY).is_empty() => say::BEST_FIRST,
         _ => say::LATEST_FIRST,
     };
     Ok(visitor.page(Head::new(say::ORDERS).line(line).actions(export_menu(&visitor)), list.card(&batch, html! {})))

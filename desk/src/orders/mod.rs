@@ -5,21 +5,26 @@
 
 pub(crate) mod forms;
 mod live;
+mod search;
 mod standing;
 mod tables;
 mod taxes;
 pub(crate) mod texts;
 
-use kit::Capability;
+use std::sync::Arc;
+
+use kit::jobs::Task;
 use kit::store::{Arrived, Connection, StoreError, columns, params};
 use kit::web::service_client::ServiceClient;
+use kit::{Capability, Desk};
 use stockmesh_desk_core::about::{Of, about};
 use stockmesh_proto::desk::v1::GetDeskStatusResponse;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, OrderPlaced};
 use stockmesh_service::metrics::Figure;
 
-pub(crate) use live::{Names, expect};
+pub(crate) use live::expect;
+pub(crate) use search::{INDEX, index_batch};
 pub(crate) use standing::{LiveOrder, known, waiting_refunds};
 pub use tables::{
     any_of_customer, check_known, customer_and_channel, customer_of, facts, is_open, of_customer, placed_between,
@@ -114,6 +119,7 @@ impl Capability for Orders {
                 let customer = order.customer.as_ref().map(|customer| customer.id.as_str()).unwrap_or_default();
                 let row = columns! { order_id, placed_ms: order.placed_time_ms, channel: order.channel, customer };
                 connection.upsert("placed_order", &["order_id"], row)?;
+                search::index(connection, &order_id)?;
             }
             Fact::ShipmentDispatched(shipment) if !shipment.tracking.is_empty() => {
                 let sql = "INSERT INTO order_tracking (tracking, order_id) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
@@ -135,7 +141,12 @@ impl Capability for Orders {
     fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
         let sql = "DELETE FROM placed_order; DELETE FROM order_fact; DELETE FROM order_document; \
                    DELETE FROM order_tracking; UPDATE placed_count SET orders = 0;";
-        connection.execute_batch(sql)
+        connection.execute_batch(sql)?;
+        INDEX.clear(connection)
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![INDEX.backfill(desk, index_batch)]
     }
 
     fn metrics(&self, connection: &Connection) -> Result<Vec<Figure>, StoreError> {

@@ -41,7 +41,6 @@ use stockmesh_service::{Cluster, Dialer, MAX_MESSAGE_BYTES};
 use stockmesh_types::{Principal, Reason, Reject};
 use tonic::service::RoutesBuilder;
 
-use crate::orders::Names;
 use crate::people::present;
 use place::Trouble;
 use settings::{Settings, Warehouse};
@@ -64,7 +63,6 @@ struct Partner {
     settings: Settings,
     desk: Arc<Desk>,
     locale: Locale,
-    names: Names,
     /// Connection to the node that represents the partner's warehouse.
     node: Option<Cluster>,
 }
@@ -86,7 +84,6 @@ impl Partner {
             settings,
             desk: Arc::clone(desk),
             locale: Locale::new(&desk.config),
-            names: Names::default(),
         })
     }
 

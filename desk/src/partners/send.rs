@@ -20,8 +20,8 @@ use super::settings::Warehouse;
 use super::site::Site;
 use super::tables::draw_control;
 use super::tables::orders::{self, Order, State};
-use crate::customers;
 use crate::orders::customer_of;
+use crate::{catalog, customers};
 
 /// Maximum shipping orders written per poll.
 const MOST: usize = 200;
@@ -206,7 +206,7 @@ impl Partner {
         for part in parts.into_iter().filter(|part| part.units > 0) {
             *units.entry(part.item).or_default() += part.units;
         }
-        let names = self.names.of(&self.desk.coordinator, units.keys().cloned().collect()).await;
+        let names = catalog::fresh_names(&self.desk, units.keys().cloned().collect()).await?;
         let goods = units.into_iter().map(|(item, quantity)| {
             let name = names.get(&item).cloned().unwrap_or_default();
             Goods { item, name, quantity }

@@ -34,11 +34,10 @@ use kit::config::{Config, Section};
 use kit::jobs::Task;
 use kit::keys::Keys;
 use kit::store::{Arrived, Connection, StoreError};
+use kit::web::Icon;
 use kit::web::locale::Locale;
 use kit::web::page::Destination;
-use kit::web::request::Visitor;
 use kit::web::service_client::ServiceClient;
-use kit::web::{Icon, Search};
 use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_pricing::Market;
 use stockmesh_proto::desk::v1::price_service_server::PriceServiceServer;
@@ -135,10 +134,6 @@ impl Capability for Prices {
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         pages::routes(desk)
-    }
-
-    fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
-        pages::search(visitor, text)
     }
 
     fn destinations(&self) -> &'static [Destination] {

@@ -7,7 +7,7 @@ use stockmesh_proto::desk::v1::Price;
 pub const TITLE: &str = "Prices";
 pub const ALL: &str = "All";
 pub const OFFERS: &str = "Offers";
-pub const FILTER: &str = "Filter by SKU";
+pub const FILTER: &str = "Filter by name or SKU";
 pub const EMPTY: &str = "There are no prices yet.";
 pub const ITEM: &str = "Item";
 pub const ITEMS: &str = "Items";
@@ -51,7 +51,7 @@ pub const CURRENT_PRICE: &str = "Current price";
 pub const NEW_PRICE: &str = "New price";
 pub const BREAKS: &str = "Quantity breaks";
 pub const BREAKS_LIKE: &str = "Quantity breaks, like 10: 8.50; 50: 7.90";
-pub const PICK: &str = "Add an item by SKU";
+pub const PICK: &str = "Add an item by name, SKU or barcode";
 pub const NO_LINES: &str = "add at least one item";
 
 pub const IMPORT: &str = "Import prices";

@@ -18,9 +18,9 @@ use stockmesh_service::page::{decode_token, page_size};
 use stockmesh_types::{OrderId, Reason, Reject};
 use tonic::Request;
 
-use super::queries::{OrderRow, find, story_of};
-use crate::customers;
-use crate::orders::{Names, expect, facts, unknown};
+use super::queries::{OrderRow, Position, find, story_of};
+use crate::orders::{expect, facts, unknown};
+use crate::{catalog, customers};
 
 /// Kind of the list's page tokens.
 const LIST: &str = "desk-orders";
@@ -30,7 +30,6 @@ const LIST: &str = "desk-orders";
 pub struct Stories {
     /// The desk's shared resources.
     pub desk: Arc<Desk>,
-    names: Arc<Names>,
     /// Locale for pages and for days in a story.
     pub locale: Locale,
 }
@@ -42,11 +41,10 @@ impl FromRef<Stories> for Arc<Desk> {
 }
 
 impl Stories {
-    /// Starts without item descriptions, which are fetched on demand.
     #[must_use]
     pub fn new(desk: &Arc<Desk>) -> Self {
         let locale = Locale::new(&desk.config);
-        Self { desk: Arc::clone(desk), names: Arc::default(), locale }
+        Self { desk: Arc::clone(desk), locale }
     }
 
     /// Builds a story as of now.
@@ -68,27 +66,30 @@ impl Stories {
             Ok((facts(connection, &wanted)?, crate::shipping::tracks(connection, &wanted)?))
         };
         let (facts, tracks) = self.desk.readers.read(read).await?;
-        let items = self.names.of(&self.desk.coordinator, items_of(&facts)).await;
+        let items = catalog::fresh_names(&self.desk, items_of(&facts)).await?;
         let told = self.tell(facts, &tracks, &items);
         let mut told = told.ok_or_else(|| unknown(&id))?;
         expect(&self.desk.coordinator, &mut told).await;
         Ok(told)
     }
 
-    /// Orders that match a query, the latest first.
+    /// Orders that match a query: the best matches first, and equal ones the latest first.
     ///
     /// # Errors
     /// `INVALID_PAGE_TOKEN`.
     pub async fn find(&self, request: FindOrdersRequest) -> Result<FindOrdersResponse, Reject> {
         let FindOrdersRequest { query, page_size: size, page_token } = request;
         let size = page_size(size)?;
-        let before = decode_token::<String>(LIST, &page_token)?.map(|text| place_of(&text)).transpose()?;
+        let after = decode_token::<String>(LIST, &page_token)?.map(|text| position_of(&text)).transpose()?;
         let desk = Arc::clone(&self.desk);
         let read = move |connection: &Connection| {
-            let mut rows = find(connection, &desk.keys, &query, before.as_ref(), size + 1)?;
-            let next_page_token = cut_page(LIST, &mut rows, size, |row| format!("{}\t{}", row.placed_ms, row.order_id));
+            let mut rows = find(connection, &desk.keys, &query, after.as_ref(), size + 1)?;
+            let next_page_token = cut_page(LIST, &mut rows, size, |row| {
+                let Position { rank, placed_ms, order_id } = &row.position;
+                format!("{placed_ms}\t{order_id}\t{rank}")
+            });
             let mut orders = Vec::with_capacity(rows.len());
-            for OrderRow { order_id, placed_ms, channel, customer } in rows {
+            for OrderRow { position: Position { order_id, placed_ms, .. }, channel, customer } in rows {
                 let (items, day_of) = (BTreeMap::new(), |_| String::new());
                 let told = story_of(connection, &order_id, &Words { items: &items, day_of: &day_of })?;
                 orders.push(FoundOrder {
@@ -112,6 +113,13 @@ pub fn place_of(text: &str) -> Result<(i64, String), Reject> {
     read.ok_or_else(|| {
         Reject::new(Reason::InvalidPageToken, "the page token is not one of this list").field("page_token")
     })
+}
+
+/// Tokens of earlier releases have no rank.
+fn position_of(text: &str) -> Result<Position, Reject> {
+    let (placed_ms, rest) = place_of(text)?;
+    let (order_id, rank) = rest.split_once('\t').unwrap_or((rest.as_str(), ""));
+    Ok(Position { rank: rank.parse().unwrap_or_default(), placed_ms, order_id: order_id.to_owned() })
 }
 
 impl OrderStoryService for Stories {

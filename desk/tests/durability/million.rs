@@ -48,6 +48,8 @@ fn details(n: u64) -> CustomerDetails {
 fn fill(machine: &Machine, orders: u64) {
     let keys = Keys::open(&machine.dir.join("customers.key")).unwrap();
     let store = Store::open(&machine.data(), "main", CAPABILITIES).unwrap();
+    // As at a desk that had its search index from the first day.
+    store.connection().execute_batch("INSERT INTO search_backfill (kind) VALUES ('order'), ('person')").unwrap();
     let mut heads = std::collections::BTreeMap::new();
     for first in (0..orders).step_by(usize::try_from(BATCH).unwrap()) {
         let mut feeds = std::collections::BTreeMap::<_, Vec<_>>::new();
@@ -89,7 +91,7 @@ async fn a_million_orders() {
     println!("started in {:?}, {} MiB in memory", begun.elapsed(), memory_kib(desk.child.id(), "VmRSS:") / 1_024);
     let mut client = OrderStoryServiceClient::connect(format!("http://{}", machine.address)).await.unwrap();
     type Query = fn(u64) -> String;
-    let kinds: [(&str, Query); 7] = [
+    let kinds: [(&str, Query); 11] = [
         ("order", order_id),
         ("e-mail", |n| details(n).email),
         ("phone", |n| details(n).phone.replace("+44 ", "0")),
@@ -97,6 +99,10 @@ async fn a_million_orders() {
         ("name", |n| details(n).name),
         ("last name", |n| name(n)[1].clone()),
         ("first name", |n| name(n)[0].clone()),
+        ("digits of an order", |n| n.to_string()),
+        ("word of every order", |_| "o".to_owned()),
+        ("beginning of every name", |_| "firs las".to_owned()),
+        ("beginning of an e-mail address", |n| format!("c{}@exam", n.max(10))),
     ];
     let mut all = Vec::new();
     for (kind, query) in kinds {

@@ -15,7 +15,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tonic::Status;
 
-use crate::world::{World, eventually, shipment, web_order};
+use crate::world::{World, create_items, eventually, shipment, web_order};
 
 const MUG: &str = "MUG-1";
 const PHONE: &str = "01632 960145";
@@ -118,6 +118,17 @@ async fn a_customer_calls_and_is_answered_from_the_page() {
     let body: serde_json::Value = serde_json::from_str(json.split("\r\n\r\n").nth(1).unwrap()).expect(&json);
     assert_eq!((&body["order_id"], &body["state"]), (&"CALL-1".into(), &"left".into()));
 
+    for (text, page) in [("call-1", "/orders/CALL-1"), ("mug+test", "/stock/item?item=MUG-1")] {
+        let answer = ask(&world, &format!("GET /search?q={text}"), &cookie, "").await;
+        assert!(answer.contains(&format!("location: {page}\r\n")), "{text}: {answer}");
+    }
+    let found = ask(&world, "GET /search?q=exam", &cookie, "").await;
+    assert!(found.contains("/orders/CALL-2") && found.contains(&format!("/customers/{reference}")), "{found}");
+    world.clients.create_items(create_items(&["HOODIE-BLUE"])).await.unwrap();
+    let headers = format!("{cookie}content-type: application/json\r\n");
+    let found = ask(&world, "POST /v1/ItemSearchService/FindItems", &headers, r#"{"query": "hood blu"}"#).await;
+    assert!(found.contains("HOODIE-BLUE for tests"), "a new item is found at once: {found}");
+
     let request = &EraseCustomerRequest { customer_id: "a\nb".into() };
     let erase = |channel| async move { clients::customers(channel).erase_customer(request.clone()).await };
     let refused = world.clients.desk().call(erase).await.unwrap_err();
@@ -129,6 +140,8 @@ async fn a_customer_calls_and_is_answered_from_the_page() {
     let request = &FindOrdersRequest { query: PHONE.into(), ..FindOrdersRequest::default() };
     let find = |channel| async move { clients::stories(channel).find_orders(request.clone()).await };
     assert!(world.clients.desk().call(find).await.unwrap().orders.is_empty());
+    let found = ask(&world, "GET /search?q=exam", &cookie, "").await;
+    assert!(found.contains("Nothing found"), "{found}");
     let errors = world.log_lines(&["ERROR"]);
     assert!(errors.is_empty(), "{errors:#?}");
 }

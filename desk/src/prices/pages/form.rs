@@ -1,20 +1,18 @@
 //! The form that changes the prices of several items at once.
 
-use std::collections::BTreeSet;
-
 use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
-use kit::web::service_client::soon;
-use kit::web::{Cell, Column, Editor, Entries, Field, Head, Hit, Reply, Table, card};
+use kit::web::{Cell, Column, Editor, Entries, Field, Head, Reply, Table, card};
 use maud::html;
 use stockmesh_pricing::Market;
 use stockmesh_proto::desk::v1::{ChangePricesRequest, Price, PriceStep};
 use stockmesh_types::{Currency, Reason, Reject};
 
-use super::{CHANGE, amounts, apply, currency, hits, names, priced_items};
-use crate::prices::{Settings, catalog, tables, texts as say, today};
+use super::{CHANGE, amounts, apply, currency};
+use crate::catalog::{names, pick};
+use crate::prices::{Settings, tables, texts as say, today};
 
 pub const ADDRESS: &str = "/prices/change";
 
@@ -83,24 +81,13 @@ async fn save(visitor: &Visitor, editor: &Editor, request_id: String) -> Result<
     apply(visitor, ChangePricesRequest { request_id, reason, prices, ..Default::default() }).await
 }
 
-/// Priced items whose SKU contains a text, and the catalog's item with exactly this SKU, which may have no price yet.
-async fn find(visitor: &Visitor, text: &str) -> Result<Vec<Hit>, Reject> {
-    if text.is_empty() {
-        return Ok(Vec::new());
-    }
-    let mut items = priced_items(visitor, text).await?;
-    let unknown = soon(catalog::unknown(&visitor.desk, &visitor.credentials, BTreeSet::from([text]))).await;
-    if unknown.is_ok_and(|unknown| unknown.is_empty()) && items.iter().all(|item| item != text) {
-        items.insert(0, text.to_owned());
-    }
-    Ok(hits(visitor, items).await)
-}
-
 async fn render(visitor: &Visitor, editor: &Editor) -> Reply {
     let items: Vec<String> = editor.lines().iter().map(|line| line.get(&ITEM).to_owned()).collect();
-    let names = names(visitor, items.iter().map(String::as_str).collect()).await;
-    let read = move |connection: &Connection| Ok(tables::list_of(connection, items.iter().map(String::as_str))?);
-    let (list, hits) = (visitor.desk.readers.read(read).await?, find(visitor, editor.search_text()).await?);
+    let read = move |connection: &Connection| {
+        Ok((tables::list_of(connection, items.iter().map(String::as_str))?, names(connection, &items)?))
+    };
+    let (list, names) = visitor.desk.readers.read(read).await?;
+    let hits = pick(&visitor.desk, editor.search_text()).await?;
     let (channel, day) = (editor.get(&CHANNEL).to_lowercase(), today(&visitor.desk));
     let current = |item: &str| {
         let price = list.charged(item, &Market { channel: &channel, currency: read_currency(editor).ok()?, day })?;

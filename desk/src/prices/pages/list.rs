@@ -9,18 +9,16 @@ use stockmesh_pricing::price::check_channel;
 use stockmesh_proto::desk::v1::{Price, PriceStep};
 use stockmesh_types::{BusinessDate, Reject};
 
-use super::{CHANGE, form, item, item_address, names, upload, waiting};
+use super::{CHANGE, form, item, item_address, upload, waiting};
+use crate::catalog;
 use crate::prices::{SHOW, tables, texts as say, today};
 
+const QUERY: Field = Field::search("q", say::FILTER);
 const CHANNEL: Field = Field::text("channel", say::CHANNEL);
 const DAY: Field = Field::date("date", say::DAY);
 const LIST: List = List {
     views: &[("all", say::ALL, ""), ("offers", say::OFFERS, "last_day < 9223372036854775807")],
-    filters: &[
-        (Field::search("q", say::FILTER), "lower(item) LIKE ? ESCAPE '!'"),
-        (CHANNEL, "channel IN ('', lower(?))"),
-        (DAY, ""),
-    ],
+    filters: &[(QUERY, ""), (CHANNEL, "channel IN ('', lower(?))"), (DAY, "")],
     empty: say::EMPTY,
 };
 /// Prices that cover a day and were not replaced for good. The pricing rules choose among them.
@@ -74,14 +72,16 @@ async fn load(visitor: &Visitor, selection: Selection, day: BusinessDate) -> Res
             Ok(rows)
         };
         let key = ["item", "channel", "currency", "first_day", "last_day"];
-        selection.and(COVERS_DAY, &day.days()).select(connection, "price", &key, in_force)
+        let selection =
+            selection.and(COVERS_DAY, &day.days()).matching(connection, &QUERY, catalog::INDEX, "price.item")?;
+        let mut batch: Batch<PriceRow> = selection.select(connection, "price", &key, in_force)?;
+        if is_page {
+            let names = catalog::names(connection, batch.rows.iter().map(|row| &row.price.item))?;
+            batch.rows.iter_mut().for_each(|row| row.name = names.get(&row.price.item).cloned().unwrap_or_default());
+        }
+        Ok(batch)
     };
-    let mut batch = visitor.desk.readers.read(read).await?;
-    if is_page {
-        let names = names(visitor, batch.rows.iter().map(|row| row.price.item.as_str()).collect()).await;
-        batch.rows.iter_mut().for_each(|row| row.name = names.get(&row.price.item).cloned().unwrap_or_default());
-    }
-    Ok(batch)
+    visitor.desk.readers.read(read).await
 }
 
 pub async fn show(visitor: Visitor) -> Reply {

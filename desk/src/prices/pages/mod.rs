@@ -5,17 +5,16 @@ mod item;
 mod list;
 mod upload;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
 use axum::Router;
 use axum::routing::{get, post};
 use kit::Desk;
-use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
-use kit::web::{Cell, Change, Editor, Hit, MAX_HITS, Reply, Search, Table, Tone, post_form};
+use kit::web::{Cell, Change, Editor, Reply, Table, Tone, post_form};
 use maud::{Markup, html};
 use stockmesh_proto::desk::v1::{
     ChangePricesRequest, Price, PriceChange, PriceChangeState, PriceDifference, PriceStep,
@@ -23,8 +22,7 @@ use stockmesh_proto::desk::v1::{
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Principal, Reason, Reject, is_person};
 
-use super::{SHOW, change, grpc, tables, texts as say};
-use crate::orders::Names;
+use super::{change, grpc, tables, texts as say};
 
 /// Method that the forms call.
 const CHANGE: &str = "stockmesh.desk.v1.PriceService/ChangePrices";
@@ -36,7 +34,6 @@ const DIFFERENCES: usize = 8;
 /// State that the pages keep between requests.
 #[derive(Default)]
 pub struct PageState {
-    names: Names,
     /// Previewed files, each with the person who sent it.
     drafts: Mutex<VecDeque<(String, ChangePricesRequest)>>,
 }
@@ -49,42 +46,6 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .route(upload::ADDRESS, get(upload::show).post(upload::preview))
         .route("/prices/act", post(act))
         .with_state(Arc::clone(desk))
-}
-
-/// Finds priced items by a part of their SKU.
-pub fn search<'a>(visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
-    let hits = Box::pin(async move { Ok(hits(visitor, priced_items(visitor, text).await?).await) });
-    visitor.may(SHOW).is_ok().then(|| Search { group: say::ITEMS, all: address("/prices", &[("q", text)]), hits })
-}
-
-async fn priced_items(visitor: &Visitor, text: &str) -> Result<Vec<String>, Reject> {
-    let text = text.to_owned();
-    visitor
-        .desk
-        .readers
-        .read(move |connection: &Connection| Ok(tables::items(connection, &text, "", MAX_HITS + 1)?))
-        .await
-}
-
-async fn hits(visitor: &Visitor, items: Vec<String>) -> Vec<Hit> {
-    let mut names = names(visitor, items.iter().map(String::as_str).collect()).await;
-    let hit = |item: String| Hit {
-        note: names.remove(&item).unwrap_or_default(),
-        href: item_address(&item),
-        title: item.clone(),
-        key: item,
-    };
-    items.into_iter().map(hit).collect()
-}
-
-/// Descriptions of items, as far as the catalog gives them in time.
-async fn names(visitor: &Visitor, items: Vec<&str>) -> BTreeMap<String, String> {
-    visitor
-        .desk
-        .get::<PageState>()
-        .names
-        .of(&visitor.desk.coordinator, items.into_iter().map(str::to_owned).collect())
-        .await
 }
 
 fn item_address(item: &str) -> String {

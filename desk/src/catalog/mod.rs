@@ -1,0 +1,106 @@
+//! The desk's copy of the coordinator's items, and the search for them.
+//!
+//! Other capabilities join the table `catalog_item`. It follows the coordinator within seconds, so an item may be missing: use `LEFT JOIN`.
+//! Must not know: other capabilities.
+
+mod follow;
+mod tables;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use kit::config::Config;
+use kit::grpc::{Context, Reply, refused, reply};
+use kit::jobs::Task;
+use kit::web::request::{Visitor, address};
+use kit::web::{Hit, MAX_HITS, Search};
+use kit::{Capability, Desk, StartError, TypeMap};
+use stockmesh_office_proto::v1::item_search_service_server::{ItemSearchService, ItemSearchServiceServer};
+use stockmesh_office_proto::v1::{FindItemsRequest, FindItemsResponse, FoundItem};
+use stockmesh_types::Reject;
+use tonic::Request;
+use tonic::service::RoutesBuilder;
+
+pub use tables::{INDEX, names};
+
+const FIND: &str = "stockmesh.office.v1.ItemSearchService/FindItems";
+const GROUP: &str = "Items";
+/// Items that the method returns.
+const MAX_FOUND: usize = 100;
+
+pub struct Catalog;
+
+impl Capability for Catalog {
+    fn name(&self) -> &'static str {
+        "catalog"
+    }
+
+    fn migrations(&self) -> &'static [&'static str] {
+        &[tables::MIGRATION]
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(follow::Follower::default());
+        Ok(())
+    }
+
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        routes.add_service(ItemSearchServiceServer::new(Handlers(desk.into())));
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![follow::task(desk)]
+    }
+
+    fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
+        // Asks no other service: the search at the top must stay quick while the coordinator is down.
+        let hits = Box::pin(hits(&visitor.desk, text));
+        visitor.client().may(FIND).then(|| Search { group: GROUP, all: address("/stock", &[("q", text)]), hits })
+    }
+}
+
+/// Like [`names`], and fetches new items first if one is missing. For texts that are written once, such as mails.
+pub async fn fresh_names(desk: &Desk, items: BTreeSet<String>) -> Result<BTreeMap<String, String>, Reject> {
+    let wanted = items.clone();
+    let known = desk.readers.read(move |connection| Ok(names(connection, wanted)?)).await?;
+    if known.len() == items.len() {
+        return Ok(known);
+    }
+    follow::fetch_new(desk).await;
+    desk.readers.read(move |connection| Ok(names(connection, items)?)).await
+}
+
+/// Hits for `Editor::picker`, by words of the name or SKU, or by barcode. An item that was created a moment ago is among them.
+pub async fn pick(desk: &Desk, text: &str) -> Result<Vec<Hit>, Reject> {
+    if text.is_empty() {
+        return Ok(Vec::new());
+    }
+    follow::fetch_new(desk).await;
+    hits(desk, text).await
+}
+
+async fn find(desk: &Desk, text: &str, limit: usize) -> Result<Vec<FoundItem>, Reject> {
+    let text = text.trim().to_owned();
+    desk.readers.read(move |connection| Ok(tables::find(connection, &text, limit)?)).await
+}
+
+async fn hits(desk: &Desk, text: &str) -> Result<Vec<Hit>, Reject> {
+    let hit = |FoundItem { item, description, .. }| {
+        let (title, note) =
+            if description.is_empty() { (item.clone(), description) } else { (description, item.clone()) };
+        Hit { title, note, href: address("/stock/item", &[("item", item.as_str())]), key: item }
+    };
+    Ok(find(desk, text, MAX_HITS + 1).await?.into_iter().map(hit).collect())
+}
+
+struct Handlers(Context);
+
+impl ItemSearchService for Handlers {
+    async fn find_items(&self, request: Request<FindItemsRequest>) -> Reply<FindItemsResponse> {
+        let query = request.into_inner().query;
+        follow::fetch_new(&self.0).await;
+        reply(FindItemsResponse { items: find(&self.0, &query, MAX_FOUND).await.map_err(refused)? })
+    }
+}
