@@ -1,25 +1,34 @@
-//! Refunds, counts and reported losses that await a second person's decision at this node. They are read from the node's own lists.
+//! The report to the desk: refunds, counts and reported losses that await a second person's decision at this node, and the goods that it holds.
 //!
 //! Must not know: who may decide.
 
-use stockmesh_proto::common::v1::{ExceptionCode, Money};
-use stockmesh_proto::desk::v1::{MatterKind, SiteMatter};
+use stockmesh_proto::common::v1::{ExceptionCode, Money, Principal};
+use stockmesh_proto::desk::v1::{HeldGoods, MatterKind, SiteMatter};
 use stockmesh_proto::node::v1::count_service_server::CountService;
-use stockmesh_proto::node::v1::exception_service_server::ExceptionService;
 use stockmesh_proto::node::v1::return_service_server::ReturnService;
-use stockmesh_proto::node::v1::{
-    CountLine, GetCountRequest, ListExceptionsRequest, ListPendingRefundsRequest, NodeException, Refund,
-};
-use stockmesh_service::status::to_status;
+use stockmesh_proto::node::v1::{CountLine, GetCountRequest, ListPendingRefundsRequest, NodeException, Refund};
 use tonic::Status;
 
-use super::Following;
-use super::carry_out::request;
+use super::local::request;
+use super::{LocalNode, held_goods};
 
 /// Matters of one kind that are reported.
-const MOST: i32 = 200;
+const MOST: u16 = 200;
+/// Rows of held goods that are reported.
+const MOST_HELD: usize = 500;
 /// Lines of a count that are named.
 const NAMED: usize = 5;
+
+/// Everything at a node that waits for a decision.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Report {
+    /// Refunds first, then counts, then losses.
+    pub matters: Vec<SiteMatter>,
+    /// Units in receiving first. They are no matters, because a desk of an earlier release would offer the wrong buttons for them.
+    pub held_goods: Vec<HeldGoods>,
+    /// `held_goods` is cut short.
+    pub has_more_held_goods: bool,
+}
 
 fn refund(refund: Refund) -> SiteMatter {
     let Refund { refund_id, order_id, amount_minor, currency_code, quantity, people, .. } = refund;
@@ -37,11 +46,12 @@ fn refund(refund: Refund) -> SiteMatter {
 fn exception(exception: NodeException) -> Option<SiteMatter> {
     let NodeException { raised, raised_time_ms, reported_lost, reported_by, .. } = exception;
     let raised = raised?;
-    let (kind, id, quantity) = match raised.code() {
+    let (kind, id, quantity, exception_id) = match raised.code() {
         ExceptionCode::CountVariance if raised.document_kind == "count" => {
-            (MatterKind::Count, raised.document_id, raised.quantity)
+            (MatterKind::Count, raised.document_id, raised.quantity, raised.exception_id)
         }
-        ExceptionCode::LossReported if reported_lost > 0 => (MatterKind::Loss, raised.exception_id, reported_lost),
+        // A short pick can report a loss too.
+        _ if reported_lost > 0 => (MatterKind::Loss, raised.exception_id, reported_lost, String::new()),
         _ => return None,
     };
     Some(SiteMatter {
@@ -52,6 +62,7 @@ fn exception(exception: NodeException) -> Option<SiteMatter> {
         by: reported_by,
         time_ms: raised_time_ms,
         description: raised.description,
+        exception_id,
         ..SiteMatter::default()
     })
 }
@@ -69,34 +80,53 @@ fn differences(mut lines: Vec<CountLine>) -> String {
     lines.iter().take(NAMED).map(said).chain(more).collect::<Vec<_>>().join("; ")
 }
 
-impl Following {
-    /// Lists the waiting matters, refunds first.
-    pub(super) async fn matters(&self) -> Result<Vec<SiteMatter>, Status> {
-        let own = self.own_credentials();
-        let asked = |reject| to_status(&reject);
-        let (node, page_token) = (self.node.to_string(), String::new());
-        let list = ListPendingRefundsRequest { node: node.clone(), page_size: MOST, page_token: page_token.clone() };
-        let list = request(&own, "stockmesh.node.v1.ReturnService/ListPendingRefunds", list).map_err(asked)?;
+fn counters(lines: &[CountLine]) -> Vec<Principal> {
+    let mut counters = Vec::new();
+    for counter in lines.iter().filter_map(|line| line.counter.as_ref()) {
+        if !counters.contains(counter) {
+            counters.push(counter.clone());
+        }
+    }
+    counters
+}
+
+impl LocalNode {
+    /// Lists everything that waits for a decision.
+    ///
+    /// # Errors
+    /// The node can't be read now.
+    pub async fn report(&self) -> Result<Report, Status> {
+        let (own, node) = (self.own_credentials(), self.node.to_string());
+        let list = ListPendingRefundsRequest { node: node.clone(), page_size: MOST.into(), page_token: String::new() };
+        let list = request(&own, "stockmesh.node.v1.ReturnService/ListPendingRefunds", list)?;
         let refunds = self.api.list_pending_refunds(list).await?.into_inner().refunds;
         let mut matters: Vec<_> = refunds.into_iter().map(refund).collect();
-        for code in [ExceptionCode::CountVariance, ExceptionCode::LossReported] {
-            let (node, page_token) = (node.clone(), page_token.clone());
-            let list = ListExceptionsRequest { node, page_size: MOST, page_token, code: code.into() };
-            let list = request(&own, "stockmesh.node.v1.ExceptionService/ListExceptions", list).map_err(asked)?;
-            let listed = self.api.list_exceptions(list).await?.into_inner().exceptions;
-            matters.extend(listed.into_iter().filter_map(exception));
-        }
-        for matter in matters.iter_mut().filter(|matter| matter.kind() == MatterKind::Count) {
+        let (exceptions, mut held_goods) = self
+            .read(|view| {
+                let exceptions = held_goods::open_exceptions(view.state);
+                let goods = held_goods::list(view, &exceptions, MOST_HELD + 1);
+                Ok((exceptions, goods))
+            })
+            .await?;
+        let (counts, losses): (Vec<_>, Vec<_>) =
+            exceptions.into_iter().filter_map(exception).partition(|matter| matter.kind() == MatterKind::Count);
+        for mut matter in counts.into_iter().take(MOST.into()) {
             let get = GetCountRequest { node: node.clone(), count_id: matter.id.clone() };
-            let get = request(&own, "stockmesh.node.v1.CountService/GetCount", get).map_err(asked)?;
+            let get = request(&own, "stockmesh.node.v1.CountService/GetCount", get)?;
             // One that ended meanwhile, or is counted again, keeps the words of its exception.
             let count = self.api.get_count(get).await.ok().and_then(|answer| answer.into_inner().count);
-            let told = differences(count.unwrap_or_default().lines);
+            let lines = count.unwrap_or_default().lines;
+            matter.counters = counters(&lines);
+            let told = differences(lines);
             if !told.is_empty() {
                 matter.description = told;
             }
+            matters.push(matter);
         }
-        Ok(matters)
+        matters.extend(losses.into_iter().take(MOST.into()));
+        let has_more_held_goods = held_goods.len() > MOST_HELD;
+        held_goods.truncate(MOST_HELD);
+        Ok(Report { matters, held_goods, has_more_held_goods })
     }
 }
 

@@ -1,10 +1,10 @@
-//! Decisions that office staff make at the desk about this node's refunds, counts and losses. They arrive over the desk's feed for this node. Each is
-//! executed once, and the node's own access rules apply.
+//! Decisions that office staff make at the desk about this node's refunds, counts, held goods and exceptions. They arrive over the desk's feed for
+//! this node. Each is executed once, and the node's own access rules apply.
 //!
 //! ```text
 //!   desk ══ feed ══▶ file: cursor and decision in one write ──▶ carry_out ──▶ the API's own method, for the person ──▶ file: outcome
 //!     ▲                                                                                                                 │
-//!     └───────────────── report: outcomes, and items awaiting a second person ◀── matters ◀─────────────────────────────┘
+//!     └───────────────── report: outcomes, waiting matters and held goods ◀────── matters ◀─────────────────────────────┘
 //! ```
 //!
 //! This node assigns each decision a request id, which never changes. After a crash the decision is resubmitted, and gets its original answer.
@@ -13,7 +13,12 @@
 //! Must not know: stock, the business rules that a decision must meet.
 
 mod carry_out;
+mod execute;
 mod file;
+mod full_count;
+mod guards;
+mod held_goods;
+mod local;
 mod matters;
 
 use std::sync::Arc;
@@ -21,7 +26,7 @@ use std::time::Duration;
 
 use rusqlite::Connection;
 use stockmesh_proto::desk::v1::site_service_client::SiteServiceClient;
-use stockmesh_proto::desk::v1::{ReportMattersRequest, ReportMattersResponse, SiteMatter};
+use stockmesh_proto::desk::v1::{ReportMattersRequest, ReportMattersResponse};
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedEntry;
 use stockmesh_service::access::provider::TokenCheck;
@@ -33,7 +38,10 @@ use stockmesh_types::{FeedId, NodeId, Reason, Reject};
 use tokio::sync::{Notify, watch};
 
 use crate::grpc::NodeApi;
+pub use execute::Executed;
 use file::File;
+pub use local::LocalNode;
+pub use matters::Report;
 
 /// Longest time between two reports.
 const POLL: Duration = Duration::from_secs(5);
@@ -41,6 +49,8 @@ const POLL: Duration = Duration::from_secs(5);
 const LATER: Duration = Duration::from_secs(1);
 /// Outcomes in one report.
 const AT_ONCE: usize = 500;
+/// Tells the desk which kinds of decisions this build knows. Raise it with each new kind.
+const DECISION_LEVEL: u32 = 1;
 
 /// An error of the decisions file.
 #[derive(Debug, thiserror::Error)]
@@ -134,6 +144,10 @@ pub async fn follow(following: Following, stopping: watch::Receiver<bool>) {
 }
 
 impl Following {
+    fn local(&self) -> LocalNode {
+        LocalNode { node: self.node.clone(), api: self.api.clone() }
+    }
+
     /// Follows the desk's feed until shutdown. Switches when the desk begins a new feed.
     async fn pull(&self, mut known: watch::Receiver<Option<FeedId>>, stopping: watch::Receiver<bool>) {
         loop {
@@ -209,19 +223,24 @@ impl Following {
 
     async fn report_once(
         &self,
-        told: &mut Option<Vec<SiteMatter>>,
+        told: &mut Option<Report>,
         follow: &watch::Sender<Option<FeedId>>,
     ) -> Result<(), String> {
         let failed = |error: DecisionsError| error.to_string();
         let outcomes = self.decisions.with(|connection| file::outcomes(connection, AT_ONCE)).await.map_err(failed)?;
         // A node that recovers shows nothing: the desk keeps what it has.
-        let matters = self.matters().await.ok().filter(|matters| told.as_ref() != Some(matters));
+        let report = self.local().report().await.ok();
+        let news = report.filter(|report| told.as_ref() != Some(report));
+        let Report { matters, held_goods, has_more_held_goods } = news.clone().unwrap_or_default();
         let ids: Vec<String> = outcomes.iter().map(|outcome| outcome.decision_id.clone()).collect();
         let request = &ReportMattersRequest {
             node: self.node.to_string(),
             outcomes,
-            changed: matters.is_some(),
-            matters: matters.clone().unwrap_or_default(),
+            changed: news.is_some(),
+            matters,
+            decision_level: DECISION_LEVEL,
+            held_goods,
+            has_more_held_goods,
         };
         let report = |channel| async move {
             let mut client = SiteServiceClient::new(channel).max_encoding_message_size(MAX_MESSAGE_BYTES);
@@ -229,8 +248,8 @@ impl Following {
         };
         let answer = self.desk.call(report).await.map_err(|status| explain(&status))?;
         let ReportMattersResponse { feed, begin, wants_matters } = answer;
-        if matters.is_some() {
-            *told = matters;
+        if news.is_some() {
+            *told = news;
         }
         if wants_matters {
             *told = None;

@@ -6,6 +6,7 @@ mod api_outbound;
 mod backup;
 mod common;
 mod damage;
+mod decisions;
 mod floor;
 mod handhelds;
 mod host;
