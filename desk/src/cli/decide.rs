@@ -9,12 +9,13 @@ use stockmesh_proto::desk::v1::{
     DecideRequest, Decision, DecisionState, ListDecisionsRequest, ListMattersRequest, MatterKind, SiteMatter,
 };
 use stockmesh_proto::feed::v1::site_decision::About;
-use stockmesh_proto::feed::v1::{CountReview, LossDecision, RefundDecision, SiteDecision};
+use stockmesh_proto::feed::v1::{CheckedCountReview, CountReview, LossDecision, RefundDecision, SiteDecision};
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::request::Once;
 use stockmesh_service::{Cluster, ask, hint, moment};
 
 use super::client::Failure;
+use crate::decisions::texts::summary;
 
 /// How long to wait for an outcome. A node whose link is up answers within a few seconds.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -106,12 +107,19 @@ fn words(decision: &Decision) -> (String, String) {
         Some(About::Refund(of)) => {
             (format!("refund {}", of.refund_id), if of.approved { "give" } else { "reject" }.to_owned())
         }
-        Some(About::Count(of)) => {
+        Some(About::Count(of) | About::CheckedCount(CheckedCountReview { review: Some(of), .. })) => {
             (format!("count {}", of.count_id), if of.approved { "book" } else { "count again" }.to_owned())
         }
+        Some(About::CountRequest(_)) => {
+            (format!("count {}", decision.count_ids.join(" ")).trim_end().to_owned(), "request".to_owned())
+        }
+        Some(About::CountCancellation(of)) => (format!("count {}", of.count_id), "cancel".to_owned()),
+        Some(about @ About::Receiving(of)) => (format!("exception {}", of.exception_id), summary(about)),
+        Some(about @ About::Exception(of)) => (format!("exception {}", of.exception_id), summary(about)),
+        Some(about @ About::HeldStock(_)) => ("held goods".to_owned(), summary(about)),
         Some(About::Loss(of)) => (format!("loss {}", of.exception_id), format!("{} found", of.found)),
         Some(About::Stock(of)) => (format!("opening stock {}", of.receipt_id), "book".to_owned()),
-        Some(About::Cash(_)) | None => Default::default(),
+        Some(About::Cash(_) | About::CheckedCount(_)) | None => Default::default(),
     }
 }
 

@@ -9,11 +9,13 @@ use stockmesh_proto::desk::v1::{MatterKind, SiteMatter};
 use stockmesh_types::Reject;
 
 use super::all_matters;
+use super::kinds::{APPROVE_REFUND, REVIEW_COUNT};
 
 const LIST: &str = "stockmesh.desk.v1.DecisionService/ListMatters";
-const REFUNDS: Kind = Kind { name: "site_refund", read: LIST, decide: "stockmesh.node.v1.ReturnService/ApproveRefund" };
-const COUNTS: Kind = Kind { name: "count", read: LIST, decide: "stockmesh.node.v1.CountService/ReviewCount" };
-const LOSSES: Kind = Kind { name: "loss", read: LIST, decide: "stockmesh.node.v1.ExceptionService/ResolveException" };
+const REFUNDS: Kind = Kind { name: "site_refund", read: LIST, decide: APPROVE_REFUND };
+const COUNTS: Kind = Kind { name: "count", read: LIST, decide: REVIEW_COUNT };
+/// More roles may call ResolveException, but a node lets only those who review counts decide a loss.
+const LOSSES: Kind = Kind { name: "loss", read: LIST, decide: REVIEW_COUNT };
 
 /// Path of the page where a matter is decided.
 pub const PAGE: &str = "/today/matter";
@@ -40,15 +42,17 @@ pub fn approval(client: &ServiceClient, node: &str, matter: &SiteMatter) -> Appr
         MatterKind::Loss => format!("{node} reports a loss"),
         MatterKind::Unspecified => format!("Something waits at {node}"),
     };
+    // Finishing a count is its counters' request for a review.
+    let requesters: Vec<_> = matter.by.iter().chain(&matter.counters).collect();
     Approval {
         subject: matter.id.clone(),
         summary,
         node: node.to_owned(),
         amount: matter.amount.clone(),
         quantity: matter.quantity,
-        requester: principal_text(matter.by.as_ref()),
+        requester: principal_text(requesters.first().copied()),
         requested_time_ms: matter.time_ms,
-        is_own: matter.by.as_ref().and_then(principal).is_some_and(|by| !client.is_second_to(&by)),
+        is_own: requesters.iter().copied().filter_map(principal).any(|by| !client.is_second_to(&by)),
         link: format!("{PAGE}?node={}&kind={}&id={}", encoded(node), matter.kind, encoded(&matter.id)),
         ..Approval::default()
     }

@@ -1,11 +1,15 @@
 //! Tables of matters and decisions.
 
-use kit::store::{Connection, Row, StoreError, columns, decode, params};
+use kit::store::{Connection, Row, StoreError, columns, decode, params, to_json};
 use prost::Message;
 use stockmesh_proto::desk::v1::{Decision, DecisionOutcome, DecisionState, MattersOfNode};
+use stockmesh_proto::feed::v1::CountRequest;
 use stockmesh_proto::feed::v1::site_decision::About;
 
-pub const MIGRATIONS: &[&str] = &["
+use super::kinds;
+
+pub const MIGRATIONS: &[&str] = &[
+    "
 -- Matters that wait for a second person, as each node last reported them.
 CREATE TABLE site_matters (
     node TEXT PRIMARY KEY,
@@ -22,10 +26,36 @@ CREATE TABLE site_decision (
     outcome BLOB,                      -- stockmesh.desk.v1.DecisionOutcome; null: not reported yet
     answered_ms INTEGER NOT NULL DEFAULT 0
 ) STRICT;
-"];
+",
+    "
+ALTER TABLE site_matters ADD COLUMN decision_level INTEGER NOT NULL DEFAULT 0;
+ALTER TABLE site_matters ADD COLUMN has_more_held_goods INTEGER NOT NULL DEFAULT 0;
+
+ALTER TABLE site_decision ADD COLUMN subject TEXT NOT NULL DEFAULT '';
+-- Pages list the decision's status until then.
+ALTER TABLE site_decision ADD COLUMN listed_until_ms INTEGER NOT NULL DEFAULT 0;
+CREATE INDEX site_decision_listed ON site_decision (listed_until_ms, subject, node);
+
+-- Goods that wait for a decision, as each node last reported them.
+CREATE TABLE site_held_goods (
+    node TEXT NOT NULL,
+    subject TEXT NOT NULL,
+    item TEXT NOT NULL,
+    condition INTEGER NOT NULL,        -- stockmesh.common.v1.Condition
+    details BLOB NOT NULL,             -- stockmesh.desk.v1.HeldGoods
+    PRIMARY KEY (node, subject)
+) STRICT, WITHOUT ROWID;
+",
+];
 
 /// How long after a decision expires its outcome may still be reported.
 const LATE_MS: i64 = 600_000;
+/// How long a decision that was carried out stays listed. Its effect reaches the desk later, by way of finance.
+pub const LISTED_DONE_MS: i64 = 300_000;
+/// How long an outcome stays listed that somebody must read. It outlasts a weekend.
+pub const LISTED_UNREAD_MS: i64 = 3 * 24 * 3_600_000;
+/// Entries that a listed decision keeps of each of its lists.
+const BRIEF: usize = 20;
 
 /// A decision with its number.
 pub struct Numbered {
@@ -36,18 +66,27 @@ pub struct Numbered {
 fn shown(row: &Row<'_>, now_ms: i64) -> Result<Numbered, StoreError> {
     let mut decision = Decision { answered_time_ms: row.get("answered_ms")?, ..row.message("details")? };
     if let Some(outcome) = row.get::<Option<Vec<u8>>>("outcome")? {
-        let DecisionOutcome { decision_id: _, done, reason, message } = decode(&outcome)?;
+        let DecisionOutcome { decision_id: _, done, reason, message, count_ids } = decode(&outcome)?;
         decision.state = if done { DecisionState::Done } else { DecisionState::Refused }.into();
-        (decision.reason, decision.message) = (reason, message);
+        (decision.reason, decision.message, decision.count_ids) = (reason, message, count_ids);
     } else if now_ms > row.get::<i64>("until_ms")? + LATE_MS {
         decision.state = DecisionState::Unanswered.into();
     }
     Ok(Numbered { number: row.get("number")?, decision })
 }
 
+/// Adds a decision. It takes the place of the settled decisions on its subject in the list of statuses.
 pub fn add(connection: &Connection, decision: &Decision, until_ms: i64) -> Result<(), StoreError> {
-    let sql = "INSERT INTO site_decision (decision_id, node, details, until_ms) VALUES (?1, ?2, ?3, ?4)";
-    connection.execute(sql, params![decision.decision_id, decision.node, decision.encode_to_vec(), until_ms])
+    let Decision { decision_id, node, time_ms, .. } = decision;
+    let about = decision.decision.as_ref().and_then(|made| made.about.as_ref());
+    let subject = about.and_then(|about| kinds::subject(about, decision_id)).map(|subject| subject.to_string());
+    let listed_until_ms = if subject.is_some() { until_ms + LISTED_UNREAD_MS } else { 0 };
+    let subject = subject.unwrap_or_default();
+    let sql = "UPDATE site_decision INDEXED BY site_decision_listed SET listed_until_ms = 0 \
+               WHERE listed_until_ms > ?1 AND subject = ?2 AND node = ?3 AND (outcome IS NOT NULL OR until_ms < ?4)";
+    connection.execute(sql, params![time_ms, subject, node, time_ms - LATE_MS])?;
+    let details = decision.encode_to_vec();
+    connection.insert("site_decision", columns! { decision_id, node, details, until_ms, subject, listed_until_ms })
 }
 
 /// A decision in its current state.
@@ -58,9 +97,28 @@ pub fn decision(connection: &Connection, decision_id: &str, now_ms: i64) -> Resu
 
 /// Records the outcome of a decision at a node. The first outcome wins, since a node that lost its disk may report another.
 pub fn answer(connection: &Connection, node: &str, outcome: &DecisionOutcome, now_ms: i64) -> Result<(), StoreError> {
-    let sql = "UPDATE site_decision SET outcome = ?3, answered_ms = ?4 \
+    let listed_ms = if outcome.done && outcome.message.is_empty() { LISTED_DONE_MS } else { LISTED_UNREAD_MS };
+    let sql = "UPDATE site_decision SET outcome = ?3, answered_ms = ?4, listed_until_ms = ?5 \
                WHERE decision_id = ?1 AND node = ?2 AND outcome IS NULL";
-    connection.execute(sql, params![outcome.decision_id, node, outcome.encode_to_vec(), now_ms])
+    connection.execute(sql, params![outcome.decision_id, node, outcome.encode_to_vec(), now_ms, now_ms + listed_ms])
+}
+
+/// Passes the listed decisions to `visit`, the latest first, until it returns false. An empty subject, or a kind without an id, is a prefix.
+pub fn each_listed(
+    connection: &Connection,
+    sites: Option<&[String]>,
+    subject: &str,
+    now_ms: i64,
+    mut visit: impl FnMut(Decision) -> bool,
+) -> Result<(), StoreError> {
+    let is_prefix = subject.is_empty() || subject.split_once('/').is_some_and(|(_, id)| id.is_empty());
+    let last = if is_prefix { format!("{subject}{}", char::MAX) } else { subject.to_owned() };
+    let sites = sites.map(|sites| to_json(&sites)).transpose()?;
+    let sql = "SELECT * FROM site_decision INDEXED BY site_decision_listed \
+               WHERE listed_until_ms > ?1 AND subject BETWEEN ?2 AND ?3 AND subject <> '' \
+               AND (node IN (SELECT value FROM json_each(?4)) OR ?4 IS NULL) ORDER BY number DESC";
+    connection
+        .each_while(sql, params![now_ms, subject, last, sites], &mut |row| Ok(visit(shown(row, now_ms)?.decision)))
 }
 
 /// Decisions before a number, the latest first; `None`: from the end. `node`: only this node's decisions.
@@ -73,19 +131,40 @@ pub fn decisions(
 ) -> Result<Vec<Numbered>, StoreError> {
     let sql =
         "SELECT * FROM site_decision WHERE number < ?1 AND (node = ?2 OR ?2 IS NULL) ORDER BY number DESC LIMIT ?3";
-    connection.all_with(sql, params![before.unwrap_or(u64::MAX), node, size], |row| shown(row, now_ms).map(briefly))
+    connection.all_with(sql, params![before.unwrap_or(u64::MAX), node, size], |row| {
+        let Numbered { number, decision } = shown(row, now_ms)?;
+        Ok(Numbered { number, decision: briefly(decision) })
+    })
 }
 
-/// Drops the lines of opening stock, which would make a page too long.
-fn briefly(mut numbered: Numbered) -> Numbered {
-    if let Some(About::Stock(stock)) = numbered.decision.decision.as_mut().and_then(|made| made.about.as_mut()) {
-        stock.lines.clear();
+/// Cuts the lists of a decision, which would make a page of decisions too long.
+pub fn briefly(mut decision: Decision) -> Decision {
+    match decision.decision.as_mut().and_then(|made| made.about.as_mut()) {
+        Some(About::Stock(stock)) => stock.lines.clear(),
+        Some(About::CountRequest(CountRequest { scope: Some(scope), .. })) => {
+            scope.stock_keys.truncate(BRIEF);
+            scope.bins.truncate(BRIEF);
+        }
+        Some(About::Exception(resolution)) => resolution.serials.truncate(BRIEF),
+        _ => {}
     }
-    numbered
+    decision
 }
 
-pub fn set_matters(connection: &Connection, matters: &MattersOfNode) -> Result<(), StoreError> {
-    connection.upsert("site_matters", &["node"], columns! { node: matters.node, details: matters.encode_to_vec() })
+pub fn set_matters(
+    connection: &Connection,
+    matters: &MattersOfNode,
+    decision_level: u32,
+    has_more_held_goods: bool,
+) -> Result<(), StoreError> {
+    let details = matters.encode_to_vec();
+    let row = columns! { node: matters.node, details, decision_level, has_more_held_goods };
+    connection.upsert("site_matters", &["node"], row)
+}
+
+/// The decision level of a node's last full report; `None`: it never reported.
+pub fn decision_level(connection: &Connection, node: &str) -> Result<Option<u32>, StoreError> {
+    connection.optional("SELECT decision_level FROM site_matters WHERE node = ?1", params![node])
 }
 
 /// Matters that wait at a node; `None`: it never reported.

@@ -6,13 +6,17 @@ use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Change, Head, Reply, facts, post_form};
 use maud::html;
-use stockmesh_proto::desk::v1::{DecideRequest, MatterKind, SiteMatter};
+use stockmesh_office_proto::v1::{DecisionStatus, ListDecisionStatusesRequest};
+use stockmesh_proto::desk::v1::{MatterKind, SiteMatter};
 use stockmesh_proto::feed::v1::site_decision::About;
-use stockmesh_proto::feed::v1::{CountReview, LossDecision, RefundDecision, SiteDecision};
+use stockmesh_proto::feed::v1::{CheckedCountReview, CountReview, LossDecision, RefundDecision};
+use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
 
 use super::{SHOW, texts as say};
 use crate::decisions::approvals::{PAGE, approval, kind_of, matters};
+use crate::decisions::kinds::Subject;
+use crate::decisions::{self, statuses};
 
 /// Address of the page.
 pub const ADDRESS: &str = PAGE;
@@ -23,8 +27,20 @@ async fn named(client: &ServiceClient, form: &Form) -> Result<(String, SiteMatte
     };
     let found = matters(client).await?.into_iter().find(is);
     found
-        .filter(|(node, matter)| client.may_at(kind_of(matter).decide, node))
+        .filter(|(node, matter)| decisions::may(client.credentials(), kind_of(matter).decide, node))
         .ok_or_else(|| Reject::new(Reason::UnknownException, say::GONE))
+}
+
+/// Decisions on a matter that wait for its site, or that it refused.
+async fn sent(client: &ServiceClient, node: &str, matter: &SiteMatter) -> Result<Vec<DecisionStatus>, Reject> {
+    let subject = match matter.kind() {
+        MatterKind::Refund => Subject::Refund(&matter.id),
+        MatterKind::Count => Subject::Count(&matter.id),
+        MatterKind::Loss | MatterKind::Unspecified => Subject::Exception(&matter.id),
+    };
+    let request = ListDecisionStatusesRequest { node: node.to_owned(), subject: subject.to_string() };
+    let viewer = client.credentials().clone();
+    client.desk.readers.read(move |connection| statuses::list(connection, &viewer, &request, now_ms())).await
 }
 
 pub async fn show(visitor: Visitor) -> Reply {
@@ -35,20 +51,26 @@ pub async fn show(visitor: Visitor) -> Reply {
     let amount = say::amount(locale, &approval);
     let (yes, no) = say::decisions(matter.kind(), &amount);
     let buttons = html! { button name="do" value="no" { (no) } button.main name="do" value="yes" { (yes) } };
-    let form = post_form(ADDRESS, &[("node", &node), ("kind", &matter.kind.to_string()), ("id", &matter.id)], buttons);
+    let (kind, since) = (matter.kind.to_string(), matter.time_ms.to_string());
+    let fields =
+        [("node", &node), ("kind", &kind), ("id", &matter.id), ("exception", &matter.exception_id), ("since", &since)];
+    let form = post_form(ADDRESS, &fields.map(|(name, value)| (name, value.as_str())), buttons);
+    let sent = sent(&client, &node, &matter).await?;
+    // A count's description has the recorded units, which its counters must not know before a recount.
+    let details = if approval.is_own && matter.kind() == MatterKind::Count { "" } else { matter.description.as_str() };
     let change = Change {
         title: &say::awaits_approval(&amount),
         by: html! { (approval.requester) @if matter.time_ms > 0 { " " (locale.time(matter.time_ms)) } },
-        differences: facts(&[(say::SITE, &node), (say::DETAILS, &matter.description)]),
+        differences: facts(&[(say::SITE, &node), (say::DETAILS, &details)]),
         reason: "",
-        actions: if approval.is_own {
+        actions: if approval.is_own || sent.iter().any(statuses::is_pending) {
             html! {}
         } else {
             form
         },
     };
     let head = Head::new(&approval.summary).line(if approval.is_own { say::YOU_ASKED } else { say::SITE_JUDGES });
-    Ok(visitor.page(head, html! { div.narrow { (change) } }))
+    Ok(visitor.page(head, html! { div.narrow.stack { (statuses::notices(&sent)) (change) } }))
 }
 
 pub async fn decide(visitor: Visitor, form: Form) -> Reply {
@@ -63,7 +85,17 @@ async fn send(client: &ServiceClient, request: &str, form: &Form) -> Result<Flas
     let about = match kind {
         MatterKind::Refund => About::Refund(RefundDecision { refund_id: id, approved, note: String::new() }),
         MatterKind::Count => {
-            About::Count(CountReview { count_id: id, approved, lines: Vec::new(), note: String::new() })
+            let review = CountReview { count_id: id, approved, lines: Vec::new(), note: String::new() };
+            let exception_id = form.get("exception").to_owned();
+            if exception_id.is_empty() {
+                // A site of an earlier release can't check the figures, so its last report must do.
+                if form.number::<i64>("since") != Some(named(client, form).await?.1.time_ms) {
+                    return Err(Reject::new(Reason::RevisionChanged, decisions::texts::RECOUNTED));
+                }
+                About::Count(review)
+            } else {
+                About::CheckedCount(CheckedCountReview { review: Some(review), exception_id })
+            }
         }
         MatterKind::Loss => {
             // As it is known now: the site refuses more than it waits for.
@@ -72,8 +104,6 @@ async fn send(client: &ServiceClient, request: &str, form: &Form) -> Result<Flas
         }
         MatterKind::Unspecified => return Err(Reject::new(Reason::MissingField, say::GONE).field("kind")),
     };
-    let decision = Some(SiteDecision { about: Some(about) });
-    let message = DecideRequest { node: node.clone(), decision_id: request.to_owned(), decision };
-    crate::decisions::decide(&client.desk, client.credentials(), message).await?;
+    decisions::send(client, &node, request, about).await?;
     Ok(Flash::done(say::sent_to(&node)).with(say::SITE_JUDGES))
 }

@@ -1,0 +1,64 @@
+//! The progress of decisions, for pages and programs: those that wait for their site, and recent outcomes.
+//!
+//! Must not know: the pages that show them.
+
+use kit::store::{Connection, Stop};
+use kit::web::{Tone, notice};
+use maud::{Markup, html};
+use stockmesh_office_proto::v1::{DecisionStatus, ListDecisionStatusesRequest};
+use stockmesh_proto::desk::v1::{Decision, DecisionState};
+use stockmesh_service::access::judge;
+use stockmesh_service::page::MAX_PAGE_SIZE;
+use stockmesh_service::principal::Credentials;
+
+use super::{check_reports, counts_at, kinds, may, tables, texts, visible_sites};
+
+const LIST: &str = "stockmesh.office.v1.SiteActionService/ListDecisionStatuses";
+/// Its callers see decisions of every kind.
+const READ_ALL: &str = "stockmesh.desk.v1.DecisionService/ListDecisions";
+
+/// `None`: the viewer may neither read nor make such a decision at its site.
+fn status(viewer: &Credentials, decision: Decision) -> Option<DecisionStatus> {
+    let about = decision.decision.as_ref()?.about.as_ref()?;
+    let reads_all = judge(READ_ALL, viewer).is_ok_and(|site| counts_at(&site, &decision.node));
+    if !reads_all && !may(viewer, kinds::method(about)?, &decision.node) {
+        return None;
+    }
+    let subject = kinds::subject(about, &decision.decision_id)?.to_string();
+    let (summary, status) = (texts::summary(about), texts::status(&decision));
+    Some(DecisionStatus { subject, summary, status, decision: Some(tables::briefly(decision)) })
+}
+
+/// Lists the decisions that wait for their site, and recent outcomes, the latest first.
+pub fn list(
+    connection: &Connection,
+    viewer: &Credentials,
+    request: &ListDecisionStatusesRequest,
+    now_ms: i64,
+) -> Result<Vec<DecisionStatus>, Stop> {
+    let sites = visible_sites(viewer, LIST, &request.node)?;
+    if !request.node.is_empty() {
+        check_reports(connection, &request.node)?;
+    }
+    let mut statuses = Vec::new();
+    tables::each_listed(connection, sites.as_deref(), &request.subject, now_ms, |decision| {
+        statuses.extend(status(viewer, decision));
+        statuses.len() < MAX_PAGE_SIZE
+    })?;
+    Ok(statuses)
+}
+
+/// Whether the site has yet to answer. A page offers no further decision on the subject meanwhile.
+pub fn is_pending(status: &DecisionStatus) -> bool {
+    status.decision.as_ref().is_some_and(|decision| decision.state() == DecisionState::Sent)
+}
+
+/// A notice for each decision.
+pub fn notices(statuses: &[DecisionStatus]) -> Markup {
+    let tone = |status: &DecisionStatus| match status.decision.as_ref().map(Decision::state) {
+        Some(DecisionState::Done) => Tone::Fine,
+        Some(DecisionState::Refused | DecisionState::Unanswered) => Tone::Stop,
+        Some(DecisionState::Sent | DecisionState::Unspecified) | None => Tone::Info,
+    };
+    html! { @for one in statuses { (notice(tone(one), html! { b { (one.summary) ":" } " " (one.status) })) } }
+}
