@@ -11,6 +11,7 @@ mod approvals;
 mod catalog;
 pub mod cli;
 mod close;
+mod counts;
 mod customer_portal;
 pub mod customers;
 mod data_migration;
@@ -47,6 +48,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &decisions::Decisions,
     &sites::Sites,
     &catalog::Catalog,
+    &counts::Counts,
     &api::Api,
     &approvals::Approvals,
     &orders::Orders,

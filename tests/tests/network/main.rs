@@ -44,6 +44,7 @@ mod shop_images;
 mod signed_in;
 mod site;
 mod site_names;
+mod site_actions;
 mod store_day;
 mod till_files;
 mod upgrades;
