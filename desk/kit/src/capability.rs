@@ -70,6 +70,12 @@ pub trait Capability: Send + Sync {
         false
     }
 
+    /// Whether its migrations and jobs fill its tables from those of earlier capabilities. Its first start then skips the replay of all stored
+    /// facts, which keeps the desk from serving meanwhile.
+    fn fills_itself(&self) -> bool {
+        false
+    }
+
     /// Applies a used fact to the tables, in the transaction that moves the feed's cursor.
     ///
     /// # Errors

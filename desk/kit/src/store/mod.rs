@@ -194,7 +194,7 @@ fn migrate(connection: &Connection, path: &Path, capabilities: Capabilities) -> 
     migrations::migrate(&transaction, path, standby::OWNER, standby::MIGRATIONS)?;
     for capability in capabilities {
         let is_new = migrations::migrate(&transaction, path, capability.name(), capability.migrations())?;
-        if is_new && !capability.needs_history() {
+        if is_new && !capability.needs_history() && !capability.fills_itself() {
             // One that is new to this file gets the facts that others kept.
             local::replay(&transaction, &[*capability])?;
         }

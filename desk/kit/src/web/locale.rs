@@ -221,6 +221,13 @@ impl Locale {
         self.at(time_ms, "%Y-%m-%d")
     }
 
+    /// The first moment of a local day, milliseconds since 1970-01-01T00:00:00Z.
+    #[must_use]
+    pub fn first_moment(&self, day: BusinessDate) -> i64 {
+        let start = day.to_string().parse::<Date>().and_then(|date| date.to_zoned(self.zone.clone()));
+        start.map_or(day.days() * 86_400_000, |start| start.timestamp().as_millisecond())
+    }
+
     /// A moment for machines, to the second.
     #[must_use]
     pub fn exact(&self, time_ms: i64) -> String {
@@ -393,6 +400,8 @@ mod tests {
         assert_eq!(american.clock(friday), "5:00 pm");
         assert!(text(american.time(friday)).contains(">Fri Dec 11 5:00 pm<"));
         assert_eq!(british.day("2026-12-11"), "Fri 11 Dec");
+        let summer_day = BusinessDate::parse("2026-06-15").unwrap();
+        assert_eq!(british.first_moment(summer_day), summer_day.days() * 86_400_000 - 3_600_000);
         assert_eq!(british.month("2026-11"), "November 2026");
         assert!(text(british.brief(friday, friday + 1)).contains(">Today 17:00<"));
         assert!(text(british.until(friday, friday - 86_400_000)).contains(">Fri 17:00<"));

@@ -94,6 +94,14 @@ pub struct Selection {
 }
 
 impl Selection {
+    /// One page of all rows, for a method: it has a request in place of an address. `sort` is an SQL expression, and whether the order is descending.
+    #[must_use]
+    pub fn sorted_page(sort: (&'static str, bool), size: usize, page_token: String) -> Self {
+        let (values, conditions, parameters) = (Vec::new(), Vec::new(), Vec::new());
+        let sort = Some(Sort { column: 0, sql: sort.0, is_descending: sort.1 });
+        Self { view: "", page_token, size, export: None, sort, values, conditions, parameters, named: Vec::new() }
+    }
+
     pub(super) fn read(
         list: &List,
         filters: &[Filter<'_>],
