@@ -22,6 +22,7 @@ mod files;
 mod gift_cards;
 mod mail;
 mod messages;
+mod order_list;
 mod order_pages;
 pub mod orders;
 mod outbox;
@@ -30,6 +31,7 @@ mod payments;
 mod people;
 mod portal_pages;
 pub mod prices;
+mod returns;
 mod shipping;
 mod shop_orders;
 mod shops;
@@ -56,10 +58,12 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &shipping::Shipping,
     &customers::Customers,
     &stories::OrderStories,
+    &order_list::OrderList,
     &files::Files,
     &gift_cards::GiftCards,
     &mail::OutgoingMail,
     &customer_portal::CustomerPortal,
+    &returns::Returns,
     &shop_orders::ShopOrders,
     &payments::Payments,
     &shops::Shops,

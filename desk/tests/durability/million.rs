@@ -1,4 +1,4 @@
-//! Tests a desk with a million orders and as many customers. Measures how long a search takes, the disk space per order, and the desk's memory.
+//! Tests a desk with a million orders and as many customers. Measures how long a search and the list take, the disk space per order, and the desk's memory.
 //!
 //! The file is filled by the desk's own code, without a network; searches go through the running service.
 
@@ -9,6 +9,8 @@ use kit::keys::Keys;
 use kit::store::{FILE_NAME, Store, take_entries};
 use stockmesh_desk::CAPABILITIES;
 use stockmesh_desk::customers::put;
+use stockmesh_office_proto::v1::order_list_service_client::OrderListServiceClient;
+use stockmesh_office_proto::v1::{GetOrderViewTotalsRequest, ListOrdersRequest, OrderListView};
 use stockmesh_proto::desk::v1::order_story_service_client::OrderStoryServiceClient;
 use stockmesh_proto::desk::v1::{CustomerDetails, FindOrdersRequest};
 use stockmesh_proto::entry::Head;
@@ -89,6 +91,7 @@ async fn a_million_orders() {
     let begun = Instant::now();
     let desk = machine.start();
     println!("started in {:?}, {} MiB in memory", begun.elapsed(), memory_kib(desk.child.id(), "VmRSS:") / 1_024);
+    measure_list(&machine).await;
     let mut client = OrderStoryServiceClient::connect(format!("http://{}", machine.address)).await.unwrap();
     type Query = fn(u64) -> String;
     let kinds: [(&str, Query); 11] = [
@@ -121,6 +124,29 @@ async fn a_million_orders() {
     }
     all.sort();
     println!("all: {}; {} MiB in memory at most", percentiles(&all), memory_kib(desk.child.id(), "VmHWM:") / 1_024);
+}
+
+/// Waits until the list of orders is filled, and then times its pages.
+async fn measure_list(machine: &Machine) {
+    let mut client = OrderListServiceClient::connect(format!("http://{}", machine.address)).await.unwrap();
+    let begun = Instant::now();
+    while client.get_order_view_totals(GetOrderViewTotalsRequest::default()).await.unwrap().into_inner().incomplete {
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    }
+    println!("list of orders filled in {:?}", begun.elapsed());
+    for view in [OrderListView::Unspecified, OrderListView::ToShip] {
+        for (node, sort) in [("", "-placed"), ("", "-total"), ("", "due"), ("dc-1", "-placed"), ("dc-1", "-total")] {
+            let mut times = Vec::new();
+            for _ in 0..20 {
+                let (node, sort, begun) = (node.to_owned(), sort.to_owned(), Instant::now());
+                let request = ListOrdersRequest { view: view.into(), node, sort, page_size: 50, ..Default::default() };
+                assert!(!client.list_orders(request).await.unwrap().into_inner().orders.is_empty());
+                times.push(begun.elapsed());
+            }
+            times.sort();
+            println!("list {view:?} {node} {sort}: {}", percentiles(&times));
+        }
+    }
 }
 
 fn percentiles(times: &[Duration]) -> String {

@@ -24,6 +24,7 @@ mod messages;
 mod moving;
 mod office;
 mod one_node;
+mod order_list;
 mod parcels;
 mod partners;
 mod payments;

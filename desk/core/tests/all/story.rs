@@ -18,16 +18,16 @@ use stockmesh_proto::feed::v1::{
     RefundCommitted, ReturnReceived, ShipmentDispatched, ShipmentLine, WaitingUnits,
 };
 
-const COORDINATOR: &str = "coordinator/1";
+pub const COORDINATOR: &str = "coordinator/1";
 /// 2026-12-07T19:42:00Z, a Monday.
-const MONDAY: i64 = 1_796_672_520_000;
-const HOUR: i64 = 3_600_000;
+pub const MONDAY: i64 = 1_796_672_520_000;
+pub const HOUR: i64 = 3_600_000;
 
-fn key(item: &str) -> Option<StockKey> {
+pub fn key(item: &str) -> Option<StockKey> {
     Some(StockKey { item: item.to_owned(), ..StockKey::default() })
 }
 
-fn placed(lines: &[(&str, i64)]) -> Fact {
+pub fn placed(lines: &[(&str, i64)]) -> Fact {
     let line = |(n, (item, quantity)): (usize, &(&str, i64))| OrderLine {
         line: u32::try_from(n).unwrap() + 1,
         stock_key: key(item),
@@ -47,7 +47,7 @@ fn placed(lines: &[(&str, i64)]) -> Fact {
     Fact::OrderPlaced(OrderPlaced { order: Some(order), adds: false })
 }
 
-fn part(node: &str, units: &[(u32, i64, &str)], days: (&str, &str)) -> PromisedPart {
+pub fn part(node: &str, units: &[(u32, i64, &str)], days: (&str, &str)) -> PromisedPart {
     let units = units.iter().map(|(line, quantity, short_at)| PromisedUnits {
         line: *line,
         quantity: *quantity,
@@ -62,12 +62,12 @@ fn part(node: &str, units: &[(u32, i64, &str)], days: (&str, &str)) -> PromisedP
     }
 }
 
-fn promised(parts: Vec<PromisedPart>, waits: &[(u32, i64)]) -> Fact {
+pub fn promised(parts: Vec<PromisedPart>, waits: &[(u32, i64)]) -> Fact {
     let waits = waits.iter().map(|(line, quantity)| WaitingUnits { line: *line, quantity: *quantity }).collect();
     Fact::OrderPromised(OrderPromised { order_id: "10398".to_owned(), parts, waits })
 }
 
-fn shipped(shipment_id: &str, lines: &[(u32, &str, i64)], fetched: bool) -> Fact {
+pub fn shipped(shipment_id: &str, lines: &[(u32, &str, i64)], fetched: bool) -> Fact {
     let line = |(line, item, quantity): &(u32, &str, i64)| ShipmentLine {
         line: *line,
         stock_key: key(item),
@@ -85,7 +85,7 @@ fn shipped(shipment_id: &str, lines: &[(u32, &str, i64)], fetched: bool) -> Fact
 }
 
 /// Facts with their writers and hours after the order.
-fn told(facts: Vec<(&str, i64, Fact)>) -> Vec<Told> {
+pub fn told(facts: Vec<(&str, i64, Fact)>) -> Vec<Told> {
     let mut seqs: BTreeMap<String, u64> = BTreeMap::new();
     let one = |(participant, hours, fact): (&str, i64, Fact)| {
         let seq = seqs.entry(participant.to_owned()).or_default();

@@ -1,0 +1,125 @@
+//! The list of returns, each from its authorisation to its refund, and the return risk of customers.
+//!
+//! ```text
+//!   facts of tills (also from finance's archive) ── apply ──────────────▶ rows of no order
+//!   orders with returns, queued by `order_list` ─┐
+//!   authorisations, read from the coordinator ───┴─ tables::refresh ────▶ all rows of that order, from its facts
+//! ```
+//!
+//! Must not know: payments, exchanges, pages.
+
+pub mod authorisations;
+pub mod methods;
+mod risk;
+mod tables;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kit::jobs::{Cause, Pace, Task};
+use kit::store::{Arrived, Connection, StoreError};
+use kit::{Capability, Desk};
+use stockmesh_desk_core::returns::till;
+use stockmesh_office_proto::v1::return_list_service_server::ReturnListServiceServer;
+use stockmesh_proto::feed::v1::entry_body::Fact;
+use tonic::service::RoutesBuilder;
+
+use crate::order_list::methods::today;
+
+const INTERVAL: Duration = Duration::from_millis(250);
+/// Orders of one transaction.
+const BATCH: usize = 50;
+
+pub struct Returns;
+
+const MIGRATIONS: &[&str] = &["
+-- Rows of the list.
+CREATE TABLE return_row (
+    return_id TEXT NOT NULL,
+    order_id TEXT NOT NULL,            -- empty: none. The coordinator forgets old authorisations, so another order may get the same id
+    opened_ms INTEGER NOT NULL,
+    node TEXT NOT NULL,                -- empty: any site
+    state INTEGER NOT NULL,            -- stockmesh.office.v1.ListedReturnState
+    source INTEGER NOT NULL,           -- stockmesh.office.v1.ReturnSource
+    last_day INTEGER,                  -- of an expected return, days since 1970-01-01; null: none
+    body BLOB NOT NULL,                -- stockmesh.office.v1.ListedReturn
+    PRIMARY KEY (return_id, order_id)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX return_row_by_time ON return_row (opened_ms, return_id);
+CREATE INDEX return_row_by_state ON return_row (state, opened_ms, return_id);
+CREATE INDEX return_row_by_node ON return_row (node, opened_ms, return_id);
+CREATE INDEX return_row_by_source ON return_row (source, opened_ms, return_id);
+CREATE INDEX return_row_by_order ON return_row (order_id);
+CREATE INDEX return_row_by_last_day ON return_row (last_day) WHERE last_day IS NOT NULL;
+
+-- Number of rows.
+CREATE TABLE return_count (
+    node TEXT NOT NULL,
+    state INTEGER NOT NULL,
+    total INTEGER NOT NULL,
+    PRIMARY KEY (node, state)
+) STRICT, WITHOUT ROWID;
+
+-- The coordinator's return authorisations. They come from no fact, and stay when the coordinator forgets them.
+CREATE TABLE return_authorisation (
+    order_id TEXT NOT NULL,
+    authorisation_id TEXT NOT NULL,
+    created_ms INTEGER NOT NULL,
+    body BLOB NOT NULL,                -- stockmesh.coordinator.v1.ReturnAuthorisation
+    PRIMARY KEY (order_id, authorisation_id)
+) STRICT, WITHOUT ROWID;
+"];
+
+impl Capability for Returns {
+    fn name(&self) -> &'static str {
+        "returns"
+    }
+
+    fn migrations(&self) -> &'static [&'static str] {
+        MIGRATIONS
+    }
+
+    fn uses(&self, _: &str, fact: &Fact) -> bool {
+        till::receipt_of(fact).is_some()
+    }
+
+    fn needs_history(&self) -> bool {
+        true
+    }
+
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+        let Some(node) = arrived.participant.strip_prefix("node/") else { return Ok(()) };
+        tables::apply_at_till(connection, node, arrived.body.time_ms, arrived.fact)
+    }
+
+    fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
+        // Rows of orders are replaced when `order_list` queues their orders again.
+        let sql = "DELETE FROM return_row WHERE order_id = ''; DELETE FROM return_count; \
+                   INSERT INTO return_count SELECT node, state, count(*) FROM return_row GROUP BY node, state;";
+        connection.execute_batch(sql)
+    }
+
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        routes.add_service(ReturnListServiceServer::new(methods::Handlers(desk.into())));
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        let list = Task::periodic("return list", INTERVAL, Arc::clone(desk), |desk| Box::pin(refresh_stale(desk)));
+        vec![list, authorisations::task(desk)]
+    }
+}
+
+async fn refresh_stale(desk: &Arc<Desk>) -> Result<Pace, Cause> {
+    let today = today(desk);
+    let orders = desk.readers.read(move |connection| Ok(tables::stale_orders(connection, today, BATCH)?)).await?;
+    let pace = Pace::now_if(orders.len() >= BATCH);
+    if !orders.is_empty() {
+        let refresh = move |connection: &Connection| {
+            Ok(orders.iter().try_for_each(|order_id| tables::refresh(connection, order_id, today))?)
+        };
+        desk.writer.run(refresh).await?;
+    }
+    Ok(pace)
+}
