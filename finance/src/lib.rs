@@ -39,6 +39,7 @@ pub mod overrides;
 mod payments;
 pub mod queries;
 pub mod receivables;
+pub mod sales;
 pub mod serve;
 pub mod signing;
 pub mod store;

@@ -16,6 +16,7 @@ use stockmesh_proto::finance::v1::metric_service_server::MetricServiceServer;
 use stockmesh_proto::finance::v1::payable_service_server::PayableServiceServer;
 use stockmesh_proto::finance::v1::receivable_service_server::ReceivableServiceServer;
 use stockmesh_proto::finance::v1::report_service_server::ReportServiceServer;
+use stockmesh_proto::finance::v1::sales_sum_service_server::SalesSumServiceServer;
 use stockmesh_proto::finance::v1::settlement_service_server::SettlementServiceServer;
 use stockmesh_proto::finance::v1::suspense_service_server::SuspenseServiceServer;
 use stockmesh_proto::finance::v1::voucher_service_server::VoucherServiceServer;
@@ -34,7 +35,7 @@ use crate::counted::tell_vouchers;
 use crate::credit::judge_held_orders;
 use crate::grpc::{
     Archive, Backups, Billing, Closes, Currencies, Desk, Feeds, Figures, Heads, Journals, Ledger, Metrics, Payables,
-    Readers, Receivables, Reports, Safety, Settlements, Sink, Suspense, Vouchers,
+    Readers, Receivables, Reports, Safety, SalesSums, Settlements, Sink, Suspense, Vouchers,
 };
 use crate::handback::follow_coordinator;
 use crate::payments::follow_payments;
@@ -92,6 +93,7 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
     options.monitoring = config.metrics_listen.map(|listen| Monitoring { listen, observed: Arc::new(observed) });
     let ledger = LedgerServiceServer::new(Ledger::new(readers.clone(), safety));
     let archive = FeedArchiveServiceServer::new(Archive::new(readers.clone(), handle.clone()));
+    let sales = SalesSumServiceServer::new(SalesSums(readers.clone()));
     let heads = LedgerHeadServiceServer::new(Heads::new(readers.clone(), handle.clone()));
     let reports = ReportServiceServer::new(Reports::new(readers.clone()));
     let metrics = MetricServiceServer::new(Metrics::new(readers.clone()));
@@ -110,6 +112,7 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
         // A page of long entries may be larger than what comes in: ask for fewer then.
         .add_service(ledger.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(archive.max_decoding_message_size(MAX_MESSAGE_BYTES))
+        .add_service(sales.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(heads.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(journals.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(payables.max_decoding_message_size(MAX_MESSAGE_BYTES))

@@ -17,6 +17,7 @@ mod office;
 mod order_money;
 mod payout_imports;
 mod reports;
+mod sales;
 mod service;
 mod settlements;
 mod throughput;
