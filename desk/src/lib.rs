@@ -32,6 +32,7 @@ mod people;
 mod portal_pages;
 pub mod prices;
 mod returns;
+mod sales;
 mod shipping;
 mod shop_orders;
 mod shops;
@@ -60,6 +61,8 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &stories::OrderStories,
     &order_list::OrderList,
     &files::Files,
+    &sites::Sites,
+    &sales::Sales,
     &gift_cards::GiftCards,
     &mail::OutgoingMail,
     &customer_portal::CustomerPortal,

@@ -28,6 +28,7 @@ pub mod partners;
 pub mod payments;
 pub mod prices;
 pub mod returns;
+pub mod sales;
 pub mod shipping;
 pub mod shops;
 pub mod story;
