@@ -17,6 +17,7 @@ use crate::demo::quiet::{self, Positions, QuietError};
 use crate::network::Clients;
 use crate::network::clients::stories as stories_client;
 
+use super::sales_agree::SalesEvidence;
 use super::stories_told::differences;
 
 /// The journal, summed while it was read.
@@ -125,6 +126,8 @@ pub struct Evidence {
     pub replicas: Vec<(String, Option<GetClusterStatusResponse>)>,
     /// The desk's story of each order.
     pub stories: BTreeMap<String, String>,
+    /// Sales and margin, at finance and at the desk.
+    pub sales: SalesEvidence,
 }
 
 impl Evidence {
@@ -154,6 +157,7 @@ impl Evidence {
             journal,
             replicas: settled_replicas(clients).await?,
             stories,
+            sales: SalesEvidence::gather(clients, balance.journal_entries).await?,
             ..base
         })
     }

@@ -11,6 +11,7 @@ pub mod no_order_lost;
 pub mod no_unit_promised_twice;
 pub mod replicas_agree;
 pub mod rights_agree;
+pub mod sales_agree;
 pub mod scarcity_was_real;
 pub mod stories_told;
 pub mod units_conserved;
@@ -32,7 +33,7 @@ pub struct Check {
 }
 
 /// Every check, in the order of the report.
-pub const ALL: [Check; 11] = [
+pub const ALL: [Check; 12] = [
     no_unit_promised_twice::CHECK,
     rights_agree::CHECK,
     units_conserved::CHECK,
@@ -42,6 +43,7 @@ pub const ALL: [Check; 11] = [
     inventory_valued::CHECK,
     customer_totals::CHECK,
     stories_told::CHECK,
+    sales_agree::CHECK,
     replicas_agree::CHECK,
     scarcity_was_real::CHECK,
 ];

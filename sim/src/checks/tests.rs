@@ -10,6 +10,7 @@ use stockmesh_proto::node::v1::{GetNodeStatusResponse, StockLevel, Task};
 
 use super::evidence::{Evidence, Journal};
 use super::run_all;
+use super::sales_agree::{Amounts, SalesEvidence};
 use crate::demo::acks::{AcknowledgedOrder, Acks};
 use crate::demo::quiet::Positions;
 use crate::demo::{DemoResult, Durations, faults::FaultReport};
@@ -117,6 +118,7 @@ fn right() -> DemoResult {
             Some(GetClusterStatusResponse { applied_index: 9, state_hash: "aa".into(), ..Default::default() }),
         )
     };
+    let margins = Amounts::from([("retail GBP channel web".to_owned(), [200, 0, -12])]);
     let evidence = Evidence {
         orders: vec![OrderStatus { order: Some(wire), lines: vec![line], ..OrderStatus::default() }],
         cells: vec![cell],
@@ -139,6 +141,7 @@ fn right() -> DemoResult {
         replicas: vec![replica(1), replica(2), replica(3)],
         suspense: Vec::new(),
         stories: [("o1".to_owned(), "left".to_owned())].into(),
+        sales: SalesEvidence { in_books: margins.clone(), at_desk: margins },
     };
     let placed = AcknowledgedOrder {
         order: order.clone(),
@@ -200,7 +203,7 @@ fn a_node_that_did_nothing_is_no_violation() {
 #[test]
 fn each_check_fails_when_its_guarantee_is_broken() {
     type Damage = fn(&mut DemoResult);
-    let cases: [(&str, &str, Damage); 25] = [
+    let cases: [(&str, &str, Damage); 26] = [
         ("somebody found an empty shelf", "no unit promised twice", |r| {
             r.acks.short_on_hand.insert(("dc-1".into(), vec!["A".into()]));
         }),
@@ -249,6 +252,7 @@ fn each_check_fails_when_its_guarantee_is_broken() {
         ("the desk missed a shipment", "stories told", |r| {
             r.evidence.stories.insert("o1".into(), "promised".into());
         }),
+        ("the desk lacks a channel's sales", "sales agree", |r| r.evidence.sales.at_desk.clear()),
         ("a replica differs", "replicas agree", |r| {
             r.evidence.replicas[1].1.as_mut().unwrap().state_hash = "bb".into()
         }),

@@ -39,6 +39,7 @@ mod refund_people;
 mod repeats;
 mod restores;
 mod rollbacks;
+mod sales;
 mod sftp;
 mod shared_tables;
 mod shop_images;
