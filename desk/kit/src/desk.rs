@@ -14,7 +14,7 @@ use tonic::{Request, Response, Status};
 
 use crate::TypeMap;
 use crate::config::Config;
-use crate::feeds::Following;
+use crate::feeds::{ArchiveStatus, Following};
 use crate::grpc::refused;
 use crate::keys::Keys;
 use crate::readers::Readers;
@@ -85,6 +85,12 @@ impl Desk {
     #[must_use]
     pub fn locale(&self) -> Locale {
         Locale::new(&self.config).with_sites(&self.sites)
+    }
+
+    /// Result of the last read of finance's archive, for pages that say whether figures from nodes' facts are complete.
+    #[must_use]
+    pub fn archive(&self) -> ArchiveStatus {
+        self.following.archive()
     }
 
     pub(crate) fn authenticator(&self) -> &dyn Authenticator {

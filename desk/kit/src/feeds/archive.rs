@@ -54,11 +54,13 @@ pub async fn follow_archive(
         coordinator: format!("coordinator/{}", config.group),
         desk: format!("desk/{}", config.id),
         resent_read: BTreeSet::new(),
+        late_nodes: BTreeSet::new(),
     };
     loop {
         let round = async {
             let trouble = reading.round().await.err().unwrap_or_default();
-            let status = ArchiveStatus { up: trouble.is_empty(), trouble };
+            let late_nodes = Vec::from_iter(reading.late_nodes.clone());
+            let status = ArchiveStatus { up: trouble.is_empty(), trouble, late_nodes };
             if following.note(status.clone()) && !status.up {
                 tracing::info!(error = status.trouble, "finance's archive is not read to its end: tried again");
             }
@@ -79,6 +81,8 @@ struct Reading {
     desk: String,
     /// Feeds of the coordinator whose resent entries are all read.
     resent_read: BTreeSet<FeedId>,
+    /// See [`ArchiveStatus::late_nodes`].
+    late_nodes: BTreeSet<String>,
 }
 
 /// Why a feed is not read further.
@@ -144,6 +148,13 @@ impl Reading {
         for ArchivedFeed { feed, head, first_seq, .. } in feeds {
             let (Some(feed), Some(head)) = (feed, head) else { continue };
             let feed = FeedId::from(&feed);
+            if head.seq > 0 && first_seq != 1 {
+                self.late_nodes.extend(feed.participant.strip_prefix("node/").map(str::to_owned));
+            }
+            // Finance refuses to read a feed of which it has no copy, and that would end the round for all later feeds.
+            if first_seq == 0 {
+                continue;
+            }
             let cursor_seq = known.get(&feed).map_or(0, |cursor| cursor.seq);
             let mut progress = Progress { feed, first_seq, last_seq: head.seq, cursor_seq };
             let read = if progress.feed.participant.starts_with("node/") {
@@ -250,5 +261,70 @@ impl Reading {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_proto::feed::v1::PeriodMarked;
+    use stockmesh_proto::feed::v1::entry_body::Fact;
+    use stockmesh_proto::finance::v1::ListFeedsResponse;
+    use stockmesh_proto::finance::v1::feed_archive_service_server::{FeedArchiveService, FeedArchiveServiceServer};
+    use stockmesh_service::server::{ServerOptions, bind, serve};
+    use tonic::service::Routes;
+    use tonic::{Request, Response};
+
+    use super::*;
+    use crate::store::Store;
+
+    fn feed(node: &str) -> FeedId {
+        FeedId { participant: format!("node/{node}"), destination: String::new(), epoch: 1 }
+    }
+
+    /// Finance has posted one entry of the nodes `a` and `b`, and has a copy only of the second.
+    struct Archive;
+
+    impl FeedArchiveService for Archive {
+        async fn list_feeds(&self, _: Request<ListFeedsRequest>) -> Result<Response<ListFeedsResponse>, Status> {
+            let archived = |node: &str, first_seq| ArchivedFeed {
+                feed: Some(FeedRef::from(&feed(node))),
+                head: Some(FeedPosition { seq: 1, hash: Vec::new() }),
+                first_seq,
+                body_bytes: 0,
+            };
+            let feeds = vec![archived("a", 0), archived("b", 1)];
+            Ok(Response::new(ListFeedsResponse { feeds, next_page_token: String::new() }))
+        }
+
+        async fn read_feed(&self, request: Request<ReadFeedRequest>) -> Result<Response<ReadFeedResponse>, Status> {
+            if FeedId::from(&request.into_inner().feed.unwrap()) != feed("b") {
+                return Err(Status::failed_precondition("finance has no copy"));
+            }
+            let body = EntryBody { fact: Some(Fact::PeriodMarked(PeriodMarked::default())), ..EntryBody::default() };
+            let mut head = Head::START;
+            Ok(Response::new(ReadFeedResponse { entries: vec![head.append(&feed("b"), &body)], head: None }))
+        }
+    }
+
+    #[tokio::test]
+    async fn a_feed_without_a_copy_is_named_and_stops_no_other_feed() {
+        let listener = bind("127.0.0.1:0".parse().unwrap(), &Security::InsecureDev).await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let routes = Routes::new(FeedArchiveServiceServer::new(Archive));
+        let options = ServerOptions::new(address, Security::InsecureDev);
+        tokio::spawn(async move { serve(options, listener, routes, &[], std::future::pending()).await });
+        let dir = tempfile::tempdir().unwrap();
+        let (writer, _thread) = crate::writer::start(Store::open(dir.path(), "main", &[]).unwrap(), || ()).unwrap();
+        let mut reading = Reading {
+            finance: Cluster::new(Dialer::new(Security::InsecureDev), vec![address.to_string()], 6 * TIMEOUT),
+            sink: Sink(writer, &[]),
+            coordinator: "coordinator/1".to_owned(),
+            desk: "desk/main".to_owned(),
+            resent_read: BTreeSet::new(),
+            late_nodes: BTreeSet::new(),
+        };
+        reading.round().await.unwrap();
+        assert_eq!(reading.sink.cursor(&feed("b")).await.unwrap().seq, 1);
+        assert_eq!(reading.late_nodes, BTreeSet::from(["a".to_owned()]));
     }
 }

@@ -39,6 +39,8 @@ pub struct ArchiveStatus {
     pub up: bool,
     /// Why not.
     pub trouble: String,
+    /// Nodes whose first facts were posted before the archive began. The desk never gets these facts.
+    pub late_nodes: Vec<String>,
 }
 
 impl Following {
