@@ -10,12 +10,15 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_proto::raft::v1::{CreateReservation, ExtendReservation, ReleaseReservation, command};
 use stockmesh_service::status::to_status;
+use stockmesh_types::PrincipalKind;
 use tonic::{Request, Response, Status};
 
 use super::logged::{filter, logged, next, page_of};
 use super::{ORDERS, service};
 
 const LIST: &str = "reservations";
+/// Callers that may list reservations. The desk samples them for its figures of reserved stock.
+const LISTERS: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Desk];
 
 service!(Reservations);
 
@@ -52,7 +55,7 @@ impl ReservationService for Reservations {
         &self,
         request: Request<ListReservationsRequest>,
     ) -> Result<Response<ListReservationsResponse>, Status> {
-        self.asked(&request, ORDERS)?;
+        self.asked(&request, LISTERS)?;
         let request = request.into_inner();
         let (limit, after) = page_of!(LIST, request);
         let state = filter::<ReservationState>(request.state, "state")?;
