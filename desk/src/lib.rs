@@ -38,6 +38,7 @@ mod shop_orders;
 mod shops;
 mod site_service;
 mod sites;
+pub mod stock;
 pub mod stories;
 mod today;
 mod webhooks;
@@ -71,6 +72,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &payments::Payments,
     &shops::Shops,
     &prices::Prices,
+    &stock::Stock,
     &exchanges::Exchanges,
     &messages::Messages,
     &portal_pages::PortalPages,

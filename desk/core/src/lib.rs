@@ -31,5 +31,6 @@ pub mod returns;
 pub mod sales;
 pub mod shipping;
 pub mod shops;
+pub mod stock;
 pub mod story;
 pub mod webhooks;

@@ -1,0 +1,51 @@
+//! Copies the sales of the last 28 days from the table `sales_rate` of the capability `sales`.
+//!
+//! A copy lets lists sort by cover with an index, and keeps `apply` to its own tables. Must not know: the definition of a sale.
+
+use kit::Desk;
+use kit::jobs::{Cause, Pace};
+use kit::store::{Connection, StoreError, from_row, params, to_json};
+use stockmesh_types::Quantity;
+
+use super::levels::{self, ALL_SITES};
+use super::tables::{cursor, set_cursor};
+
+const CURSOR: &str = "rates";
+/// Rates in one transaction.
+const BATCH: usize = 200;
+
+pub struct SalesRate {
+    item: String,
+    node: String,
+    units: Quantity,
+    changed: i64,
+}
+
+from_row! { SalesRate { item, node, units, changed } }
+
+pub async fn copy(desk: &Desk) -> Result<Pace, Cause> {
+    let rates = desk.readers.read(|connection| Ok(changed(connection)?)).await?;
+    let pace = Pace::now_if(rates.len() == BATCH);
+    if !rates.is_empty() {
+        desk.writer.run(move |connection| Ok(put(connection, &rates)?)).await?;
+    }
+    Ok(pace)
+}
+
+/// The next rates that changed since they were copied.
+pub fn changed(connection: &Connection) -> Result<Vec<SalesRate>, StoreError> {
+    let (changed, item, node): (i64, String, String) =
+        serde_json::from_str(&cursor(connection, CURSOR)?).unwrap_or_default();
+    let sql = "SELECT item, node, units, changed FROM sales_rate WHERE (changed, item, node) > (?1, ?2, ?3) \
+               ORDER BY changed, item, node LIMIT ?4";
+    connection.all(sql, params![changed, item, node, BATCH])
+}
+
+pub fn put(connection: &Connection, rates: &[SalesRate]) -> Result<(), StoreError> {
+    // Totals are the sum of the sites.
+    for rate in rates.iter().filter(|rate| rate.node != ALL_SITES) {
+        levels::update(connection, &rate.item, &rate.node, |level| level.sold = rate.units.max(0))?;
+    }
+    let Some(last) = rates.last() else { return Ok(()) };
+    set_cursor(connection, CURSOR, &to_json(&(last.changed, &last.item, &last.node))?)
+}

@@ -1,0 +1,89 @@
+//! Stock in carts. No fact tells of it, so the coordinator's open reservations are sampled, and the difference to the last sample is booked.
+
+use std::collections::BTreeMap;
+
+use kit::Desk;
+use kit::jobs::{Cause, Pace};
+use kit::store::{Connection, StoreError, columns, from_row, params};
+use kit::web::locale::Locale;
+use stockmesh_desk_core::stock::Units;
+use stockmesh_proto::common::v1 as wire;
+use stockmesh_proto::convert;
+use stockmesh_proto::coordinator::v1::reservation_service_client::ReservationServiceClient;
+use stockmesh_proto::coordinator::v1::{ListReservationsRequest, Reservation, ReservationState};
+use stockmesh_service::clock::now_ms;
+use stockmesh_types::{BusinessDate, Quantity, StockKey};
+
+use super::coordinator::{fetch_all, pause_after};
+use super::levels;
+use super::tables::{stock_key, write_in_batches};
+
+/// Carts on a page.
+const PAGE: i32 = 500;
+/// Changes in one transaction.
+const BATCH: usize = 200;
+
+struct ReservedRow {
+    node: String,
+    key: StockKey,
+    units: Quantity,
+}
+
+from_row! { |row| ReservedRow { node, key: stock_key(row)?, units } }
+
+/// A new figure of reserved stock, and the day on which it was seen.
+pub struct ReservedChange(ReservedRow, i64);
+
+pub async fn sample(desk: &Desk) -> Result<Pace, Cause> {
+    let request =
+        ListReservationsRequest { page_size: PAGE, state: ReservationState::Open.into(), ..Default::default() };
+    let carts: Vec<Reservation> = fetch_all!(desk, ReservationServiceClient::list_reservations, request, reservations);
+    let lines: usize = carts.iter().map(|cart| cart.lines.len()).sum();
+    let day = BusinessDate::parse(&Locale::new(&desk.config).date(now_ms()))?.days();
+    let changes = desk.readers.read(move |connection| Ok(changes(connection, &carts, day)?)).await?;
+    write_in_batches(desk, changes, BATCH, put).await?;
+    pause_after(lines).await;
+    Ok(Pace::Interval)
+}
+
+fn stored(connection: &Connection) -> Result<Vec<ReservedRow>, StoreError> {
+    connection.all("SELECT * FROM stock_reserved", params![])
+}
+
+/// The figures in which the open carts differ from the last sample.
+pub fn changes(connection: &Connection, carts: &[Reservation], day: i64) -> Result<Vec<ReservedChange>, StoreError> {
+    let mut now: BTreeMap<(String, StockKey), Quantity> = BTreeMap::new();
+    for line in carts.iter().flat_map(|cart| &cart.lines) {
+        let Ok(key) = convert::stock_key(&line.stock_key, "stock_key") else { continue };
+        for held in line.held.iter().filter(|held| held.units > 0) {
+            *now.entry((held.node.clone(), key.clone())).or_default() += held.units;
+        }
+    }
+    for ReservedRow { node, key, units } in stored(connection)? {
+        let place = (node, key);
+        if *now.entry(place.clone()).or_default() == units {
+            now.remove(&place);
+        }
+    }
+    Ok(now.into_iter().map(|((node, key), units)| ReservedChange(ReservedRow { node, key, units }, day)).collect())
+}
+
+pub fn put(connection: &Connection, change: &ReservedChange) -> Result<(), StoreError> {
+    let ReservedChange(ReservedRow { node, key, units }, day) = change;
+    let wire::StockKey { item, grade, owner, shelf_life_class } = wire::StockKey::from(key);
+    let sql = "DELETE FROM stock_reserved \
+               WHERE item = ?1 AND node = ?2 AND grade = ?3 AND owner = ?4 AND shelf_life_class = ?5 RETURNING units";
+    let before: Option<Quantity> = connection.optional(sql, params![item, node, grade, owner, shelf_life_class])?;
+    if *units > 0 {
+        connection.insert("stock_reserved", columns! { item, node, grade, owner, shelf_life_class, units })?;
+    }
+    levels::book(connection, node, key, *day, Units { reserved: *units - before.unwrap_or(0), ..Units::default() })
+}
+
+/// Adds the last sample to emptied levels.
+pub fn restore(connection: &Connection) -> Result<(), StoreError> {
+    for ReservedRow { node, key, units } in stored(connection)? {
+        levels::add(connection, &node, &key, Units { reserved: units, ..Units::default() })?;
+    }
+    Ok(())
+}
