@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::time::{Duration, Instant};
 
 use futures::future::try_join_all;
+use stockmesh_office_proto::v1::ListStockLevelsRequest;
 use stockmesh_proto::coordinator::v1::{Cell, GetClusterStatusResponse, OrderStatus};
 use stockmesh_proto::desk::v1::FindOrdersRequest;
 use stockmesh_proto::feed::v1::{FeedPosition, FeedRef};
@@ -15,9 +16,10 @@ use stockmesh_proto::node::v1::{StockLevel, Task};
 use crate::demo::context::{CallError, Tried};
 use crate::demo::quiet::{self, Positions, QuietError};
 use crate::network::Clients;
-use crate::network::clients::stories as stories_client;
+use crate::network::clients::{desk_stock as desk_stock_client, stories as stories_client};
 
 use super::sales_agree::SalesEvidence;
+use super::desk_stock_agrees::{self, DeskStock};
 use super::stories_told::differences;
 
 /// The journal, summed while it was read.
@@ -128,6 +130,8 @@ pub struct Evidence {
     pub stories: BTreeMap<String, String>,
     /// Sales and margin, at finance and at the desk.
     pub sales: SalesEvidence,
+    /// The desk's stock.
+    pub desk_stock: DeskStock,
 }
 
 impl Evidence {
@@ -141,10 +145,13 @@ impl Evidence {
         let base = Self { positions, cursors, finance_feed_head, ..Self::default() };
         // Each service is read by itself: none of them waits for another.
         let (nodes, books, orders) = tokio::try_join!(nodes(clients), books(clients), orders(clients))?;
-        let (levels, tasks) =
+        let (levels, tasks): (BTreeMap<_, _>, BTreeMap<_, _>) =
             nodes.into_iter().map(|(node, levels, tasks)| ((node.clone(), levels), (node, tasks))).unzip();
         let (journal, balance, suspense, values) = books;
-        let (orders, stories, cells) = orders;
+        let (orders, cells) = orders;
+        // Stock first: it shows the desk's progress through facts that change no story.
+        let desk_stock = settled_stock(clients, &levels, &tasks).await?;
+        let stories = settled_stories(clients, &orders).await?;
         Ok(Self {
             orders,
             cells,
@@ -158,6 +165,7 @@ impl Evidence {
             replicas: settled_replicas(clients).await?,
             stories,
             sales: SalesEvidence::gather(clients, balance.journal_entries).await?,
+            desk_stock,
             ..base
         })
     }
@@ -194,12 +202,11 @@ async fn books(
     Ok((journal, balance, suspense, values))
 }
 
-/// Orders, their stories, and cells.
-async fn orders(clients: &Clients) -> Result<(Vec<OrderStatus>, BTreeMap<String, String>, Vec<Cell>), CallError> {
+/// Orders and cells.
+async fn orders(clients: &Clients) -> Result<(Vec<OrderStatus>, Vec<Cell>), CallError> {
     let cells = clients.all_cells().await.tried("cells can't be listed")?;
     let orders = clients.all_orders().await.tried("orders can't be listed")?;
-    let stories = settled_stories(clients, &orders).await?;
-    Ok((orders, stories, cells))
+    Ok((orders, cells))
 }
 
 /// The desk's stories of all orders.
@@ -233,6 +240,46 @@ async fn settled_stories(clients: &Clients, orders: &[OrderStatus]) -> Result<BT
         }
         if differences == 0 || heard.elapsed() >= HEARD_ALL {
             return Ok(told);
+        }
+        tokio::time::sleep(HEARD_EVERY).await;
+    }
+}
+
+/// The desk's stock at every site.
+async fn desk_stock(clients: &Clients) -> Result<DeskStock, CallError> {
+    let (mut stock, mut page_token) = (DeskStock::new(), String::new());
+    loop {
+        let request = &ListStockLevelsRequest { by_site: true, page_token, ..Default::default() };
+        let list = |channel| async move { desk_stock_client(channel).list_stock_levels(request.clone()).await };
+        let page = clients.desk().call(list).await.tried("stock can't be listed at the desk")?;
+        for item in page.items {
+            for site in item.sites {
+                stock.insert((site.node, item.item.clone()), site.quantities.unwrap_or_default());
+            }
+        }
+        if page.next_page_token.is_empty() {
+            return Ok(stock);
+        }
+        page_token = page.next_page_token;
+    }
+}
+
+/// The desk's stock once it has caught up, or as it is when it stops changing.
+async fn settled_stock(
+    clients: &Clients,
+    levels: &BTreeMap<String, Vec<StockLevel>>,
+    tasks: &BTreeMap<String, Vec<Task>>,
+) -> Result<DeskStock, CallError> {
+    let (mut last, mut changed) = (DeskStock::new(), Instant::now());
+    loop {
+        let asked = Instant::now();
+        let stock = desk_stock(clients).await?;
+        let is_stalled = stock == last && asked.duration_since(changed) >= HEARD_ALL;
+        if is_stalled || desk_stock_agrees::differences(levels, tasks, &stock).is_empty() {
+            return Ok(stock);
+        }
+        if stock != last {
+            (last, changed) = (stock, Instant::now());
         }
         tokio::time::sleep(HEARD_EVERY).await;
     }

@@ -3,6 +3,7 @@
 
 pub mod books_balanced;
 pub mod customer_totals;
+pub mod desk_stock_agrees;
 pub mod evidence;
 pub mod facts_posted_once;
 pub mod findings;
@@ -33,7 +34,7 @@ pub struct Check {
 }
 
 /// Every check, in the order of the report.
-pub const ALL: [Check; 12] = [
+pub const ALL: [Check; 13] = [
     no_unit_promised_twice::CHECK,
     rights_agree::CHECK,
     units_conserved::CHECK,
@@ -44,6 +45,7 @@ pub const ALL: [Check; 12] = [
     customer_totals::CHECK,
     stories_told::CHECK,
     sales_agree::CHECK,
+    desk_stock_agrees::CHECK,
     replicas_agree::CHECK,
     scarcity_was_real::CHECK,
 ];

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use stockmesh_office_proto::v1::StockQuantities;
 use stockmesh_proto::common::v1::{AllocationId, CellId, Order, OrderLine, PaymentTerms, StockKey, TaxRegime};
 use stockmesh_proto::coordinator::v1::{Allocation, Cell, GetClusterStatusResponse, OrderLineStatus, OrderStatus};
 use stockmesh_proto::feed::v1::{FeedPosition, FeedRef};
@@ -119,6 +120,7 @@ fn right() -> DemoResult {
         )
     };
     let margins = Amounts::from([("retail GBP channel web".to_owned(), [200, 0, -12])]);
+    let at_desk = StockQuantities { on_hand: 8, sellable: 8, available: 8, ..Default::default() };
     let evidence = Evidence {
         orders: vec![OrderStatus { order: Some(wire), lines: vec![line], ..OrderStatus::default() }],
         cells: vec![cell],
@@ -142,6 +144,7 @@ fn right() -> DemoResult {
         suspense: Vec::new(),
         stories: [("o1".to_owned(), "left".to_owned())].into(),
         sales: SalesEvidence { in_books: margins.clone(), at_desk: margins },
+        desk_stock: [(("dc-1".to_owned(), "A".to_owned()), at_desk)].into(),
     };
     let placed = AcknowledgedOrder {
         order: order.clone(),
@@ -203,7 +206,7 @@ fn a_node_that_did_nothing_is_no_violation() {
 #[test]
 fn each_check_fails_when_its_guarantee_is_broken() {
     type Damage = fn(&mut DemoResult);
-    let cases: [(&str, &str, Damage); 26] = [
+    let cases: [(&str, &str, Damage); 28] = [
         ("somebody found an empty shelf", "no unit promised twice", |r| {
             r.acks.short_on_hand.insert(("dc-1".into(), vec!["A".into()]));
         }),
@@ -253,6 +256,10 @@ fn each_check_fails_when_its_guarantee_is_broken() {
             r.evidence.stories.insert("o1".into(), "promised".into());
         }),
         ("the desk lacks a channel's sales", "sales agree", |r| r.evidence.sales.at_desk.clear()),
+        ("the desk missed a receipt", "desk's stock agrees", |r| r.evidence.desk_stock.clear()),
+        ("the desk missed a cancellation", "desk's stock agrees", |r| {
+            r.evidence.desk_stock.values_mut().for_each(|at_desk| at_desk.allocated = 1);
+        }),
         ("a replica differs", "replicas agree", |r| {
             r.evidence.replicas[1].1.as_mut().unwrap().state_hash = "bb".into()
         }),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use stockmesh_office_proto::v1::stock_level_service_client::StockLevelServiceClient;
 use stockmesh_proto::coordinator::v1 as coordinator;
 use stockmesh_proto::coordinator::v1::availability_service_client::AvailabilityServiceClient;
 use stockmesh_proto::coordinator::v1::catalog_service_client::CatalogServiceClient;
@@ -90,6 +91,10 @@ typed!(
 typed!(
     /// Stories of orders.
     stories, OrderStoryServiceClient
+);
+typed!(
+    /// Stock as the desk knows it.
+    desk_stock, StockLevelServiceClient
 );
 typed!(
     /// Customers.

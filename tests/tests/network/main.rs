@@ -47,6 +47,7 @@ mod signed_in;
 mod site;
 mod site_names;
 mod site_actions;
+mod stock;
 mod store_day;
 mod till_files;
 mod upgrades;

@@ -8,6 +8,7 @@ mod call_backs_kept;
 mod cash_in_drawers;
 pub(super) mod closed_periods_stand;
 mod desk_orders;
+mod desk_stock_agrees;
 mod doubles_signed;
 pub(super) mod feeds_unbroken;
 mod free_never_negative;
@@ -80,5 +81,6 @@ pub(super) fn at_rest(world: &mut World) -> Checked {
     refunds_owed::at_rest(world, &orders)?;
     gift_cards_owed::at_rest(world)?;
     provider_cleared::at_rest(&orders)?;
-    cash_in_drawers::at_rest(world)
+    cash_in_drawers::at_rest(world)?;
+    desk_stock_agrees::at_rest(world)
 }

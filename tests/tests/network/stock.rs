@@ -1,0 +1,98 @@
+//! Tests the desk's stock against real services: its samples of the coordinator, minimums by role, and its backfill after an upgrade.
+
+use kit::store::Store;
+use serde_json::{Value, json};
+use stockmesh_proto::coordinator::v1::{CreateReservationRequest, Reservation, ReservationLine};
+use stockmesh_service::request::new_request_id;
+use stockmesh_sim::network::DESK;
+use stockmesh_sim::network::clients::reservations;
+use stockmesh_sim::network::config::DESK_PROCESS;
+
+use crate::customers::ask;
+use crate::desk::{Desk, rows};
+use crate::restores::{ITEM, sale};
+use crate::signed_in::sign_in;
+use crate::world::{World, eventually, key_of, web_order};
+
+const PURCHASE: &str = "purchase_order,supplier,node,expected_date,item,units,cost
+PO-1,Pottery,dc-1,2030-01-14,MUG-1,24,60.00
+";
+
+/// Calls a method by JSON. Returns the HTTP status and the body.
+async fn call(world: &World, cookie: &str, method: &str, request: Value) -> (String, Value) {
+    let headers = format!("{cookie}content-type: application/json\r\n");
+    let answer = ask(world, &format!("POST /v1/StockLevelService/{method}"), &headers, &request.to_string()).await;
+    let body = serde_json::from_str(answer.split_once("\r\n\r\n").expect("a body").1).expect(&answer);
+    (answer[9..12].to_owned(), body)
+}
+
+/// Waits until the item has these figures at each site: on hand, allocated, reserved, available, incoming, minimum.
+async fn wait_for(world: &World, cookie: &str, expected: &Value) {
+    eventually("the desk has the stock", || async {
+        let (_, answer) = call(world, cookie, "ListStockLevels", json!({ "item": ITEM, "by_site": true })).await;
+        let figures = |site: &Value| {
+            let units = &site["quantities"];
+            let (incoming, minimum) = (&site["incoming"], &site["minimum"]);
+            json!([units["on_hand"], units["allocated"], units["reserved"], units["available"], incoming, minimum])
+        };
+        let sites: Value = rows(&answer["items"][0], "sites").iter().map(figures).collect();
+        if sites == *expected && answer["gaps"]["is_loading"] == false { Ok(()) } else { Err(answer.to_string()) }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stock_with_carts_incoming_goods_and_minimums_is_the_same_after_a_backfill() {
+    let mut world = World::start_with_desk().await;
+    let command_line = Desk::of(&world);
+    world.master_data(&[ITEM]).await;
+    world.receive("dc-1", ITEM, 40, 250).await;
+    // The store keeps all of these for its counter.
+    world.receive("store-1", ITEM, 5, 250).await;
+    world.wait_until_available(ITEM, 40).await;
+    world.clients.sell_at_counter(sale("store-1", "TILL-1", 2)).await.unwrap();
+    let order = web_order("WEB-1", &[(ITEM, 3)]);
+    world.place(&order).await.unwrap();
+    let lines = vec![ReservationLine { line: 1, stock_key: Some(key_of(ITEM)), quantity: 4, ..Default::default() }];
+    let (reservation_id, channel, ship_to) = ("CART-1".to_owned(), order.channel, order.ship_to);
+    let reservation = Some(Reservation { reservation_id, channel, ship_to, lines, ..Default::default() });
+    let cart = &CreateReservationRequest { request_id: new_request_id(), reservation, ..Default::default() };
+    let reserve = |channel| async move { reservations(channel).create_reservation(cart.clone()).await };
+    world.clients.coordinator().call(reserve).await.unwrap();
+    let file = world.network.dir().join("purchase.csv");
+    std::fs::write(&file, PURCHASE).unwrap();
+    command_line.coordinator(&["purchase", "import", file.to_str().unwrap()]).await;
+    let transfer = ["transfer", "create", "T-1", "--from", "dc-1", "--to", "store-1", "--line", "MUG-1=12"];
+    command_line.coordinator(&transfer).await;
+    command_line.coordinator(&["transfer", "release", "T-1"]).await;
+
+    let manager = sign_in(&world, "sam", "store-manager@store-1").await;
+    for (item, node, status) in [(ITEM, "dc-1", "403"), ("MUG-2", "store-1", "404"), (ITEM, "store-1", "200")] {
+        let request = json!({ "minimums": [{ "item": item, "node": node, "quantity": 6 }] });
+        let (answered, body) = call(&world, &manager, "SetStockMinimums", request).await;
+        assert_eq!(answered, status, "{item} at {node}: {body}");
+    }
+    wait_for(&world, &manager, &json!([[40, 15, 4, 21, 24, null], [3, 0, 0, 3, 12, 6]])).await;
+    let (_, low) = call(&world, &manager, "ListStockLevels", json!({ "node": "store-1", "view": "low" })).await;
+    assert_eq!((rows(&low, "items").len(), &low["counts"]["low"]), (1, &json!(1)), "{low}");
+    let (_, incoming) = call(&world, &manager, "ListIncomingStock", json!({})).await;
+    let line = |line: &Value| json!([line["document"], line["origin"], line["due_date"], line["cost"]["minor"]]);
+    let lines: Value = rows(&incoming, "lines").iter().map(line).collect();
+    assert_eq!(lines, json!([["PO-1", "Pottery", "2030-01-14", 6000], ["T-1", "dc-1", "", null]]));
+
+    command_line.coordinator(&["transfer", "cancel", "T-1"]).await;
+    let without_transfer = json!([[40, 3, 4, 33, 24, null], [3, 0, 0, 3, 0, 6]]);
+    wait_for(&world, &manager, &without_transfer).await;
+
+    // A build without the capability has opened the file, so the next start is like the upgrade.
+    world.network.stop(DESK_PROCESS).await.unwrap();
+    drop(Store::open(&world.network.dir().join("data").join("desk"), DESK, &[]).unwrap());
+    world.network.restart(DESK_PROCESS).await.unwrap();
+    wait_for(&world, &manager, &without_transfer).await;
+    let (_, movements) = call(&world, &manager, "ListStockMovements", json!({ "item": ITEM })).await;
+    let movement = |one: &Value| json!([one["node"], one["label"], one["quantity"]]);
+    let at_own_site: Value = rows(&movements, "movements").iter().map(movement).collect();
+    assert_eq!(at_own_site, json!([["store-1", "Sold in store", 2], ["store-1", "Received", 5]]));
+    let errors = world.log_lines(&["ERROR"]);
+    assert!(errors.is_empty(), "{errors:#?}");
+}
