@@ -5,9 +5,9 @@
 use kit::Desk;
 use kit::jobs::{Cause, Pace};
 use kit::store::{Connection, StoreError, from_row, params, to_json};
-use stockmesh_types::Quantity;
+use stockmesh_types::{NodeId, Quantity};
 
-use super::levels::{self, ALL_SITES};
+use super::levels;
 use super::tables::{cursor, set_cursor};
 
 const CURSOR: &str = "rates";
@@ -42,8 +42,8 @@ pub fn changed(connection: &Connection) -> Result<Vec<SalesRate>, StoreError> {
 }
 
 pub fn put(connection: &Connection, rates: &[SalesRate]) -> Result<(), StoreError> {
-    // Totals are the sum of the sites.
-    for rate in rates.iter().filter(|rate| rate.node != ALL_SITES) {
+    // A total is the sum of its sites, so sales without a site count nowhere.
+    for rate in rates.iter().filter(|rate| NodeId::check(&rate.node).is_ok()) {
         levels::update(connection, &rate.item, &rate.node, |level| level.sold = rate.units.max(0))?;
     }
     let Some(last) = rates.last() else { return Ok(()) };
