@@ -16,6 +16,7 @@ use prost::Message;
 use sha2::{Digest, Sha256};
 use stockmesh_coordinator_core::decide::{self, Overlay};
 use stockmesh_coordinator_core::{State, validate};
+use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::convert::required;
 use stockmesh_proto::coordinator::v1::order_outcome::Outcome;
 use stockmesh_proto::coordinator::v1::order_stream_service_server::OrderStreamService;
@@ -23,6 +24,7 @@ use stockmesh_proto::coordinator::v1::{
     OrderOutcome, PlaceOrderRequest, PlaceOrdersRequest, PlaceOrdersResponse, PlacedOrder, QuoteOrderRequest,
     QuoteOrderResponse, RefusedOrder,
 };
+use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{retry_delay, to_status};
 use stockmesh_types::{Principal, Reason, Reject};
 use tokio::sync::{Semaphore, mpsc};
@@ -84,6 +86,9 @@ impl OrderStreamService for OrderStreams {
         self.context.asked(&request, ORDERS)?;
         let QuoteOrderRequest { order, compute_taxes, amendment, check_placement } = request.into_inner();
         let mut order = required(&order, "order").map_err(|reject| to_status(&reject))?.clone();
+        if !check_placement {
+            name_basket(&mut order);
+        }
         validate::order(&order).map_err(|reject| to_status(&reject))?;
         let mut is_new = check_placement;
         if check_placement {
@@ -115,6 +120,16 @@ impl OrderStreamService for OrderStreams {
             tax_change_minor: amended.more_minor,
             ..quoted
         }))
+    }
+}
+
+/// Gives a basket the id and the customer that it lacks, so that it has the shape of an order. A quote depends on neither.
+fn name_basket(order: &mut Order) {
+    for id in [&mut order.order_id, &mut order.customer.get_or_insert_default().id] {
+        if id.is_empty() {
+            // No placed order has this id: its taxes would go unchecked.
+            *id = new_request_id();
+        }
     }
 }
 

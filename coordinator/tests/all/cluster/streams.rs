@@ -91,6 +91,13 @@ async fn a_stream_answers_each_order_once_and_is_taken_up_again_at_the_next_lead
     let quoted = client.quote_order(quote).await.unwrap().into_inner();
     assert_eq!((quoted.units.len(), quoted.shortages[0].units), (0, 2));
 
+    // A basket has no id and no customer yet. Only a placement needs them.
+    let basket = wire::Order { customer: None, ..order("", "MUG-1", 2) };
+    let quote = QuoteOrderRequest { order: Some(basket), ..Default::default() };
+    assert_eq!(client.quote_order(quote.clone()).await.unwrap().into_inner().shortages, quoted.shortages);
+    let refused = client.quote_order(QuoteOrderRequest { check_placement: true, ..quote }).await.unwrap_err();
+    assert_eq!(known_reason(&refused), Some(Reason::MissingField));
+
     // The client lost the answers with the leader: it sends everything again, and nothing is placed twice.
     group.stop(leader, Stop::AtOnce).await;
     let (group, orders) = (&group, &orders[..200]);
