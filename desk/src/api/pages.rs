@@ -71,14 +71,21 @@ pub async fn method(Path((service, method)): Path<(String, String)>) -> Reply {
         h1 { (name) }
         p { (about(method)) }
         div.card { (facts(&[("Callers", &callers), ("Addresses", &addresses)])) }
-        (card("Request", fields(&method.input())))
-        (card("Response", fields(&method.output())))
+        (card("Request", fields(&method.input(), true)))
+        (card("Response", fields(&method.output(), false)))
     };
     Ok(bare(&name, main))
 }
 
-fn fields(message: &MessageDescriptor) -> Markup {
-    let rows = CONTRACT.describe(message);
+fn fields(message: &MessageDescriptor, is_request: bool) -> Markup {
+    let (mut rows, mut path) = (CONTRACT.describe(message), Vec::<String>::new());
+    for row in &mut rows {
+        path.truncate(row.depth);
+        path.push(row.name.clone());
+        if is_request && CONTRACT.is_required(message, &path.join(".")) {
+            row.kind.push_str(", required");
+        }
+    }
     // A field of a field stands behind one dot more.
     let table = Table::<Described>::new()
         .column("Field", |row| Cell::text(format!("{}{}", "· ".repeat(row.depth), row.name)))

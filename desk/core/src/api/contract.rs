@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use prost_reflect::{EnumDescriptor, MessageDescriptor, MethodDescriptor};
+use prost_reflect::{EnumDescriptor, Kind, MessageDescriptor, MethodDescriptor};
 use stockmesh_json::{Described, Schema, describe};
 
 use super::addresses::Address;
+use super::required::REQUIRED;
 
 /// Packages whose methods are offered. When message names clash, the earlier package keeps the short name.
 const PACKAGES: [&str; 5] = ["common", "coordinator", "desk", "finance", "office"];
@@ -76,6 +77,25 @@ impl Contract {
     #[must_use]
     pub fn describe(&self, message: &MessageDescriptor) -> Vec<Described> {
         describe(&self.schema, message)
+    }
+
+    /// Paths of a message's row in [`REQUIRED`].
+    pub(super) fn required(&self, message: &MessageDescriptor) -> Vec<&'static str> {
+        let name = self.name_of(message);
+        REQUIRED.iter().filter(|(known, _)| *known == name).flat_map(|&(_, paths)| paths.split(' ')).collect()
+    }
+
+    /// Whether a request is refused without the field at a path such as `order.lines.quantity`, if it has the object around that field.
+    #[must_use]
+    pub fn is_required(&self, message: &MessageDescriptor, path: &str) -> bool {
+        if self.required(message).contains(&path) {
+            return true;
+        }
+        let Some((first, rest)) = path.split_once('.') else { return false };
+        match message.get_field_by_name(first).map(|field| field.kind()) {
+            Some(Kind::Message(inner)) => self.is_required(&inner, rest),
+            _ => false,
+        }
     }
 
     /// Description of a readable address. A nested part of a response, such as the parcels of an order, has its own description.

@@ -13,6 +13,7 @@
 mod addresses;
 mod contract;
 mod openapi;
+mod required;
 mod tags;
 
 pub use addresses::{ADDRESSES, Address, Found, PLAIN, find, request_of};

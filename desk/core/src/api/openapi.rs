@@ -98,6 +98,20 @@ fn content(schema: &Value) -> Value {
     json!({ "application/json": { "schema": schema } })
 }
 
+/// Marks the field at a path below a schema as required. A mark beside a `$ref` holds in that place only.
+fn require(schema: &mut Value, message: &MessageDescriptor, path: &str) {
+    let Some((first, rest)) = path.split_once('.') else {
+        let mut names = schema["required"].as_array().cloned().unwrap_or_default();
+        names.push(path.into());
+        schema["required"] = names.into();
+        return;
+    };
+    let Some(field) = message.get_field_by_name(first) else { return };
+    let Kind::Message(inner) = field.kind() else { return };
+    let property = &mut schema["properties"][first];
+    require(if field.is_list() { &mut property["items"] } else { property }, &inner, rest);
+}
+
 /// Headers that a request with a body may have.
 fn headers(address: &Address, method: &MethodDescriptor) -> Vec<Value> {
     let edits = address.version_field(&method.input()).map(|_| "IfMatch");
@@ -108,6 +122,17 @@ fn headers(address: &Address, method: &MethodDescriptor) -> Vec<Value> {
 impl Writing<'_> {
     fn about(&self, method: &MethodDescriptor) -> &str {
         self.contract.comment(method.parent_file().name(), method.path())
+    }
+
+    /// Required paths of a message: those that a readable address takes from its URL, and the others. That address shares the message's
+    /// schema, so the schema can require only the others.
+    fn required(&self, message: &MessageDescriptor) -> (Vec<&'static str>, Vec<&'static str>) {
+        let is_body = |address: &&Address| {
+            let is_request = self.contract.method(address.method).is_some_and(|method| method.input() == *message);
+            is_request && address.has_body() && address.body.is_empty()
+        };
+        let in_url: Vec<&str> = ADDRESSES.iter().filter(is_body).flat_map(Address::path_names).collect();
+        self.contract.required(message).into_iter().partition(|path| in_url.contains(path))
     }
 
     fn operation(
@@ -134,7 +159,11 @@ impl Writing<'_> {
 
     /// `POST /v1/Service/Method`.
     fn plain(&mut self, name: &str, method: &MethodDescriptor) -> Value {
-        let (request, answer) = (self.message(&method.input()), self.message(&method.output()));
+        let (mut request, answer) = (self.message(&method.input()), self.message(&method.output()));
+        let (in_url, _) = self.required(&method.input());
+        for path in in_url {
+            require(&mut request, &method.input(), path);
+        }
         let tag = name.split('/').next().unwrap_or_default();
         let mut operation = self.operation(tag, &name.replace('/', "_"), method, headers(&PLAIN, method), &answer);
         operation["requestBody"] = json!({ "required": true, "content": content(&request) });
@@ -166,7 +195,9 @@ impl Writing<'_> {
                 Some(field) => self.one(&field),
                 None => self.message(&request),
             };
-            operation["requestBody"] = json!({ "content": content(&body) });
+            let (_, paths) = self.required(&request);
+            let is_required = paths.iter().any(|path| !path.contains('.'));
+            operation["requestBody"] = json!({ "required": is_required, "content": content(&body) });
         }
         operation
     }
@@ -178,19 +209,18 @@ impl Writing<'_> {
             let is_named = aliases.iter().any(|(_, of)| *of == field.name()) || in_path.contains(&field.name());
             !is_named && !matches!(field.kind(), Kind::Message(_))
         });
-        let mut found: Vec<(String, FieldDescriptor, bool)> =
-            own.map(|field| (field.name().to_owned(), field.clone(), field.is_list())).collect();
-        for (name, path) in aliases {
-            let outer = path.split('.').next().and_then(|first| request.get_field_by_name(first));
-            let is_list = outer.is_some_and(|outer| outer.is_list());
-            found.extend(self.field_at(request, path).map(|field| (name.to_owned(), field, is_list)));
-        }
-        let parameter = |(name, field, is_list): (String, FieldDescriptor, bool)| {
+        let own: Vec<FieldDescriptor> = own.collect();
+        let parameter = |name: &str, path: &str| {
+            let (outer, field) = (request.get_field_by_name(path.split('.').next()?)?, self.field_at(request, path)?);
             let one = self.scalar(&field);
-            let schema = if is_list { json!({ "type": "array", "items": one }) } else { one };
-            json!({ "name": name, "in": "query", "description": self.comment(&field), "schema": schema })
+            let schema = if outer.is_list() { json!({ "type": "array", "items": one }) } else { one };
+            let (about, is_required) = (self.comment(&field), self.contract.is_required(request, outer.name()));
+            Some(
+                json!({ "name": name, "in": "query", "required": is_required, "description": about, "schema": schema }),
+            )
         };
-        found.into_iter().map(parameter).collect()
+        let own = own.iter().filter_map(|field| parameter(field.name(), field.name()));
+        own.chain(aliases.iter().filter_map(|&(name, path)| parameter(name, path))).collect()
     }
 
     fn field_at(&self, message: &MessageDescriptor, path: &str) -> Option<FieldDescriptor> {
@@ -231,7 +261,11 @@ impl Writing<'_> {
                 properties.insert(field_name(&field), schema);
             }
             let about = self.contract.comment(message.parent_file().name(), message.path());
-            let schema = json!({ "type": "object", "description": about, "properties": properties });
+            let mut schema = json!({ "type": "object", "description": about, "properties": properties });
+            let (_, paths) = self.required(message);
+            for path in paths {
+                require(&mut schema, message, path);
+            }
             self.schemas.insert(name.clone(), schema);
         }
         reference(&name)

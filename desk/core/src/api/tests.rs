@@ -192,9 +192,38 @@ fn the_document_refers_only_to_what_it_has_and_says_what_things_are() {
 }
 
 #[test]
+fn every_required_field_is_marked_in_the_document() {
+    let document = document(&contract(), "1.2.3");
+    let schemas = &document["components"]["schemas"];
+    for &(name, paths) in super::required::REQUIRED {
+        for first in paths.split(' ').filter_map(|path| path.split('.').next()) {
+            assert!(schemas[name]["properties"][first].is_object(), "{name} has no field {first}");
+        }
+    }
+    assert_eq!(schemas["OrderLine"]["required"], json!(["line", "stock_key", "quantity", "price"]));
+    let order_of = |request: &str| &schemas[request]["properties"]["order"]["required"];
+    assert_eq!(order_of("PlaceOrderRequest"), &json!(["order_id", "customer"]));
+    assert_eq!(order_of("QuoteOrderRequest"), &Value::Null, "a quote needs neither");
+    assert_eq!(schemas["UpdateItemsRequest"]["properties"]["items"]["items"]["required"], json!(["item"]));
+
+    let body = |path: &str| &document["paths"][path]["post"]["requestBody"];
+    assert_eq!(schemas["CancelOrderRequest"]["required"], Value::Null, "the URL may name the order");
+    let plain = &body("/v1/OrderService/CancelOrder")["content"]["application/json"]["schema"];
+    assert_eq!(plain["required"], json!(["order_id"]));
+    assert_eq!(body("/v1/orders/{order_id}/cancel")["required"], false);
+    assert_eq!(body("/v1/orders")["required"], true);
+    let query = document["paths"]["/v1/availability"]["get"]["parameters"].as_array().unwrap();
+    let needed: Vec<_> = query.iter().filter(|one| one["required"] == true).map(|one| one["name"].as_str()).collect();
+    assert_eq!(needed, [Some("item")]);
+}
+
+#[test]
 fn a_page_describes_fields_within_fields() {
     let contract = contract();
     let rows = contract.describe(&contract.message(PLACE).unwrap());
+    let is_required = |path: &str| contract.is_required(&contract.message(PLACE).unwrap(), path);
+    assert!(is_required("order.order_id") && is_required("order.lines.stock_key.item"));
+    assert!(!is_required("order.customer") && !is_required("order.lines.ship_group"));
     let terms = rows.iter().find(|row| row.name == "payment_terms").unwrap();
     assert_eq!((terms.depth, terms.kind.as_str()), (1, "one of prepaid, on_shipment, on_account"));
     assert!(rows.iter().any(|row| row.name == "quantity" && row.depth == 2 && row.about.contains("Base units")));
