@@ -1,7 +1,10 @@
-//! Sign-in rules: names, passwords, and the delay after failed attempts.
+//! Rules of accounts: names, passwords, roles, the protection of owners, and the delay after failed attempts.
 //!
 //! Must not know: the storage of passwords.
 
+use std::fmt;
+
+use stockmesh_pricing::price::check_channel;
 use stockmesh_types::{Backoff, Reason, Reject, RoleGrant};
 
 /// Minimum password length, in characters: length makes guessing expensive.
@@ -75,16 +78,134 @@ pub fn check_badge_code(code: &str) -> Result<(), Reject> {
     Err(Reject::new(Reason::InvalidValue, message).field("code"))
 }
 
+/// A role as an account has it. Other services know only [`RoleGrant`], so the desk translates the other two.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AccountRole {
+    /// `owner`: all roles of people.
+    Owner,
+    /// `shop`, or `shop@web` with its one sales channel: a part of `order-router`, see [`crate::api::shop`].
+    Shop(String),
+    /// A role that all services know.
+    Grant(RoleGrant),
+}
+
+impl AccountRole {
+    /// Parses the form that `Display` writes.
+    #[must_use]
+    pub fn parse(word: &str) -> Option<Self> {
+        match (word, word.strip_prefix("shop@")) {
+            ("owner", _) => Some(Self::Owner),
+            ("shop", _) => Some(Self::Shop(String::new())),
+            (_, Some(channel)) if !channel.is_empty() && check_channel(channel).is_ok() => {
+                Some(Self::Shop(channel.to_owned()))
+            }
+            _ => RoleGrant::parse(word).map(Self::Grant),
+        }
+    }
+}
+
+impl fmt::Display for AccountRole {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Owner => f.write_str("owner"),
+            Self::Shop(channel) if channel.is_empty() => f.write_str("shop"),
+            Self::Shop(channel) => write!(f, "shop@{channel}"),
+            Self::Grant(grant) => write!(f, "{grant}"),
+        }
+    }
+}
+
 /// Reads roles as people write them.
 ///
 /// # Errors
 /// [`Reason::InvalidValue`], naming the invalid role.
-pub fn roles(words: &[String]) -> Result<Vec<RoleGrant>, Reject> {
+pub fn roles(words: &[String]) -> Result<Vec<AccountRole>, Reject> {
     let read = |word: &String| {
         let message = format!("{word:?} is no role: write customer-service, or store-manager@store-1");
-        RoleGrant::parse(word).ok_or_else(|| Reject::new(Reason::InvalidValue, message).field("roles"))
+        AccountRole::parse(word).ok_or_else(|| Reject::new(Reason::InvalidValue, message).field("roles"))
     };
     words.iter().map(read).collect()
+}
+
+/// Refuses roles that an account of this kind can't have together.
+///
+/// # Errors
+/// [`Reason::MissingField`], [`Reason::InvalidValue`].
+pub fn check_roles(roles: &[AccountRole], is_system: bool) -> Result<(), Reject> {
+    let is_shop = roles.iter().any(|role| matches!(role, AccountRole::Shop(_)));
+    let (reason, message) = if roles.is_empty() {
+        (Reason::MissingField, "an account without a role may do nothing: name one")
+    } else if is_system && roles.contains(&AccountRole::Owner) {
+        (Reason::InvalidValue, "only a person can be an owner")
+    } else if is_shop && !is_system {
+        (Reason::InvalidValue, "only a system can be a shop")
+    } else if is_shop && roles.len() > 1 {
+        (Reason::InvalidValue, "a shop has no other role, and at most one channel: add a second system for the rest")
+    } else {
+        return Ok(());
+    };
+    Err(Reject::new(reason, message).field("roles"))
+}
+
+/// The parts of an account that decide who may change it.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct AccountState<'a> {
+    /// Its roles; none before it exists.
+    pub roles: &'a [AccountRole],
+    /// Nobody can sign in with it.
+    pub closed: bool,
+    /// Its person has set a password.
+    pub has_password: bool,
+}
+
+impl AccountState<'_> {
+    fn is_owner(&self) -> bool {
+        self.roles.contains(&AccountRole::Owner)
+    }
+
+    /// Whether it is an owner who can sign in. One who is only invited can't take over from the last one.
+    #[must_use]
+    pub fn is_active_owner(&self) -> bool {
+        self.is_owner() && !self.closed && self.has_password
+    }
+}
+
+/// A change of an account by somebody who signed in at the desk.
+#[derive(Clone, Copy, Debug)]
+pub struct AccountChange<'a> {
+    /// The account now.
+    pub before: AccountState<'a>,
+    /// The account after the change.
+    pub after: AccountState<'a>,
+    /// The caller has all roles of an owner.
+    pub by_owner: bool,
+    /// The account is the caller's.
+    pub is_own: bool,
+    /// Another account is an active owner.
+    pub has_other_owner: bool,
+}
+
+impl AccountChange<'_> {
+    /// Refuses a change that would lock the owners out, or raise the caller's own rights. While there is no owner, an operator may appoint one.
+    ///
+    /// # Errors
+    /// [`Reason::NotAllowed`].
+    pub fn check(&self) -> Result<(), Reject> {
+        let Self { before, after, by_owner, is_own, has_other_owner } = *self;
+        let has_owner = has_other_owner || before.is_active_owner();
+        let message = if (before.is_owner() || after.is_owner()) && has_owner && !by_owner {
+            "only an owner may appoint an owner, or change an owner's account"
+        } else if before.is_active_owner() && !has_other_owner && (after.closed || !after.is_owner()) {
+            "this is the last owner: first appoint another one, and let them set their password"
+        } else if is_own && after.closed {
+            "you can't close your own account"
+        } else if is_own && !by_owner && after.roles.iter().any(|role| !before.roles.contains(role)) {
+            "you can't give yourself a role: ask an owner"
+        } else {
+            return Ok(());
+        };
+        Err(Reject::new(Reason::NotAllowed, message))
+    }
 }
 
 /// Wrong passwords for one account, or from one address.
@@ -171,6 +292,70 @@ mod tests {
         let refused = roles(&["buyer".to_owned(), "chief".to_owned()]).unwrap_err();
         assert!(refused.reason == Reason::InvalidValue && refused.message.contains("chief"), "{refused}");
         let read = roles(&["buyer".to_owned(), "store-manager@store-1".to_owned()]).unwrap();
-        assert_eq!(read, ["buyer", "store-manager@store-1"].map(|role| RoleGrant::parse(role).unwrap()));
+        assert_eq!(
+            read,
+            ["buyer", "store-manager@store-1"].map(|role| AccountRole::Grant(RoleGrant::parse(role).unwrap()))
+        );
+    }
+
+    fn parsed(words: &str) -> Vec<AccountRole> {
+        words.split_whitespace().map(|word| AccountRole::parse(word).expect(word)).collect()
+    }
+
+    #[test]
+    fn an_owner_is_a_person_and_a_shop_is_a_system_with_no_other_role() {
+        for word in ["owner", "shop", "shop@web", "associate@store-1"] {
+            assert_eq!(parsed(word)[0].to_string(), word);
+        }
+        for wrong in ["owner@store-1", "shop@", "shop@Web Shop", "Owner"] {
+            assert_eq!(AccountRole::parse(wrong), None, "{wrong}");
+        }
+        for (words, is_system, is_fine) in [
+            ("owner", false, true),
+            ("owner", true, false),
+            ("shop@web", true, true),
+            ("shop", false, false),
+            ("shop buyer", true, false),
+            ("shop@web shop@app", true, false),
+            ("order-router buyer", true, true),
+            ("", false, false),
+        ] {
+            assert_eq!(check_roles(&parsed(words), is_system).is_ok(), is_fine, "{words}");
+        }
+    }
+
+    #[test]
+    fn the_last_owner_stays_and_only_owners_change_owners() {
+        // Roles before and after, circumstances, and a part of the refusal.
+        for (before, after, facts, refusal) in [
+            ("owner", "buyer", "by-owner own", "last owner"),
+            ("owner", "owner", "by-owner closes", "last owner"),
+            ("owner", "buyer", "by-owner own other-owner", ""),
+            ("owner", "owner", "by-owner closes other-owner", ""),
+            ("owner", "owner", "closes invited", ""),
+            ("owner", "owner", "", "only an owner"),
+            ("", "owner", "other-owner", "only an owner"),
+            ("", "owner", "", ""),
+            ("buyer", "controller", "other-owner", ""),
+            ("operator", "operator controller", "own", "yourself"),
+            ("operator", "owner", "own", "yourself"),
+            ("operator buyer", "operator", "own", ""),
+            ("operator", "operator", "own closes", "your own"),
+        ] {
+            let (old, new, has) = (parsed(before), parsed(after), |fact: &str| facts.split(' ').any(|one| one == fact));
+            let state = AccountState { roles: &old, closed: false, has_password: !has("invited") };
+            let change = AccountChange {
+                before: state,
+                after: AccountState { roles: &new, closed: has("closes"), ..state },
+                by_owner: has("by-owner"),
+                is_own: has("own"),
+                has_other_owner: has("other-owner"),
+            };
+            let said = change.check().err().map(|reject| reject.message).unwrap_or_default();
+            assert!(
+                said.contains(refusal) && said.is_empty() == refusal.is_empty(),
+                "{before} to {after}, {facts}: {said}"
+            );
+        }
     }
 }

@@ -20,7 +20,7 @@ pub(super) enum AccountCommand {
     Add {
         /// Name, as records of all services show it
         name: String,
-        /// Role of the account: ROLE, or ROLE@NODE; may be repeated
+        /// Role of the account: ROLE, ROLE@NODE, owner, shop, or shop@CHANNEL; may be repeated
         #[arg(long = "role", required = true, value_name = "ROLE")]
         roles: Vec<String>,
         /// A system: it has a key, and no password

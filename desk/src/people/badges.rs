@@ -3,8 +3,6 @@
 //! A badge carries only site roles, because a PIN is too short to protect access to the books.
 //! Must not know: how nodes store badges.
 
-use std::collections::BTreeSet;
-
 use kit::keys::{KeyError, Keys, hex, random};
 use kit::store::{Connection, Stop, StoreError, columns, damaged, from_row, params};
 use stockmesh_proto::desk::v1::{FetchBadgesResponse, SiteBadge};
@@ -65,11 +63,6 @@ pub fn has(connection: &Connection, name: &str) -> Result<bool, StoreError> {
     connection.exists("SELECT 1 FROM badge WHERE name = ?1", params![name])
 }
 
-/// Names of all people with a badge.
-pub fn holders(connection: &Connection) -> Result<BTreeSet<String>, StoreError> {
-    connection.all("SELECT name FROM badge", params![]).map(BTreeSet::from_iter)
-}
-
 /// Gives a person a badge, replacing any earlier badge. `code`: the keyed hash of its code.
 ///
 /// # Errors
@@ -78,7 +71,7 @@ pub fn give(connection: &Connection, name: &str, code: &[u8], hashed: &HashedPin
     let sql = "SELECT name FROM badge WHERE code = ?1 AND name <> ?2";
     let other: Option<String> = connection.optional(sql, params![code, name])?;
     if let Some(other) = other {
-        let message = format!("{other} has this badge: take it back first (`account badge {other} --take`)");
+        let message = format!("this badge belongs to {other}: revoke it there first");
         return Err(Reject::new(Reason::BadgeTaken, message).field("code").into());
     }
     let HashedPin { pin, salt, costs: Costs { memory_kib, passes } } = hashed;
@@ -135,7 +128,7 @@ pub fn of_node(
         let Some(account) = tables::account(connection, &badge.name)?.filter(|account| !account.closed) else {
             continue;
         };
-        let roles = roles_at(node, account.roles);
+        let roles = roles_at(node, account.grants());
         if !roles.is_empty() {
             badges.push(SiteBadge { roles, ..badge });
         }
@@ -146,6 +139,7 @@ pub fn of_node(
 #[cfg(test)]
 mod tests {
     use kit::store::Store;
+    use stockmesh_desk_core::accounts::AccountRole;
 
     use super::*;
     use crate::CAPABILITIES;
@@ -155,7 +149,7 @@ mod tests {
         AccountRow {
             name: name.to_owned(),
             system: false,
-            roles: roles.iter().map(|role| RoleGrant::parse(role).unwrap()).collect(),
+            roles: roles.iter().map(|role| AccountRole::parse(role).unwrap()).collect(),
             salt: Vec::new(),
             secret: Vec::new(),
             closed,
@@ -197,7 +191,11 @@ mod tests {
         assert!(matches!(taken, Err(Stop::Reject(reject)) if reject.reason == Reason::BadgeTaken));
         assert!(take_back(connection, "ann").unwrap() && !take_back(connection, "ann").unwrap());
         assert_eq!(fetched("store-1", &version).0, ["ben loss-prevention@store-1"]);
-        assert_eq!(holders(connection).unwrap().into_iter().collect::<Vec<_>>(), ["ben", "cy", "dan"]);
+        assert_eq!(["ann", "ben", "cy", "dan"].map(|name| has(connection, name).unwrap()), [false, true, true, true]);
+
+        put(connection, &account("dan", &["owner"], false)).unwrap();
+        let of_owner = "dan associate@store-2 loss-prevention@store-2 store-manager@store-2";
+        assert_eq!(fetched("store-2", "").0[1], of_owner, "an owner's badge has the roles of a site, and no others");
     }
 
     #[test]

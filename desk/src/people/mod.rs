@@ -1,10 +1,11 @@
 //! People and systems that sign in at the desk: accounts with roles, sessions, and the log of actions.
 //!
 //! A session stands for a principal with roles, as a certificate does elsewhere. The access table applies to both. An operator with a
-//! certificate makes the first accounts. People whom the company's identity provider vouches for need no account ([`provider`]). People who
-//! work at a site have a badge ([`badges`]).
+//! certificate makes the first account; further ones come from the pages. People whom the company's identity provider vouches for need no account
+//! ([`provider`]). People who work at a site have a badge ([`badges`]).
 //! Must not know: the work of people at the desk.
 
+mod accounts;
 pub(crate) mod badges;
 mod grpc;
 mod pages;
@@ -13,6 +14,7 @@ pub mod provider;
 pub mod revoked;
 pub mod sessions;
 mod tables;
+mod texts;
 
 use std::sync::Arc;
 
@@ -20,11 +22,15 @@ use axum::Router;
 use kit::config::{Config, Section};
 use kit::keys::Keys;
 use kit::store::Connection;
+use kit::web::page::Destination;
 use kit::{Authenticator, Capability, Desk, StartError, TypeMap};
+use stockmesh_office_proto::v1::audit_service_server::AuditServiceServer;
+use stockmesh_office_proto::v1::people_service_server::PeopleServiceServer;
 use stockmesh_proto::desk::v1::account_service_server::AccountServiceServer;
 use tonic::service::RoutesBuilder;
 
 pub use present::{present, words};
+pub use tables::Shop;
 
 pub struct People;
 
@@ -59,6 +65,15 @@ ALTER TABLE session ADD COLUMN roles TEXT;
 -- Signed token of the identity provider, encrypted with the token that the browser has; null: none goes along with calls.
 ALTER TABLE session ADD COLUMN vouched BLOB;
 ",
+    "
+-- Secrets that expire: a person's password link, and a system's keys from before a rotation.
+CREATE TABLE temporary_secret (
+    secret BLOB PRIMARY KEY,           -- SHA-256
+    name TEXT NOT NULL,                -- of the account
+    until_ms INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+CREATE INDEX temporary_secret_of ON temporary_secret (name, until_ms);
+",
 ];
 
 impl Capability for People {
@@ -78,6 +93,7 @@ impl Capability for People {
         let provider = config.get::<Option<provider::Settings>>().as_ref();
         resources.insert(provider.map(provider::Provider::open).transpose()?);
         resources.insert(sessions::SignInState::default());
+        resources.insert(pages::Reveals::default());
         resources.insert::<Box<dyn Authenticator>>(Box::new(sessions::Sessions));
         Ok(())
     }
@@ -90,10 +106,16 @@ impl Capability for People {
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        routes.add_service(AccountServiceServer::new(grpc::Accounts(desk.into())));
+        routes.add_service(AccountServiceServer::new(grpc::Handlers(desk.into())));
+        routes.add_service(PeopleServiceServer::new(grpc::Handlers(desk.into())));
+        routes.add_service(AuditServiceServer::new(grpc::Handlers(desk.into())));
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         pages::routes(desk)
+    }
+
+    fn destinations(&self) -> &'static [Destination] {
+        pages::DESTINATIONS
     }
 }

@@ -41,7 +41,7 @@ fn present_roles(
 ) -> Result<Vec<RoleGrant>, StoreError> {
     let is_system = principal.kind == PrincipalKind::System;
     if let Some(account) = tables::account(connection, &principal.id)?.filter(|account| account.system == is_system) {
-        return Ok(if account.closed { Vec::new() } else { account.roles });
+        return Ok(if account.closed { Vec::new() } else { account.grants() });
     }
     let signed_in = if is_system { None } else { tables::vouched_roles(connection, &principal.id, now_ms)? };
     Ok(signed_in.unwrap_or_else(|| then.split(',').filter_map(RoleGrant::parse).collect()))
@@ -50,6 +50,7 @@ fn present_roles(
 #[cfg(test)]
 mod tests {
     use kit::store::Store;
+    use stockmesh_desk_core::accounts::AccountRole;
 
     use super::*;
     use crate::CAPABILITIES;
@@ -80,7 +81,7 @@ mod tests {
         let account = AccountRow {
             name: "dana".to_owned(),
             system: false,
-            roles: grants("planner"),
+            roles: vec![AccountRole::parse("planner").unwrap()],
             salt: Vec::new(),
             secret: Vec::new(),
             closed: false,

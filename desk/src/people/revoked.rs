@@ -1,7 +1,7 @@
 //! The list of revoked access, kept beside the desk's file so that a restored backup reopens nothing.
 //!
 //! Each revocation stands in the list and in the action log, under the same time. A file whose log lacks one is older than it, and the desk applies
-//! it again. The list holds no secrets and grants nothing: a password or badge that was replaced since the backup has to be given anew.
+//! it again. The list holds no secrets and grants nothing: a password, key or badge that was replaced since the backup has to be given anew.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -9,8 +9,9 @@ use std::path::{Path, PathBuf};
 use kit::config::Config;
 use kit::store::lists::{ListError, append, read};
 use kit::store::{Connection, StoreError, audit};
+use stockmesh_desk_core::accounts::AccountRole;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Principal, RoleGrant};
+use stockmesh_types::Principal;
 
 use super::badges;
 use super::tables::{self, AccountRow};
@@ -23,10 +24,13 @@ const ACTION: &str = "access.revoked";
 pub(super) enum Revocation {
     /// Everything: the account was closed.
     Account,
+    /// A person's password, or a system's key.
     Password,
+    /// The password link, or the keys from before a rotation.
+    Temporary,
     /// The badge, or its PIN.
     Badge,
-    Role(RoleGrant),
+    Role(AccountRole),
 }
 
 impl Revocation {
@@ -44,6 +48,7 @@ impl Revocation {
         match self {
             Self::Account => format!("{name} account"),
             Self::Password => format!("{name} password"),
+            Self::Temporary => format!("{name} link or old key"),
             Self::Badge => format!("{name} badge"),
             Self::Role(role) => format!("{name} role {role}"),
         }
@@ -54,8 +59,9 @@ impl Revocation {
         let revocation = match what {
             "account" => Self::Account,
             "password" => Self::Password,
+            "link or old key" => Self::Temporary,
             "badge" => Self::Badge,
-            role => Self::Role(RoleGrant::parse(role.strip_prefix("role ")?)?),
+            role => Self::Role(AccountRole::parse(role.strip_prefix("role ")?)?),
         };
         Some((name, revocation))
     }
@@ -76,6 +82,7 @@ impl Revocation {
         match self {
             Self::Account => account.closed = true,
             Self::Password => (account.salt, account.secret) = (Vec::new(), Vec::new()),
+            Self::Temporary => _ = tables::end_temporary(connection, name)?,
             Self::Badge => _ = badges::take_back(connection, name)?,
             Self::Role(role) => account.roles.retain(|held| held != role),
         }
@@ -141,7 +148,7 @@ mod tests {
         AccountRow {
             name: "ann".to_owned(),
             system: false,
-            roles: vec![RoleGrant::parse("buyer").unwrap()],
+            roles: vec![AccountRole::parse("buyer").unwrap()],
             salt: b"salt".to_vec(),
             secret: secret.to_vec(),
             closed: false,
@@ -172,5 +179,20 @@ mod tests {
         tables::put(backup.connection(), &person(b"third")).unwrap();
         assert!(apply_revoked(backup.connection(), &second_list).unwrap().is_empty(), "it is applied once");
         assert_eq!(secret(&backup), b"third");
+    }
+
+    #[test]
+    fn a_restore_brings_back_neither_a_used_link_nor_a_former_owner() {
+        let dir = tempfile::tempdir().unwrap();
+        let open = |file: &str| Store::open(&dir.path().join(file), "main", CAPABILITIES).unwrap();
+        let (desk, backup, list) = (open("desk"), open("backup"), dir.path().join("list.txt"));
+        tables::put(backup.connection(), &AccountRow { roles: vec![AccountRole::Owner], ..person(b"") }).unwrap();
+        tables::add_temporary(backup.connection(), "ann", b"link", 100, 0).unwrap();
+        let revoked = [Revocation::Temporary, Revocation::Role(AccountRole::Owner)];
+        record(desk.connection(), &list, &Principal::insecure(), "ann", &revoked).unwrap();
+
+        assert_eq!(apply_revoked(backup.connection(), &list).unwrap(), ["ann link or old key", "ann role owner"]);
+        assert_eq!(tables::by_temporary(backup.connection(), b"link", false, 1).unwrap(), None);
+        assert!(tables::account(backup.connection(), "ann").unwrap().unwrap().roles.is_empty());
     }
 }

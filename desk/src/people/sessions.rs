@@ -19,7 +19,7 @@ use stockmesh_types::{Principal, PrincipalKind, Reason, Reject, RoleGrant};
 use tokio::sync::Semaphore;
 
 use super::provider::{Provider, Vouched};
-use super::tables::{self, Proven, Session};
+use super::tables::{self, AccountRow, Proven, Session};
 
 /// How long a session lasts: a working day.
 pub const SESSION_MS: i64 = 12 * 3_600_000;
@@ -27,6 +27,10 @@ pub const SESSION_MS: i64 = 12 * 3_600_000;
 const AT_ONCE: usize = 4;
 /// Maximum names and addresses whose attempts are remembered. Beyond that, entries older than an hour are dropped.
 const MOST: usize = 100_000;
+
+/// Actions of the audit log.
+pub(super) const SIGNED_IN: &str = "signed_in";
+pub(super) const FAILED: &str = "sign_in.failed";
 
 /// Subject of a sealed token.
 const VOUCHED: &str = "vouched";
@@ -124,7 +128,7 @@ async fn begin(
     let session = Session { token: hash_random(&token), name, roles, vouched: sealed, until_ms };
     let begin = move |connection: &Connection| {
         tables::begin_session(connection, &session, now_ms())?;
-        Ok(audit::record(connection, &Principal { kind: PrincipalKind::User, id: session.name }, "signed_in", how)?)
+        Ok(audit::record(connection, &Principal { kind: PrincipalKind::User, id: session.name }, SIGNED_IN, how)?)
     };
     desk.writer.run(begin).await?;
     Ok(token)
@@ -146,27 +150,43 @@ pub async fn sign_in_vouched(
     desk.get::<SignInState>().check(&who, now_ms())?;
     let vouched = provider.finish(&desk.keys, cookie, uri).await;
     desk.get::<SignInState>().note(&who, vouched.is_ok(), now_ms());
+    if vouched.is_err() {
+        log_failure(desk, "by the identity provider".to_owned()).await;
+    }
     let Vouched { name, roles, then, token } = vouched?;
     let wanted = name.clone();
     let account = desk.readers.read(move |connection| Ok(tables::account(connection, &wanted)?)).await?;
     if account.is_some_and(|account| account.closed || account.system) {
+        log_failure(desk, name.clone()).await;
         return Err(Reject::new(Reason::SignInRefused, format!("the account {name} is closed at this desk")));
     }
     Ok((begin(desk, name, Some(roles), token).await?, then))
 }
 
-/// Signs a person in; gives the token that their browser keeps.
+/// Logs a failed sign-in. `subject` is an account's name or a fixed text, never what a stranger typed: that may be a password, and has no bound.
+async fn log_failure(desk: &Desk, subject: String) {
+    // The refusal stands even when the desk is going down.
+    let _ = desk.writer.run(move |connection| Ok(audit::tally(connection, now_ms(), FAILED, &subject)?)).await;
+}
+
+/// The open account of a person with this name and password; `None`: there is none, which is counted and logged.
 ///
 /// # Errors
-/// `WRONG_PASSWORD`, `TOO_MANY_ATTEMPTS`.
-pub async fn sign_in(desk: &Arc<Desk>, name: &str, password: &str, from: IpAddr) -> Result<String, Reject> {
+/// `TOO_MANY_ATTEMPTS`.
+pub(super) async fn verify(
+    desk: &Desk,
+    name: &str,
+    password: &str,
+    from: Option<IpAddr>,
+) -> Result<Option<AccountRow>, Reject> {
     // Longer ones are nobody's, and would only be work.
     let name: String = name.trim().chars().take(64).collect();
-    let who = [format!("name {}", name.to_lowercase()), format!("address {from}")];
+    let mut who = vec![format!("name {}", name.to_lowercase())];
+    who.extend(from.map(|from| format!("address {from}")));
     desk.get::<SignInState>().check(&who, now_ms())?;
-    let wanted = name.clone();
-    let account = desk.readers.read(move |connection| Ok(tables::account(connection, &wanted)?)).await?;
-    let account = account.filter(|account| !account.system && !account.closed);
+    let account = desk.readers.read(move |connection| Ok(tables::account(connection, &name)?)).await?;
+    let subject = account.as_ref().map_or_else(|| "unknown name".to_owned(), |account| account.name.clone());
+    let account = account.filter(|account| !account.system && !account.closed && !account.secret.is_empty());
     // A name that is none takes as long as one that is.
     let salt = account.as_ref().map_or_else(|| b"nobody has this salt".to_vec(), |account| account.salt.clone());
     let password = password.to_owned();
@@ -183,11 +203,27 @@ pub async fn sign_in(desk: &Arc<Desk>, name: &str, password: &str, from: IpAddr)
     let hashed = hashed.map_err(failed)?;
     let account = account.filter(|account| same(&account.secret, &hashed));
     desk.get::<SignInState>().note(&who, account.is_some(), now_ms());
-    let Some(account) = account else {
+    if account.is_none() {
+        log_failure(desk, subject).await;
+    }
+    Ok(account)
+}
+
+/// Signs a person in; gives the token that their browser keeps.
+///
+/// # Errors
+/// `WRONG_PASSWORD`, `TOO_MANY_ATTEMPTS`.
+pub async fn sign_in(desk: &Arc<Desk>, name: &str, password: &str, from: IpAddr) -> Result<String, Reject> {
+    let Some(account) = verify(desk, name, password, Some(from)).await? else {
         tracing::warn!(%from, "wrong password");
         return Err(wrong());
     };
-    begin(desk, account.name, None, None).await
+    begin_for(desk, account.name).await
+}
+
+/// Begins a session for a person who has just proved or set their password.
+pub(super) async fn begin_for(desk: &Desk, name: String) -> Result<String, Reject> {
+    begin(desk, name, None, None).await
 }
 
 /// Ends a session.
@@ -206,7 +242,7 @@ pub struct Sessions;
 impl Authenticator for Sessions {
     async fn of_key(&self, desk: &Desk, key: &str, from: IpAddr) -> Result<Credentials, Reject> {
         let hashed = hash_random(key);
-        let found = desk.readers.read(move |connection| Ok(tables::system(connection, &hashed)?)).await?;
+        let found = desk.readers.read(move |connection| Ok(tables::system(connection, &hashed, now_ms())?)).await?;
         if let Some(system) = found {
             // A system with an old key, behind the same address, does not keep others out.
             return Ok(credentials(system.into()));
@@ -214,6 +250,7 @@ impl Authenticator for Sessions {
         let who = [format!("key {from}")];
         desk.get::<SignInState>().check(&who, now_ms())?;
         desk.get::<SignInState>().note(&who, false, now_ms());
+        log_failure(desk, "unknown key".to_owned()).await;
         Err(Reject::new(Reason::WrongPassword, "no system has this key"))
     }
 

@@ -1,14 +1,16 @@
-//! Tables of accounts and sessions.
+//! Tables of accounts, sessions and temporary secrets.
 
 use kit::store::{Connection, StoreError, columns, from_row, params};
-use stockmesh_types::RoleGrant;
+use stockmesh_desk_core::accounts::{AccountRole, AccountState};
+use stockmesh_service::access::owner_grants;
+use stockmesh_types::{Principal, PrincipalKind, Role, RoleGrant};
 
 /// A stored account.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AccountRow {
     pub name: String,
     pub system: bool,
-    pub roles: Vec<RoleGrant>,
+    pub roles: Vec<AccountRole>,
     pub salt: Vec<u8>,
     pub secret: Vec<u8>,
     pub closed: bool,
@@ -16,25 +18,120 @@ pub struct AccountRow {
 }
 
 from_row! { |row| AccountRow {
-    name, system, roles: grants(&row.get::<String>("roles")?), salt, secret, closed, created_ms,
+    name, system, roles: parsed(&row.get::<String>("roles")?, AccountRole::parse), salt, secret, closed, created_ms,
 } }
 
 /// Parses stored roles. A role that this release does not know gives nothing.
-fn grants(words: &str) -> Vec<RoleGrant> {
-    words.split(' ').filter_map(RoleGrant::parse).collect()
+fn parsed<T>(words: &str, parse: fn(&str) -> Option<T>) -> Vec<T> {
+    words.split(' ').filter_map(parse).collect()
+}
+
+/// Roles as they are stored.
+pub fn words(roles: &[impl ToString]) -> String {
+    roles.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")
+}
+
+impl AccountRow {
+    pub fn principal(&self) -> Principal {
+        Principal { kind: if self.system { PrincipalKind::System } else { PrincipalKind::User }, id: self.name.clone() }
+    }
+
+    pub fn state(&self) -> AccountState<'_> {
+        AccountState { roles: &self.roles, closed: self.closed, has_password: !self.system && !self.secret.is_empty() }
+    }
+
+    /// Its roles as other services know them.
+    pub fn grants(&self) -> Vec<RoleGrant> {
+        let expanded = self.roles.iter().flat_map(|role| match role {
+            AccountRole::Owner => owner_grants(),
+            AccountRole::Shop(_) => vec![RoleGrant { role: Role::OrderRouter, node: None }],
+            AccountRole::Grant(grant) => vec![grant.clone()],
+        });
+        expanded.collect()
+    }
+
+    fn shop(&self) -> Option<Shop> {
+        self.roles.iter().find_map(|role| match role {
+            AccountRole::Shop(channel) => Some(Shop { name: self.name.clone(), channel: channel.clone() }),
+            AccountRole::Owner | AccountRole::Grant(_) => None,
+        })
+    }
+}
+
+/// A system with the role `shop`.
+pub struct Shop {
+    /// Name of its account.
+    pub name: String,
+    /// Its sales channel; empty: all.
+    pub channel: String,
+}
+
+impl Shop {
+    /// The shop that a caller is, if any.
+    pub fn of(connection: &Connection, caller: &Principal) -> Result<Option<Self>, StoreError> {
+        if caller.kind == PrincipalKind::System { Self::named(connection, &caller.id) } else { Ok(None) }
+    }
+
+    /// The shop that has this account, open or closed.
+    pub fn named(connection: &Connection, name: &str) -> Result<Option<Self>, StoreError> {
+        Ok(account(connection, name)?.and_then(|account| account.shop()))
+    }
 }
 
 pub fn account(connection: &Connection, name: &str) -> Result<Option<AccountRow>, StoreError> {
     connection.optional("SELECT * FROM account WHERE name = ?1", params![name])
 }
 
-/// The open system account that has this key.
-pub fn system(connection: &Connection, secret: &[u8]) -> Result<Option<AccountRow>, StoreError> {
-    connection.optional("SELECT * FROM account WHERE system = 1 AND secret = ?1 AND closed = 0", params![secret])
+/// The open system account that has this key, or had it before a rotation whose overlap still lasts.
+pub fn system(connection: &Connection, secret: &[u8], now_ms: i64) -> Result<Option<AccountRow>, StoreError> {
+    let sql = "SELECT * FROM account WHERE system = 1 AND secret = ?1 AND closed = 0";
+    let current: Option<AccountRow> = connection.optional(sql, params![secret])?;
+    if current.is_some() { Ok(current) } else { by_temporary(connection, secret, true, now_ms) }
 }
 
-pub fn accounts(connection: &Connection) -> Result<Vec<AccountRow>, StoreError> {
-    connection.all("SELECT * FROM account ORDER BY name", params![])
+/// Accounts after a name.
+pub fn accounts(connection: &Connection, after: &str, size: usize) -> Result<Vec<AccountRow>, StoreError> {
+    connection.all("SELECT * FROM account WHERE name > ?1 ORDER BY name LIMIT ?2", params![after, size])
+}
+
+/// Accounts that may be owners; their roles decide.
+pub fn owners(connection: &Connection) -> Result<Vec<AccountRow>, StoreError> {
+    connection.all("SELECT * FROM account WHERE roles LIKE '%owner%'", params![])
+}
+
+/// The open account of this kind that has a valid temporary secret. The kind keeps a password link from serving as a key, and the reverse.
+pub fn by_temporary(
+    connection: &Connection,
+    secret: &[u8],
+    is_system: bool,
+    now_ms: i64,
+) -> Result<Option<AccountRow>, StoreError> {
+    let sql = "SELECT * FROM account WHERE system = ?2 AND closed = 0 \
+               AND name = (SELECT name FROM temporary_secret WHERE secret = ?1 AND until_ms > ?3)";
+    connection.optional(sql, params![secret, is_system, now_ms])
+}
+
+/// The end of an account's last valid temporary secret; 0: it has none.
+pub fn temporary_until(connection: &Connection, name: &str, now_ms: i64) -> Result<i64, StoreError> {
+    let sql = "SELECT coalesce(max(until_ms), 0) FROM temporary_secret WHERE name = ?1 AND until_ms > ?2";
+    connection.one(sql, params![name, now_ms])
+}
+
+/// Adds a temporary secret, and deletes expired ones.
+pub fn add_temporary(
+    connection: &Connection,
+    name: &str,
+    secret: &[u8],
+    until_ms: i64,
+    now_ms: i64,
+) -> Result<(), StoreError> {
+    connection.execute("DELETE FROM temporary_secret WHERE until_ms <= ?1", params![now_ms])?;
+    connection.insert("temporary_secret", columns! { secret, name, until_ms })
+}
+
+/// Deletes an account's temporary secrets; `false`: it had none.
+pub fn end_temporary(connection: &Connection, name: &str) -> Result<bool, StoreError> {
+    Ok(connection.execute_count("DELETE FROM temporary_secret WHERE name = ?1", params![name])? > 0)
 }
 
 /// Writes an account; all its sessions end.
@@ -54,13 +151,11 @@ pub struct Proven {
 }
 
 impl From<AccountRow> for Proven {
-    fn from(AccountRow { name, system, roles, .. }: AccountRow) -> Self {
-        Self { name, system, roles }
+    fn from(account: AccountRow) -> Self {
+        // A shop signs in without a role, so that everything refuses it. The JSON API gives it one for each call that it may make.
+        let roles = if account.shop().is_some() { Vec::new() } else { account.grants() };
+        Self { name: account.name, system: account.system, roles }
     }
-}
-
-fn words(roles: &[RoleGrant]) -> String {
-    roles.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")
 }
 
 /// A session that begins.
@@ -78,8 +173,9 @@ pub struct Session {
 /// Begins a session, and deletes expired sessions.
 pub fn begin_session(connection: &Connection, session: &Session, now_ms: i64) -> Result<(), StoreError> {
     let Session { token, name, roles, vouched, until_ms } = session;
+    let roles = roles.as_ref().map(|roles| words(roles.as_slice()));
     connection.execute("DELETE FROM session WHERE until_ms < ?1", params![now_ms])?;
-    connection.insert("session", columns! { token, name, until_ms, roles: roles.as_deref().map(words), vouched })
+    connection.insert("session", columns! { token, name, until_ms, roles, vouched })
 }
 
 /// The encrypted token of the identity provider in a session, and the end of the session.
@@ -97,7 +193,7 @@ pub fn signed_in(connection: &Connection, token: &[u8], now_ms: i64) -> Result<O
     let account = account(connection, &name)?;
     Ok(match (account, roles) {
         (Some(account), _) if account.closed => None,
-        (_, Some(roles)) => Some(Proven { name, system: false, roles: grants(&roles) }),
+        (_, Some(roles)) => Some(Proven { name, system: false, roles: parsed(&roles, RoleGrant::parse) }),
         (account, None) => account.map(Proven::from),
     })
 }
@@ -107,9 +203,50 @@ pub fn vouched_roles(connection: &Connection, name: &str, now_ms: i64) -> Result
     let sql = "SELECT roles FROM session WHERE name = ?1 AND until_ms >= ?2 AND roles IS NOT NULL \
                ORDER BY until_ms DESC LIMIT 1";
     let found: Option<String> = connection.optional(sql, params![name, now_ms])?;
-    Ok(found.map(|roles| grants(&roles)))
+    Ok(found.map(|roles| parsed(&roles, RoleGrant::parse)))
 }
 
 pub fn end_session(connection: &Connection, token: &[u8]) -> Result<(), StoreError> {
     connection.execute("DELETE FROM session WHERE token = ?1", params![token])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::people::MIGRATIONS;
+
+    fn stored(name: &str, role: &str, system: bool) -> AccountRow {
+        let (name, roles) = (name.to_owned(), vec![AccountRole::parse(role).unwrap()]);
+        AccountRow { name, system, roles, salt: Vec::new(), secret: b"new".to_vec(), closed: false, created_ms: 0 }
+    }
+
+    #[test]
+    fn an_owner_signs_in_with_all_roles_of_people_and_a_shop_with_none() {
+        let connection = Connection::in_memory(MIGRATIONS);
+        let read = |account: AccountRow| {
+            put(&connection, &account).unwrap();
+            super::account(&connection, &account.name).unwrap().unwrap()
+        };
+        let (owner, shop) = (read(stored("olga", "owner", false)), read(stored("web", "shop@web", true)));
+        assert_eq!((words(&owner.roles), words(&shop.grants())), ("owner".to_owned(), "order-router".to_owned()));
+        assert_eq!(Shop::of(&connection, &shop.principal()).unwrap().unwrap().channel, "web");
+        assert_eq!((Proven::from(owner).roles, Proven::from(shop).roles), (owner_grants(), Vec::new()));
+    }
+
+    #[test]
+    fn an_old_key_lasts_for_its_overlap_and_a_link_is_no_key() {
+        let connection = Connection::in_memory(MIGRATIONS);
+        put(&connection, &stored("erp", "buyer", true)).unwrap();
+        put(&connection, &stored("ann", "buyer", false)).unwrap();
+        add_temporary(&connection, "erp", b"old", 100, 0).unwrap();
+        add_temporary(&connection, "ann", b"link", 100, 0).unwrap();
+        let is_key = |secret: &str, now_ms| system(&connection, secret.as_bytes(), now_ms).unwrap().is_some();
+        assert_eq!(
+            [is_key("old", 99), is_key("old", 100), is_key("new", 100), is_key("link", 99)],
+            [true, false, true, false]
+        );
+        let is_link =
+            |secret: &str, now_ms| by_temporary(&connection, secret.as_bytes(), false, now_ms).unwrap().is_some();
+        assert_eq!([is_link("link", 99), is_link("link", 100), is_link("old", 99)], [true, false, false]);
+    }
 }

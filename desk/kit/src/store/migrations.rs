@@ -60,6 +60,7 @@ CREATE INDEX job_due ON job (name, due_ms, id);
 CREATE INDEX job_failing ON job (failed_ms, id) WHERE failed_ms IS NOT NULL;
 ",
     super::search::MIGRATION,
+    super::audit::MIGRATION,
 ];
 
 /// Applies the frame's new migrations. The first one comes with the file, because it creates `step`.
@@ -173,6 +174,9 @@ mod tests {
         store.connection().execute_batch(backfill).unwrap();
         let search = "DROP TABLE search_record; DROP TABLE search_word; DROP TABLE search_backfill";
         store.connection().execute_batch(search).unwrap();
+        let audit = "DROP INDEX action_by_time; DROP INDEX action_by_actor; DROP INDEX action_by_kind; \
+                     DROP INDEX action_by_subject; ALTER TABLE action DROP COLUMN changes; ALTER TABLE action DROP COLUMN times";
+        store.connection().execute_batch(audit).unwrap();
         backup(&old, &file).unwrap();
         restore(&file, &new).unwrap();
 

@@ -86,6 +86,13 @@ impl Site {
     }
 }
 
+/// The roles that `owner` stands for: every role of people, at every site. It is no [`Role`], because released nodes would not know it.
+#[must_use]
+pub fn owner_grants() -> Vec<RoleGrant> {
+    let of_people = Role::ALL.into_iter().filter(|role| !matches!(role, Role::OrderRouter | Role::PointOfSale));
+    of_people.map(|role| RoleGrant { role, node: None }).collect()
+}
+
 /// Roles that may close any exception of the coordinator, whichever role owns it.
 pub const CLOSE_ANY: &[Role] = &[Role::Planner, Role::CustomerService, Role::LossPrevention, Role::Operator];
 

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use stockmesh_types::{Principal, PrincipalKind, Reason, Reject, RoleGrant};
 
+use crate::access::owner_grants;
 use crate::principal::{from_uri, uri_of};
 
 /// Tolerated clock skew of the provider, in seconds.
@@ -147,7 +148,7 @@ fn why_no_role(claims: &Value, role_claim: &str) -> String {
     )
 }
 
-/// Reads the table of roles in the settings.
+/// Reads the table of roles in the settings. `owner` gives all roles of people.
 ///
 /// # Errors
 /// [`Reason::InvalidValue`], naming the value that maps to an invalid role.
@@ -158,7 +159,12 @@ pub fn roles_by_value(table: &BTreeMap<String, Vec<String>>) -> Result<BTreeMap<
             let wrong = || Reject::new(Reason::InvalidValue, message).field(format!("roles.{value}"));
             RoleGrant::parse(word).ok_or_else(wrong)
         };
-        Ok((value.clone(), words.iter().map(grant).collect::<Result<_, _>>()?))
+        let named = words.iter().filter(|word| *word != "owner");
+        let mut grants: Vec<RoleGrant> = named.map(grant).collect::<Result<_, _>>()?;
+        if grants.len() < words.len() {
+            grants.extend(owner_grants());
+        }
+        Ok((value.clone(), grants))
     };
     table.iter().map(read).collect()
 }
@@ -277,5 +283,14 @@ mod tests {
         }
         let wrong = BTreeMap::from([("staff".to_owned(), vec!["chief".to_owned()])]);
         assert_eq!(roles_by_value(&wrong).unwrap_err().field, "roles.staff");
+    }
+
+    #[test]
+    fn a_group_of_owners_gets_every_role_of_people_once() {
+        let owners = mapping("preferred_username", "groups", &[("service", &["owner", "buyer"])]);
+        let (_, roles) = person(&token(&json!({})), &owners).unwrap();
+        let has = |word: &str| roles.contains(&RoleGrant::parse(word).unwrap());
+        assert_eq!(roles.len(), 13);
+        assert!(has("controller") && has("operator") && !has("order-router") && !has("point-of-sale"));
     }
 }

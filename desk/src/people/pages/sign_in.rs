@@ -15,8 +15,8 @@ use kit::web::{Tone, hidden, notice};
 use maud::{Markup, html};
 use stockmesh_types::Reject;
 
-use super::provider::{Begun, DONE, FLOW_S, Provider};
-use super::sessions::{SESSION_MS, sign_in, sign_in_vouched, sign_out};
+use crate::people::provider::{Begun, DONE, FLOW_S, Provider};
+use crate::people::sessions::{SESSION_MS, sign_in, sign_in_vouched, sign_out};
 
 /// Cookie of a sign-in that is under way at the provider.
 const FLOW: &str = "desk_sign_in";
@@ -82,6 +82,11 @@ fn kept(desk: &Desk, name: &str, value: &str, path: &str, seconds: i64) -> (&'st
     ("set-cookie", format!("{name}={value}; Path={path}; HttpOnly; SameSite=Lax; Max-Age={seconds}{secure}"))
 }
 
+/// The header that gives a browser its session.
+pub fn session_cookie(desk: &Desk, token: &str) -> (&'static str, String) {
+    kept(desk, SESSION, token, "/", SESSION_MS / 1_000)
+}
+
 async fn ask(State(desk): State<Arc<Desk>>, request: Request) -> Response {
     let then = query(request.uri(), "then").unwrap_or_default();
     bare("Sign in", form(Provider::of(&desk), &Shown { then: path(&then), ..Shown::default() }))
@@ -91,10 +96,7 @@ async fn enter(State(desk): State<Arc<Desk>>, From(from): From, form_of: Form) -
     let (name, password) = (form_of.get("name"), form_of.get("password"));
     let then = path(form_of.get("then"));
     match sign_in(&desk, name, password, from).await {
-        Ok(token) => {
-            let session = kept(&desk, SESSION, &token, "/", SESSION_MS / 1_000);
-            (AppendHeaders([session]), redirect(then)).into_response()
-        }
+        Ok(token) => (AppendHeaders([session_cookie(&desk, &token)]), redirect(then)).into_response(),
         Err(wrong) => refused(&desk, &Shown { wrong: Some(&wrong), name, then }),
     }
 }
@@ -116,7 +118,7 @@ async fn come_back(State(desk): State<Arc<Desk>>, From(from): From, request: Req
     let flow = cookie(request.headers(), FLOW).unwrap_or_default();
     match sign_in_vouched(&desk, provider, &flow, request.uri(), from).await {
         Ok((token, then)) => {
-            let cookies = [kept(&desk, SESSION, &token, "/", SESSION_MS / 1_000), kept(&desk, FLOW, "", "/sign-in", 0)];
+            let cookies = [session_cookie(&desk, &token), kept(&desk, FLOW, "", "/sign-in", 0)];
             (AppendHeaders(cookies), redirect(path(&then))).into_response()
         }
         Err(wrong) => refused(&desk, &Shown { wrong: Some(&wrong), ..Shown::default() }),

@@ -1,0 +1,77 @@
+//! Pages: signing in, Settings → People, one's own account, and the audit log.
+
+mod account;
+mod audit;
+mod list;
+mod new;
+mod password;
+mod reveal;
+mod roles;
+mod sign_in;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::routing::get;
+use kit::Desk;
+use kit::web::Icon;
+use kit::web::page::Destination;
+use kit::web::request::address;
+use maud::{Markup, html};
+
+pub use reveal::Reveals;
+
+use super::accounts::SET_PASSWORD;
+use super::texts as say;
+
+const PEOPLE: &str = "/settings/people";
+const NEW: &str = "/settings/people/new";
+const ACCOUNT: &str = "/settings/people/account";
+const OWN_ACCOUNT: &str = "/account";
+const AUDIT: &str = "/settings/audit";
+
+/// Methods behind the pages. All that change an account have the callers of `UpdateAccount`.
+const SHOW: &str = "stockmesh.office.v1.PeopleService/ListPeople";
+const CHANGE: &str = "stockmesh.office.v1.PeopleService/UpdateAccount";
+const CHANGE_OWN: &str = "stockmesh.office.v1.PeopleService/ChangeOwnPassword";
+const SHOW_AUDIT: &str = "stockmesh.office.v1.AuditService/ListAuditEntries";
+
+pub const DESTINATIONS: &[Destination] = &[
+    Destination { path: PEOPLE, title: say::PEOPLE, icon: Icon::SITES, group: say::SETTINGS, method: SHOW, rank: 81 },
+    Destination {
+        path: AUDIT,
+        title: say::AUDIT,
+        icon: Icon::SITES,
+        group: say::SETTINGS,
+        method: SHOW_AUDIT,
+        rank: 86,
+    },
+];
+
+pub fn routes(desk: &Arc<Desk>) -> Router {
+    Router::new()
+        .route(PEOPLE, get(list::show))
+        .route(NEW, get(new::show).post(new::submit))
+        .route(ACCOUNT, get(account::show).post(account::act))
+        .route(OWN_ACCOUNT, get(password::show_own).post(password::change_own))
+        .route(SET_PASSWORD, get(password::open_link).post(password::use_link))
+        .route(AUDIT, get(audit::show))
+        .with_state(Arc::clone(desk))
+        .merge(sign_in::routes(desk))
+}
+
+fn account_address(name: &str) -> String {
+    address(ACCOUNT, &[("name", name)])
+}
+
+/// A field for a password or PIN. Unlike the kit's fields, it is never filled in again after a refusal.
+fn secret_field(name: &str, label: &str, autocomplete: &str, hint: &str) -> Markup {
+    let note = (!hint.is_empty()).then(|| format!("{name}-note"));
+    html! {
+        div.field {
+            label for=(name) { (label) }
+            input id=(name) name=(name) type="password" autocomplete=(autocomplete) maxlength="200" required aria-describedby=[note.as_deref()];
+            @if let Some(note) = &note { small id=(note) { (hint) } }
+        }
+    }
+}
