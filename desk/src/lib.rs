@@ -56,6 +56,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &api::Api,
     &approvals::Approvals,
     &orders::Orders,
+    &api::Api,
     &webhooks::Webhooks,
     &shipping::Shipping,
     &customers::Customers,

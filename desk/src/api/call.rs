@@ -11,6 +11,7 @@ use kit::web::problem::{Wants, problem, refuse};
 use kit::web::request::{Visitor, decoded, is_ours, pairs};
 use prost::Message;
 use serde_json::Value;
+use stockmesh_desk_core::api::shop::hide_costs;
 use stockmesh_desk_core::api::{
     Address, Contract, Found, MessageType, Method, PLAIN, decode, edited, find, has, read, request_of, set_text, tag,
     text_of, write_part,
@@ -22,7 +23,7 @@ use stockmesh_types::{Reason, Reject};
 use tonic::{Code, Status};
 
 use super::keys::{self, HEADER, hash};
-use super::{ApiState, CONTRACT};
+use super::{ApiState, CONTRACT, shop};
 
 /// Field by which services recognise a repeated request.
 const REQUEST_ID: &str = "request_id";
@@ -38,20 +39,28 @@ struct Ready {
 }
 
 /// Answers a request for any address below `/v1/`.
-pub async fn call(State(state): State<ApiState>, visitor: Visitor, request: Request) -> Response {
+pub async fn call(State(state): State<ApiState>, mut visitor: Visitor, request: Request) -> Response {
     let (parts, body) = request.into_parts();
-    let answered = async {
+    let handled = async {
         let ready = ready(&parts)?;
         let (path, package) = Contract::path(ready.method);
+        let admitted = shop::admit(&mut visitor, ready.method).await.map_err(|reject| refused(&reject))?;
         visitor.may(&path)?;
         if !parts.headers.contains_key(header::AUTHORIZATION) && !is_ours(&parts.headers) {
             return Err(refused(&Reject::new(Reason::NotAllowed, "this request comes from a page of another site")));
         }
         let body = bytes_of(body).await.map_err(|reject| refused(&reject))?;
-        let message = message(&ready, &parts, &body).map_err(|reject| refused(&reject))?;
-        state.forward(&visitor, &parts, &ready, (path, package), message).await
+        let mut message = message(&ready, &parts, &body).map_err(|reject| refused(&reject))?;
+        if let Some(admitted) = &admitted {
+            shop::check(&visitor, admitted, ready.method, &mut message).await.map_err(|reject| refused(&reject))?;
+        }
+        let mut answer = state.forward(&visitor, &parts, &ready, (path, package), message).await?;
+        if admitted.is_some() {
+            hide_costs(&mut answer);
+        }
+        Ok(answered(&ready, &parts.headers, &answer))
     };
-    answered.await.unwrap_or_else(|refusal| refusal)
+    handled.await.unwrap_or_else(|refusal| refusal)
 }
 
 /// Reads a body. An oversized body is drained, because a client that is still sending would miss the response.
@@ -179,7 +188,7 @@ fn message(ready: &Ready, parts: &Parts, body: &[u8]) -> Result<MessageType, Rej
 }
 
 impl ApiState {
-    /// Makes a call, at most once per idempotency key, and writes the response.
+    /// Makes a call, at most once per idempotency key.
     async fn forward(
         &self,
         visitor: &Visitor,
@@ -187,7 +196,7 @@ impl ApiState {
         ready: &Ready,
         path: (String, String),
         mut message: MessageType,
-    ) -> Result<Response, Response> {
+    ) -> Result<MessageType, Response> {
         let desk = &self.0.desk;
         let given = text_of(&message, REQUEST_ID);
         let drawn = given.clone().filter(|id| !id.is_empty()).unwrap_or_else(new_request_id);
@@ -207,12 +216,9 @@ impl ApiState {
         }
         let request = Bytes::from(message.encode_to_vec());
         match self.0.services.call(&visitor.credentials, path, request).await {
-            Ok(answer) => {
-                let answer = decode(&ready.method.output(), &answer).ok_or_else(|| {
-                    refused_by(&Status::internal("the answer can't be read: the service is newer than this desk"))
-                })?;
-                Ok(answered(ready, &parts.headers, &answer))
-            }
+            Ok(answer) => decode(&ready.method.output(), &answer).ok_or_else(|| {
+                refused_by(&Status::internal("the answer can't be read: the service is newer than this desk"))
+            }),
             Err(status) => {
                 // A reason with a delay refuses nothing: it puts off.
                 let is_final = known_reason(&status).is_some_and(|reason| retry_delay(reason).is_none());

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   /v1/… ── call (who, which method, JSON to message) ── keys (a repeat takes effect once) ── forward ──▶ the service
+//!              └── shop (the calls of a web shop's key)
 //!   /v1/openapi.json, /api ── pages, from the same descriptors
 //! ```
 //!
@@ -13,6 +14,7 @@ mod call;
 mod forward;
 mod keys;
 mod pages;
+mod shop;
 
 use std::sync::{Arc, LazyLock, OnceLock};
 
@@ -98,7 +100,9 @@ mod tests {
     use std::collections::BTreeSet;
 
     use stockmesh_desk_core::api::ADDRESSES;
-    use stockmesh_service::access::methods;
+    use stockmesh_desk_core::api::shop::ties;
+    use stockmesh_service::access::{Access, access_of, methods};
+    use stockmesh_types::Role;
 
     use super::*;
 
@@ -118,6 +122,16 @@ mod tests {
         assert!(offered.len() > 100 && !offered.contains("stockmesh.desk.v1.AccountService/CreateAccount"));
         for address in ADDRESSES {
             assert!(contract.method(address.method).is_some(), "{} is not offered", address.path);
+        }
+    }
+
+    #[test]
+    fn a_shop_may_call_only_what_an_order_router_may() {
+        let of_shops: Vec<_> = CONTRACT.methods().filter(|(_, method)| ties(method).is_ok()).collect();
+        assert!(of_shops.len() > 30);
+        for (name, method) in of_shops {
+            let access = access_of(&Contract::path(method).0);
+            assert!(matches!(access, Some(Access::Roles(roles, _)) if roles.contains(&Role::OrderRouter)), "{name}");
         }
     }
 

@@ -6,6 +6,7 @@ use kit::web::locale::Locale;
 use kit::web::page::bare;
 use kit::web::{Cell, Column, Reply, Table, card, facts};
 use maud::{Markup, html};
+use stockmesh_desk_core::api::shop::ties;
 use stockmesh_desk_core::api::{ADDRESSES, Contract, Described, MessageDescriptor, Method, document as openapi};
 use stockmesh_service::access::{Access, access_of};
 use stockmesh_types::{Reason, Reject};
@@ -60,7 +61,10 @@ pub async fn method(Path((service, method)): Path<(String, String)>) -> Reply {
     let unknown = || Reject::new(Reason::UnknownMethod, format!("there is no method {name}"));
     let method = CONTRACT.method(&name).ok_or_else(unknown)?;
     let callers = match access_of(&Contract::path(method).0) {
-        Some(Access::Roles(roles, _)) => roles.iter().map(|role| role.word()).collect::<Vec<_>>().join(", "),
+        Some(Access::Roles(roles, _)) => {
+            let shop = ties(method).is_ok().then_some("shop");
+            roles.iter().map(|role| role.word()).chain(shop).collect::<Vec<_>>().join(", ")
+        }
         _ => "everybody who signed in".to_owned(),
     };
     let addresses = html! {

@@ -157,7 +157,7 @@ mod tests {
         for (item, available, index) in [("MUG-1", 5, 2), ("TEA-1", 9, 3), ("MUG-1", 4, 4), ("MUG-1", 4, 5)] {
             told(item, available, index);
         }
-        let entries = log::after(&connection, 0, &[TYPE.to_owned()], None, 10).unwrap();
+        let entries = log::after(&connection, 0, &[TYPE.to_owned()], "", None, 10).unwrap();
         assert_eq!(entries.iter().map(|entry| entry.number).collect::<Vec<_>>(), [2, 3]);
         let event = log::event(&connection, &entries[1], &[]).unwrap();
         let Some(Data::AvailabilityChanged(data)) = event.data else { panic!("{event:?}") };

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_desk_core::webhooks::{Lane, Line};
 
+use crate::people::Shop;
+
 /// Tables of endpoints.
 pub const MIGRATION: &str = "
 -- Endpoints of other systems.
@@ -36,6 +38,11 @@ CREATE TABLE webhook_lane (
 ) STRICT, WITHOUT ROWID;
 ";
 
+pub const OF_SHOPS: &str = "
+-- Account with the role shop that created the endpoint; empty: another caller did.
+ALTER TABLE webhook ADD COLUMN shop TEXT NOT NULL DEFAULT '';
+";
+
 /// State of an endpoint.
 pub const ACTIVE: &str = "active";
 pub const PAUSED: &str = "paused";
@@ -56,6 +63,8 @@ pub struct Endpoint {
     pub delivered_ms: i64,
     pub created_ms: i64,
     pub revision: u64,
+    /// Account of the shop that owns it; empty: none does.
+    pub shop: String,
 }
 
 impl Endpoint {
@@ -63,11 +72,21 @@ impl Endpoint {
     pub fn wants(&self, kind: &str) -> bool {
         self.types.is_empty() || self.types.iter().any(|name| name == kind)
     }
+
+    /// Whether a caller may see and change it. A shop has only its own endpoints.
+    pub fn is_open_to(&self, shop: Option<&Shop>) -> bool {
+        shop.is_none_or(|shop| shop.name == self.shop)
+    }
+
+    /// The sales channel whose orders it hears of, by its shop's current role; empty: all.
+    pub fn channel(&self, connection: &Connection) -> Result<String, StoreError> {
+        Ok(Shop::named(connection, &self.shop)?.map(|shop| shop.channel).unwrap_or_default())
+    }
 }
 
 from_row! { Lane { event, tries, due_ms, failed_ms, more } }
 from_row! { |row| Endpoint {
-    id, url, state, trouble, secret, old_secret, old_until_ms, cursor, delivered_ms, created_ms, revision,
+    id, url, state, trouble, secret, old_secret, old_until_ms, cursor, delivered_ms, created_ms, revision, shop,
     types: row.get::<String>("types")?.split_whitespace().map(str::to_owned).collect(),
 } }
 
@@ -82,10 +101,10 @@ pub fn get(connection: &Connection, id: &str) -> Result<Option<Endpoint>, StoreE
 /// Writes an endpoint that people changed, which restarts its sender.
 pub fn put(connection: &Connection, endpoint: &Endpoint) -> Result<(), StoreError> {
     let Endpoint { id, url, types, state, trouble, secret, old_secret, .. } = endpoint;
-    let Endpoint { old_until_ms, cursor, delivered_ms, created_ms, revision, .. } = endpoint;
+    let Endpoint { old_until_ms, cursor, delivered_ms, created_ms, revision, shop, .. } = endpoint;
     let row = columns! {
         id, url, types: types.join(" "), state, trouble, secret, old_secret, old_until_ms, cursor, delivered_ms,
-        created_ms, revision: revision + 1,
+        created_ms, revision: revision + 1, shop,
     };
     connection.upsert("webhook", &["id"], row)
 }

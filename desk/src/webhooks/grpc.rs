@@ -27,6 +27,7 @@ use super::log::{self, Cursor};
 use super::send::{Sender, reach};
 use super::sign;
 use crate::orders;
+use crate::people::Shop;
 
 /// Maximum number of endpoints.
 const MOST: usize = 100;
@@ -52,6 +53,20 @@ fn check_types(types: &[String]) -> Result<(), Reject> {
     })
 }
 
+/// The types that a caller gets of those that it asks for (none: all). A shop gets no exceptions: they tell of purchases, costs and transfers.
+fn types_for(shop: Option<&Shop>, types: Vec<String>) -> Result<Vec<String>, Reject> {
+    let is_open = |name: &str| !name.starts_with("exception.");
+    match (shop, types.iter().position(|name| !is_open(name))) {
+        (Some(_), Some(at)) => {
+            Err(Reject::new(Reason::NotAllowed, "the role shop gets no exceptions").field(format!("types[{at}]")))
+        }
+        (Some(_), None) if types.is_empty() => {
+            Ok(TYPES.iter().copied().filter(|name| is_open(name)).map(str::to_owned).collect())
+        }
+        _ => Ok(types),
+    }
+}
+
 /// Number of the event after which the caller wants to continue; `None`: not specified.
 fn start(connection: &Connection, after: &str, since_time_ms: i64) -> Result<Option<u64>, Stop> {
     let cursor = match (after, since_time_ms) {
@@ -69,16 +84,17 @@ fn start(connection: &Connection, after: &str, since_time_ms: i64) -> Result<Opt
     Ok(Some(log::position(connection, cursor)?))
 }
 
-/// A page of the events after number `first`. An empty order matches all.
+/// A page of the events after number `first`. An empty channel or order matches all.
 fn events(
     connection: &Connection,
     first: u64,
     size: usize,
     types: &[String],
+    channel: &str,
     order_id: &str,
 ) -> Result<ListEventsResponse, Stop> {
     let subject = Some(order_id).filter(|order_id| !order_id.is_empty());
-    let mut found = log::after(connection, first, types, subject, size + 1)?;
+    let mut found = log::after(connection, first, types, channel, subject, size + 1)?;
     if found.is_empty() {
         orders::check_known(connection, order_id)?;
     }
@@ -97,12 +113,15 @@ fn events(
 
 impl EventService for Events {
     async fn list_events(&self, request: Request<ListEventsRequest>) -> Reply<ListEventsResponse> {
+        let by = self.0.by(&request)?;
         let ListEventsRequest { after, since_time_ms, page_size: size, types, order_id } = request.into_inner();
         let size = page_size(size).map_err(refused)?;
         check_types(&types).map_err(refused)?;
         let read = self.0.read(move |connection, _| {
             let first = start(connection, &after, since_time_ms)?.unwrap_or(0);
-            events(connection, first, size, &types, &order_id)
+            let shop = Shop::of(connection, &by)?;
+            let types = types_for(shop.as_ref(), types)?;
+            events(connection, first, size, &types, &shop.map(|shop| shop.channel).unwrap_or_default(), &order_id)
         });
         reply(read.await?)
     }
@@ -134,9 +153,10 @@ fn message(connection: &Connection, endpoint: Endpoint) -> Result<Webhook, Store
     })
 }
 
-fn known(connection: &Connection, id: &str) -> Result<Endpoint, Stop> {
+fn known(connection: &Connection, by: &Principal, id: &str) -> Result<Endpoint, Stop> {
     let unknown = || Reject::new(Reason::UnknownWebhook, format!("no endpoint is called {id:?}")).field("webhook_id");
-    Ok(endpoints::get(connection, id)?.ok_or_else(unknown)?)
+    let shop = Shop::of(connection, by)?;
+    Ok(endpoints::get(connection, id)?.filter(|endpoint| endpoint.is_open_to(shop.as_ref())).ok_or_else(unknown)?)
 }
 
 impl Endpoints {
@@ -159,7 +179,7 @@ impl Endpoints {
         change: impl FnOnce(&Connection, Endpoint) -> Result<T, Stop> + Send + 'static,
     ) -> Result<T, Status> {
         let work = self.desk.write(move |connection, _| {
-            let endpoint = known(connection, &id)?;
+            let endpoint = known(connection, &by, &id)?;
             audit::record(connection, &by, action, &id)?;
             change(connection, endpoint)
         });
@@ -193,10 +213,12 @@ impl WebhookService for Endpoints {
                 Some(cursor) => cursor,
                 None => log::head(connection)?.number,
             };
+            let shop = Shop::of(connection, &by)?;
             let endpoint = Endpoint {
                 id: id.clone(),
                 url,
-                types,
+                types: types_for(shop.as_ref(), types)?,
+                shop: shop.map(|shop| shop.name).unwrap_or_default(),
                 state: ACTIVE.to_owned(),
                 trouble: String::new(),
                 secret,
@@ -217,22 +239,24 @@ impl WebhookService for Endpoints {
     }
 
     async fn get_webhook(&self, request: Request<GetWebhookRequest>) -> Reply<GetWebhookResponse> {
-        let id = request.into_inner().webhook_id;
-        let webhook = self.desk.read(move |connection, _| Ok(message(connection, known(connection, &id)?)?)).await?;
-        reply(GetWebhookResponse { webhook: Some(webhook) })
+        let (by, id) = (self.desk.by(&request)?, request.into_inner().webhook_id);
+        let read = self.desk.read(move |connection, _| Ok(message(connection, known(connection, &by, &id)?)?));
+        reply(GetWebhookResponse { webhook: Some(read.await?) })
     }
 
-    async fn list_webhooks(&self, _: Request<ListWebhooksRequest>) -> Reply<ListWebhooksResponse> {
-        let read = self.desk.read(|connection, _| {
-            let all = endpoints::all(connection)?.into_iter().map(|endpoint| message(connection, endpoint));
-            Ok(all.collect::<Result<_, _>>()?)
+    async fn list_webhooks(&self, request: Request<ListWebhooksRequest>) -> Reply<ListWebhooksResponse> {
+        let by = self.desk.by(&request)?;
+        let read = self.desk.read(move |connection, _| {
+            let (shop, mut all) = (Shop::of(connection, &by)?, endpoints::all(connection)?);
+            all.retain(|endpoint| endpoint.is_open_to(shop.as_ref()));
+            Ok(all.into_iter().map(|endpoint| message(connection, endpoint)).collect::<Result<_, _>>()?)
         });
         reply(ListWebhooksResponse { webhooks: read.await? })
     }
 
     async fn test_webhook(&self, request: Request<TestWebhookRequest>) -> Reply<TestWebhookResponse> {
-        let id = request.into_inner().webhook_id;
-        let endpoint = self.desk.read(move |connection, _| known(connection, &id)).await?;
+        let (by, id) = (self.desk.by(&request)?, request.into_inner().webhook_id);
+        let endpoint = self.desk.read(move |connection, _| known(connection, &by, &id)).await?;
         reply(self.sender.test(&endpoint).await)
     }
 
@@ -303,7 +327,7 @@ mod tests {
         let (file, mut after, mut pages) = (history.open(), String::new(), Vec::new());
         loop {
             let first = start(&file, &after, 0).unwrap().unwrap_or(0);
-            let page = events(&file, first, 1, &["rare".to_owned()], "").unwrap();
+            let page = events(&file, first, 1, &["rare".to_owned()], "", "").unwrap();
             pages.push(page.events.first().map(|event| Cursor::parse(&event.cursor).unwrap().number));
             after = page.cursor;
             if !page.more {
@@ -311,7 +335,7 @@ mod tests {
             }
         }
         assert_eq!(pages, RARE.map(Some));
-        let none = events(&file, 0, 1, &["never".to_owned()], "").unwrap();
+        let none = events(&file, 0, 1, &["never".to_owned()], "", "").unwrap();
         assert_eq!((none.events.len(), none.more), (0, true));
         assert_eq!(start(&file, &none.cursor, 0).unwrap(), Some(log::EXAMINED));
     }

@@ -192,19 +192,27 @@ pub fn horizon(number: u64, subject: Option<&str>) -> u64 {
 }
 
 /// Events after a number, up to its [`horizon`]: of these types (none: all), and of one subject where it is named.
+///
+/// A `channel` leaves out the orders of other sales channels. An event that arrives before its order passes: skipping it would lose it for good.
 pub fn after(
     connection: &Connection,
     number: u64,
     types: &[String],
+    channel: &str,
     subject: Option<&str>,
     size: usize,
 ) -> Result<Vec<Entry>, StoreError> {
     let of = if subject.is_some() { "subject = ?4 AND" } else { "" };
+    let in_channel = if channel.is_empty() {
+        ""
+    } else {
+        "AND NOT EXISTS (SELECT 1 FROM placed_order WHERE order_id = event.subject AND channel <> ?5)"
+    };
     let sql = format!(
-        "SELECT * FROM event WHERE {of} number > ?1 AND number <= ?5 \
+        "SELECT * FROM event WHERE {of} number > ?1 AND number <= ?6 {in_channel} \
          AND (?2 = '[]' OR type IN (SELECT value FROM json_each(?2))) ORDER BY number LIMIT ?3"
     );
-    connection.all(&sql, params![number, to_json(&types)?, size, subject, horizon(number, subject)])
+    connection.all(&sql, params![number, to_json(&types)?, size, subject, channel, horizon(number, subject)])
 }
 
 /// One event; `None`: a later event of its subject replaced it.
@@ -296,7 +304,7 @@ mod tests {
             ..OrderLine::default()
         };
         let lines = vec![line(1, "MUG"), line(2, "TEA")];
-        let order = Some(Order { order_id: order_id.clone(), lines, ..Order::default() });
+        let order = Some(Order { order_id: order_id.clone(), channel: "web".to_owned(), lines, ..Order::default() });
         let units = vec![PromisedUnits { line: 1, quantity: 1, ..PromisedUnits::default() }];
         let parts = vec![PromisedPart { node: "dc-1".to_owned(), units, ..PromisedPart::default() }];
         let waits = vec![WaitingUnits { line: 2, quantity: 1 }];
@@ -330,7 +338,7 @@ mod tests {
 
         let told = |types: &[&str]| -> Vec<Event> {
             let types: Vec<_> = types.iter().map(|name| (*name).to_owned()).collect();
-            let entries = after(connection, 0, &types, Some("W-1"), 10).unwrap();
+            let entries = after(connection, 0, &types, "", Some("W-1"), 10).unwrap();
             entries.iter().map(|entry| event(connection, entry, &types).unwrap()).collect()
         };
         let all = told(&[]);
@@ -352,5 +360,6 @@ mod tests {
             assert_eq!(position(connection, before).unwrap(), 0);
         }
         assert_eq!(waiting(connection, 1, &[], 10).unwrap(), 2);
+        assert_eq!(["web", "trade"].map(|channel| after(connection, 0, &[], channel, None, 10).unwrap().len()), [3, 0]);
     }
 }

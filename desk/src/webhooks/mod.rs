@@ -82,7 +82,7 @@ impl Capability for Webhooks {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[log::MIGRATION, endpoints::MIGRATION, availability::MIGRATION, items::MIGRATION]
+        &[log::MIGRATION, endpoints::MIGRATION, availability::MIGRATION, items::MIGRATION, endpoints::OF_SHOPS]
     }
 
     fn settings(&self) -> Option<Section> {

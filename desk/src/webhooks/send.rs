@@ -268,7 +268,8 @@ impl Serving {
             }
             let (after, endpoint) = (self.line.cursor(), Arc::clone(&self.endpoint));
             let read = move |connection: &Connection| {
-                Ok((log::after(connection, after, &endpoint.types, None, PAGE)?, log::head(connection)?.number))
+                let page = log::after(connection, after, &endpoint.types, &endpoint.channel(connection)?, None, PAGE)?;
+                Ok((page, log::head(connection)?.number))
             };
             let (page, head) = self.sender.desk.readers.read(read).await?;
             let end = head.min(log::horizon(after, None));
@@ -329,8 +330,9 @@ impl Serving {
     /// Finds a subject's next event after its previous event was delivered.
     async fn follow(&mut self, subject: &str, after: u64) -> Result<(), Reject> {
         let (of, endpoint, cursor) = (subject.to_owned(), Arc::clone(&self.endpoint), self.line.cursor());
-        let read =
-            move |connection: &Connection| Ok(log::after(connection, after, &endpoint.types, Some(of.as_str()), 1)?);
+        let read = move |connection: &Connection| {
+            Ok(log::after(connection, after, &endpoint.types, &endpoint.channel(connection)?, Some(of.as_str()), 1)?)
+        };
         let next = self.sender.desk.readers.read(read).await?;
         if let Some(entry) = next.first().filter(|entry| entry.number <= cursor) {
             self.line.follow(subject, entry.number, now_ms());

@@ -14,6 +14,7 @@ mod addresses;
 mod contract;
 mod openapi;
 mod required;
+pub mod shop;
 mod tags;
 
 pub use addresses::{ADDRESSES, Address, Found, PLAIN, find, request_of};
