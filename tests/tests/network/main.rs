@@ -2,6 +2,7 @@
 //!
 //! The tests see what a client sees: gRPC, and processes that they kill. They know nothing of how a service works inside.
 
+mod access;
 mod approvals;
 mod backfill;
 mod call;
@@ -37,6 +38,7 @@ mod recipients;
 mod refund_gate;
 mod refund_people;
 mod repeats;
+mod required_fields;
 mod restores;
 mod rollbacks;
 mod sales;
