@@ -5,12 +5,13 @@ use std::process::Command;
 
 use crate::tree::{dependencies, files, read, root, rust_files};
 
-const CORES: [&str; 11] = [
+const CORES: [&str; 12] = [
     "proto/types",
     "lib/tables",
     "lib/sheets",
     "lib/formats",
     "lib/pricing",
+    "lib/pdf",
     "proto/json",
     "node/core",
     "coordinator/core",
@@ -69,6 +70,7 @@ fn nothing_impure_comes_in_through_another_dependency() {
         "stockmesh-sheets",
         "stockmesh-formats",
         "stockmesh-pricing",
+        "stockmesh-pdf",
         "stockmesh-json",
         "stockmesh-node-core",
         "stockmesh-coordinator-core",

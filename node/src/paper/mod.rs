@@ -5,12 +5,12 @@
 //! Must not know: stock; callers pass in the content.
 
 pub mod barcode;
-mod pdf;
+mod sheet_pdf;
 mod zpl;
 
 use stockmesh_service::text::blanked;
 
-pub use pdf::to_pdf;
+pub use sheet_pdf::to_pdf;
 pub use zpl::Label;
 
 /// A document. Its title appears on every page.

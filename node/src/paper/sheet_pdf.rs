@@ -1,0 +1,91 @@
+//! Lays a sheet out as PDF: text in Courier, on as many A4 pages as needed.
+//!
+//! Must not know: the content of documents.
+
+use stockmesh_pdf::{Font, Page, Style, document};
+
+use super::{Sheet, barcode};
+
+const TITLE: Style = Style { font: Font::CourierBold, size: 12.0 };
+const BODY: Style = Style { font: Font::Courier, size: 9.0 };
+/// Left margin, points.
+const LEFT: f64 = 40.0;
+/// Characters in a line.
+const COLUMNS: usize = 92;
+/// Lines on a page, below its title.
+const ROWS: usize = 64;
+
+/// Position of the barcode, in points: bottom offset, height, and maximum width.
+const BARS: (f64, f64, f64) = (748.0, 36.0, 500.0);
+/// Widest barcode module, in points.
+const MODULE: f64 = 1.2;
+/// Lines of text that the barcode displaces.
+const BAR_ROWS: usize = 5;
+
+/// Prints a sheet.
+#[must_use]
+pub fn to_pdf(sheet: &Sheet) -> Vec<u8> {
+    let bars = barcode::bars(&sheet.code);
+    let above = if bars.is_some() { BAR_ROWS } else { 0 };
+    let rows = std::iter::repeat_n(String::new(), above).chain(sheet.lines.iter().flat_map(|line| broken(line)));
+    let rows: Vec<String> = rows.collect();
+    let chunks: Vec<&[String]> = if rows.is_empty() { vec![&[]] } else { rows.chunks(ROWS).collect() };
+    let mut pages = vec![Page::default(); chunks.len()];
+    for (n, (page, rows)) in pages.iter_mut().zip(&chunks).enumerate() {
+        page.text(TITLE, LEFT, 800.0, &format!("{}   {}/{}", sheet.title, n + 1, chunks.len()));
+        for (row, line) in rows.iter().zip(0_u32..) {
+            page.text(BODY, LEFT, 778.0 - 11.0 * f64::from(line), row);
+        }
+    }
+    if let (Some(widths), Some(first)) = (bars, pages.first_mut()) {
+        draw_bars(first, &widths);
+    }
+    document(&pages)
+}
+
+/// Draws a barcode from the alternating widths of its bars and gaps.
+fn draw_bars(page: &mut Page, widths: &[u8]) {
+    let (below, height, room) = BARS;
+    let modules: u32 = widths.iter().copied().map(u32::from).sum();
+    let module = (room / f64::from(modules)).min(MODULE);
+    let mut x = LEFT;
+    for (n, width) in widths.iter().enumerate() {
+        let width = f64::from(*width) * module;
+        if n % 2 == 0 {
+            page.fill(x, below, width, height);
+        }
+        x += width;
+    }
+}
+
+/// Wraps a line to the page width. An empty line stays one line.
+fn broken(line: &str) -> Vec<String> {
+    let characters: Vec<char> = line.chars().collect();
+    if characters.is_empty() {
+        return vec![String::new()];
+    }
+    characters.chunks(COLUMNS).map(|piece| piece.iter().collect()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn printed(lines: Vec<String>, code: &str) -> String {
+        let file = to_pdf(&Sheet { title: "Pick list".into(), lines, code: code.into() });
+        file.into_iter().map(char::from).collect()
+    }
+
+    #[test]
+    fn a_sheet_takes_as_many_pages_as_its_lines_and_its_barcode_need() {
+        for (lines, code, pages) in
+            [(0, "", 1), (1, "", 1), (ROWS, "", 1), (ROWS, "till-1.7", 2), (ROWS + 1, "", 2), (1_000, "", 16)]
+        {
+            let text = printed((0..lines).map(|n| format!("line {n}")).collect(), code);
+            assert_eq!(text.matches("/Type /Page ").count(), pages);
+            assert_eq!(text.contains(" re f"), !code.is_empty());
+        }
+        let text = printed(vec!["x".repeat(2 * COLUMNS + 1), "y".into()], "");
+        assert_eq!(text.matches(" 9 Tf ").count(), 4, "long lines are broken");
+    }
+}
