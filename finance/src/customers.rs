@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
+use stockmesh_finance_core::records::Customer;
 use stockmesh_finance_core::settings::Receivables as Terms;
 use stockmesh_types::BusinessDate;
 
-use crate::receivables::{Balance, CustomerId, balances};
-use crate::store::{OnOrder, Reader, StoreError};
+use crate::receivables::{Balance, CustomerId, DuePart, balances, due_parts, terms_of};
+use crate::store::{OnOrder, OpenOrder, Reader, StoreError};
 
 /// Open orders read at a time.
 const CHUNK: usize = 10_000;
@@ -30,13 +31,28 @@ pub(crate) fn on_order(reader: &Reader, customer: &str) -> Result<BTreeMap<(Stri
     Ok(sums)
 }
 
-/// Customers' balances, filtered by entity and by customer. An empty filter means all.
-pub(crate) fn read(
-    reader: &Reader,
-    entity: &str,
-    customer: &str,
-    as_of: BusinessDate,
-) -> Result<(BTreeMap<CustomerId, Balance>, Terms), StoreError> {
+/// The terms in effect for the customers of open orders.
+pub(crate) struct CustomerTerms {
+    known: BTreeMap<CustomerId, Customer>,
+    settings: Terms,
+}
+
+impl CustomerTerms {
+    /// An empty `entity` means all.
+    pub(crate) fn read(reader: &Reader, entity: &str) -> Result<Self, StoreError> {
+        let keyed = |one: Customer| ((one.entity.to_string(), one.currency.to_string(), one.customer.clone()), one);
+        Ok(Self { known: reader.customers(entity)?.into_iter().map(keyed).collect(), settings: settings(reader)? })
+    }
+
+    /// Open amounts of an order by due date, the latest first.
+    pub(crate) fn due_parts<'a>(&self, order: &'a OpenOrder) -> Vec<DuePart<'a>> {
+        let id = (order.entity.clone(), order.currency.clone(), order.customer.clone());
+        due_parts(order, terms_of(self.known.get(&id), &self.settings))
+    }
+}
+
+/// Orders that are not paid in full, filtered by entity and by customer. An empty filter means all.
+pub(crate) fn open_orders(reader: &Reader, entity: &str, customer: &str) -> Result<Vec<OpenOrder>, StoreError> {
     let mut open = Vec::new();
     let mut after = (String::new(), String::new(), String::new());
     loop {
@@ -44,9 +60,19 @@ pub(crate) fn read(
         open.extend(page.rows);
         match open.last().filter(|_| page.more) {
             Some(last) => after = (last.entity.clone(), last.currency.clone(), last.order_id.clone()),
-            None => break,
+            None => return Ok(open),
         }
     }
+}
+
+/// Customers' balances, filtered by entity and by customer. An empty filter means all.
+pub(crate) fn read(
+    reader: &Reader,
+    entity: &str,
+    customer: &str,
+    as_of: BusinessDate,
+) -> Result<(BTreeMap<CustomerId, Balance>, Terms), StoreError> {
+    let open = open_orders(reader, entity, customer)?;
     let known = reader.customers(entity)?.into_iter();
     let known = known.filter(|one| customer.is_empty() || one.customer == customer).collect();
     let settings = settings(reader)?;

@@ -86,6 +86,15 @@ fn category(
     Ok(Category { code, rate_ppm: 0 })
 }
 
+/// The reason for a document's lines without VAT, as [`category`] chooses it; none: it has no such line, or no reason was given.
+pub(crate) fn untaxed_reason(bill: &Bill, buyer: &Buyer) -> Option<Untaxed> {
+    let own = bill.buyer.as_ref().and_then(|buyer| buyer.untaxed);
+    bill.lines.iter().find_map(|line| match line.price.taxes.as_slice() {
+        [] => buyer.untaxed,
+        taxes => own.filter(|_| taxes.iter().all(|tax| tax.rate_ppm == 0)),
+    })
+}
+
 /// Sums of a category's lines, minor units.
 #[derive(Clone, Copy, Default)]
 struct Sums {

@@ -81,6 +81,7 @@ impl<'a> Named<'a> {
             | Document::CustomerTermsApproved(_)
             | Document::DunningNoticeSent(_)
             | Document::CustomerDetailsSet(_)
+            | Document::CustomerDetailsErased(_)
             | Document::SuspenseResolutionProposed(_)
             | Document::SuspenseResolutionApproved(_)
             | Document::SuspenseResolutionRejected(_)

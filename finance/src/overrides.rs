@@ -391,6 +391,7 @@ fn said(reader: &Reader, document: Document, (seq, time_ms): (u64, i64)) -> Resu
         | Document::CustomerTermsProposed(_)
         | Document::DunningNoticeSent(_)
         | Document::CustomerDetailsSet(_)
+        | Document::CustomerDetailsErased(_)
         | Document::NumbersContinued(_)
         | Document::SuspenseResolutionRejected(_)
         | Document::StoredValuesCorrected(_)

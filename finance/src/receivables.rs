@@ -88,27 +88,38 @@ pub fn due_date(since: BusinessDate, terms: Terms) -> BusinessDate {
     BusinessDate::from_days(since.days() + i64::from(terms.payment_days))
 }
 
+/// A part of an order's open amount.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DuePart<'a> {
+    /// Id of its invoice; empty: none covers it.
+    pub bill_id: &'a str,
+    /// Day on which it is due.
+    pub due: BusinessDate,
+    /// Minor units.
+    pub amount_minor: i64,
+}
+
 /// Open amounts of an order by due date, the latest first.
 #[must_use]
-pub fn due_parts(order: &OpenOrder, terms: Terms) -> Vec<(BusinessDate, i64)> {
+pub fn due_parts(order: &OpenOrder, terms: Terms) -> Vec<DuePart<'_>> {
     let mut left = order.amount_minor;
     let mut parts = Vec::new();
     for invoice in order.invoices.iter().rev() {
-        let part = left.min(invoice.owed_minor);
-        if part > 0 {
-            parts.push((invoice.due, part));
-            left -= part;
+        let amount_minor = left.min(invoice.owed_minor);
+        if amount_minor > 0 {
+            parts.push(DuePart { bill_id: &invoice.id, due: invoice.due, amount_minor });
+            left -= amount_minor;
         }
     }
     if left != 0 {
         // Sold before invoices were written, or paid too much.
-        parts.push((due_date(order.since, terms), left));
+        parts.push(DuePart { bill_id: "", due: due_date(order.since, terms), amount_minor: left });
     }
     parts
 }
 
 impl Balance {
-    fn add(&mut self, overdue_days: i64, amount_minor: i64) {
+    pub(crate) fn add(&mut self, overdue_days: i64, amount_minor: i64) {
         self.open_minor += amount_minor;
         // An overpayment is never late.
         if overdue_days <= 0 || amount_minor < 0 {
@@ -162,7 +173,7 @@ pub fn balances(
     for order in open {
         let id = (order.entity.clone(), order.currency.clone(), order.customer.clone());
         let balance = balances.entry(id).or_default();
-        for (due, amount_minor) in due_parts(order, terms_of(balance.customer.as_ref(), settings)) {
+        for DuePart { due, amount_minor, .. } in due_parts(order, terms_of(balance.customer.as_ref(), settings)) {
             balance.add(as_of.days() - due.days(), amount_minor);
         }
     }
@@ -239,7 +250,8 @@ mod tests {
         ] {
             let order = OpenOrder { invoices: invoices.clone(), ..order("O1", "acme", "2026-01-01", open) };
             let expected: Vec<_> = expected.into_iter().map(|(due, minor)| (day(due), minor)).collect();
-            assert_eq!(due_parts(&order, terms), expected, "{open}");
+            let parts: Vec<_> = due_parts(&order, terms).iter().map(|part| (part.due, part.amount_minor)).collect();
+            assert_eq!(parts, expected, "{open}");
         }
     }
 

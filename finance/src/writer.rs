@@ -33,7 +33,7 @@ use crate::fold::FoldError;
 pub use crate::office::Handed;
 use crate::office::OfficeFeed;
 use crate::signing::Signer;
-use crate::store::{Batch, SignedHead, Store, StoreError};
+use crate::store::{Batch, Reader, SignedHead, Store, StoreError};
 
 /// Capacity of the writer's queue; each request has at most about 1 MiB. Links wait when the queue is full.
 const QUEUE: usize = 64;
@@ -63,15 +63,19 @@ pub enum WriterFault {
     Thread(String),
 }
 
+/// Computes a document from the durable books; `None`: there is nothing to submit.
+pub(crate) type Draft = Box<dyn FnOnce(&Reader) -> Result<Option<Document>, StoreError> + Send>;
+
+/// A document that the writer computes, and its caller.
+struct Drafted {
+    request_id: String,
+    principal: Principal,
+    draft: Draft,
+}
+
 enum Request {
-    /// Compute a period's checklist, and close the period if it passes.
-    HardClose {
-        request_id: String,
-        principal: Principal,
-        entity: LegalEntity,
-        period: Period,
-        reply: oneshot::Sender<Result<(), Reject>>,
-    },
+    /// A document that is computed from the books between two batches.
+    Drafted { drafted: Drafted, reply: oneshot::Sender<Result<Option<Document>, Reject>> },
     /// A document of the office.
     Document { handed: Box<Handed>, reply: oneshot::Sender<Result<(), Reject>> },
     /// A document that is checked and not kept, and the key of its record.
@@ -168,9 +172,21 @@ impl WriterHandle {
         entity: LegalEntity,
         period: Period,
     ) -> Result<(), Reject> {
+        let draft: Draft =
+            Box::new(move |reader| Ok(Some(Document::PeriodHardClosed(checklist(reader, &entity, period)?.draft))));
+        self.hand_in_drafted(request_id, principal, draft).await.map(drop)
+    }
+
+    /// Computes a document and takes it into the books, with nothing posted in between. Returns the document.
+    pub(crate) async fn hand_in_drafted(
+        &self,
+        request_id: String,
+        principal: Principal,
+        draft: Draft,
+    ) -> Result<Option<Document>, Reject> {
         let (reply, answer) = oneshot::channel();
         let gone = || Reject::new(Reason::ShuttingDown, "finance is going down: repeat with the same request id");
-        let request = Request::HardClose { request_id, principal, entity, period, reply };
+        let request = Request::Drafted { drafted: Drafted { request_id, principal, draft }, reply };
         self.requests.send(request).await.map_err(|_| gone())?;
         answer.await.map_err(|_| gone())?
     }
@@ -291,14 +307,6 @@ fn bring_back(books: &mut Books<Store>, dir: &Path, finance_id: &str) -> Result<
     Ok(books.records().judge_again(replayed.is_proven)?)
 }
 
-/// A request to close a period, and its caller.
-struct Closing {
-    request_id: String,
-    principal: Principal,
-    entity: LegalEntity,
-    period: Period,
-}
-
 struct State {
     books: Books<Store>,
     /// Folder of the books.
@@ -361,7 +369,7 @@ impl State {
             }
             let mut batch = Batch { arrived_time_ms: now_ms(), ..Batch::default() };
             let (mut answers, mut signatures, mut documents) = (Vec::new(), Vec::new(), Vec::new());
-            let (mut closes, mut dry_runs) = (Vec::new(), Vec::new());
+            let (mut drafts, mut dry_runs) = (Vec::new(), Vec::new());
             let mut posted = 0;
             let mut next = Some(first);
             self.books.records().begin_reads()?;
@@ -386,9 +394,7 @@ impl State {
                         posted += 1;
                         dry_runs.push((handed, key, reply));
                     }
-                    Some(Request::HardClose { request_id, principal, entity, period, reply }) => {
-                        closes.push((Closing { request_id, principal, entity, period }, reply));
-                    }
+                    Some(Request::Drafted { drafted, reply }) => drafts.push((drafted, reply)),
                     Some(Request::Meet { feed, reply }) => {
                         let head = self.head(&feed, &batch);
                         batch.cursors.insert(feed, head);
@@ -417,8 +423,8 @@ impl State {
                 // An error means that nobody waits any more.
                 let _ = reply.send(self.office.dry_run(&mut self.books, head, *handed, &key)?);
             }
-            for (closing, reply) in closes {
-                let answer = self.close(closing)?;
+            for (drafted, reply) in drafts {
+                let answer = self.take_drafted(drafted)?;
                 // An error means that the caller is gone: it repeats with the same request id.
                 let _ = reply.send(answer);
             }
@@ -430,25 +436,24 @@ impl State {
         Ok(())
     }
 
-    /// Closes a period, using a checklist computed from the durable books. Called between two batches.
-    fn close(&mut self, closing: Closing) -> Result<Result<(), Reject>, WriterFault> {
-        let Closing { request_id, principal, entity, period } = closing;
-        let draft = {
-            let reader = self.books.records().reader()?;
-            reader.snapshot(|reader| checklist(reader, &entity, period))?.draft
-        };
+    /// Computes a document from the durable books, and takes it. A close also signs the chain's head. Called between two batches.
+    fn take_drafted(&mut self, drafted: Drafted) -> Result<Result<Option<Document>, Reject>, WriterFault> {
+        let Drafted { request_id, principal, draft } = drafted;
+        let document = self.books.records().reader()?.snapshot(draft)?;
+        let Some(document) = document else { return Ok(Ok(None)) };
         let mut batch = Batch { arrived_time_ms: now_ms(), ..Batch::default() };
-        let document = Document::PeriodHardClosed(draft);
-        if let Err(reject) = self.take(Handed { request_id, principal, document }, &mut batch)? {
+        if let Err(reject) = self.take(Handed { request_id, principal, document: document.clone() }, &mut batch)? {
             return Ok(Err(reject));
         }
         if !batch.cursors.is_empty() {
             if let Err(reject) = self.commit(batch)? {
                 return Ok(Err(reject));
             }
-            self.sign()?;
+            if matches!(document, Document::PeriodHardClosed(_)) {
+                self.sign()?;
+            }
         }
-        Ok(Ok(()))
+        Ok(Ok(Some(document)))
     }
 
     /// Writes a batch to the books, and its arrivals to the second place. The inner error means that the batch is in the books but must not be
@@ -553,7 +558,8 @@ fn turn_away(request: Request, reject: &Reject) -> Option<Request> {
     // An error means that the caller is gone: it comes again.
     match request {
         Request::Entries { entries, reply, .. } if !entries.is_empty() => drop(reply.send(Err(reject.clone()))),
-        Request::Document { reply, .. } | Request::HardClose { reply, .. } => drop(reply.send(Err(reject.clone()))),
+        Request::Document { reply, .. } => drop(reply.send(Err(reject.clone()))),
+        Request::Drafted { reply, .. } => drop(reply.send(Err(reject.clone()))),
         Request::Meet { reply, .. } => drop(reply.send(Err(reject.clone()))),
         other => return Some(other),
     }

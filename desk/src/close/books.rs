@@ -89,12 +89,12 @@ async fn documents(client: &ServiceClient, entity: &str, check: &str) -> Result<
         }
         "JOURNALS" => {
             let state = JournalState::Pending.into();
-            let message = ListJournalsRequest { page_size: MOST, state, entity, page_token: String::new() };
+            let message = ListJournalsRequest { page_size: MOST, state, entity, ..ListJournalsRequest::default() };
             Documents::Journals(ask!(client, finance, JournalServiceClient::list_journals, message).await?.journals)
         }
         "PAYMENTS" => {
             let state = PaymentState::Pending.into();
-            let message = ListPaymentsRequest { page_size: MOST, state, page_token: String::new() };
+            let message = ListPaymentsRequest { page_size: MOST, state, ..ListPaymentsRequest::default() };
             let mut payments = ask!(client, finance, PayableServiceClient::list_payments, message).await?.payments;
             payments.retain(|payment| payment.entity == entity);
             Documents::Payments(payments)

@@ -59,6 +59,7 @@ async fn load(client: &ServiceClient, selection: Selection) -> Result<Batch<(Jou
         period: selection.get(&PERIOD).to_owned(),
         account: selection.get(&ACCOUNT).to_owned(),
         number: selection.get(&NUMBER).parse().unwrap_or(0),
+        ..ListJournalEntriesRequest::default()
     };
     let found = soon(ask!(client, finance, LedgerServiceClient::list_journal_entries, message)).await?;
     let mut rows = Vec::new();

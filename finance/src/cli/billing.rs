@@ -122,14 +122,8 @@ pub(super) struct Details {
 pub(super) async fn call(cluster: &Cluster, command: BillingCommand, output: OutputFormat) -> Result<(), Failure> {
     match command {
         BillingCommand::List { entity, customer, order, from, listing } => {
-            let request = wire::ListBillsRequest {
-                page_size: 0,
-                page_token: String::new(),
-                entity,
-                customer,
-                order_id: order,
-                from_date: from,
-            };
+            let request =
+                wire::ListBillsRequest { entity, customer, order_id: order, from_date: from, ..Default::default() };
             let (bills, next) = gather(listing.limit, listing.page_token, async |page_size, page_token| {
                 let asked = wire::ListBillsRequest { page_size, page_token, ..request.clone() };
                 let page = ask!(cluster, BillingServiceClient, list_bills, asked)?;

@@ -57,7 +57,7 @@ async fn call(command: Command, cluster: Cluster, output: OutputFormat) -> Resul
             show::suspense(output, &rows, &next);
         }
         Command::StockValues { node, limit, page_token } => {
-            let request = wire::ListStockValuesRequest { page_size: 0, page_token: String::new(), node };
+            let request = wire::ListStockValuesRequest { node, ..Default::default() };
             let (rows, next) = gather(limit, page_token, async |page_size, page_token| {
                 let asked = wire::ListStockValuesRequest { page_size, page_token, ..request.clone() };
                 let page = ask!(cluster, LedgerServiceClient, list_stock_values, asked)?;

@@ -159,8 +159,7 @@ pub(super) async fn call(cluster: &Cluster, command: JournalsCommand, output: Ou
                 State::Posted => wire::JournalState::Posted,
                 State::Rejected => wire::JournalState::Rejected,
             });
-            let request =
-                wire::ListJournalsRequest { page_size: 0, page_token: String::new(), state: state.into(), entity };
+            let request = wire::ListJournalsRequest { state: state.into(), entity, ..Default::default() };
             let (rows, next) = gather(listing.limit, listing.page_token, async |page_size, page_token| {
                 let asked = wire::ListJournalsRequest { page_size, page_token, ..request.clone() };
                 let page = ask!(cluster, JournalServiceClient, list_journals, asked)?;

@@ -293,8 +293,7 @@ async fn list_invoices(
     supplier: String,
     listing: Listing,
 ) -> Result<(Vec<wire::SupplierInvoice>, String), Failure> {
-    let request =
-        wire::ListInvoicesRequest { page_size: 0, page_token: String::new(), state: state.into(), entity, supplier };
+    let request = wire::ListInvoicesRequest { state: state.into(), entity, supplier, ..Default::default() };
     let (rows, next) = gather(listing.limit, listing.page_token, async |page_size, page_token| {
         let asked = wire::ListInvoicesRequest { page_size, page_token, ..request.clone() };
         let page = ask!(cluster, PayableServiceClient, list_invoices, asked)?;
@@ -350,7 +349,7 @@ pub(super) async fn payments(cluster: &Cluster, command: PaymentsCommand, output
             );
         }
         PaymentsCommand::List { listing } => {
-            let request = wire::ListPaymentsRequest { page_size: 0, page_token: String::new(), state: 0 };
+            let request = wire::ListPaymentsRequest::default();
             let (rows, next) = gather(listing.limit, listing.page_token, async |page_size, page_token| {
                 let asked = wire::ListPaymentsRequest { page_size, page_token, ..request.clone() };
                 let page = ask!(cluster, PayableServiceClient, list_payments, asked)?;

@@ -111,18 +111,18 @@ fn minor(text: &str, currency: &str, flag: &str) -> Result<i64, Failure> {
 pub(super) async fn call(cluster: &Cluster, command: ReceivablesCommand, output: OutputFormat) -> Result<(), Failure> {
     match command {
         ReceivablesCommand::Ageing { as_of, entity, to_remind } => {
-            let request = wire::GetReceivablesAgeingRequest { entity, as_of_date: as_of, only_to_remind: to_remind };
+            let request = wire::GetReceivablesAgeingRequest {
+                entity,
+                as_of_date: as_of,
+                only_to_remind: to_remind,
+                without_unshipped: false,
+            };
             let answer = ask!(cluster, ReceivableServiceClient, get_receivables_ageing, request)?;
             balances(output, &answer.customers, &answer.unassigned);
         }
         ReceivablesCommand::List { entity, customer, as_of, listing } => {
-            let request = wire::ListOpenReceivablesRequest {
-                page_size: 0,
-                page_token: String::new(),
-                entity,
-                customer,
-                as_of_date: as_of,
-            };
+            let request =
+                wire::ListOpenReceivablesRequest { entity, customer, as_of_date: as_of, ..Default::default() };
             let (rows, next) = gather(listing.limit, listing.page_token, async |page_size, page_token| {
                 let asked = wire::ListOpenReceivablesRequest { page_size, page_token, ..request.clone() };
                 let page = ask!(cluster, ReceivableServiceClient, list_open_receivables, asked)?;

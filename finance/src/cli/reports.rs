@@ -184,7 +184,13 @@ pub(super) async fn call(cluster: &Cluster, command: ReportCommand, output: Outp
                 AgeBy::Node => wire::AgeingBy::Node,
                 AgeBy::Item => wire::AgeingBy::Item,
             };
-            let request = wire::GetInventoryAgeingRequest { entity, as_of_date: as_of, by: by.into(), limit };
+            let request = wire::GetInventoryAgeingRequest {
+                entity,
+                as_of_date: as_of,
+                by: by.into(),
+                limit,
+                ..Default::default()
+            };
             show::ageing(output, &ask!(cluster, ReportServiceClient, get_inventory_ageing, request)?.rows);
         }
         ReportCommand::Tax { from, to, entity } => {

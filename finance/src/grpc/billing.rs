@@ -4,24 +4,27 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use stockmesh_finance_core::records::{
-    Bill as Kept, BillKind as Kind, Buyer, Issuer, OfficeRecord, Party, Untaxed, bill_key, buyer_key,
+    Bill as Kept, BillKind as Kind, Buyer, Issuer, OfficeRecord, Party, Untaxed, bill_key,
 };
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{CustomerDetails, CustomerDetailsSet, UntaxedReason};
 use stockmesh_proto::finance::v1::billing_service_server::BillingService;
 use stockmesh_proto::finance::v1::{
-    Bill, BillKind, BillLine, BillTax, GetBillRequest, GetBillResponse, GetCustomerDetailsRequest,
-    GetCustomerDetailsResponse, GetOrderAccountRequest, GetOrderAccountResponse, ListBillsRequest, ListBillsResponse,
-    SetCustomerDetailsRequest, SetCustomerDetailsResponse,
+    Bill, BillIssuer, BillKind, BillLine, BillTax, EraseCustomerDetailsRequest, EraseCustomerDetailsResponse,
+    GetBillRequest, GetBillResponse, GetCustomerDetailsRequest, GetCustomerDetailsResponse, GetOrderAccountRequest,
+    GetOrderAccountResponse, ListBillsRequest, ListBillsResponse, SetCustomerDetailsRequest,
+    SetCustomerDetailsResponse,
 };
 use stockmesh_service::page::page_size;
-use stockmesh_types::{LegalEntity, PartyId, Reason, Reject};
+use stockmesh_types::{LegalEntity, PartyId, PrincipalKind, Reason, Reject};
 use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
-use super::readers::{day, refused};
-use crate::einvoice::cross_industry_invoice;
-use crate::store::Among;
+use super::readers::{day, refused, today};
+use crate::einvoice::{cross_industry_invoice, untaxed_reason};
+use crate::erasure::{Erasure, count_bills, is_full};
+use crate::store::{Among, DocumentFilter, Reader};
+use crate::writer::Draft;
 
 /// The service of documents to customers.
 #[derive(Clone)]
@@ -54,6 +57,23 @@ fn wire(bill: &Kept) -> Bill {
         about: bill.about.clone(),
         corrects: bill.corrects.clone(),
         customer_name: bill.buyer.as_ref().map(|buyer| buyer.party.name.clone()).unwrap_or_default(),
+        is_erased: bill.is_erased(),
+    }
+}
+
+fn wire_issuer(issuer: Issuer) -> BillIssuer {
+    let Issuer { prefix: _, iban, party } = issuer;
+    let Party { name, street, city, postal_code, country_code, vat_id, company_id, email } = party;
+    BillIssuer { name, street, city, postal_code, country_code, vat_id, company_id, email, iban }
+}
+
+fn wire_untaxed(untaxed: Option<Untaxed>) -> UntaxedReason {
+    match untaxed {
+        None => UntaxedReason::Unspecified,
+        Some(Untaxed::ReverseCharge) => UntaxedReason::ReverseCharge,
+        Some(Untaxed::IntraCommunity) => UntaxedReason::IntraCommunity,
+        Some(Untaxed::Export) => UntaxedReason::Export,
+        Some(Untaxed::Exempt) => UntaxedReason::Exempt,
     }
 }
 
@@ -83,13 +103,6 @@ fn wire_lines(bill: Kept) -> Vec<BillLine> {
 fn details(buyer: Buyer) -> CustomerDetails {
     let Buyer { party, reference, untaxed } = buyer;
     let Party { name, street, city, postal_code, country_code, vat_id, company_id, email } = party;
-    let untaxed = match untaxed {
-        None => UntaxedReason::Unspecified,
-        Some(Untaxed::ReverseCharge) => UntaxedReason::ReverseCharge,
-        Some(Untaxed::IntraCommunity) => UntaxedReason::IntraCommunity,
-        Some(Untaxed::Export) => UntaxedReason::Export,
-        Some(Untaxed::Exempt) => UntaxedReason::Exempt,
-    };
     CustomerDetails {
         name,
         street,
@@ -100,7 +113,7 @@ fn details(buyer: Buyer) -> CustomerDetails {
         company_id,
         email,
         reference,
-        untaxed: untaxed.into(),
+        untaxed: wire_untaxed(untaxed).into(),
     }
 }
 
@@ -113,23 +126,39 @@ impl Billing {
 
     /// A customer's first and current details. The first details serve for documents issued before any were recorded.
     async fn buyer(&self, customer: &str) -> Result<Option<(Buyer, Buyer)>, Status> {
-        Ok(match self.desk.record(buyer_key(customer)).await? {
-            Some(OfficeRecord::Buyer(known)) => Some((known.first, known.present)),
-            _ => None,
-        })
+        let customer = customer.to_owned();
+        let known = self.desk.readers.read(move |reader| reader.buyer(&customer)).await?;
+        Ok(known.map(|known| (known.first, known.present)))
     }
 }
 
 impl BillingService for Billing {
     async fn list_bills(&self, request: Request<ListBillsRequest>) -> Result<Response<ListBillsResponse>, Status> {
         self.desk.readers.allow(&request)?;
-        let ListBillsRequest { page_size: size, page_token, entity, customer, order_id, from_date } =
-            request.into_inner();
+        let ListBillsRequest {
+            page_size: size,
+            page_token,
+            entity,
+            customer,
+            order_id,
+            from_date,
+            number_contains,
+            newest_first,
+        } = request.into_inner();
         self.desk.readers.check_entity(&entity).await?;
         let from = if from_date.is_empty() { None } else { Some(day(&from_date, "from_date")?) };
         let size = page_size(size).map_err(refused)?;
         let order = order_id.clone();
         let among = match from {
+            _ if newest_first || !number_contains.is_empty() => Among::from(DocumentFilter {
+                number_contains,
+                party: customer.clone(),
+                entity: entity.clone(),
+                order_id: order_id.clone(),
+                from,
+                newest_first,
+                ..DocumentFilter::default()
+            }),
             _ if !order_id.is_empty() => Among::BillsOfOrder(order_id.clone()),
             Some(from) => Among::BillsSince(from),
             None if !customer.is_empty() => Among::BillsOfCustomer(customer.clone()),
@@ -149,7 +178,7 @@ impl BillingService for Billing {
         if bills.is_empty() {
             self.desk.readers.check_order(&order).await?;
         }
-        for bill in bills.iter_mut().filter(|bill| bill.customer_name.is_empty()) {
+        for bill in bills.iter_mut().filter(|bill| bill.customer_name.is_empty() && !bill.is_erased) {
             let known = self.buyer(&bill.customer).await?;
             bill.customer_name = known.map(|(first, _)| first.party.name).unwrap_or_default();
         }
@@ -166,13 +195,21 @@ impl BillingService for Billing {
         };
         // Details on the document stay. Missing ones may be given later: without them, some documents could never be
         // electronic.
-        let known = self.buyer(&bill.customer).await?;
-        let buyer = known.map(|(first, present)| bill.buyer.get_or_insert(first).or(&present));
+        let buyer = if bill.is_erased() {
+            bill.buyer.clone()
+        } else {
+            let known = self.buyer(&bill.customer).await?;
+            known.map(|(first, present)| bill.buyer.get_or_insert(first).or(&present))
+        };
         if let Some(issuer) = self.issuers.get(&entity) {
             bill.issuer = bill.issuer.or(issuer);
         }
         let electronic_invoice = match &buyer {
             _ if !electronic => String::new(),
+            _ if bill.is_erased() => {
+                let message = format!("the recipient of {} was erased", bill.id());
+                return Err(refused(Reject::new(Reason::BillNotElectronic, message)));
+            }
             Some(buyer) => cross_industry_invoice(&bill, buyer)
                 .map_err(|error| refused(Reject::new(Reason::BillNotElectronic, format!("{}: {error}", bill.id()))))?,
             None => {
@@ -187,6 +224,8 @@ impl BillingService for Billing {
         head.customer_name = buyer.as_ref().map(|buyer| buyer.party.name.clone()).unwrap_or_default();
         Ok(Response::new(GetBillResponse {
             bill: Some(head),
+            issuer: Some(wire_issuer(bill.issuer.clone())),
+            untaxed: wire_untaxed(buyer.as_ref().and_then(|buyer| untaxed_reason(&bill, buyer))).into(),
             lines: wire_lines(bill),
             customer_details: buyer.map(details),
             electronic_invoice,
@@ -212,7 +251,7 @@ impl BillingService for Billing {
     ) -> Result<Response<SetCustomerDetailsResponse>, Status> {
         let author = self.desk.author(&request, &request.get_ref().person)?;
         let SetCustomerDetailsRequest { request_id, customer, details: given, person: _ } = request.into_inner();
-        let fact = CustomerDetailsSet { customer: customer.clone(), details: given };
+        let fact = CustomerDetailsSet { customer: customer.clone(), details: given, date: today().to_string() };
         self.desk.hand_in(request_id, author, Document::CustomerDetailsSet(fact)).await?;
         let present = self.buyer(&customer).await?.map(|(_, present)| details(present));
         Ok(Response::new(SetCustomerDetailsResponse { details: present }))
@@ -226,5 +265,42 @@ impl BillingService for Billing {
         let customer = PartyId::new(&request.get_ref().customer).map_err(|reject| refused(reject.field("customer")))?;
         let present = self.buyer(customer.as_str()).await?.map(|(_, present)| details(present));
         Ok(Response::new(GetCustomerDetailsResponse { details: present }))
+    }
+
+    async fn erase_customer_details(
+        &self,
+        request: Request<EraseCustomerDetailsRequest>,
+    ) -> Result<Response<EraseCustomerDetailsResponse>, Status> {
+        let caller = self.desk.readers.caller(&request)?;
+        let author = match caller.principals.iter().find(|one| one.kind == PrincipalKind::Desk) {
+            Some(desk) => desk.clone(),
+            None => self.desk.author(&request, &request.get_ref().person)?,
+        };
+        let EraseCustomerDetailsRequest { before_date, customer, dry_run, person: _ } = request.into_inner();
+        let before = day(&before_date, "before_date")?;
+        if before.days() > today().days() + 1 {
+            let message = format!("{before} is later than tomorrow");
+            return Err(refused(Reject::new(Reason::InvalidDate, message).field("before_date")));
+        }
+        if !customer.is_empty() {
+            PartyId::new(&customer).map_err(|reject| refused(reject.field("customer")))?;
+        }
+        let erasure = Erasure { before, customer };
+        let wanted = erasure.clone();
+        let read = move |reader: &Reader| wanted.candidates(reader, |found| !dry_run && is_full(found));
+        let candidates = self.desk.readers.read_long(read).await?;
+        let has_more = !dry_run && is_full(&candidates);
+        let erased = if dry_run || candidates.is_empty() {
+            candidates
+        } else {
+            let draft: Draft = Box::new(move |reader| erasure.document(reader, &candidates));
+            match self.desk.hand_in_drafted(author, draft).await? {
+                Some(Document::CustomerDetailsErased(erased)) => erased.customers,
+                _ => Vec::new(),
+            }
+        };
+        let count = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
+        let (customers, bills) = (count(erased.len()), count(count_bills(&erased)));
+        Ok(Response::new(EraseCustomerDetailsResponse { customers, bills, has_more }))
     }
 }

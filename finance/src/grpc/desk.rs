@@ -11,7 +11,7 @@ use tonic::{Request, Status};
 
 use super::readers::{Readers, refused};
 use crate::store::{Among, OfficeRow, Reader, StoreError};
-use crate::writer::{Handed, WriterHandle};
+use crate::writer::{Draft, Handed, WriterHandle};
 
 /// Callers that may submit documents.
 const MAY_WRITE: [PrincipalKind; 2] = [PrincipalKind::User, PrincipalKind::System];
@@ -82,6 +82,11 @@ impl Desk {
         period: Period,
     ) -> Result<(), Status> {
         self.writer.hard_close(request_id, principal, entity, period).await.map_err(refused)
+    }
+
+    /// Takes a document that the writer computes from the books, and returns it.
+    pub(super) async fn hand_in_drafted(&self, principal: Principal, draft: Draft) -> Result<Option<Document>, Status> {
+        self.writer.hand_in_drafted(new_request_id(), principal, draft).await.map_err(refused)
     }
 
     /// Reads a record, either just submitted or requested by a reader.

@@ -17,7 +17,7 @@ use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
 use super::readers::refused;
-use crate::store::Among;
+use crate::store::DocumentFilter;
 
 /// The service of manual journals.
 #[derive(Clone)]
@@ -156,24 +156,24 @@ impl JournalService for Journals {
         request: Request<ListJournalsRequest>,
     ) -> Result<Response<ListJournalsResponse>, Status> {
         self.desk.readers.allow(&request)?;
-        let ListJournalsRequest { page_size: size, page_token, state, entity } = request.into_inner();
+        let ListJournalsRequest { page_size: size, page_token, state, entity, newest_first } = request.into_inner();
         let named = entity.clone();
         let size = page_size(size).map_err(refused)?;
         let wanted = JournalState::try_from(state).map_err(|_| {
             refused(Reject::new(Reason::UnspecifiedEnum, "state has a value that is not known").field("state"))
         })?;
-        let of = move |record| match record {
-            OfficeRecord::Journal(journal)
-                if (wanted == JournalState::Unspecified || wanted == state_of(journal.state))
-                    && (entity.is_empty() || entity == journal.entity.as_str()) =>
-            {
-                Some(wire(journal))
-            }
+        let state = match wanted {
+            JournalState::Unspecified => "",
+            JournalState::Pending => "pending",
+            JournalState::Posted => "posted",
+            JournalState::Rejected => "rejected",
+        };
+        let wanted = DocumentFilter { entity, state, newest_first, ..DocumentFilter::default() };
+        let of = |record| match record {
+            OfficeRecord::Journal(journal) => Some(wire(journal)),
             _ => None,
         };
-        let only_open = wanted == JournalState::Pending;
-        let (journals, next_page_token) =
-            self.desk.list("journal", &page_token, size, Among::open_if(only_open), of).await?;
+        let (journals, next_page_token) = self.desk.list("journal", &page_token, size, wanted.into(), of).await?;
         // The first journal of an entity may wait for its second person before anything of it is in the books.
         if journals.is_empty() {
             self.desk.readers.check_entity(&named).await?;

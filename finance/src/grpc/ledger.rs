@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use stockmesh_finance_core::period::Period;
 use stockmesh_proto::convert::specified;
 use stockmesh_proto::finance::v1::ledger_service_server::LedgerService;
 use stockmesh_proto::finance::v1::{
@@ -14,20 +13,20 @@ use stockmesh_proto::finance::v1::{
     ListStockValuesResponse, ListSuspenseRequest, ListSuspenseResponse, SecondPlace,
 };
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::page::{decode_token, page_size};
+use stockmesh_service::page::{decode_token, encode_token, page_size};
 use stockmesh_service::status::internal;
 use stockmesh_types::{PrincipalKind, Reason, Reject};
 use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
-use super::readers::{Readers, refused};
+use super::readers::{Readers, day_range, month, refused};
 use super::safety::Safety;
 use super::wire::{self, next_token};
 use crate::arrivals::Standing;
 use crate::differences::differences;
 use crate::export::{ExportError, export};
-use crate::store::{EntryFilter, Reader, StockRow, open_reader};
+use crate::store::{EntryFilter, PostingFilter, Reader, StockFilter, StockRow, open_reader};
 
 /// Most concurrent exports. More are refused, because an export lasts as long as its client takes to read it.
 const EXPORTS: usize = 2;
@@ -50,6 +49,29 @@ impl Ledger {
     #[must_use]
     pub fn new(readers: Readers, safety: Safety) -> Self {
         Self { readers, safety, exports: Arc::new(Semaphore::new(EXPORTS)), piece_limit: PIECE_LIMIT }
+    }
+}
+
+/// The filter of a request, without its days.
+fn entry_filter(asked: &ListJournalEntriesRequest) -> EntryFilter<'_> {
+    let postings = PostingFilter {
+        account: &asked.account,
+        without_sub_accounts: asked.without_sub_accounts,
+        only_gross_profit: asked.only_gross_profit,
+        node: asked.node.as_deref(),
+        item: asked.item.as_deref(),
+        channel: asked.channel.as_deref(),
+        jurisdiction: asked.jurisdiction.as_deref(),
+        tax_rate_ppm: asked.tax_rate_ppm,
+    };
+    EntryFilter {
+        order_id: &asked.order_id,
+        entity: &asked.entity,
+        number: asked.number,
+        postings,
+        only_matching_postings: asked.only_matching_postings,
+        newest_first: asked.newest_first,
+        ..EntryFilter::default()
     }
 }
 
@@ -103,30 +125,31 @@ impl LedgerService for Ledger {
         request: Request<ListJournalEntriesRequest>,
     ) -> Result<Response<ListJournalEntriesResponse>, Status> {
         self.readers.allow(&request)?;
-        let ListJournalEntriesRequest { page_size: size, page_token, order_id, entity, period, account, number } =
-            request.into_inner();
-        let size = page_size(size).map_err(refused)?;
-        let after = decode_token::<u64>("journal", &page_token).map_err(refused)?.unwrap_or(0);
-        let period = (!period.is_empty()).then(|| Period::parse(&period)).transpose();
-        let period = period.map_err(|reject| refused(reject.field("period")))?;
-        self.readers.check_entity(&entity).await?;
-        let order = order_id.clone();
+        let asked = request.into_inner();
+        let size = page_size(asked.page_size).map_err(refused)?;
+        let list = if asked.newest_first { "journal-newest" } else { "journal" };
+        let after = decode_token::<u64>(list, &asked.page_token).map_err(refused)?.unwrap_or(0);
+        let period = (!asked.period.is_empty()).then(|| month(&asked.period, "period")).transpose()?;
+        let (from, to) = day_range(&asked.from_date, &asked.to_date, "")?;
+        self.readers.check_entity(&asked.entity).await?;
+        let (order, node) = (asked.order_id.clone(), asked.node.clone().unwrap_or_default());
         let read = move |reader: &Reader| {
-            let wanted = EntryFilter { order_id: &order_id, entity: &entity, period, account: &account, number };
-            let page = reader.entries(after, size, &wanted)?;
+            let page = reader.journal(after, size, &EntryFilter { period, from, to, ..entry_filter(&asked) })?;
             // Documents of tills are no orders, and have entries.
-            let about = EntryFilter { order_id: &order_id, ..EntryFilter::default() };
-            let is_known = !page.rows.is_empty() || !reader.entries(0, 1, &about)?.rows.is_empty();
+            let about = EntryFilter { order_id: &asked.order_id, ..EntryFilter::default() };
+            let is_known = !page.entries.is_empty() || !reader.entries(0, 1, &about)?.rows.is_empty();
             Ok((page, is_known))
         };
         let (page, is_known) = self.readers.read(read).await?;
         if !is_known {
             self.readers.check_order(&order).await?;
         }
-        let next_page_token = next_token("journal", &page, |entry| entry.number.to_string());
+        if page.entries.is_empty() {
+            self.readers.check_node(&node).await?;
+        }
         Ok(Response::new(ListJournalEntriesResponse {
-            entries: page.rows.into_iter().map(wire::entry).collect(),
-            next_page_token,
+            entries: page.entries.into_iter().map(wire::entry).collect(),
+            next_page_token: page.resume_after.map(|number| encode_token(list, number)).unwrap_or_default(),
         }))
     }
 
@@ -164,11 +187,12 @@ impl LedgerService for Ledger {
         request: Request<ListStockValuesRequest>,
     ) -> Result<Response<ListStockValuesResponse>, Status> {
         self.readers.allow(&request)?;
-        let ListStockValuesRequest { page_size: size, page_token, node } = request.into_inner();
+        let ListStockValuesRequest { page_size: size, page_token, node, item } = request.into_inner();
         let size = page_size(size).map_err(refused)?;
         let after = stock_after(&page_token).map_err(refused)?;
         self.readers.check_node(&node).await?;
-        let page = self.readers.read(move |reader| reader.stock(&after, size, &node)).await?;
+        let read = move |reader: &Reader| reader.stock_matching(&after, size, StockFilter { node: &node, item: &item });
+        let page = self.readers.read(read).await?;
         let next_page_token = next_token("stock", &page, stock_token);
         Ok(Response::new(ListStockValuesResponse {
             values: page.rows.into_iter().map(wire::stock).collect(),

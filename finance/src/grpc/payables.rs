@@ -1,10 +1,8 @@
 //! Debts to suppliers: invoices, goods received and not invoiced, payments.
 
-use std::time::SystemTime;
-
 use stockmesh_finance_core::records::{
     Approval, Decision, Invoice, InvoiceState as State, Landed, LandedBasis, OfficeRecord, Payment, Slice, invoice_key,
-    payment_key,
+    ordered_from_key, payment_key,
 };
 use stockmesh_proto::convert::required;
 use stockmesh_proto::feed::v1::office_fact::Document;
@@ -15,19 +13,21 @@ use stockmesh_proto::feed::v1::{
 };
 use stockmesh_proto::finance::v1::payable_service_server::PayableService;
 use stockmesh_proto::finance::v1::{
-    ApprovePaymentRequest, ApprovePaymentResponse, GetInvoiceRequest, GetInvoiceResponse, GrniItem, InvoiceBlock,
-    InvoiceState, ListGrniRequest, ListGrniResponse, ListInvoicesRequest, ListInvoicesResponse, ListPaymentsRequest,
-    ListPaymentsResponse, PaymentState, PreparePaymentRequest, PreparePaymentResponse, ReceiveInvoiceRequest,
-    ReceiveInvoiceResponse, RejectInvoiceRequest, RejectInvoiceResponse, RejectPaymentRequest, RejectPaymentResponse,
-    ReleaseInvoiceRequest, ReleaseInvoiceResponse, SupplierInvoice, SupplierPayment,
+    ApprovePaymentRequest, ApprovePaymentResponse, GetInvoiceRequest, GetInvoiceResponse, GetPayablesAgeingRequest,
+    GetPayablesAgeingResponse, GrniItem, InvoiceBlock, InvoiceState, ListGrniRequest, ListGrniResponse,
+    ListInvoicesRequest, ListInvoicesResponse, ListPaymentsRequest, ListPaymentsResponse, PaymentState,
+    PreparePaymentRequest, PreparePaymentResponse, ReceiveInvoiceRequest, ReceiveInvoiceResponse, RejectInvoiceRequest,
+    RejectInvoiceResponse, RejectPaymentRequest, RejectPaymentResponse, ReleaseInvoiceRequest, ReleaseInvoiceResponse,
+    SupplierInvoice, SupplierPayment,
 };
 use stockmesh_service::page::page_size;
-use stockmesh_types::{LogTime, Reason, Reject, share};
+use stockmesh_types::{Reason, Reject, share};
 use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
-use super::readers::refused;
-use crate::store::Among;
+use super::readers::{as_of_day, check_currency, day_range, refused, today};
+use crate::dues::supplier_balances;
+use crate::store::{Among, DocumentFilter, Reader, StoreError};
 use crate::writer::Handed;
 
 /// The service of payables.
@@ -233,6 +233,7 @@ fn grni_item(slice: &Slice, today_days: i64) -> Option<GrniItem> {
         quantity: slice.quantity - slice.invoiced,
         amount_minor: share(slice.cost_minor, slice.invoiced, slice.quantity, slice.quantity),
         currency_code: currency.to_owned(),
+        supplier: String::new(),
     })
 }
 
@@ -242,9 +243,14 @@ fn known<T: TryFrom<i32>>(value: i32) -> Result<T, Status> {
     })
 }
 
-fn today_days() -> i64 {
-    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    LogTime(i64::try_from(since.as_millis()).unwrap_or(i64::MAX)).date().days()
+/// Fills in the supplier of each item's purchase order.
+fn name_suppliers(reader: &Reader, mut items: Vec<GrniItem>) -> Result<Vec<GrniItem>, StoreError> {
+    for item in &mut items {
+        if let Some(OfficeRecord::OrderedFrom(ordered)) = reader.office(&ordered_from_key(&item.purchase_order))? {
+            item.supplier = ordered.supplier;
+        }
+    }
+    Ok(items)
 }
 
 impl PayableService for Payables {
@@ -297,30 +303,65 @@ impl PayableService for Payables {
         request: Request<ListInvoicesRequest>,
     ) -> Result<Response<ListInvoicesResponse>, Status> {
         self.desk.readers.allow(&request)?;
-        let ListInvoicesRequest { page_size: size, page_token, state, entity, supplier } = request.into_inner();
+        let ListInvoicesRequest {
+            page_size: size,
+            page_token,
+            state,
+            entity,
+            supplier,
+            number_contains,
+            due_from_date,
+            due_to_date,
+            currency_code,
+            newest_first,
+        } = request.into_inner();
         let named = entity.clone();
         let size = page_size(size).map_err(refused)?;
-        let wanted: InvoiceState = known(state)?;
-        let of = move |record| match record {
-            OfficeRecord::Invoice(invoice)
-                if (wanted == InvoiceState::Unspecified || wanted == state_of(invoice.state))
-                    && (entity.is_empty() || entity == invoice.entity.as_str())
-                    && (supplier.is_empty() || supplier == invoice.supplier) =>
-            {
-                Some(wire_invoice(invoice))
+        check_currency(&currency_code)?;
+        let (from, to) = day_range(&due_from_date, &due_to_date, "due_")?;
+        let state = match (known::<InvoiceState>(state)?, from.or(to)) {
+            (InvoiceState::Payable, _) | (InvoiceState::Unspecified, Some(_)) => "payable",
+            (_, Some(_)) => {
+                let message = "only payable invoices are filtered by their due date";
+                return Err(refused(Reject::new(Reason::InvalidValue, message).field("state")));
             }
+            (InvoiceState::Unspecified, None) => "",
+            (InvoiceState::Blocked, None) => "blocked",
+            (InvoiceState::Paid, None) => "paid",
+            (InvoiceState::Rejected, None) => "rejected",
+        };
+        let wanted = DocumentFilter {
+            number_contains,
+            party: supplier,
+            entity,
+            currency: currency_code,
+            state,
+            from,
+            to,
+            newest_first,
+            ..DocumentFilter::default()
+        };
+        let of = |record| match record {
+            OfficeRecord::Invoice(invoice) => Some(wire_invoice(invoice)),
             _ => None,
         };
-        let among = if wanted == InvoiceState::Blocked {
-            Among::Blocked
-        } else {
-            Among::open_if(wanted == InvoiceState::Payable)
-        };
-        let (invoices, next_page_token) = self.desk.list("invoice", &page_token, size, among, of).await?;
+        let (invoices, next_page_token) = self.desk.list("invoice", &page_token, size, wanted.into(), of).await?;
         if invoices.is_empty() {
             self.desk.readers.check_entity(&named).await?;
         }
         Ok(Response::new(ListInvoicesResponse { invoices, next_page_token }))
+    }
+
+    async fn get_payables_ageing(
+        &self,
+        request: Request<GetPayablesAgeingRequest>,
+    ) -> Result<Response<GetPayablesAgeingResponse>, Status> {
+        self.desk.readers.allow(&request)?;
+        let GetPayablesAgeingRequest { entity, as_of_date } = request.into_inner();
+        self.desk.readers.check_entity(&entity).await?;
+        let as_of = as_of_day(&as_of_date)?;
+        let read = move |reader: &Reader| Ok(supplier_balances(reader.unpaid_invoices(&entity)?, as_of));
+        Ok(Response::new(GetPayablesAgeingResponse { suppliers: self.desk.readers.read(read).await? }))
     }
 
     async fn list_grni(&self, request: Request<ListGrniRequest>) -> Result<Response<ListGrniResponse>, Status> {
@@ -328,7 +369,8 @@ impl PayableService for Payables {
         let ListGrniRequest { page_size: size, page_token, entity, purchase_order } = request.into_inner();
         self.desk.readers.check_entity(&entity).await?;
         let size = page_size(size).map_err(refused)?;
-        let today = today_days();
+        let today = today().days();
+        let among = if purchase_order.is_empty() { Among::Open } else { Among::SlicesOfOrder(purchase_order.clone()) };
         let of = move |record| match record {
             OfficeRecord::Slice(slice) if slice.invoiced < slice.quantity => grni_item(&slice, today).filter(|item| {
                 (entity.is_empty() || entity == item.entity)
@@ -336,7 +378,8 @@ impl PayableService for Payables {
             }),
             _ => None,
         };
-        let (items, next_page_token) = self.desk.list("slice", &page_token, size, Among::Open, of).await?;
+        let (items, next_page_token) = self.desk.list("slice", &page_token, size, among, of).await?;
+        let items = self.desk.readers.read(move |reader| name_suppliers(reader, items)).await?;
         Ok(Response::new(ListGrniResponse { items, next_page_token }))
     }
 
@@ -379,20 +422,20 @@ impl PayableService for Payables {
         request: Request<ListPaymentsRequest>,
     ) -> Result<Response<ListPaymentsResponse>, Status> {
         self.desk.readers.allow(&request)?;
-        let ListPaymentsRequest { page_size: size, page_token, state } = request.into_inner();
+        let ListPaymentsRequest { page_size: size, page_token, state, supplier, newest_first } = request.into_inner();
         let size = page_size(size).map_err(refused)?;
-        let wanted: PaymentState = known(state)?;
-        let of = move |record| match record {
-            OfficeRecord::Payment(payment)
-                if wanted == PaymentState::Unspecified || wanted == payment_state(payment.state) =>
-            {
-                Some(wire_payment(payment))
-            }
+        let state = match known::<PaymentState>(state)? {
+            PaymentState::Unspecified => "",
+            PaymentState::Pending => "pending",
+            PaymentState::Posted => "posted",
+            PaymentState::Rejected => "rejected",
+        };
+        let wanted = DocumentFilter { party: supplier, state, newest_first, ..DocumentFilter::default() };
+        let of = |record| match record {
+            OfficeRecord::Payment(payment) => Some(wire_payment(payment)),
             _ => None,
         };
-        let only_open = wanted == PaymentState::Pending;
-        let (payments, next_page_token) =
-            self.desk.list("payment", &page_token, size, Among::open_if(only_open), of).await?;
+        let (payments, next_page_token) = self.desk.list("payment", &page_token, size, wanted.into(), of).await?;
         Ok(Response::new(ListPaymentsResponse { payments, next_page_token }))
     }
 }

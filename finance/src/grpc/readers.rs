@@ -5,11 +5,14 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use stockmesh_finance_core::period::Period;
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::link::{LinkSnapshot, LinkState};
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::status::{internal, to_status};
 use stockmesh_service::{Caller, Security};
-use stockmesh_types::{BusinessDate, Currency, LegalEntity, OrderAccount, OrderId, PrincipalKind, Reason, Reject};
+use stockmesh_types::{
+    BusinessDate, Currency, LegalEntity, LogTime, OrderAccount, OrderId, PrincipalKind, Reason, Reject,
+};
 use tokio::sync::Semaphore;
 use tonic::{Request, Status};
 
@@ -17,7 +20,7 @@ use crate::store::{Reader, StoreError, open_reader};
 
 /// Most concurrent reads; further reads wait. Each has a connection with about 2 MiB of cache.
 const READERS: usize = 4;
-/// Most concurrent long reads. Metrics may read for minutes, even after a page has given up, and other calls must still find a reader.
+/// Most concurrent long reads. Metrics and reports may read for minutes, even after a page has given up, and other calls must still find a reader.
 const LONG_READS: usize = 2;
 /// Callers that may read the books.
 pub(super) const MAY_READ: [PrincipalKind; 3] = [PrincipalKind::User, PrincipalKind::System, PrincipalKind::Finance];
@@ -170,6 +173,39 @@ pub(super) fn month(text: &str, field: &str) -> Result<Period, Status> {
 
 pub(super) fn day(text: &str, field: &str) -> Result<BusinessDate, Status> {
     BusinessDate::parse(text).map_err(|reject| refused(reject.field(field)))
+}
+
+/// Today, UTC.
+pub(super) fn today() -> BusinessDate {
+    LogTime(now_ms()).date()
+}
+
+/// The day of a request's `as_of_date`; empty: today.
+pub(super) fn as_of_day(text: &str) -> Result<BusinessDate, Status> {
+    if text.is_empty() { Ok(today()) } else { day(text, "as_of_date") }
+}
+
+/// First and last day of a filter; none: open at that end.
+pub(super) type Days = (Option<BusinessDate>, Option<BusinessDate>);
+
+/// Reads the fields `{prefix}from_date` and `{prefix}to_date`, each of which may be empty.
+pub(super) fn day_range(from: &str, to: &str, prefix: &str) -> Result<Days, Status> {
+    let read = |text: &str, end: &str| (!text.is_empty()).then(|| day(text, &format!("{prefix}{end}"))).transpose();
+    match (read(from, "from_date")?, read(to, "to_date")?) {
+        (Some(from), Some(to)) if to < from => {
+            let message = format!("{to} is before {from}");
+            Err(refused(Reject::new(Reason::InvalidDate, message).field(format!("{prefix}to_date"))))
+        }
+        days => Ok(days),
+    }
+}
+
+/// Refuses a filter by a malformed currency code; empty: any.
+pub(super) fn check_currency(code: &str) -> Result<(), Status> {
+    if code.is_empty() {
+        return Ok(());
+    }
+    Currency::new(code).map(drop).map_err(|reject| refused(reject.field("currency_code")))
 }
 
 #[cfg(test)]

@@ -1,8 +1,9 @@
 //! Customers who buy on account.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_finance_core::accounts::{Role, chart_line};
+use stockmesh_finance_core::records::OfficeRecord;
 use stockmesh_finance_core::settings::Receivables as Terms;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{CustomerTermsApproved, CustomerTermsProposed, DunningNoticeSent};
@@ -10,28 +11,27 @@ use stockmesh_proto::finance::v1::receivable_service_server::ReceivableService;
 use stockmesh_proto::finance::v1::{
     ApproveCustomerTermsRequest, ApproveCustomerTermsResponse, CheckCreditRequest, CheckCreditResponse,
     CustomerBalance, GetReceivablesAgeingRequest, GetReceivablesAgeingResponse, ListOpenReceivablesRequest,
-    ListOpenReceivablesResponse, OpenReceivable, ProposeCustomerTermsRequest, ProposeCustomerTermsResponse,
+    ListOpenReceivablesResponse, OpenBill, OpenReceivable, ProposeCustomerTermsRequest, ProposeCustomerTermsResponse,
     RecordDunningNoticeRequest, RecordDunningNoticeResponse,
 };
-use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::{decode_token, encode_token, page_size};
-use stockmesh_types::{BusinessDate, Currency, LegalEntity, LogTime, PartyId, Reason, Reject};
+use stockmesh_types::{BusinessDate, Currency, LegalEntity, PartyId, Reason, Reject};
 use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
-use super::readers::{day, refused};
-use crate::customers::{on_order, read, settings};
-use crate::receivables::{Balance, CustomerId, Refusal, Standing, due_date, due_parts, terms_of};
-use crate::store::{Reader, StoreError};
+use super::readers::{as_of_day, check_currency, day_range, refused, today};
+use crate::customers::{CustomerTerms, on_order, read};
+use crate::dues::DueRange;
+use crate::receivables::{Balance, CustomerId, DuePart, Refusal, Standing};
+use crate::store::{Among, OpenOrder, Reader, StoreError};
+
+/// Open orders read at a time while a filter skips some.
+const CHUNK: usize = 1_000;
 
 /// The service of customers who buy on account.
 #[derive(Clone)]
 pub struct Receivables {
     desk: Desk,
-}
-
-fn today() -> BusinessDate {
-    LogTime(now_ms()).date()
 }
 
 fn wire(
@@ -66,7 +66,81 @@ fn wire(
             .and_then(|known| known.proposed.as_ref())
             .map(|one| one.by.clone())
             .unwrap_or_default(),
+        customer_name: String::new(),
     }
+}
+
+fn customer_name(reader: &Reader, customer: &str) -> Result<String, StoreError> {
+    Ok(reader.buyer(customer)?.map(|record| record.present.party.name).unwrap_or_default())
+}
+
+/// Filter of the list of open orders. An empty text matches any value.
+struct OpenFilter {
+    entity: String,
+    customer: String,
+    currency_code: String,
+    due: DueRange,
+}
+
+/// Matching orders after a position (entity, currency, order), and whether more follow.
+fn open_page(
+    reader: &Reader,
+    mut after: [String; 3],
+    size: usize,
+    wanted: &OpenFilter,
+    as_of: BusinessDate,
+) -> Result<(Vec<OpenReceivable>, bool), StoreError> {
+    let OpenFilter { entity, customer, currency_code, due } = wanted;
+    let (terms, mut rows) = (CustomerTerms::read(reader, entity)?, Vec::new());
+    let mut chunk = size + 1;
+    loop {
+        let page = reader.open_receivables((&after[0], &after[1], &after[2]), chunk, entity, customer)?;
+        for order in page.rows.iter().filter(|order| currency_code.is_empty() || *currency_code == order.currency) {
+            let mut parts = terms.due_parts(order);
+            parts.reverse();
+            let Some(oldest_due) = parts.first().map(|oldest| oldest.due) else { continue };
+            parts.retain(|part| due.contains(part.due, part.amount_minor));
+            if parts.is_empty() {
+                continue;
+            }
+            if rows.len() == size {
+                return Ok((rows, true));
+            }
+            rows.push(OpenReceivable {
+                entity: order.entity.clone(),
+                customer: order.customer.clone(),
+                order_id: order.order_id.clone(),
+                currency_code: order.currency.clone(),
+                since: order.since.to_string(),
+                due_date: oldest_due.to_string(),
+                overdue_days: as_of.days() - oldest_due.days(),
+                amount_minor: order.amount_minor,
+                customer_name: customer_name(reader, &order.customer)?,
+                bills: open_bills(reader, order, &parts)?,
+            });
+        }
+        let Some(last) = page.rows.last().filter(|_| page.more) else { return Ok((rows, false)) };
+        (after, chunk) = ([last.entity.clone(), last.currency.clone(), last.order_id.clone()], CHUNK);
+    }
+}
+
+/// Open parts of an order with the numbers of their invoices.
+fn open_bills(reader: &Reader, order: &OpenOrder, parts: &[DuePart<'_>]) -> Result<Vec<OpenBill>, StoreError> {
+    let (among, mut numbers) = (Among::BillsOfOrder(order.order_id.clone()), BTreeMap::new());
+    for row in reader.office_list("bill", &(0, String::new()), usize::MAX, &among)?.rows {
+        if let OfficeRecord::Bill(bill) = row.record
+            && bill.entity.as_str() == order.entity
+        {
+            numbers.insert(bill.id(), bill.number);
+        }
+    }
+    let open = parts.iter().map(|part| OpenBill {
+        bill_id: part.bill_id.to_owned(),
+        number: numbers.get(part.bill_id).copied().unwrap_or(0),
+        due_date: part.due.to_string(),
+        amount_minor: part.amount_minor,
+    });
+    Ok(open.collect())
 }
 
 /// Balances of receivables accounts, less the open amounts of orders.
@@ -84,6 +158,33 @@ fn unassigned(reader: &Reader, entity: &str) -> Result<Vec<CustomerBalance>, Sto
         }
     }
     Ok(rows)
+}
+
+fn ageing(
+    reader: &Reader,
+    asked: &GetReceivablesAgeingRequest,
+    as_of: BusinessDate,
+) -> Result<GetReceivablesAgeingResponse, StoreError> {
+    let GetReceivablesAgeingRequest { entity, as_of_date: _, only_to_remind, without_unshipped } = asked;
+    let (mut found, settings) = read(reader, entity, "", as_of)?;
+    let on_order = if *without_unshipped { BTreeMap::new() } else { on_order(reader, "")? };
+    // Customers with orders and without a balance have a row as well.
+    let known: BTreeSet<_> = found.keys().map(|(_, currency, customer)| (currency.clone(), customer.clone())).collect();
+    for ((currency, customer), first) in on_order.iter().filter(|(at, _)| !known.contains(*at)) {
+        if entity.is_empty() || entity == first.entity.as_str() {
+            found.insert((first.entity.to_string(), currency.clone(), customer.clone()), Balance::default());
+        }
+    }
+    let mut customers = Vec::new();
+    for (id, balance) in found {
+        let on_order = on_order.get(&(id.1.clone(), id.2.clone())).map_or(0, |one| one.amount_minor);
+        let mut row = wire(id, &balance, on_order, &settings);
+        if !only_to_remind || row.dunning_level > row.noticed_level {
+            row.customer_name = customer_name(reader, &row.customer)?;
+            customers.push(row);
+        }
+    }
+    Ok(GetReceivablesAgeingResponse { customers, unassigned: unassigned(reader, entity)? })
 }
 
 impl Receivables {
@@ -121,28 +222,10 @@ impl ReceivableService for Receivables {
         request: Request<GetReceivablesAgeingRequest>,
     ) -> Result<Response<GetReceivablesAgeingResponse>, Status> {
         self.desk.readers.allow(&request)?;
-        let GetReceivablesAgeingRequest { entity, as_of_date, only_to_remind } = request.into_inner();
-        self.desk.readers.check_entity(&entity).await?;
-        let as_of = if as_of_date.is_empty() { today() } else { day(&as_of_date, "as_of_date")? };
-        let wanted = entity.clone();
-        let read = move |reader: &Reader| {
-            Ok((read(reader, &entity, "", as_of)?, unassigned(reader, &entity)?, on_order(reader, "")?))
-        };
-        let ((mut found, settings), unassigned, on_order) = self.desk.readers.read(read).await?;
-        // Customers with orders and without a balance have a row as well.
-        let known: BTreeSet<_> =
-            found.keys().map(|(_, currency, customer)| (currency.clone(), customer.clone())).collect();
-        for ((currency, customer), first) in on_order.iter().filter(|(at, _)| !known.contains(*at)) {
-            if wanted.is_empty() || *wanted == *first.entity.as_str() {
-                found.insert((first.entity.to_string(), currency.clone(), customer.clone()), Balance::default());
-            }
-        }
-        let customers = found.into_iter().map(|(id, balance)| {
-            let on_order = on_order.get(&(id.1.clone(), id.2.clone())).map_or(0, |one| one.amount_minor);
-            wire(id, &balance, on_order, &settings)
-        });
-        let wanted = |one: &CustomerBalance| !only_to_remind || one.dunning_level > one.noticed_level;
-        Ok(Response::new(GetReceivablesAgeingResponse { customers: customers.filter(wanted).collect(), unassigned }))
+        let asked = request.into_inner();
+        self.desk.readers.check_entity(&asked.entity).await?;
+        let as_of = as_of_day(&asked.as_of_date)?;
+        self.desk.readers.read(move |reader| ageing(reader, &asked, as_of)).await.map(Response::new)
     }
 
     async fn list_open_receivables(
@@ -151,43 +234,28 @@ impl ReceivableService for Receivables {
     ) -> Result<Response<ListOpenReceivablesResponse>, Status> {
         const KIND: &str = "open-receivables";
         self.desk.readers.allow(&request)?;
-        let ListOpenReceivablesRequest { page_size: size, page_token, entity, customer, as_of_date } =
-            request.into_inner();
+        let ListOpenReceivablesRequest {
+            page_size: size,
+            page_token,
+            entity,
+            customer,
+            as_of_date,
+            due_from_date,
+            due_to_date,
+            currency_code,
+        } = request.into_inner();
         self.desk.readers.check_entity(&entity).await?;
-        let as_of = if as_of_date.is_empty() { today() } else { day(&as_of_date, "as_of_date")? };
+        check_currency(&currency_code)?;
+        let (as_of, (from, to)) = (as_of_day(&as_of_date)?, day_range(&due_from_date, &due_to_date, "due_")?);
         let size = page_size(size).map_err(refused)?;
         let token = decode_token::<String>(KIND, &page_token).map_err(refused)?.unwrap_or_default();
-        let after: Vec<String> = token.splitn(3, '\t').map(str::to_owned).collect();
-        let read = move |reader: &Reader| {
-            let part = |n: usize| after.get(n).map(String::as_str).unwrap_or_default();
-            let page = reader.open_receivables((part(0), part(1), part(2)), size, &entity, &customer)?;
-            Ok((page, reader.customers(&entity)?, settings(reader)?))
-        };
-        let (page, customers, settings) = self.desk.readers.read(read).await?;
-        let receivable = |order: crate::store::OpenOrder| {
-            let known = customers.iter().find(|one| {
-                one.customer == order.customer
-                    && one.entity.as_str() == order.entity
-                    && one.currency.code() == order.currency
-            });
-            // That of the oldest invoice that is not paid.
-            let terms = terms_of(known, &settings);
-            let due = due_parts(&order, terms).last().map_or(due_date(order.since, terms), |(due, _)| *due);
-            OpenReceivable {
-                entity: order.entity,
-                customer: order.customer,
-                order_id: order.order_id,
-                currency_code: order.currency,
-                since: order.since.to_string(),
-                due_date: due.to_string(),
-                overdue_days: as_of.days() - due.days(),
-                amount_minor: order.amount_minor,
-            }
-        };
-        let receivables: Vec<_> = page.rows.into_iter().map(receivable).collect();
+        let after = [0, 1, 2].map(|n| token.splitn(3, '\t').nth(n).unwrap_or_default().to_owned());
+        let wanted = OpenFilter { entity, customer, currency_code, due: DueRange { from, to } };
+        let read = move |reader: &Reader| open_page(reader, after, size, &wanted, as_of);
+        let (receivables, more) = self.desk.readers.read(read).await?;
         let next = receivables
             .last()
-            .filter(|_| page.more)
+            .filter(|_| more)
             .map(|last| encode_token(KIND, format!("{}\t{}\t{}", last.entity, last.currency_code, last.order_id)));
         Ok(Response::new(ListOpenReceivablesResponse { receivables, next_page_token: next.unwrap_or_default() }))
     }

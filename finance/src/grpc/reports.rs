@@ -1,7 +1,6 @@
-//! Reports of the books: statements, gross margin, age of inventory.
+//! Reports of the books: statements, gross margin, value and age of inventory, amounts due.
 
 use std::collections::BTreeMap;
-use std::time::SystemTime;
 
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::statements::{LineKind, Moved, StatementLine, balance_sheet, income_statement};
@@ -9,18 +8,21 @@ use stockmesh_proto::convert::specified;
 use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::report_service_server::ReportService;
 use stockmesh_proto::finance::v1::{
-    AgeingBy, GetBalanceSheetRequest, GetBalanceSheetResponse, GetIncomeStatementRequest, GetIncomeStatementResponse,
-    GetInventoryAgeingRequest, GetInventoryAgeingResponse, GetMarginRequest, GetMarginResponse,
-    GetPeriodBalancesRequest, GetPeriodBalancesResponse, GetTaxReportRequest, GetTaxReportResponse,
-    ListOverridesRequest, ListOverridesResponse, MarginBy, ReportRowKind, StatementLineKind,
+    AgeingBy, GetAmountsDueRequest, GetAmountsDueResponse, GetBalanceSheetRequest, GetBalanceSheetResponse,
+    GetIncomeStatementRequest, GetIncomeStatementResponse, GetInventoryAgeingRequest, GetInventoryAgeingResponse,
+    GetMarginRequest, GetMarginResponse, GetPeriodBalancesRequest, GetPeriodBalancesResponse, GetStockValueRequest,
+    GetStockValueResponse, GetTaxReportRequest, GetTaxReportResponse, ListOverridesRequest, ListOverridesResponse,
+    MarginBy, ReportRowKind, StatementLineKind,
 };
-use stockmesh_types::{BusinessDate, LogTime, Reason, Reject};
+use stockmesh_types::{BusinessDate, Reason, Reject};
 use tonic::{Request, Response, Status};
 
-use super::readers::{Readers, day, month, refused};
+use super::readers::{Readers, as_of_day, day, month, refused, today};
 use super::tax_report;
 use crate::consolidation::{group_books, own_books};
-use crate::store::{AGES_DAYS, Ages, BooksOf, Dimension, Margin, Reader, StoreError};
+use crate::customers::{CustomerTerms, open_orders};
+use crate::dues::totals;
+use crate::store::{AGES_DAYS, Ages, BooksOf, Dimension, Margin, Reader, StockFilter, StoreError};
 
 /// Default number of keys that a report lists by name.
 const FEW: usize = 100;
@@ -125,12 +127,6 @@ fn year_to(as_of_period: &str) -> Result<(Period, Period), Status> {
     Ok((month(&format!("{year:04}-01"), "as_of_period")?, to))
 }
 
-/// Today, UTC.
-fn today() -> BusinessDate {
-    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    LogTime(i64::try_from(since.as_millis()).unwrap_or(i64::MAX)).date()
-}
-
 /// Merges accounts with the same name across entities into one line.
 fn period_balances(((entity, currency_code), rows): (BooksOf, Vec<Moved>)) -> Vec<wire::PeriodBalance> {
     let mut accounts = BTreeMap::<String, (i64, i64)>::new();
@@ -221,6 +217,35 @@ fn ageing_row((entity, currency_code): &BooksOf, kind: ReportRowKind, key: Strin
     }
 }
 
+fn stock_values(reader: &Reader, entity: &str) -> Result<Vec<wire::NodeStockValue>, StoreError> {
+    let (nodes, mut values) = (reader.inventory_accounts()?, Vec::new());
+    for account in reader.balances(entity)? {
+        let value_minor = account.debit_minor - account.credit_minor;
+        if let Some(node) = nodes.get(&account.name).filter(|_| value_minor != 0) {
+            values.push(wire::NodeStockValue {
+                entity: account.entity,
+                currency_code: account.currency.to_string(),
+                node: node.clone(),
+                account: account.name,
+                value_minor,
+            });
+        }
+    }
+    Ok(values)
+}
+
+fn amounts_due(reader: &Reader, entity: &str, as_of: BusinessDate) -> Result<GetAmountsDueResponse, StoreError> {
+    let (terms, mut receivables) = (CustomerTerms::read(reader, entity)?, Vec::new());
+    for order in open_orders(reader, entity, "")? {
+        for part in terms.due_parts(&order) {
+            receivables.push(((order.entity.clone(), order.currency.clone()), part.due, part.amount_minor));
+        }
+    }
+    let posted = reader.unpaid_invoices(entity)?.into_iter().filter(|invoice| !invoice.is_blocked);
+    let payables = posted.map(|invoice| ((invoice.entity, invoice.currency), invoice.due, invoice.amount_minor));
+    Ok(GetAmountsDueResponse { receivables: totals(receivables, as_of), payables: totals(payables, as_of) })
+}
+
 impl ReportService for Reports {
     async fn get_income_statement(
         &self,
@@ -273,11 +298,33 @@ impl ReportService for Reports {
         let (from, to, most) = (day(&from_date, "from_date")?, day(&to_date, "to_date")?, limit(most)?);
         let read = move |reader: &Reader| reader.margins(&entity, from, to, by);
         let mut rows = Vec::new();
-        for (books, keys) in self.readers.read(read).await? {
+        for (books, keys) in self.readers.read_long(read).await? {
             let ranked = ranked(keys, most, Margin::net_minor, Margin::add);
             rows.extend(ranked.into_iter().map(|(kind, key, margin)| margin_row(&books, kind, key, margin)));
         }
         Ok(Response::new(GetMarginResponse { rows }))
+    }
+
+    async fn get_stock_value(
+        &self,
+        request: Request<GetStockValueRequest>,
+    ) -> Result<Response<GetStockValueResponse>, Status> {
+        self.readers.allow(&request)?;
+        let GetStockValueRequest { entity } = request.into_inner();
+        self.readers.check_entity(&entity).await?;
+        let values = self.readers.read(move |reader| stock_values(reader, &entity)).await?;
+        Ok(Response::new(GetStockValueResponse { values }))
+    }
+
+    async fn get_amounts_due(
+        &self,
+        request: Request<GetAmountsDueRequest>,
+    ) -> Result<Response<GetAmountsDueResponse>, Status> {
+        self.readers.allow(&request)?;
+        let GetAmountsDueRequest { entity, as_of_date } = request.into_inner();
+        self.readers.check_entity(&entity).await?;
+        let as_of = as_of_day(&as_of_date)?;
+        self.readers.read(move |reader| amounts_due(reader, &entity, as_of)).await.map(Response::new)
     }
 
     async fn get_inventory_ageing(
@@ -285,8 +332,9 @@ impl ReportService for Reports {
         request: Request<GetInventoryAgeingRequest>,
     ) -> Result<Response<GetInventoryAgeingResponse>, Status> {
         self.readers.allow(&request)?;
-        let GetInventoryAgeingRequest { entity, as_of_date, by, limit: most } = request.into_inner();
+        let GetInventoryAgeingRequest { entity, as_of_date, by, limit: most, node, item } = request.into_inner();
         self.readers.check_entity(&entity).await?;
+        self.readers.check_node(&node).await?;
         let by_item = match specified::<AgeingBy>(by, "by").map_err(refused)? {
             AgeingBy::Unspecified => {
                 return Err(refused(Reject::new(Reason::UnspecifiedEnum, "by is not set").field("by")));
@@ -294,11 +342,12 @@ impl ReportService for Reports {
             AgeingBy::Node => false,
             AgeingBy::Item => true,
         };
-        let as_of = if as_of_date.is_empty() { today() } else { day(&as_of_date, "as_of_date")? };
-        let most = limit(most)?;
-        let read = move |reader: &Reader| reader.ages(&entity, as_of, by_item);
+        let (as_of, most, is_long) = (as_of_day(&as_of_date)?, limit(most)?, item.is_empty());
+        let read =
+            move |reader: &Reader| reader.ages(&entity, as_of, by_item, StockFilter { node: &node, item: &item });
+        let ages = if is_long { self.readers.read_long(read).await? } else { self.readers.read(read).await? };
         let mut rows = Vec::new();
-        for (books, keys) in self.readers.read(read).await? {
+        for (books, keys) in ages {
             let ranked = ranked(keys, most, |ages| ages.total().value_minor, Ages::add);
             rows.extend(ranked.iter().map(|(kind, key, ages)| ageing_row(&books, *kind, key.clone(), ages)));
         }

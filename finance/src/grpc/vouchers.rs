@@ -5,12 +5,14 @@ use stockmesh_finance_core::records::{
 };
 use stockmesh_proto::convert::required;
 use stockmesh_proto::feed::v1::office_fact::Document;
-use stockmesh_proto::feed::v1::{VoucherApproved, VoucherLine, VoucherRecorded, VoucherRejected, VoucherTender};
+use stockmesh_proto::feed::v1::{
+    VoucherApproved, VoucherLine, VoucherLineKind, VoucherRecorded, VoucherRejected, VoucherTender,
+};
 use stockmesh_proto::finance::v1::voucher_service_server::VoucherService;
 use stockmesh_proto::finance::v1::{
     ApproveVoucherRequest, ApproveVoucherResponse, GetVoucherRequest, GetVoucherResponse, ListVouchersRequest,
-    ListVouchersResponse, RecordVoucherRequest, RecordVoucherResponse, RejectVoucherRequest, RejectVoucherResponse,
-    Voucher, VoucherState,
+    ListVouchersResponse, RecordCustomerPaymentRequest, RecordCustomerPaymentResponse, RecordVoucherRequest,
+    RecordVoucherResponse, RejectVoucherRequest, RejectVoucherResponse, Voucher, VoucherState,
 };
 use stockmesh_service::page::page_size;
 use stockmesh_types::{Reason, Reject};
@@ -19,6 +21,10 @@ use tonic::{Request, Response, Status};
 use super::desk::Desk;
 use super::readers::refused;
 use crate::store::Among;
+
+/// Kinds of lines that the people who keep receivables may record.
+const CUSTOMER_PAYMENTS: [VoucherLineKind; 3] =
+    [VoucherLineKind::CustomerPaid, VoucherLineKind::CustomerPaidOnAccount, VoucherLineKind::UnappliedCashApplied];
 
 /// The service of vouchers.
 #[derive(Clone)]
@@ -150,6 +156,22 @@ impl VoucherService for Vouchers {
         let voucher_id = voucher.voucher_id.clone();
         self.desk.hand_in(request_id, author, Document::VoucherRecorded(voucher)).await?;
         Ok(Response::new(RecordVoucherResponse { voucher: self.voucher(&voucher_id).await? }))
+    }
+
+    async fn record_customer_payment(
+        &self,
+        request: Request<RecordCustomerPaymentRequest>,
+    ) -> Result<Response<RecordCustomerPaymentResponse>, Status> {
+        let author = self.desk.author(&request, &request.get_ref().person)?;
+        let RecordCustomerPaymentRequest { request_id, voucher, person: _ } = request.into_inner();
+        let voucher = required(&voucher, "voucher").map_err(refused)?.clone();
+        if let Some(n) = voucher.lines.iter().position(|line| !CUSTOMER_PAYMENTS.contains(&line.kind())) {
+            let message = "this line is not a customer's payment: record it as a voucher";
+            return Err(refused(Reject::new(Reason::InvalidValue, message).field(format!("voucher.lines[{n}].kind"))));
+        }
+        let voucher_id = voucher.voucher_id.clone();
+        self.desk.hand_in(request_id, author, Document::VoucherRecorded(voucher)).await?;
+        Ok(Response::new(RecordCustomerPaymentResponse { voucher: self.voucher(&voucher_id).await? }))
     }
 
     async fn approve_voucher(

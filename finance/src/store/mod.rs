@@ -17,6 +17,7 @@ mod differences;
 mod file;
 mod group;
 mod heads;
+mod journal;
 mod metrics;
 mod migrate;
 mod office;
@@ -28,6 +29,7 @@ mod reports;
 mod sales;
 mod standing;
 mod stock;
+mod summaries;
 mod taxes;
 mod values;
 mod verify;
@@ -49,13 +51,15 @@ pub(crate) use corrections::Kind;
 use file::{APPLICATION_ID, format_of, prepared};
 pub use file::{FILE_NAME, Store, open_reader};
 pub use heads::SignedHead;
+pub use journal::{EntryFilter, JournalPage, PostingFilter};
 pub use metrics::{Contribution, Steps};
 pub use office::{Among, OfficeRow};
-pub use read::{Account, EntryFilter, Page, Place, Reader, StockRow, SuspenseRow};
+pub use read::{Account, Page, Place, Reader, StockFilter, StockRow, SuspenseRow};
 pub use receivables::{OnOrder, OpenOrder};
 pub use reports::{AGES_DAYS, Ages, Books as BooksOf, Dimension, Margin, ValuedUnits};
 pub(crate) use sales::{ArchiveRow, EntryHead};
 pub use standing::{FileState, PLACE_NAME, doubt_of};
+pub use summaries::{DocumentFilter, UnpaidInvoice};
 pub use taxes::TaxAccount;
 pub use values::{ArchiveEnd, StoreError};
 use values::{FORMAT, unsigned};
@@ -103,6 +107,11 @@ impl Store {
         check::check_whole(&connection)?;
         stock::set_apart(&connection)?;
         connection.execute_batch(INDEXES)?;
+        connection.execute_batch(&format!(
+            "CREATE INDEX IF NOT EXISTS open_slice_of_order ON office ({}) WHERE kind = 'slice' AND open = 1",
+            office::SLICE_ORDER
+        ))?;
+        summaries::create(&connection)?;
         connection.execute_batch(standing::TABLE)?;
         let archive_end = archive::end_of(&connection)?;
         let doubt = standing::doubt(standing::read_place(dir)?, archive_end, standing::state_of(&connection)?, has_wal);
@@ -183,7 +192,9 @@ fn tables(connection: &Connection) -> Result<i64, StoreError> {
 
 /// Indexes for frequent queries, also added to files of earlier builds. Customers who buy on account are looked up before their goods leave. Reports
 /// on a few days must not read all years: their queries put `entry` before a `CROSS JOIN`, which SQLite never reorders. A query uses a partial
-/// index only if it repeats the index's conditions word for word.
+/// index only if it repeats the index's conditions word for word. So `line >= 0`, which always holds, reserves the indexes of postings for the
+/// journal's filters: a report would look up every account for every entry in them. The index of items is divided into blocks of 4,096 entries, so
+/// that a batch writes a few pages of it, and not one for each item.
 const INDEXES: &str = "CREATE INDEX IF NOT EXISTS sale_on_account ON sale (state ->> 'customer') \
                        WHERE state ->> 'settlement' = 'receivable'; \
                        CREATE INDEX IF NOT EXISTS sale_line_unshipped ON sale_line (sale) \
@@ -196,6 +207,9 @@ const INDEXES: &str = "CREATE INDEX IF NOT EXISTS sale_on_account ON sale (state
                        CREATE INDEX IF NOT EXISTS bill_of_customer ON office (state ->> 'customer', seq) WHERE kind = 'bill'; \
                        CREATE INDEX IF NOT EXISTS bill_by_day ON office (state ->> 'date', seq) WHERE kind = 'bill'; \
                        CREATE INDEX IF NOT EXISTS entry_by_day ON entry (posting_date); \
+                       CREATE INDEX IF NOT EXISTS posting_by_account ON posting (account, entry) WHERE line >= 0; \
+                       CREATE INDEX IF NOT EXISTS posting_by_item ON posting (entry >> 12, item, entry) \
+                       WHERE item <> '' AND line >= 0; \
                        CREATE INDEX IF NOT EXISTS archive_by_arrival ON archive (arrived_time_ms);";
 
 /// Creates the tables and the meta row atomically.

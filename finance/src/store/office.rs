@@ -9,6 +9,7 @@ use stockmesh_types::{BusinessDate, FeedId};
 
 use super::file::{FILE_NAME, Store, open_reader};
 use super::read::{Page, Reader, limit};
+use super::summaries::DocumentFilter;
 use super::values::{StoreError, optional, signed, unsigned};
 
 /// A record with its list position, for paging.
@@ -29,8 +30,10 @@ pub enum Among {
     All,
     /// Open records.
     Open,
-    /// Blocked invoices. Unpaid invoices are open too, and far more.
-    Blocked,
+    /// Invoices, bills, payments or manual journals that match a filter.
+    Matching(Box<DocumentFilter>),
+    /// Open slices of a purchase order, and of the orders whose id continues it after a colon.
+    SlicesOfOrder(String),
     /// Bills of an order.
     BillsOfOrder(String),
     /// Bills of a customer.
@@ -45,22 +48,17 @@ impl Among {
     pub fn open_if(only_open: bool) -> Self {
         if only_open { Self::Open } else { Self::All }
     }
+}
 
-    /// The part of a query between its table and its next condition, and the value of `?5`.
-    fn sql(&self) -> (&'static str, &str) {
-        match self {
-            Self::All | Self::BillsSince(_) => ("WHERE", ""),
-            Self::Open => ("WHERE open = 1 AND", ""),
-            Self::Blocked => ("WHERE open = 1 AND state ->> 'state' = 'blocked' AND", ""),
-            Self::BillsOfOrder(order) => {
-                ("INDEXED BY bill_of_order WHERE kind = 'bill' AND state ->> 'order_id' = ?5 AND", order)
-            }
-            Self::BillsOfCustomer(customer) => {
-                ("INDEXED BY bill_of_customer WHERE kind = 'bill' AND state ->> 'customer' = ?5 AND", customer)
-            }
-        }
+impl From<DocumentFilter> for Among {
+    fn from(wanted: DocumentFilter) -> Self {
+        Self::Matching(Box::new(wanted))
     }
 }
+
+/// A slice's purchase line without its first three parts (`purchase:<entity>:<currency>:`), so that it begins with the purchase order.
+pub(super) const SLICE_ORDER: &str =
+    "substr(state ->> 'purchase_line', 14 + instr(substr(state ->> 'purchase_line', 10), ':'))";
 
 impl Store {
     /// Folder of the books.
@@ -119,12 +117,31 @@ impl Reader {
         size: usize,
         among: &Among,
     ) -> Result<Page<OfficeRow>, StoreError> {
+        let of_slices;
+        // The part of the query between its table and its next condition, and the value of `?5`.
+        let (narrowed, value) = match among {
+            Among::Matching(wanted) => return self.documents(kind, after, size, wanted),
+            Among::All | Among::BillsSince(_) => ("WHERE", ""),
+            Among::Open => ("WHERE open = 1 AND", ""),
+            Among::SlicesOfOrder(order) => {
+                of_slices = format!(
+                    "INDEXED BY open_slice_of_order WHERE kind = 'slice' AND open = 1 \
+                     AND {SLICE_ORDER} > ?5 || ':' AND {SLICE_ORDER} < ?5 || ';' AND"
+                );
+                (of_slices.as_str(), order.as_str())
+            }
+            Among::BillsOfOrder(order) => {
+                ("INDEXED BY bill_of_order WHERE kind = 'bill' AND state ->> 'order_id' = ?5 AND", order.as_str())
+            }
+            Among::BillsOfCustomer(customer) => {
+                ("INDEXED BY bill_of_customer WHERE kind = 'bill' AND state ->> 'customer' = ?5 AND", customer.as_str())
+            }
+        };
         let first = match among {
             // A later page begins behind that bill anyway.
             Among::BillsSince(day) if after.0 == 0 => self.first_bill_since(*day)?,
             _ => signed(after.0),
         };
-        let (narrowed, value) = among.sql();
         let mut statement = self.connection().prepare_cached(&format!(
             "SELECT seq, id, state FROM office {narrowed} kind = ?1 AND (seq, id) > (?2, ?3) AND ?5 = ?5 \
              ORDER BY seq, id LIMIT ?4"
@@ -161,7 +178,7 @@ impl Reader {
     }
 }
 
-fn office_row(row: &Row<'_>) -> Result<OfficeRow, StoreError> {
+pub(super) fn office_row(row: &Row<'_>) -> Result<OfficeRow, StoreError> {
     let state: String = row.get(2)?;
     Ok(OfficeRow { seq: unsigned(row.get(0)?), id: row.get(1)?, record: serde_json::from_str(&state)? })
 }

@@ -4,16 +4,12 @@ use std::collections::BTreeMap;
 
 use rusqlite::{Connection, Row, params};
 use stockmesh_finance_core::journal::{LedgerHead, Source};
-use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::Meta;
 use stockmesh_finance_core::{Entry, Posting};
 use stockmesh_proto::entry::Head;
 use stockmesh_types::{BusinessDate, Currency, FeedId, LegalEntity};
 
 use super::values::{StoreError, hash, signed, unsigned};
-
-/// Most postings per page of entries: about 2 MiB as a message. A page has at least one entry.
-const MAX_PAGE_POSTINGS: usize = 20_000;
 
 /// A line of the trial balance.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,19 +105,26 @@ impl<T> Page<T> {
     }
 }
 
-/// Filter for a list of entries; the default matches all.
+/// Filter for stock records; the default matches all.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct EntryFilter<'a> {
-    /// Order that the entries concern; empty: any.
-    pub order_id: &'a str,
-    /// Legal entity; empty: any.
-    pub entity: &'a str,
-    /// Month of the posting date; none: any.
-    pub period: Option<Period>,
-    /// Account with a posting, including its sub-accounts; empty: any.
-    pub account: &'a str,
-    /// Number of the entry; 0: any.
-    pub number: u64,
+pub struct StockFilter<'a> {
+    /// Node; empty: any.
+    pub node: &'a str,
+    /// Item; empty: any.
+    pub item: &'a str,
+}
+
+impl StockFilter<'_> {
+    /// A condition on the view `stock`, with the node as `?1` and the item as `?2`. Records are keyed by node first, so an item is looked up at each
+    /// node.
+    pub(super) fn sql(&self) -> &'static str {
+        match (self.node.is_empty(), self.item.is_empty()) {
+            (true, true) => "?1 = ?2",
+            (false, true) => "stock.node = ?1 AND ?2 = ''",
+            (true, false) => "stock.node IN (SELECT id FROM node) AND stock.item = ?2",
+            (false, false) => "stock.node = ?1 AND stock.item = ?2",
+        }
+    }
 }
 
 /// A connection for reading.
@@ -201,62 +204,6 @@ impl Reader {
         Ok(accounts)
     }
 
-    /// Entries after `after`, by number. Fewer than `size` when they are long.
-    ///
-    /// # Errors
-    /// See [`StoreError`].
-    pub fn entries(&self, after: u64, size: usize, wanted: &EntryFilter<'_>) -> Result<Page<Entry>, StoreError> {
-        let EntryFilter { order_id, entity, period, account, number } = *wanted;
-        let from = if order_id.is_empty() {
-            "entry WHERE ?2 = ''"
-        } else {
-            "order_entry JOIN entry ON number = entry WHERE order_id = ?2"
-        };
-        let (first, last) = match period {
-            Some(period) => (period.first_day().to_string(), period.last_day().to_string()),
-            // Days are text that sorts.
-            None => (String::new(), "~".to_owned()),
-        };
-        // With the index of days, each page would sort its whole period. The `+` keeps that index out.
-        let mut statement = self.connection.prepare_cached(&format!(
-            "SELECT number FROM {from} AND number > ?1 AND ?3 IN ('', entity) AND +posting_date BETWEEN ?4 AND ?5 \
-             AND (?7 = '' OR EXISTS (SELECT 1 FROM posting JOIN account ON account.id = posting.account \
-             WHERE posting.entry = number AND (name = ?7 OR substr(name, 1, length(?7) + 1) = ?7 || ':'))) \
-             AND number <= ?8 ORDER BY number LIMIT ?6"
-        ))?;
-        // The one entry begins the range of numbers, and ends it.
-        let (after, up_to) = if number == 0 { (after, u64::MAX) } else { (after.max(number - 1), number) };
-        let (least, greatest) = period.map_or(Ok((0, u64::MAX)), |period| self.entry_numbers(period))?;
-        let (after, up_to) = (after.max(least.saturating_sub(1)), up_to.min(greatest));
-        let asked = params![signed(after), order_id, entity, first, last, limit(size), account, signed(up_to)];
-        let numbers = statement.query_map(asked, |row| row.get::<_, i64>(0))?.collect::<Result<Vec<_>, _>>()?;
-        let numbers = Page::of(numbers, size);
-        let mut page = Page { rows: Vec::new(), more: numbers.more };
-        let mut postings = 0;
-        for number in numbers.rows {
-            let missing = || StoreError::Damaged(format!("entry {number} is missing"));
-            let entry = entry(&self.connection, unsigned(number))?.ok_or_else(missing)?;
-            postings += entry.postings.len();
-            if postings > MAX_PAGE_POSTINGS && !page.rows.is_empty() {
-                page.more = true;
-                break;
-            }
-            page.rows.push(entry);
-        }
-        Ok(page)
-    }
-
-    /// The least and the greatest number of a period's entries; zeros if it has none. Takes two look-ups for each day.
-    fn entry_numbers(&self, period: Period) -> Result<(u64, u64), StoreError> {
-        let mut statement = self.connection.prepare_cached(
-            "WITH RECURSIVE days(day) AS (SELECT ?1 UNION ALL SELECT date(day, '+1 day') FROM days WHERE day < ?2) \
-             SELECT coalesce(min((SELECT min(number) FROM entry WHERE posting_date = day)), 0), \
-             coalesce(max((SELECT max(number) FROM entry WHERE posting_date = day)), 0) FROM days",
-        )?;
-        let days = [period.first_day().to_string(), period.last_day().to_string()];
-        Ok(statement.query_row(days, |row| Ok((unsigned(row.get(0)?), unsigned(row.get(1)?))))?)
-    }
-
     /// Facts in suspense after `after`, by number.
     ///
     /// # Errors
@@ -284,18 +231,36 @@ impl Reader {
     /// # Errors
     /// See [`StoreError`].
     pub fn stock(&self, after: &StockRow, size: usize, node: &str) -> Result<Page<StockRow>, StoreError> {
-        let mut statement = self.connection.prepare_cached(
+        self.stock_matching(after, size, StockFilter { node, item: "" })
+    }
+
+    /// As [`Self::stock`], with a filter by item too.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    pub fn stock_matching(
+        &self,
+        after: &StockRow,
+        size: usize,
+        wanted: StockFilter<'_>,
+    ) -> Result<Page<StockRow>, StoreError> {
+        // Within one node the range begins at the row's item. The `+` makes SQLite seek a wanted item instead of that range.
+        let range = match (wanted.node.is_empty(), wanted.item.is_empty()) {
+            (true, true) => "(node, item, grade, owner, shelf_life_class) > (?3, ?4, ?5, ?6, ?7)",
+            (false, true) => "(item, grade, owner, shelf_life_class) > (?4, ?5, ?6, ?7)",
+            (_, false) => "(+node, item, grade, owner, shelf_life_class) > (?3, ?4, ?5, ?6, ?7)",
+        };
+        let mut statement = self.connection.prepare_cached(&format!(
             "SELECT node, item, grade, owner, shelf_life_class, currency, quantity, value_minor, pending_quantity, \
              pending_value_minor, unreceived_quantity, unreceived_value_minor, held_quantity, held_value_minor, \
-             set_aside_quantity, set_aside_value_minor FROM stock \
-             WHERE (node, item, grade, owner, shelf_life_class) > (?1, ?2, ?3, ?4, ?5) AND (?6 = '' OR node = ?6) \
-             ORDER BY node, item, grade, owner, shelf_life_class LIMIT ?7",
-        )?;
-        let StockRow { node: after_node, item, grade, owner, shelf_life_class, .. } = after;
-        // Within one node the range begins there, not at the start of the table.
-        let from = if node > after_node.as_str() { node } else { after_node.as_str() };
-        let rows =
-            statement.query_map(params![from, item, grade, owner, shelf_life_class, node, limit(size)], stock_row)?;
+             set_aside_quantity, set_aside_value_minor FROM stock WHERE {} AND {range} \
+             ORDER BY node, item, grade, owner, shelf_life_class LIMIT ?8",
+            wanted.sql()
+        ))?;
+        let StockRow { node, item, grade, owner, shelf_life_class, .. } = after;
+        let most = limit(size);
+        let asked = params![wanted.node, wanted.item, node, item, grade, owner, shelf_life_class, most];
+        let rows = statement.query_map(asked, stock_row)?;
         Ok(Page::of(rows.collect::<Result<_, _>>()?, size))
     }
 

@@ -2,11 +2,13 @@
 
 use rusqlite::{OptionalExtension as _, params};
 use stockmesh_finance_core::accounts::{Role, chart_line};
-use stockmesh_finance_core::records::{ChargeState, Customer, Invoiced, OfficeRecord, Sale, SaleLine, order_key};
+use stockmesh_finance_core::records::{
+    BuyerRecord, ChargeState, Customer, Invoiced, OfficeRecord, Sale, SaleLine, buyer_key, order_key,
+};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, OrderAccount};
 
 use super::read::{Page, Reader, date, limit};
-use super::values::StoreError;
+use super::values::{StoreError, unsigned};
 
 /// An order with an open amount on an account.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -138,13 +140,15 @@ impl Reader {
         customer: &str,
     ) -> Result<Page<OpenOrder>, StoreError> {
         let mut statement = self.connection().prepare_cached(
-            "SELECT open_order.entity, currency, order_id, \
-             coalesce(sale.state ->> 'customer', bills.state ->> 'customer', '') AS customer, since, amount_minor, bills.state FROM open_order LEFT JOIN sale ON sale.id = 'order:' || order_id \
-             LEFT JOIN office AS bills ON bills.id = 'order-bills:' || open_order.entity || ':' || currency || ':' || order_id \
-             WHERE account = ?1 \
-             AND (open_order.entity, currency, order_id) > (?2, ?3, ?4) AND (?5 = '' OR open_order.entity = ?5) \
+            "SELECT entity, currency, order_id, \
+             coalesce(sale.state ->> 'customer', bills.state ->> 'customer', ''), since, amount_minor, bills.state \
+             FROM account CROSS JOIN open_item ON open_item.account = account.id \
+             LEFT JOIN sale ON sale.id = 'order:' || order_id \
+             LEFT JOIN office AS bills ON bills.id = 'order-bills:' || entity || ':' || currency || ':' || order_id \
+             WHERE +name = ?1 AND (+entity, currency) >= (?2, ?3) AND ?5 IN ('', entity) \
+             AND order_id > iif(entity = ?2 AND currency = ?3, ?4, '') \
              AND (?6 = '' OR coalesce(sale.state ->> 'customer', bills.state ->> 'customer', '') = ?6) \
-             ORDER BY 1, 2, 3 LIMIT ?7",
+             ORDER BY entity, name, currency, order_id LIMIT ?7",
         )?;
         let account = chart_line(Role::AccountsReceivable).name;
         let mut rows = statement.query(params![account, after.0, after.1, after.2, entity, customer, limit(size)])?;
@@ -167,6 +171,40 @@ impl Reader {
             });
         }
         Ok(Page::of(found, size))
+    }
+
+    /// A customer's first and current details; none: there are none, or they were erased.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    pub fn buyer(&self, customer: &str) -> Result<Option<BuyerRecord>, StoreError> {
+        Ok(match self.office(&buyer_key(customer))? {
+            Some(OfficeRecord::Buyer(record)) if !record.present.is_erased() => Some(record),
+            _ => None,
+        })
+    }
+
+    /// Entity and number of a customer's bills whose recipient is not erased; none: the customer has a bill of the day `before` or later.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    pub fn bills_before(&self, customer: &str, before: BusinessDate) -> Result<Option<Vec<(String, u64)>>, StoreError> {
+        // The latest first: one row rules out a current customer.
+        let mut statement = self.connection().prepare_cached(
+            "SELECT state ->> 'date' >= ?2, state ->> '$.buyer.party.name' IS '', state ->> 'entity', state ->> 'number' \
+             FROM office INDEXED BY bill_of_customer WHERE kind = 'bill' AND state ->> 'customer' = ?1 ORDER BY seq DESC",
+        )?;
+        let (mut rows, mut bills) = (statement.query(params![customer, before.to_string()])?, Vec::new());
+        while let Some(row) = rows.next()? {
+            let (is_recent, is_erased): (bool, bool) = (row.get(0)?, row.get(1)?);
+            if is_recent {
+                return Ok(None);
+            }
+            if !is_erased {
+                bills.push((row.get(2)?, unsigned(row.get(3)?)));
+            }
+        }
+        Ok(Some(bills))
     }
 
     /// Records of customers who buy on account: of one entity, or of all when it is empty.

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use rusqlite::params;
-use stockmesh_finance_core::accounts::section_of;
+use stockmesh_finance_core::accounts::{Role, chart_line, part, section_of};
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::Cell;
 use stockmesh_finance_core::sections::{Section, Total};
 use stockmesh_finance_core::statements::Moved;
 use stockmesh_types::BusinessDate;
 
-use super::read::Reader;
+use super::read::{Reader, StockFilter};
 use super::values::StoreError;
 
 /// Legal entity and currency code.
@@ -191,6 +191,20 @@ impl Reader {
         Ok(books)
     }
 
+    /// The inventory account of each node, with the node.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    pub fn inventory_accounts(&self) -> Result<BTreeMap<String, String>, StoreError> {
+        let parent = chart_line(Role::Inventory).name;
+        let mut statement = self.connection().prepare_cached("SELECT id FROM node")?;
+        let nodes = statement.query_map([], |row| {
+            let node: String = row.get(0)?;
+            Ok((format!("{parent}:{}", part(&node)), node))
+        })?;
+        Ok(nodes.collect::<Result<_, _>>()?)
+    }
+
     /// Stock on hand by node, or by item, and its age on a day.
     ///
     /// # Errors
@@ -200,12 +214,14 @@ impl Reader {
         entity: &str,
         day: BusinessDate,
         by_item: bool,
+        wanted: StockFilter<'_>,
     ) -> Result<BTreeMap<Books, BTreeMap<String, Ages>>, StoreError> {
-        let mut statement = self.connection().prepare_cached(
+        let mut statement = self.connection().prepare_cached(&format!(
             "SELECT node.state ->> 'entity', stock.currency, stock.node, stock.item, stock.state FROM stock \
-             JOIN node ON node.id = stock.node WHERE (?1 = '' OR node.state ->> 'entity' = ?1) AND quantity <> 0",
-        )?;
-        let mut rows = statement.query([entity])?;
+             JOIN node ON node.id = stock.node WHERE {} AND (?3 = '' OR node.state ->> 'entity' = ?3) AND quantity <> 0",
+            wanted.sql()
+        ))?;
+        let mut rows = statement.query([wanted.node, wanted.item, entity])?;
         let mut books: BTreeMap<Books, BTreeMap<String, Ages>> = BTreeMap::new();
         while let Some(row) = rows.next()? {
             let cell: Cell = serde_json::from_str(row.get_ref(4)?.as_str().map_err(rusqlite::Error::from)?)?;

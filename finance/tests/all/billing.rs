@@ -13,7 +13,7 @@ use crate::common::facts::{for_customer, ordered, price, received, registered, r
 use crate::common::keeper::Keeper;
 use crate::common::process::Finance;
 
-const CONFIG: &str = r#"
+pub const CONFIG: &str = r#"
 [accounting.invoicing.uk]
 prefix = "UK-"
 iban = "GB33BUKB20201555555555"
@@ -27,7 +27,7 @@ country_code = "GB"
 vat_id = "GB123456789"
 "#;
 
-fn issuer() -> Issuer {
+pub fn issuer() -> Issuer {
     let text = |text: &str| text.to_owned();
     let party = Party {
         name: text("Retail Ltd"),

@@ -4,7 +4,9 @@ use std::path::Path;
 
 use rusqlite::Connection;
 use stockmesh_finance::metrics::{DEFINITIONS, Question, figures};
-use stockmesh_finance::store::{Among, Dimension, EntryFilter, FILE_NAME, Reader, Store, open_reader};
+use stockmesh_finance::store::{
+    Among, Dimension, DocumentFilter, EntryFilter, FILE_NAME, PostingFilter, Reader, Store, open_reader,
+};
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::Statement;
 use stockmesh_types::{BusinessDate, Currency, LegalEntity};
@@ -77,6 +79,47 @@ fn reports_on_a_month_read_little_of_the_other_years() {
 }
 
 #[test]
+fn a_filtered_journal_jumps_to_its_entries_or_says_where_to_resume() {
+    // 20,000 later orders follow the history. One entry among them is backdated, and is the only one of its item, channel and account.
+    const LATER: &str = "
+        INSERT INTO account VALUES (2, 'uk', 'Income:Sales:Web:Gifts', 'GBP', 0, 0);
+        INSERT INTO entry SELECT 50000 + n, 'uk', 'GBP', '2020-01-01', iif(n = 19000, '2026-03-02', '2026-04-01'),
+            'shipment.revenue/1', 1, 50000 + n, 0, '', zeroblob(32), '' FROM series WHERE n <= 20000;
+        INSERT INTO posting SELECT 50000 + n, 0, iif(n = 19000, 2, 1), -100, 'dc-1', iif(n = 19000, 'RARE', 'MUG-1'),
+            iif(n = 19000, 'fair', 'web'), '', '', 0 FROM series WHERE n <= 20000;";
+    let dir = tempfile::tempdir().unwrap();
+    drop(Store::open(dir.path(), "main").unwrap());
+    Connection::open(dir.path().join(FILE_NAME)).unwrap().execute_batch(&format!("{HISTORY} {LATER}")).unwrap();
+    let page = |reader: &Reader, after: u64, wanted: &EntryFilter<'_>| {
+        let page = reader.journal(after, 3, wanted).unwrap();
+        (page.entries.iter().map(|entry| entry.number).collect::<Vec<_>>(), page.resume_after)
+    };
+    let (any, sales) = (PostingFilter::default(), "Income:Sales:Web");
+    let (march, always) = (Period::parse("2026-03").ok(), None);
+    for (postings, period, expected) in [
+        (PostingFilter { item: Some("RARE"), ..any }, always, (vec![69_000], None)),
+        (PostingFilter { account: "Income:Sales:Web:Gifts", ..any }, always, (vec![69_000], None)),
+        (PostingFilter { account: "Income:Sales:We", ..any }, always, (vec![], None)),
+        (PostingFilter { account: sales, ..any }, march, (vec![69_000, 25_004, 25_002], Some(25_002))),
+        (
+            PostingFilter { account: sales, without_sub_accounts: true, ..any },
+            march,
+            (vec![25_004, 25_002, 25_000], None),
+        ),
+    ] {
+        let wanted = EntryFilter { postings, period, newest_first: true, ..EntryFilter::default() };
+        let read = kib_read(dir.path(), &|reader| assert_eq!(page(reader, 0, &wanted), expected));
+        // The window behind the backdated entry is read, and not the 40,000 entries beyond it.
+        assert!(read < 1_500, "{postings:?}: {read} KiB read");
+    }
+    let reader = open_reader(dir.path()).unwrap();
+    let of_fair = EntryFilter { postings: PostingFilter { channel: Some("fair"), ..any }, ..EntryFilter::default() };
+    let (found, resume_after) = page(&reader, 0, &of_fair);
+    assert!(found.is_empty(), "channels have no index");
+    assert_eq!(page(&reader, resume_after.unwrap(), &of_fair), (vec![69_000], None));
+}
+
+#[test]
 fn a_translation_reads_only_the_months_in_which_equity_moved() {
     let dir = tempfile::tempdir().unwrap();
     drop(Store::open(dir.path(), "main").unwrap());
@@ -119,7 +162,9 @@ fn lists_reach_their_records_past_thousands_of_others() {
         let read = kib_read(dir.path(), &|reader| assert_eq!(positions(reader, "bill", &among), expected));
         assert!(read < 300, "{among:?}: {read} KiB read");
     }
-    assert_eq!(positions(&open_reader(dir.path()).unwrap(), "invoice", &Among::Blocked), [50_001]);
+    let blocked = Among::from(DocumentFilter { state: "blocked", ..DocumentFilter::default() });
+    let read = kib_read(dir.path(), &|reader| assert_eq!(positions(reader, "invoice", &blocked), [50_001]));
+    assert!(read < 300, "blocked: {read} KiB read");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Tests of the service and its commands, in one program: every extra test program costs a link step.
 
 mod archive;
+mod back_office;
 mod backup;
 mod billing;
 mod books;

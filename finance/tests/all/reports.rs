@@ -13,7 +13,9 @@ use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use stockmesh_finance::metrics::{Question, definition, figures};
-use stockmesh_finance::store::{Ages, Dimension, EntryFilter, Margin, StockRow, open_reader};
+use stockmesh_finance::store::{
+    Ages, Dimension, EntryFilter, Margin, PostingFilter, Reader, StockFilter, StockRow, open_reader,
+};
 use stockmesh_finance_core::Entry;
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::sections::Total;
@@ -69,6 +71,18 @@ fn total(keys: &BTreeMap<String, Margin>) -> i64 {
     keys.values().map(Margin::margin_minor).sum()
 }
 
+/// Debits less credits of the postings that match, read a few entries at a time, the newest first.
+fn listed(reader: &Reader, of: EntryFilter<'_>, postings: PostingFilter<'_>) -> i64 {
+    let wanted = EntryFilter { postings, only_matching_postings: true, newest_first: true, ..of };
+    let (mut after, mut sum) = (0, 0);
+    loop {
+        let page = reader.journal(after, 7, &wanted).unwrap();
+        sum += page.entries.iter().flat_map(|entry| &entry.postings).map(|one| one.amount_minor).sum::<i64>();
+        let Some(next) = page.resume_after else { return sum };
+        after = next;
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
 
@@ -110,6 +124,17 @@ proptest! {
                 for by in [Dimension::Channel, Dimension::Node, Dimension::Item] {
                     let margins = reader.margins(&entity, first, last, by).unwrap();
                     prop_assert_eq!(margins.values().map(total).sum::<i64>(), gross, "{:?}", by);
+                    // Each figure opens the postings that add up to it.
+                    for (key, margin) in margins.values().flatten() {
+                        let named = |dimension| (by == dimension).then_some(key.as_str());
+                        let (channel, node, item) = (named(Dimension::Channel), named(Dimension::Node), named(Dimension::Item));
+                        let postings = PostingFilter { only_gross_profit: true, channel, node, item, ..PostingFilter::default() };
+                        prop_assert_eq!(-listed(&reader, wanted, postings), margin.margin_minor(), "{:?}", postings);
+                    }
+                }
+                for row in &rows {
+                    let postings = PostingFilter { account: &row.account, without_sub_accounts: true, ..PostingFilter::default() };
+                    prop_assert_eq!(listed(&reader, wanted, postings), row.within_minor, "{}", row.account);
                 }
                 group.extend(rows);
             }
@@ -134,7 +159,7 @@ proptest! {
         let stock = reader.stock(&StockRow::default(), 1_000, "").unwrap().rows;
         for by_item in [false, true] {
             let mut ages = Ages::default();
-            let rows = reader.ages("", day, by_item).unwrap();
+            let rows = reader.ages("", day, by_item, StockFilter::default()).unwrap();
             rows.values().flat_map(BTreeMap::values).for_each(|more| ages.add(more));
             let held: i64 = ["uk", "ie"].iter().map(|entity| sum(&entries, entity, (ever, to), &["Assets:Inventory:"])).sum();
             prop_assert_eq!(ages.total().value_minor, held);

@@ -1,7 +1,7 @@
 //! Invoices and credit notes to customers who buy on account: their content, issuer and recipient.
 //!
 //! A document is written with its journal entry, and never changed. A correction is a new document. Names and addresses
-//! are as of the document's date.
+//! are as of the document's date. The one exception is the erasure of a recipient.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, Reason, Reject, country_code};
@@ -150,15 +150,31 @@ impl Buyer {
         let (party, untaxed) = (self.party.or(&known.party), self.untaxed.or(known.untaxed));
         Self { party, reference: reference.clone(), untaxed }
     }
+
+    /// The part that survives an erasure, because it explains the tax.
+    #[must_use]
+    pub fn erased(&self) -> Self {
+        let party = Party { country_code: self.party.country_code.clone(), ..Party::default() };
+        Self { party, reference: String::new(), untaxed: self.untaxed }
+    }
+
+    /// Whether the details were erased. All others have a name.
+    #[must_use]
+    pub fn is_erased(&self) -> bool {
+        self.party.name.is_empty()
+    }
 }
 
 /// First and present details of a customer.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BuyerRecord {
     /// First details given. They apply to documents written before any details were known.
     pub first: Buyer,
     /// Current details, used for new documents.
     pub present: Buyer,
+    /// Day on which the current details were given; none: an earlier release took them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub given_on: Option<BusinessDate>,
 }
 
 /// Direction of a document.
@@ -229,6 +245,12 @@ impl Bill {
     #[must_use]
     pub fn owed_minor(&self) -> i64 {
         self.lines.iter().map(|line| line.price.owed_minor()).sum()
+    }
+
+    /// Whether its recipient was erased.
+    #[must_use]
+    pub fn is_erased(&self) -> bool {
+        self.buyer.as_ref().is_some_and(Buyer::is_erased)
     }
 
     /// The day on which it is due.

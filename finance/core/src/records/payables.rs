@@ -497,6 +497,12 @@ pub struct OrderedFrom {
     pub supplier: String,
 }
 
+/// Record key of a purchase order's supplier.
+#[must_use]
+pub fn ordered_from_key(purchase_order: &str) -> String {
+    format!("ordered-from:{purchase_order}")
+}
+
 /// Record key of a payment.
 #[must_use]
 pub fn payment_key(payment_id: &str) -> String {

@@ -19,13 +19,18 @@ pub(crate) trait Customers: Keeper {
         write(self, customer_key(&customer.entity, &customer.customer, customer.currency), customer);
     }
 
-    /// Details of a customer who gets invoices.
+    /// Details of a customer who gets invoices; none: there are none, or they were erased.
     fn buyer(&mut self, customer: &str) -> Read<Option<BuyerRecord>, Self> {
-        read(self, &buyer_key(customer))
+        let record: Option<BuyerRecord> = read(self, &buyer_key(customer))?;
+        Ok(record.filter(|record| !record.present.is_erased()))
     }
 
     fn put_buyer(&mut self, customer: &str, buyer: BuyerRecord) {
         write(self, buyer_key(customer), buyer);
+    }
+
+    fn bill(&mut self, entity: &LegalEntity, number: u64) -> Read<Option<Bill>, Self> {
+        read(self, &bill_key(entity, number))
     }
 
     fn put_bill(&mut self, bill: Bill) {

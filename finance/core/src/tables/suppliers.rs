@@ -3,8 +3,8 @@
 use super::rows::{read, write};
 use super::{Keeper, Read};
 use crate::records::{
-    Invoice, OrderedFrom, PurchaseLine, Receipt, Supplier, invoice_key, note_waiting, purchase_line_key,
-    receipt_slices_key, supplier_key,
+    Invoice, OrderedFrom, PurchaseLine, Receipt, Supplier, invoice_key, note_waiting, ordered_from_key,
+    purchase_line_key, receipt_slices_key, supplier_key,
 };
 
 pub(crate) trait Suppliers: Keeper {
@@ -19,11 +19,11 @@ pub(crate) trait Suppliers: Keeper {
 
     /// The supplier of a purchase order, if the coordinator has named it.
     fn ordered_from(&mut self, purchase_order: &str) -> Read<Option<OrderedFrom>, Self> {
-        read(self, &format!("ordered-from:{purchase_order}"))
+        read(self, &ordered_from_key(purchase_order))
     }
 
     fn put_ordered_from(&mut self, purchase_order: &str, record: OrderedFrom) {
-        write(self, format!("ordered-from:{purchase_order}"), record);
+        write(self, ordered_from_key(purchase_order), record);
     }
 
     /// The slices of a receipt, and the bills that wait for it.

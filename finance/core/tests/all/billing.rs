@@ -9,11 +9,14 @@ use common::*;
 use stockmesh_finance_core::records::{Bill, BillKind, Issuer, OfficeRecord, Party};
 use stockmesh_finance_core::{Offered, Settings};
 use stockmesh_proto::common::v1::PaymentTerms::{self, OnAccount, Prepaid};
-use stockmesh_proto::common::v1::Tender;
+use stockmesh_proto::common::v1::{Principal, PrincipalKind, Tender};
 use stockmesh_proto::feed::v1::VoucherLineKind::{CustomerPaid, PriceAdjusted, ReturnRejected};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
-use stockmesh_proto::feed::v1::{CustomerDetails, CustomerDetailsSet, NumbersContinued, VoucherLine, VoucherRecorded};
+use stockmesh_proto::feed::v1::{
+    CustomerDetails, CustomerDetailsErased, CustomerDetailsSet, ErasedBill, ErasedCustomer, NumbersContinued,
+    VoucherLine, VoucherRecorded,
+};
 use stockmesh_types::{LegalEntity, Reason};
 
 /// `uk` writes invoices, `ie` does not.
@@ -250,7 +253,8 @@ fn documents_keep_the_details_of_their_day() {
     let (mut ledger, mut desk) = (ledger(), Desk::default());
     let set = |name: &str, country_code: &str| {
         let details = CustomerDetails { name: name.into(), country_code: country_code.into(), ..Default::default() };
-        Document::CustomerDetailsSet(CustomerDetailsSet { customer: "acme".into(), details: Some(details) })
+        let (customer, date) = ("acme".into(), String::new());
+        Document::CustomerDetailsSet(CustomerDetailsSet { customer, details: Some(details), date })
     };
     for (id, shipment) in [("O1", "S1"), ("O2", "S2"), ("O3", "S3")] {
         ledger.send("coordinator/1", order(id, OnAccount));
@@ -266,6 +270,40 @@ fn documents_keep_the_details_of_their_day() {
         assert_eq!(refused.field, field);
     }
     assert_eq!(desk.offer(&mut ledger, "ann", set("Acme", "GB")), Ok(Offered::Taken));
+}
+
+#[test]
+fn a_desk_may_erase_recipients_and_later_documents_have_none() {
+    let (mut ledger, mut desk) = (ledger(), Desk::default());
+    let set = |date: &str| {
+        let details = CustomerDetails { name: "Acme".into(), country_code: "GB".into(), ..Default::default() };
+        let (customer, date) = ("acme".into(), date.into());
+        Document::CustomerDetailsSet(CustomerDetailsSet { customer, details: Some(details), date })
+    };
+    for (date, offered) in [("2026-01-01", Offered::Taken), ("2026-01-02", Offered::Repeated)] {
+        let body = document_body(user("ann"), request_id(1), set(date));
+        assert_eq!(desk.offer_body(&mut ledger, body), Ok(offered), "a repeat may come after midnight");
+    }
+    ledger.send("coordinator/1", order("O1", OnAccount));
+    ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 1)]));
+    let erased = |numbers: &[u64]| {
+        let bills = numbers.iter().map(|number| ErasedBill { entity: "uk".into(), number: *number }).collect();
+        let customers = vec![ErasedCustomer { customer: "acme".into(), bills }];
+        Document::CustomerDetailsErased(CustomerDetailsErased { before_date: "2033-01-01".into(), customers })
+    };
+    let mut by_desk = |ledger: &mut Ledger, document: Document| {
+        let principal = Principal { kind: PrincipalKind::Desk.into(), id: "main".into() };
+        let offered = desk.offer_body(ledger, document_body(principal, request_id(2), document));
+        ledger.write();
+        offered.map_err(|reject| reject.reason)
+    };
+    assert_eq!(by_desk(&mut ledger, set("")), Err(Reason::NotAllowed));
+    assert_eq!(by_desk(&mut ledger, erased(&[1, 2])), Err(Reason::UnknownBill));
+    assert!(!bills(&mut ledger)[0].is_erased(), "a refusal changes nothing");
+    assert_eq!(by_desk(&mut ledger, erased(&[1])), Ok(Offered::Taken));
+    ledger.send("node/dc-1", shipped("S2", "O1", &[(1, "A", 1)]));
+    let written = bills(&mut ledger);
+    assert!(written[0].is_erased() && written[1].buyer.is_none(), "{written:?}");
 }
 
 #[test]

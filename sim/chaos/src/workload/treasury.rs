@@ -148,7 +148,7 @@ impl Treasury {
                         country_code: "GB".to_owned(),
                         ..CustomerDetails::default()
                     };
-                    let set = CustomerDetailsSet { customer, details: Some(details) };
+                    let set = CustomerDetailsSet { customer, details: Some(details), date: String::new() };
                     return Some((first, Document::CustomerDetailsSet(set)));
                 }
                 (first, Document::DunningNoticeSent(DunningNoticeSent { entity, customer, currency_code, level, date }))

@@ -47,7 +47,7 @@ pub(crate) enum Standing {
 }
 
 impl Author {
-    /// Reads the author of a document: a person, a system, or finance itself for its own corrections.
+    /// Reads the author of a document: a person, a system, finance itself for its own corrections, or a desk for an erasure.
     pub(super) fn of(body: &EntryBody, document: Option<&Document>, standing: Standing) -> Result<Self, Reject> {
         let nobody = || Reject::new(Reason::MissingField, "nobody is named who hands this in").field("person");
         let Principal { kind, id } = body.principal.as_ref().ok_or_else(nobody)?;
@@ -64,6 +64,9 @@ impl Author {
             // Where nobody is authenticated, the request's word counts.
             PrincipalKind::User | PrincipalKind::Insecure => Ok(Self { name: id.clone(), is_person: true, standing }),
             PrincipalKind::System => Ok(Self { name: format!("system/{id}"), is_person: false, standing }),
+            PrincipalKind::Desk if matches!(document, Some(Document::CustomerDetailsErased(_))) => {
+                Ok(Self { name: format!("desk/{id}"), is_person: false, standing })
+            }
             PrincipalKind::Unspecified | PrincipalKind::Node | PrincipalKind::Coordinator | PrincipalKind::Desk => {
                 Err(Reject::new(Reason::NotAllowed, "documents come from people and their systems").field("person"))
             }

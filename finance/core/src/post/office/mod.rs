@@ -29,7 +29,7 @@ mod vouchers;
 use prost::Message as _;
 use sha2::{Digest, Sha256};
 use stockmesh_proto::feed::v1::office_fact::Document;
-use stockmesh_proto::feed::v1::{OfficeFact, PeriodHardClosed};
+use stockmesh_proto::feed::v1::{CustomerDetailsSet, OfficeFact, PeriodHardClosed};
 use stockmesh_types::{Reason, Reject};
 
 use super::incoming::Incoming;
@@ -99,6 +99,7 @@ pub(super) fn office_fact<R: Records>(
         Document::CustomerTermsApproved(document) => receivables::terms_approved(books, &handed, document)?,
         Document::DunningNoticeSent(document) => receivables::dunning_notice(books, &handed, document)?,
         Document::CustomerDetailsSet(document) => receivables::customer_details(books, document)?,
+        Document::CustomerDetailsErased(document) => receivables::details_erased(books, document)?,
         Document::NumbersContinued(document) => numbers::numbers_continued(books, document)?,
         Document::SuspenseResolutionProposed(document) => suspense::resolution_proposed(books, &handed, document)?,
         Document::SuspenseResolutionApproved(document) => suspense::resolution_approved(books, &handed, document)?,
@@ -120,6 +121,11 @@ fn content_of(fact: &OfficeFact, author: &Author) -> [u8; 32] {
         // A repeated close may come with newly computed figures: only its entity and period tell a repeat.
         Some(Document::PeriodHardClosed(PeriodHardClosed { entity, period, .. })) => {
             hasher.update(format!("hard close of {period} of {entity}"));
+        }
+        // The service adds the date, and a repeat may come after midnight.
+        Some(Document::CustomerDetailsSet(set)) => {
+            let undated = Document::CustomerDetailsSet(CustomerDetailsSet { date: String::new(), ..set.clone() });
+            hasher.update(OfficeFact { document: Some(undated) }.encode_to_vec());
         }
         _ => hasher.update(fact.encode_to_vec()),
     }

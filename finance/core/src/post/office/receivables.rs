@@ -4,7 +4,8 @@
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, specified};
 use stockmesh_proto::feed::v1::{
-    CustomerDetails, CustomerDetailsSet, CustomerTermsApproved, CustomerTermsProposed, DunningNoticeSent, UntaxedReason,
+    CustomerDetails, CustomerDetailsErased, CustomerDetailsSet, CustomerTermsApproved, CustomerTermsProposed,
+    DunningNoticeSent, ErasedBill, ErasedCustomer, UntaxedReason,
 };
 use stockmesh_types::{BusinessDate, LegalEntity, PartyId, Reason, Reject};
 
@@ -81,7 +82,35 @@ pub(super) fn customer_details<B: Customers>(books: &mut B, fact: &CustomerDetai
     let missing = || Reject::new(Reason::MissingField, "no details are given").field("details");
     let present = buyer(fact.details.as_ref().ok_or_else(missing)?).map_err(|reject| reject.within("details"))?;
     let first = books.buyer(customer.as_str())?.map_or_else(|| present.clone(), |known| known.first);
-    books.put_buyer(customer.as_str(), BuyerRecord { first, present });
+    let given_on = (!fact.date.is_empty()).then(|| BusinessDate::parse(&fact.date)).transpose();
+    let given_on = given_on.map_err(|reject| reject.field("date"))?;
+    books.put_buyer(customer.as_str(), BuyerRecord { first, present, given_on });
+    Ok(Offered::Taken)
+}
+
+/// Erases details from customers' records and documents. A document without details of its own is marked too, so that it never shows the details
+/// that are given later.
+pub(super) fn details_erased<B: Customers>(books: &mut B, fact: &CustomerDetailsErased) -> Posted<Offered, B> {
+    // A refusal must change nothing, so every document is checked before the first is written.
+    let mut erased = Vec::new();
+    for ErasedCustomer { customer, bills } in &fact.customers {
+        let first = books.buyer(customer)?.unwrap_or_default().first;
+        for ErasedBill { entity, number } in bills {
+            let entity = LegalEntity::new(entity).map_err(|reject| reject.field("customers"))?;
+            let Some(mut bill) = books.bill(&entity, *number)?.filter(|bill| bill.customer == *customer) else {
+                let message = format!("{entity} has written no invoice or credit note {number} to {customer}");
+                return Err(Reject::new(Reason::UnknownBill, message).field("customers").into());
+            };
+            bill.buyer = Some(bill.buyer.as_ref().unwrap_or(&first).erased());
+            erased.push(bill);
+        }
+    }
+    for bill in erased {
+        books.put_bill(bill);
+    }
+    for one in &fact.customers {
+        books.put_buyer(&one.customer, BuyerRecord::default());
+    }
     Ok(Offered::Taken)
 }
 

@@ -1,0 +1,114 @@
+//! Chooses the former customers whose details may be erased.
+//!
+//! The erasure is a document of finance's own feed, and names every invoice that it changes. So recomputed books are erased alike. The feed's earlier
+//! entries keep the details, because its hash chain covers them.
+//!
+//! Must not know: gRPC, retention periods.
+
+use std::collections::BTreeSet;
+
+use stockmesh_finance_core::records::{BuyerRecord, OfficeRecord, buyer_key};
+use stockmesh_proto::feed::v1::office_fact::Document;
+use stockmesh_proto::feed::v1::{CustomerDetailsErased, ErasedBill, ErasedCustomer};
+use stockmesh_types::BusinessDate;
+
+use crate::customers::open_orders;
+use crate::store::{Among, OfficeRow, Reader, StoreError};
+
+/// Customers' records read at a time.
+const CHUNK: usize = 1_000;
+/// Most customers in one document.
+const MAX_CUSTOMERS: usize = 100;
+/// No customer is added to a document that has this many bills, because the writer rewrites them all in one transaction.
+const MAX_BILLS: usize = 2_000;
+
+/// Number of the customers' invoices and credit notes.
+pub(crate) fn count_bills(customers: &[ErasedCustomer]) -> usize {
+    customers.iter().map(|customer| customer.bills.len()).sum()
+}
+
+/// Whether one document has no room for another customer.
+pub(crate) fn is_full(customers: &[ErasedCustomer]) -> bool {
+    customers.len() >= MAX_CUSTOMERS || count_bills(customers) >= MAX_BILLS
+}
+
+/// A request to erase.
+#[derive(Clone, Debug)]
+pub(crate) struct Erasure {
+    /// Customers with a bill, or a change of details, on or after this day are kept.
+    pub before: BusinessDate,
+    /// Only this customer; empty: all.
+    pub customer: String,
+}
+
+impl Erasure {
+    /// Customers that may be erased, until `is_enough` says so.
+    pub(crate) fn candidates(
+        &self,
+        reader: &Reader,
+        is_enough: impl Fn(&[ErasedCustomer]) -> bool,
+    ) -> Result<Vec<ErasedCustomer>, StoreError> {
+        // An invoice that is still owed needs its recipient.
+        let debtors: BTreeSet<String> =
+            open_orders(reader, "", &self.customer)?.into_iter().map(|order| order.customer).collect();
+        if !self.customer.is_empty() {
+            let record = reader.buyer(&self.customer)?.filter(|_| debtors.is_empty());
+            let Some(record) = record else { return Ok(Vec::new()) };
+            return Ok(self.erasable(reader, &self.customer, &record)?.into_iter().collect());
+        }
+        let (prefix, mut after, mut found) = (buyer_key(""), (0, String::new()), Vec::new());
+        loop {
+            let page = reader.office_list("buyer", &after, CHUNK, &Among::All)?;
+            for OfficeRow { seq, id, record } in page.rows {
+                if let (Some(customer), OfficeRecord::Buyer(record)) = (id.strip_prefix(prefix.as_str()), record)
+                    && !record.present.is_erased()
+                    && !debtors.contains(customer)
+                {
+                    found.extend(self.erasable(reader, customer, &record)?);
+                    if is_enough(&found) {
+                        return Ok(found);
+                    }
+                }
+                after = (seq, id);
+            }
+            if !page.more {
+                return Ok(found);
+            }
+        }
+    }
+
+    /// The document that erases the candidates; none: none is left. It checks them again, because an order or an invoice may have come meanwhile.
+    pub(crate) fn document(
+        &self,
+        reader: &Reader,
+        candidates: &[ErasedCustomer],
+    ) -> Result<Option<Document>, StoreError> {
+        let mut customers = Vec::new();
+        for ErasedCustomer { customer, bills: _ } in candidates {
+            if let Some(record) = reader.buyer(customer)? {
+                customers.extend(self.erasable(reader, customer, &record)?);
+            }
+        }
+        let erased = CustomerDetailsErased { before_date: self.before.to_string(), customers };
+        Ok((!erased.customers.is_empty()).then_some(Document::CustomerDetailsErased(erased)))
+    }
+
+    /// A customer with the bills to erase; none: the customer has recent details, a recent bill, or an unshipped order.
+    fn erasable(
+        &self,
+        reader: &Reader,
+        customer: &str,
+        record: &BuyerRecord,
+    ) -> Result<Option<ErasedCustomer>, StoreError> {
+        if record.given_on.is_some_and(|day| day >= self.before) {
+            return Ok(None);
+        }
+        let Some(bills) = reader.bills_before(customer, self.before)? else { return Ok(None) };
+        let is_of_unknown_age = record.given_on.is_none() && bills.is_empty();
+        if (is_of_unknown_age && self.customer.is_empty()) || !reader.on_order(customer)?.is_empty() {
+            return Ok(None);
+        }
+        let bills = bills.into_iter().map(|(entity, number)| ErasedBill { entity, number }).collect();
+        Ok(Some(ErasedCustomer { customer: customer.to_owned(), bills }))
+    }
+}
