@@ -20,6 +20,7 @@ mod exchanges;
 mod figures;
 mod files;
 mod gift_cards;
+mod invoices;
 mod mail;
 mod messages;
 mod order_list;
@@ -78,6 +79,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &site_service::SiteApi,
     &partners::Partners,
     &alerts::Alerts,
+    &invoices::Invoices,
     &order_pages::OrderPages,
     &close::Close,
     &figures::Figures,

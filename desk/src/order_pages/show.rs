@@ -13,6 +13,7 @@ use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::ReturnAuthorisation;
 use stockmesh_proto::desk::v1::{CustomerDetails, OrderStory, StoryLine, StoryParcel, StoryReturn, StoryUnits};
 use stockmesh_service::clock::now_ms;
+use stockmesh_types::Terms;
 
 use super::actions::Subject;
 use super::view::OrderView;
@@ -20,7 +21,7 @@ use super::{GET, action_forms, list, money, texts as say};
 use crate::orders::texts::{ACTIONS, STATUS, title};
 use crate::payments::PAID_ONLY;
 use crate::stories::Stories;
-use crate::{exchanges, messages};
+use crate::{exchanges, invoices, messages};
 
 /// State of the stand-in parcel for goods that wait for stock.
 const BACKORDERED: &str = "backordered";
@@ -29,6 +30,13 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
     visitor.may(GET)?;
     let view = OrderView::load(&stories, &visitor, &id).await?;
     let (story, locale, subject) = (&view.story, &visitor.locale, view.subject(&visitor.locale).ok());
+    // The terms are unknown while the coordinator is down.
+    let may_have_invoices = subject.as_ref().is_none_or(|subject| subject.standing.terms() == Terms::OnAccount);
+    let invoices = if may_have_invoices {
+        invoices::of_order(&visitor, &story.order_id).await
+    } else {
+        html! {}
+    };
     let is_fresh = view.live.as_ref().is_ok_and(|live| live.as_of_ms.is_none());
     let actions = html! {
         @if let Some(subject) = subject.as_ref().filter(|_| is_fresh) { (action_forms::all(&visitor, &view, subject)) }
@@ -51,6 +59,7 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
                 section.plate { h2 { (say::SAY) } p { (summary(story, subject.as_ref())) } }
                 (parcels(locale, story))
                 @if let Some(subject) = &subject { (money::cards(subject, story, view.money.as_ref())) }
+                (invoices)
                 (returns(locale, &view))
                 (exchanges::list(&story.order_id, &view.exchanges, locale))
             }

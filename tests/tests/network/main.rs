@@ -20,6 +20,7 @@ mod found;
 mod group_restores;
 mod images;
 mod imports;
+mod invoices;
 mod kills;
 mod messages;
 mod moving;

@@ -187,7 +187,7 @@ pub fn download(name: &str, csv: String) -> Response {
     attachment(name, "csv", "text/csv; charset=utf-8", csv.into_bytes())
 }
 
-/// A file of any type to save.
+/// A file to save. Characters of the name that a header can't carry become dashes.
 pub fn attachment(name: &str, extension: &str, media_type: &str, content: Vec<u8>) -> Response {
     let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric() && !"-_.".contains(letter), "-");
     let disposition = format!("attachment; filename=\"{name}.{extension}\"");

@@ -1,0 +1,30 @@
+//! Customers' invoices and credit notes as PDF files, and their list for an order's page.
+//!
+//! Finance writes and keeps the documents. The desk fetches them on behalf of the viewer, and stores nothing.
+//! Must not know: how a document comes about.
+
+mod pages;
+mod pdf;
+#[cfg(test)]
+mod tests;
+mod texts;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::routing::get;
+use kit::{Capability, Desk};
+
+pub(crate) use pages::of_order;
+
+pub struct Invoices;
+
+impl Capability for Invoices {
+    fn name(&self) -> &'static str {
+        "invoices"
+    }
+
+    fn pages(&self, desk: &Arc<Desk>) -> Router {
+        Router::new().route("/invoices/{entity}/{number}/pdf", get(pages::download)).with_state(Arc::clone(desk))
+    }
+}

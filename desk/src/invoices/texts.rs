@@ -1,0 +1,87 @@
+//! Texts of invoices and credit notes, and of their list.
+
+use stockmesh_proto::feed::v1::UntaxedReason;
+use stockmesh_proto::finance::v1::{Bill, BillKind, BillTax};
+
+pub const INVOICES: &str = "Invoices";
+pub const DOCUMENT: &str = "Document";
+pub const NOT_LISTED: &str = "Invoices can't be shown now, because Finance does not answer.";
+pub const NO_SUCH_DOCUMENT: &str = "there is no such invoice or credit note";
+pub const NO_DETAILS: &str = "Billing details are missing";
+pub const ERASED: &str = "Recipient erased";
+pub const NOT_VALID: &str = "This is not a valid tax document without its recipient.";
+pub const UNPRINTABLE: &str =
+    "Characters that this copy can't print appear as \"?\". The electronic invoice has the full names and addresses.";
+
+pub const BILL_TO: &str = "Bill to";
+pub const NUMBER: &str = "Number";
+pub const DATE: &str = "Date";
+pub const SUPPLY_DATE: &str = "Date of supply";
+pub const DUE_DATE: &str = "Due date";
+pub const ORDER: &str = "Order";
+pub const REFERENCE: &str = "Your reference";
+
+pub const DESCRIPTION: &str = "Description";
+pub const QUANTITY: &str = "Quantity";
+pub const UNIT_PRICE: &str = "Unit price";
+pub const DISCOUNT: &str = "Discount";
+pub const TAX: &str = "Tax";
+pub const NET: &str = "Net amount";
+pub const NET_TOTAL: &str = "Total excluding tax";
+pub const TOTAL: &str = "Total";
+pub const COUPONS: &str = "Paid by manufacturers' coupons";
+pub const AMOUNT_DUE: &str = "Amount due";
+pub const AMOUNT_CREDITED: &str = "Amount credited";
+pub const SET_OFF: &str = "This credit is set off against what is owed for the order. Any remainder is refunded.";
+
+kit::texts! {
+    as_pdf(title: &str) = "{title} (PDF)";
+    vat_number(number: &str) = "VAT number {number}";
+    company_number(number: &str) = "Company number {number}";
+    amounts_in(currency: &str) = "Amounts are in {currency}. Prices exclude tax.";
+    tax_on(tax: &str, base: &str) = "{tax} on {base}";
+    no_tax_on(base: &str) = "No tax on {base}";
+    pay(due: &str, number: &str) = "Please pay by {due}, quoting {number}.";
+    corrects(invoices: &str) = "This credit note corrects invoice {invoices}.";
+    iban(iban: &str) = "IBAN {iban}";
+    page(page: usize, pages: usize) = "Page {page} of {pages}";
+}
+
+pub fn kind(bill: &Bill) -> &'static str {
+    if bill.kind() == BillKind::CreditNote { "Credit note" } else { "Invoice" }
+}
+
+pub fn title(bill: &Bill) -> String {
+    format!("{} {}", kind(bill), bill.bill_id)
+}
+
+/// The name of an order's charge, which a line has in place of an item.
+pub fn charge(word: &str) -> Option<&'static str> {
+    match word {
+        "delivery" => Some("Delivery"),
+        "gift-wrap" => Some("Gift wrap"),
+        "service" => Some("Service"),
+        _ => None,
+    }
+}
+
+/// A tax rate: `20%`, `5.75%`.
+pub fn rate(rate_ppm: u32) -> String {
+    let percent = format!("{}.{:04}", rate_ppm / 10_000, rate_ppm % 10_000);
+    format!("{}%", percent.trim_end_matches('0').trim_end_matches('.'))
+}
+
+pub fn tax(tax: &BillTax) -> String {
+    format!("{} {} ({})", if tax.vat { "VAT" } else { "Sales tax" }, rate(tax.rate_ppm), tax.jurisdiction)
+}
+
+/// The statement that an invoice without VAT must carry.
+pub fn untaxed(reason: UntaxedReason) -> &'static str {
+    match reason {
+        UntaxedReason::Unspecified => "",
+        UntaxedReason::ReverseCharge => "Reverse charge: the customer accounts for the VAT.",
+        UntaxedReason::IntraCommunity => "Intra-community supply, exempt from VAT.",
+        UntaxedReason::Export => "Export, exempt from VAT.",
+        UntaxedReason::Exempt => "Exempt from VAT.",
+    }
+}

@@ -1,0 +1,94 @@
+//! Tests an invoice through the desk: its link on the order's page, its PDF, its payment, and the erasure of its recipient by the desk itself.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use stockmesh_proto::common::v1::{Order, PaymentTerms};
+use stockmesh_proto::finance::v1::EraseCustomerDetailsRequest;
+use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
+use stockmesh_service::certs::DevCa;
+use stockmesh_service::request::new_request_id;
+use stockmesh_service::{Cluster, Dialer, Security};
+use stockmesh_sim::network::ServiceKind;
+use stockmesh_sim::network::config::DESK_PROCESS;
+use stockmesh_types::{BusinessDate, LogTime};
+
+use crate::customers::ask;
+use crate::signed_in::sign_in;
+use crate::world::{World, eventually, now_ms, shipment, web_order};
+
+const MUG: &str = "MUG-1";
+const ISSUER: &str = "\n[accounting.invoicing.retail]\nprefix = \"R-\"\n\n\
+                      [accounting.invoicing.retail.party]\nname = \"Retail Ltd\"\ncountry_code = \"GB\"\n";
+const PDF: &str = "/invoices/retail/1/pdf";
+
+/// Calls a method by JSON as the person with this cookie, and returns the whole response.
+async fn call(world: &World, cookie: &str, method: &str, request: &Value) -> String {
+    let headers = format!("{cookie}content-type: application/json\r\n");
+    ask(world, &format!("POST /v1/{method}"), &headers, &request.to_string()).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_invoice_is_printed_and_paid_and_the_desk_erases_its_recipient() {
+    let mut world = World::start_with_desk().await;
+    let finance = world.network.addresses().into_iter().find(|(_, kind, _, _)| *kind == ServiceKind::Finance);
+    let (process, _, address, _) = finance.expect("the network has a finance");
+    let config = world.network.dir().join("config").join(format!("{process}.toml"));
+    let settings = std::fs::read_to_string(&config).unwrap();
+    std::fs::write(&config, settings + ISSUER).unwrap();
+    world.network.stop(&process).await.unwrap();
+    world.network.restart(&process).await.unwrap();
+    world.master_data(&[MUG]).await;
+    world.receive("dc-1", MUG, 50, 250).await;
+    world.wait_until_available(MUG, 50).await;
+    let order = Order { payment_terms: PaymentTerms::OnAccount.into(), ..web_order("TRADE-1", &[(MUG, 2)]) };
+    world.place(&order).await.unwrap();
+    for (node, task) in &world.work_of("TRADE-1", 2).await {
+        world.clients.ship_items(shipment(node, task, task.quantity)).await.unwrap();
+    }
+
+    let agent = sign_in(&world, "dana", "customer-service").await;
+    eventually("the order's page links to its invoice", || async {
+        let page = ask(&world, "GET /orders/TRADE-1", &agent, "").await;
+        if page.contains(PDF) && page.contains("Billing details are missing") { Ok(()) } else { Err(page) }
+    })
+    .await;
+    let clerk = sign_in(&world, "rita", "ar-clerk").await;
+    let details = json!({ "name": "Acme Ltd", "country_code": "GB" });
+    let request = json!({ "request_id": new_request_id(), "customer": "c-1", "details": details });
+    let answer = call(&world, &clerk, "BillingService/SetCustomerDetails", &request).await;
+    assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+    let download = format!("GET {PDF}");
+    let file = ask(&world, &download, &clerk, "").await;
+    for part in ["application/pdf", "filename=\"R-1.pdf\"", "(Retail Ltd)", "(Acme Ltd)", "(MUG-1 for tests)"] {
+        assert!(file.contains(part), "{part}: {file}");
+    }
+    let associate = sign_in(&world, "ann", "associate@store-1").await;
+    assert!(ask(&world, &download, &associate, "").await.starts_with("HTTP/1.1 403"));
+    assert!(!ask(&world, "GET /orders/TRADE-1", &associate, "").await.contains(PDF));
+
+    let ca = DevCa::open(&world.network.dir().join("certificates")).unwrap();
+    let dialer = Dialer::new(Security::load(&ca.files_of(DESK_PROCESS), false).unwrap());
+    let as_desk = Cluster::new(dialer, vec![address], Duration::from_secs(10));
+    let today = LogTime(now_ms()).date();
+    let before_date = BusinessDate::from_days(today.days() + 1).to_string();
+    let erasure = &EraseCustomerDetailsRequest { before_date: before_date.clone(), ..Default::default() };
+    let erase =
+        |channel| async move { BillingServiceClient::new(channel).erase_customer_details(erasure.clone()).await };
+    assert_eq!(as_desk.call(erase).await.unwrap().customers, 0, "the invoice is not paid");
+
+    let lines = json!([{ "kind": "customer_paid", "order_id": "TRADE-1", "amount_minor": 2_400 }]);
+    let voucher = json!({
+        "voucher_id": "V-1", "entity": "retail", "currency_code": "GBP", "date": today.to_string(), "bank": "Main",
+        "reason": "bank transfer", "lines": lines,
+    });
+    let request = json!({ "request_id": new_request_id(), "voucher": voucher });
+    let answer = call(&world, &clerk, "VoucherService/RecordCustomerPayment", &request).await;
+    assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+    let request = json!({ "before_date": before_date });
+    let refused = call(&world, &clerk, "BillingService/EraseCustomerDetails", &request).await;
+    assert!(refused.starts_with("HTTP/1.1 403"), "{refused}");
+    assert_eq!(as_desk.call(erase).await.unwrap().customers, 1);
+    let file = ask(&world, &download, &clerk, "").await;
+    assert!(file.contains("(Recipient erased)") && !file.contains("Acme"), "{file}");
+}
