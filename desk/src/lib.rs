@@ -40,6 +40,7 @@ mod shops;
 mod site_service;
 mod sites;
 pub mod stock;
+mod stock_pages;
 pub mod stories;
 mod today;
 mod webhooks;
@@ -73,6 +74,9 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &shops::Shops,
     &prices::Prices,
     &stock::Stock,
+    &stock_pages::StockPages,
+    &stock_pages::PurchaseOrderSearch,
+    &stock_pages::TransferSearch,
     &exchanges::Exchanges,
     &messages::Messages,
     &portal_pages::PortalPages,

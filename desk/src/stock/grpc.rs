@@ -8,13 +8,14 @@ use stockmesh_office_proto::v1::stock_level_service_server::StockLevelService;
 use stockmesh_office_proto::v1::{
     GetStockHistoryRequest, GetStockHistoryResponse, ListIncomingStockRequest, ListIncomingStockResponse,
     ListStockLevelsRequest, ListStockLevelsResponse, ListStockMovementsRequest, ListStockMovementsResponse,
-    SetStockMinimumsRequest, SetStockMinimumsResponse,
+    ListStockTransfersRequest, ListStockTransfersResponse, SetStockMinimumsRequest, SetStockMinimumsResponse,
 };
 use stockmesh_service::access::judge;
 use stockmesh_types::{ItemId, NodeId, Reject};
 use tonic::Request;
 
-use super::{LIST_MOVEMENTS, incoming, lists, minimums, sites};
+use super::{LIST_MOVEMENTS, documents, incoming, lists, minimums, sites};
+use crate::sales::today;
 
 /// Its callers may see purchase costs.
 const LIST_PURCHASE_ORDERS: &str = "stockmesh.coordinator.v1.SupplyService/ListPurchaseOrders";
@@ -95,8 +96,23 @@ pub async fn list_incoming(
 ) -> Result<ListIncomingStockResponse, Reject> {
     check_filters(&client.desk, &request.item, &request.node).await?;
     let (shows_costs, as_of_time_ms) = (client.may(LIST_PURCHASE_ORDERS), incoming::sampled_ms(&client.desk));
-    let page = client.desk.readers.read(move |connection| lists::incoming(connection, &request, shows_costs)).await?;
+    let page =
+        client.desk.readers.read(move |connection| documents::incoming(connection, &request, shows_costs)).await?;
     Ok(ListIncomingStockResponse { as_of_time_ms, ..page })
+}
+
+/// `ListStockTransfers`.
+///
+/// # Errors
+/// An invalid field, or an unknown site.
+pub async fn list_transfers(
+    desk: &Desk,
+    request: ListStockTransfersRequest,
+) -> Result<ListStockTransfersResponse, Reject> {
+    sites::check(desk, &request.source_node).await.map_err(|reject| reject.field("source_node"))?;
+    sites::check(desk, &request.destination_node).await.map_err(|reject| reject.field("destination_node"))?;
+    let today = today(desk);
+    desk.readers.read(move |connection| documents::transfers(connection, &request, today)).await
 }
 
 pub struct Handlers(pub Context);
@@ -124,6 +140,13 @@ impl StockLevelService for Handlers {
     ) -> Reply<ListIncomingStockResponse> {
         let client = self.0.client(&request)?;
         reply(list_incoming(&client, request.into_inner()).await.map_err(refused)?)
+    }
+
+    async fn list_stock_transfers(
+        &self,
+        request: Request<ListStockTransfersRequest>,
+    ) -> Reply<ListStockTransfersResponse> {
+        reply(list_transfers(&self.0, request.into_inner()).await.map_err(refused)?)
     }
 
     async fn set_stock_minimums(&self, request: Request<SetStockMinimumsRequest>) -> Reply<SetStockMinimumsResponse> {

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 
 use kit::Desk;
 use kit::jobs::{Cause, Pace};
+use kit::store::search::Words;
 use kit::store::{Connection, Row, StoreError, columns, from_row, params};
 use stockmesh_desk_core::stock::{IncomingLine, PURCHASE_ORDER, purchase_order_lines};
 use stockmesh_proto::coordinator::v1::supply_service_client::SupplyServiceClient;
@@ -15,6 +16,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, Quantity};
 
 use super::coordinator::{DOCUMENTS, fetch_all, pause_after};
+use super::documents::PURCHASE_ORDERS;
 use super::tables::{UNKNOWN, write_in_batches};
 use super::{levels, transfers};
 
@@ -77,6 +79,9 @@ pub fn changed_orders(connection: &Connection, open: &[PurchaseOrder]) -> Result
 }
 
 pub fn put_order(connection: &Connection, (document, lines): &OrderLines) -> Result<(), StoreError> {
+    if let Some(line) = lines.first() {
+        PURCHASE_ORDERS.put(connection, document, &Words::default().with(document).with(&line.origin))?;
+    }
     replace(connection, PURCHASE_ORDER, document, lines)
 }
 

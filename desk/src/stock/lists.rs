@@ -1,4 +1,4 @@
-//! Reads levels, movements, history and incoming goods into the messages of the API.
+//! Reads levels, movements and history into the messages of the API.
 //!
 //! SQL text comes from this file only; all that callers send is a parameter. Must not know: callers.
 
@@ -6,28 +6,26 @@ use std::str::FromStr;
 
 use kit::feeds::ArchiveStatus;
 use kit::grpc::cut_page;
-use kit::store::{Connection, Row, Stop, StoreError, backfills, containing, from_row, params, to_json};
+use kit::store::{Connection, Row, Stop, StoreError, ToValue, backfills, from_row, params, to_json};
 use serde::de::DeserializeOwned;
 use serde_json::json;
-use stockmesh_desk_core::stock::{IncomingLine, Level, MovementKind, Status, Units};
+use stockmesh_desk_core::stock::{Level, MovementKind, Status, Units};
 use stockmesh_office_proto::v1::{
-    GetStockHistoryRequest, GetStockHistoryResponse, IncomingStock, ItemStock, ListIncomingStockRequest,
-    ListIncomingStockResponse, ListStockLevelsRequest, ListStockLevelsResponse, ListStockMovementsRequest,
-    ListStockMovementsResponse, StockDay, StockGaps, StockMovement, StockPart, StockPosition, StockQuantities,
-    StockSort, StockStatus, StockView,
+    GetStockHistoryRequest, GetStockHistoryResponse, ItemStock, ListStockLevelsRequest, ListStockLevelsResponse,
+    ListStockMovementsRequest, ListStockMovementsResponse, StockDay, StockGaps, StockMovement, StockPart,
+    StockPosition, StockQuantities, StockSort, StockStatus, StockView,
 };
-use stockmesh_proto::common::v1::Money;
 use stockmesh_service::page::{decode_token, page_size};
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use super::levels::{self, ALL_SITES};
 use super::tables::{UNKNOWN, wire_key};
+use crate::catalog;
 
 /// Items on a page that has the stock of each site.
 const MAX_BY_SITE: usize = 100;
-/// Kinds of page tokens.
+/// Kind of page tokens.
 const MOVEMENTS: &str = "stock-movements";
-const INCOMING: &str = "incoming-stock";
 
 /// The key in a page token, as JSON.
 struct PageKey<K>(K);
@@ -44,7 +42,7 @@ fn page_key<K: DeserializeOwned>(list: &str, token: &str) -> Result<Option<K>, R
     Ok(decode_token::<PageKey<K>>(list, token)?.map(|key| key.0))
 }
 
-fn known<E: TryFrom<i32>>(value: i32, field: &str) -> Result<E, Reject> {
+pub fn known<E: TryFrom<i32>>(value: i32, field: &str) -> Result<E, Reject> {
     let unknown = |_| Reject::new(Reason::UnspecifiedEnum, format!("{field} {value} is not known")).field(field);
     E::try_from(value).map_err(unknown)
 }
@@ -81,7 +79,7 @@ fn quantities(units: Units) -> StockQuantities {
     }
 }
 
-fn item_name(connection: &Connection, item: &str) -> Result<String, StoreError> {
+pub fn item_name(connection: &Connection, item: &str) -> Result<String, StoreError> {
     let name: Option<String> = connection.optional("SELECT name FROM catalog_item WHERE item = ?1", params![item])?;
     Ok(name.unwrap_or_default())
 }
@@ -160,29 +158,36 @@ pub fn levels(connection: &Connection, request: &ListStockLevelsRequest) -> Resu
     let (beyond, direction) = if *descending { ("<", "DESC") } else { (">", "ASC") };
     let (order, is_next) = match &column {
         Some(column) => {
-            (format!("{column} {direction}, item {direction}"), format!("({column}, item) {beyond} (?5, ?6)"))
+            (format!("{column} {direction}, item {direction}"), format!("({column}, item) {beyond} (?4, ?5)"))
         }
-        None => (format!("item {direction}"), format!("item {beyond} ?6")),
+        None => (format!("item {direction}"), format!("item {beyond} ?5")),
     };
     let size = page_size(request.page_size)?.min(if *by_site { MAX_BY_SITE } else { usize::MAX });
     let after = page_key::<(i64, String)>(&order, &request.page_token)?;
-    let is_found = "item IN (SELECT item FROM catalog_item WHERE lower(item || ' ' || name) LIKE ?3 ESCAPE '!')";
+    let mut words = Vec::new();
+    if !query.is_empty() {
+        words = catalog::INDEX.conditions(connection, "stock_level.item", query)?;
+    }
+    let is_found: Vec<String> =
+        words.iter().zip(7..).map(|((sql, _), at)| sql.replace('?', &format!("?{at}"))).collect();
+    let is_found = is_found.join(" AND ");
     let filters = [
         (true, in_view),
         (!item.is_empty(), "item = ?2"),
-        (!query.is_empty(), is_found),
-        (*cover_under_days > 0, "cover < ?4"),
+        (!is_found.is_empty(), is_found.as_str()),
+        (*cover_under_days > 0, "cover < ?3"),
         (after.is_some(), is_next.as_str()),
     ];
     let filters: Vec<&str> = filters.into_iter().filter(|(is_set, _)| *is_set).map(|(_, sql)| sql).collect();
     let (key, filter) = (column.as_deref().unwrap_or("0"), filters.join(" AND "));
     let sql = format!(
-        "SELECT *, {key} AS sort_key FROM stock_level {index} WHERE node = ?1 AND {filter} ORDER BY {order} LIMIT ?7"
+        "SELECT *, {key} AS sort_key FROM stock_level {index} WHERE node = ?1 AND {filter} ORDER BY {order} LIMIT ?6"
     );
-    let ((after_key, after_item), pattern, limit) = (after.unwrap_or_default(), containing(query), size + 1);
-    let values = params![node, item, pattern, cover_under_days, after_key, after_item, limit];
+    let ((after_key, after_item), limit) = (after.unwrap_or_default(), size + 1);
+    let mut values: Vec<&dyn ToValue> = vec![node, item, cover_under_days, &after_key, &after_item, &limit];
+    values.extend(words.iter().map(|(_, value)| value as &dyn ToValue));
     let mut rows: Vec<(i64, LevelRow)> =
-        connection.all_with(&sql, values, |row| Ok((row.get("sort_key")?, row.read()?)))?;
+        connection.all_with(&sql, &values, |row| Ok((row.get("sort_key")?, row.read()?)))?;
     let next_page_token = cut_page(&order, &mut rows, size, |(key, last)| json!([key, last.item]));
     let mut items = Vec::with_capacity(rows.len());
     for (_, row) in rows {
@@ -253,38 +258,4 @@ pub fn history(connection: &Connection, request: &GetStockHistoryRequest) -> Res
     }
     days.reverse();
     Ok(GetStockHistoryResponse { opening: Some(quantities(units)), days, gaps: None })
-}
-
-pub fn incoming(
-    connection: &Connection,
-    request: &ListIncomingStockRequest,
-    shows_costs: bool,
-) -> Result<ListIncomingStockResponse, Stop> {
-    let ListIncomingStockRequest { item, node, .. } = request;
-    let size = page_size(request.page_size)?;
-    let after = page_key::<(i64, String, String, u32)>(INCOMING, &request.page_token)?;
-    let (day, kind, document, line) = after.unwrap_or((i64::MIN, String::new(), String::new(), 0));
-    let filter = match (item.is_empty(), node.is_empty()) {
-        (false, _) => "item = ?5 AND (?6 = '' OR node = ?6)",
-        (true, false) => "node = ?6",
-        (true, true) => "TRUE",
-    };
-    let sql = format!(
-        "SELECT * FROM stock_incoming WHERE {filter} AND (due_day, kind, document, line) > (?1, ?2, ?3, ?4) \
-         ORDER BY due_day, kind, document, line LIMIT ?7"
-    );
-    let read = |row: &Row<'_>| -> Result<(i64, IncomingStock), StoreError> {
-        let stored: IncomingLine = row.read()?;
-        let IncomingLine { line, item, node, origin, due, quantity, ordered, cost_minor, currency_code } = stored;
-        let (kind, document, name) = (row.get("kind")?, row.get("document")?, item_name(connection, &item)?);
-        let due_date = due.map(String::from).unwrap_or_default();
-        let cost = (shows_costs && !currency_code.is_empty()).then_some(Money { currency_code, minor: cost_minor });
-        let line = IncomingStock { kind, document, line, item, name, node, origin, due_date, quantity, ordered, cost };
-        Ok((row.get("due_day")?, line))
-    };
-    let mut rows = connection.all_with(&sql, params![day, kind, document, line, item, node, size + 1], read)?;
-    let next_page_token =
-        cut_page(INCOMING, &mut rows, size, |(day, last)| json!([day, last.kind, last.document, last.line]));
-    let lines = rows.into_iter().map(|(_, line)| line).collect();
-    Ok(ListIncomingStockResponse { lines, next_page_token, as_of_time_ms: 0 })
 }

@@ -12,6 +12,7 @@
 
 mod allocations;
 mod coordinator;
+mod documents;
 mod facts;
 mod grpc;
 mod incoming;
@@ -38,7 +39,9 @@ use stockmesh_office_proto::v1::stock_level_service_server::StockLevelServiceSer
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use tonic::service::RoutesBuilder;
 
-pub use grpc::{get_history, list_incoming, list_levels, list_movements};
+pub(crate) use documents::{PURCHASE_ORDERS, TRANSFERS, stored_transfer, supplier_of, transfer_counts};
+pub use grpc::{get_history, list_incoming, list_levels, list_movements, list_transfers};
+pub(crate) use levels::get as level;
 pub use levels::{ALL_SITES, counts};
 pub use minimums::set_minimums;
 pub use transfers::refresh_transfer;

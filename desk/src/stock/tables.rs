@@ -175,6 +175,7 @@ CREATE TABLE stock_transfer (
     body BLOB NOT NULL                 -- stockmesh.coordinator.v1.Transfer, with its lines
 ) STRICT;
 CREATE INDEX stock_transfer_created ON stock_transfer (created_ms, transfer_id);
+CREATE INDEX stock_transfer_due ON stock_transfer (due_day, transfer_id);
 CREATE INDEX stock_transfer_state ON stock_transfer (state, created_ms, transfer_id);
 CREATE INDEX stock_transfer_source ON stock_transfer (source_node, created_ms, transfer_id);
 CREATE INDEX stock_transfer_destination ON stock_transfer (destination_node, created_ms, transfer_id);

@@ -2,6 +2,7 @@
 
 use kit::Capabilities;
 use kit::feeds::ArchiveStatus;
+use kit::store::search::Words;
 use kit::store::{Stop, audit, params};
 use kit::testing::History;
 use stockmesh_desk_core::stock::Progress;
@@ -317,6 +318,7 @@ fn views_sorts_and_counts_follow_stock_sales_and_minimums() {
     for (view, item) in [(StockView::Low, "MUG"), (StockView::OutOfStock, "POT"), (StockView::Incoming, "MUG")] {
         assert_eq!(list(view, StockSort::Cover, false), [item]);
     }
+    crate::catalog::INDEX.put(&tables.0, "TEA", &Words::default().with("Green tea")).unwrap();
     assert_eq!(tables.listed(ListStockLevelsRequest { query: "GREEN".into(), ..Default::default() }), ["TEA"]);
     assert_eq!(tables.listed(ListStockLevelsRequest { cover_under_days: 30, ..Default::default() }), ["MUG", "POT"]);
     let expected = StockItemCounts { items: 5, low: 1, out_of_stock: 1, incoming: 1 };
@@ -343,13 +345,23 @@ fn incoming_goods_follow_their_documents_and_show_costs_only_on_request() {
     assert_eq!((total.incoming, total.next_due_date.as_str()), (10, "2026-12-14"));
 
     let mut request = ListIncomingStockRequest { item: "MUG".into(), page_size: 1, ..Default::default() };
-    assert_eq!(lists::incoming(&tables.0, &request, false).unwrap().lines[0].cost, None);
-    let page = lists::incoming(&tables.0, &request, true).unwrap();
+    assert_eq!(documents::incoming(&tables.0, &request, false).unwrap().lines[0].cost, None);
+    let page = documents::incoming(&tables.0, &request, true).unwrap();
     let line = &page.lines[0];
     assert_eq!((line.origin.as_str(), line.quantity, line.cost.as_ref().unwrap().minor), ("Pottery", 6, 300));
     request.page_token = page.next_page_token;
-    let line = lists::incoming(&tables.0, &request, true).unwrap().lines.remove(0);
+    let line = documents::incoming(&tables.0, &request, true).unwrap().lines.remove(0);
     assert_eq!((line.document.as_str(), line.due_date.as_str(), line.cost.is_some()), ("T-1", "", false));
+
+    for (request, expected) in [
+        (ListIncomingStockRequest::default(), (2, 10)),
+        (ListIncomingStockRequest { query: "pott".into(), ..Default::default() }, (1, 6)),
+        (ListIncomingStockRequest { kind: "transfer".into(), ..Default::default() }, (1, 4)),
+        (ListIncomingStockRequest { due_before_date: "2026-12-14".into(), ..Default::default() }, (0, 0)),
+    ] {
+        let page = documents::incoming(&tables.0, &request, false).unwrap();
+        assert_eq!((page.total_lines, page.total_quantity), expected, "{request:?}");
+    }
 
     tables.sample_orders(&[]);
     assert_eq!(transfers::open_ids(&tables.0).unwrap(), ["T-1"]);

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use kit::Desk;
 use kit::jobs::{Cause, Pace};
+use kit::store::search::Words;
 use kit::store::{Connection, StoreError, columns, params};
 use prost::Message;
 use stockmesh_desk_core::stock::{TRANSFER, transfer_lines};
@@ -16,6 +17,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use super::coordinator::{DOCUMENTS, fetch, fetch_all};
+use super::documents::TRANSFERS;
 use super::incoming::{self, BATCH};
 use super::tables::{UNKNOWN, cursor, set_cursor, write_in_batches};
 
@@ -113,6 +115,7 @@ pub fn put(connection: &Connection, FetchedTransfer(transfer, fetched_ms): &Fetc
     let (created_ms, body) = (transfer.created_time_ms, transfer.encode_to_vec());
     let row = columns! { transfer_id, state, source_node, destination_node, due_day, created_ms, fetched_ms, body };
     connection.upsert("stock_transfer", &["transfer_id"], row)?;
+    TRANSFERS.put(connection, transfer_id, &Words::default().with(transfer_id))?;
     incoming::replace(connection, TRANSFER, transfer_id, &transfer_lines(transfer))
 }
 

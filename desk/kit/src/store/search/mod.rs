@@ -129,7 +129,7 @@ impl Index {
 
     /// SQL conditions that all matching rows of a list meet, each with the value of its `?`. A rare term gives the keys of the rows. Common terms
     /// are checked row by row instead, so that the list reads in its own order and stops when its page is full.
-    pub(crate) fn conditions(
+    pub fn conditions(
         self,
         connection: &Connection,
         column: &str,
