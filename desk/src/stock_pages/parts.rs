@@ -48,9 +48,9 @@ impl ItemFacts {
 
     /// The item of a document's line, with its link.
     pub fn line(&self, key: Option<&StockKey>) -> Cell {
-        let item = item_of(key);
-        let note = [item.to_owned(), key.map(variant).unwrap_or_default()].join(" ");
-        item_cell(item, self.name(item)).note(note.trim_end()).link(item::link(item))
+        let (item, traits) = (item_of(key), key.map(variant).unwrap_or_default());
+        let cell = item_cell(item, self.name(item)).link(item::link(item));
+        if traits.is_empty() { cell } else { cell.note(format!("{item}, {traits}")) }
     }
 
     pub fn available(&self, item: &str, site: &str) -> Cell {

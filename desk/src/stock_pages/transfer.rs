@@ -195,12 +195,12 @@ fn release_card(transfer: &Transfer, may_decide: bool) -> Markup {
     if !may_decide {
         return notice(Tone::Info, say::AWAITS_PLANNER);
     }
-    let footer = html! { footer {
-        small { (say::RELEASE_EFFECT) }
+    let buttons = html! {
         button name="do" value="release-available" { (say::RELEASE_PARTLY) }
         button.main name="do" value="release" { (say::RELEASE) }
-    } };
-    card(say::WAITING_FOR_RELEASE, post_form(&link(&transfer.transfer_id), &[], footer))
+    };
+    let form = post_form(&link(&transfer.transfer_id), &[], buttons);
+    card(say::WAITING_FOR_RELEASE, html! { footer { small { (say::RELEASE_EFFECT) } (form) } })
 }
 
 fn actions_card(locale: &Locale, transfer: &Transfer, refused: Option<(&Form, &Reject)>) -> Markup {

@@ -1,4 +1,4 @@
-//! Tests the desk's stock against real services: its samples of the coordinator, minimums by role, and its backfill after an upgrade.
+//! Tests the desk's stock against real services: its samples of the coordinator, minimums by role, its backfill after an upgrade, and its pages.
 
 use kit::store::Store;
 use serde_json::{Value, json};
@@ -39,6 +39,63 @@ async fn wait_for(world: &World, cookie: &str, expected: &Value) {
         if sites == *expected && answer["gaps"]["is_loading"] == false { Ok(()) } else { Err(answer.to_string()) }
     })
     .await;
+}
+
+async fn page(world: &World, cookie: &str, address: &str) -> String {
+    ask(world, &format!("GET {address}"), cookie, "").await
+}
+
+async fn post(world: &World, cookie: &str, address: &str, form: &str) -> String {
+    let headers = format!("{cookie}content-type: application/x-www-form-urlencoded\r\n");
+    ask(world, &format!("POST {address}"), &headers, form).await
+}
+
+/// A store manager finds what is low, raises its minimum and requests goods. Only a planner can release them.
+async fn restock_by_pages(world: &World, manager: &str) {
+    eventually("the item is low at the store", || async {
+        let low = page(world, manager, "/stock?view=low&site=store-1&q=mug").await;
+        if low.contains("/stock/item?item=MUG-1") && low.contains("1 is low") { Ok(()) } else { Err(low) }
+    })
+    .await;
+    let item = "/stock/item?item=MUG-1";
+    let refused = post(world, manager, item, "minimum-store-1=-1&was-store-1=6").await;
+    assert!(refused.contains("aria-invalid") && refused.contains("value=\"-1\""), "{refused}");
+    post(world, manager, item, "minimum-store-1=8&was-store-1=6").await;
+    // A form that was opened before that change does not undo it.
+    post(world, manager, item, "minimum-store-1=6&was-store-1=6").await;
+
+    let request = |destination: &str| {
+        let id = new_request_id();
+        format!(
+            "request={id}&do=save&transfer_id=T-2&source_node=dc-1&destination_node={destination}\
+             &lines[0].item=MUG-1&lines[0].quantity=5"
+        )
+    };
+    let elsewhere = post(world, manager, "/transfers/new", &request("dc-1")).await;
+    assert!(elsewhere.contains("aria-invalid") && elsewhere.contains("value=\"5\""), "{elsewhere}");
+    let (form, transfer) = (request("store-1"), "/transfers/transfer?id=T-2");
+    for _ in 0..2 {
+        let answer = post(world, manager, "/transfers/new", &form).await;
+        assert!(answer.contains(&format!("location: {transfer}&")), "a repeat is the same transfer: {answer}");
+    }
+    let requested = page(world, manager, transfer).await;
+    assert!(requested.contains("Requested") && !requested.contains("value=\"release\""), "{requested}");
+    let release = format!("request={}&do=release", new_request_id());
+    assert!(post(world, manager, transfer, &release).await.starts_with("HTTP/1.1 403"));
+    let planner = sign_in(world, "pat", "planner").await;
+    post(world, &planner, transfer, &release).await;
+    wait_for(world, manager, &json!([[40, 8, 4, 28, 24, null], [3, 0, 0, 3, 5, 8]])).await;
+
+    for (address, shown, left_out) in [
+        ("/transfers?view=ready", "id=T-2", "id=T-1"),
+        ("/incoming?q=pott", "id=PO-1", "id=T-2"),
+        ("/incoming/purchase-order?id=PO-1", "Received 0 of 24", "Partially received"),
+        ("/stock/movements?item=MUG-1&export=csv", "Sold in store", "<html"),
+        ("/search?q=po-1", "location: /incoming/purchase-order?id=PO-1", "Nothing found"),
+    ] {
+        let answer = page(world, &planner, address).await;
+        assert!(answer.contains(shown) && !answer.contains(left_out), "{address}: {answer}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -93,6 +150,7 @@ async fn stock_with_carts_incoming_goods_and_minimums_is_the_same_after_a_backfi
     let movement = |one: &Value| json!([one["node"], one["label"], one["quantity"]]);
     let at_own_site: Value = rows(&movements, "movements").iter().map(movement).collect();
     assert_eq!(at_own_site, json!([["store-1", "Sold in store", 2], ["store-1", "Received", 5]]));
+    restock_by_pages(&world, &manager).await;
     let errors = world.log_lines(&["ERROR"]);
     assert!(errors.is_empty(), "{errors:#?}");
 }
