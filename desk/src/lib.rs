@@ -20,6 +20,7 @@ mod exchanges;
 mod figures;
 mod files;
 mod gift_cards;
+mod held_goods;
 mod invoices;
 mod mail;
 mod messages;
@@ -55,6 +56,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &sites::Sites,
     &catalog::Catalog,
     &counts::Counts,
+    &held_goods::HeldGoodsPages,
     &approvals::Approvals,
     &orders::Orders,
     &api::Api,

@@ -7,16 +7,17 @@ use std::collections::BTreeMap;
 use stockmesh_proto::desk::v1::Alert;
 use stockmesh_types::{ExceptionCode, NodeId, OrderId, Reason, Reject, Role};
 
+use crate::cases::Topic;
 use crate::messages::{Block, Letter, Span};
 
 /// Maximum exceptions listed in one mail; the rest are only counted.
-const NAMED: usize = 100;
+pub const NAMED: usize = 100;
 
 /// The code by which a daily alert asks for the approvals that its roles may decide. An alert without codes gets no approvals.
 const APPROVAL_WAITING: &str = "APPROVAL_WAITING";
 
 /// An open exception.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Raised {
     /// Sequence number, in the order in which the desk learned of the exceptions.
     pub number: u64,
@@ -28,6 +29,31 @@ pub struct Raised {
     pub order_id: String,
     /// Human-readable details.
     pub text: String,
+    /// Its [`Topic::document`].
+    pub document: String,
+    /// Its [`Topic::item`].
+    pub item: String,
+}
+
+impl Raised {
+    /// The records that it is about.
+    #[must_use]
+    pub fn topic(&self) -> Topic {
+        Topic { order_id: self.order_id.clone(), document: self.document.clone(), item: self.item.clone() }
+    }
+}
+
+/// The subject of an exception, as a mail names it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Description {
+    /// Name of the site; empty: none.
+    pub site: String,
+    /// Order, documents and items.
+    pub records: Vec<String>,
+    /// Details.
+    pub text: String,
+    /// URL of the first record's page; empty: none.
+    pub address: String,
 }
 
 /// Minutes since midnight of a time of day, `07:30`.
@@ -127,11 +153,12 @@ pub fn wants(alert: &Alert, raised: &Raised) -> bool {
         && (alert.node.is_empty() || alert.node == raised.node)
 }
 
-fn line(raised: &Raised) -> String {
+fn line(raised: &Raised, described: &Description) -> String {
     let code = ExceptionCode::from_number(raised.code);
     let what = code.map_or_else(|| "exception".to_owned(), |code| code.code().to_lowercase().replace('_', " "));
     let severity = code.map(|code| format!("{}: ", code.severity().word())).unwrap_or_default();
-    let parts = [(" at ", &raised.node), (", order ", &raised.order_id), (": ", &raised.text)];
+    let records = described.records.join(", ");
+    let parts = [(" at ", &described.site), (", ", &records), (": ", &described.text)];
     let rest = parts.into_iter().filter(|(_, text)| !text.is_empty()).map(|(before, text)| format!("{before}{text}"));
     // Text of people is one line here.
     let whole = format!("{severity}{what}{}", rest.collect::<String>());
@@ -142,13 +169,23 @@ fn line(raised: &Raised) -> String {
 ///
 /// `approvals` has the kind of each waiting approval. They are only counted, because whoever sets an alert need not have the roles that it names.
 #[must_use]
-pub fn letter(raised: &[Raised], approvals: &[String], address: &str) -> Letter {
+pub fn letter(
+    raised: &[Raised],
+    approvals: &[String],
+    address: &str,
+    describe: impl Fn(&Raised) -> Description,
+) -> Letter {
     let subject = match raised {
         [] => format!("{} waiting for approval", approvals.len()),
-        [one] => line(one).chars().take(120).collect(),
+        [one] => line(one, &describe(one)).chars().take(120).collect(),
         many => format!("{} open exceptions", many.len()),
     };
-    let mut items: Vec<_> = raised.iter().take(NAMED).map(line).collect();
+    let item = |one: &Raised| {
+        let described = describe(one);
+        let line = line(one, &described);
+        if described.address.is_empty() { line } else { format!("{line} {}", described.address) }
+    };
+    let mut items: Vec<_> = raised.iter().take(NAMED).map(item).collect();
     if raised.len() > NAMED {
         items.push(format!("and {} more", raised.len() - NAMED));
     }
@@ -175,7 +212,13 @@ mod tests {
 
     fn raised(code: ExceptionCode, node: &str) -> Raised {
         let (order_id, text) = ("O-1".to_owned(), "two\nmugs".to_owned());
-        Raised { number: 1, code: code.number(), node: node.into(), order_id, text }
+        Raised { number: 1, code: code.number(), node: node.into(), order_id, text, ..Raised::default() }
+    }
+
+    fn describe(raised: &Raised) -> Description {
+        let (records, address) =
+            (vec![format!("order {}", raised.order_id)], "https://desk.example/orders/O-1".to_owned());
+        Description { site: raised.node.clone(), records, text: raised.text.clone(), address }
     }
 
     #[test]
@@ -200,7 +243,7 @@ mod tests {
         assert_eq!(deciders(&asks), [Role::Merchandiser]);
         assert!(!wants(&asks, &raised(ExceptionCode::ShortPick, "store-1")));
         assert!(deciders(&alert(&["controller"], &[], "", "07:00")).is_empty());
-        let digest = letter(&[], &["price_change", "journal", "price_change"].map(String::from), "");
+        let digest = letter(&[], &["price_change", "journal", "price_change"].map(String::from), "", describe);
         assert_eq!(digest.subject, "3 waiting for approval");
         assert!(digest.plain().contains("- price change: 2 waiting for approval\n"), "{}", digest.plain());
     }
@@ -236,10 +279,11 @@ mod tests {
 
     #[test]
     fn a_list_names_what_it_can_and_counts_the_rest() {
-        let one = letter(&[raised(ExceptionCode::ShortPick, "store-1")], &[], "");
+        let one = letter(&[raised(ExceptionCode::ShortPick, "store-1")], &[], "", describe);
+        assert!(one.plain().contains("two mugs https://desk.example/orders/O-1\n"), "{}", one.plain());
         assert_eq!(one.subject, "warning: short pick at store-1, order O-1: two mugs");
         let many = vec![raised(ExceptionCode::PromiseBroken, ""); 103];
-        let many = letter(&many, &[], "https://desk.example/today");
+        let many = letter(&many, &[], "https://desk.example/today", describe);
         assert_eq!(many.subject, "103 open exceptions");
         assert!(
             many.plain().ends_with("- and 3 more\n\nWork them off: https://desk.example/today\n"),

@@ -6,8 +6,10 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use stockmesh_proto::common::v1::HoldReason;
-use stockmesh_proto::coordinator::v1::{ExplainOrderResponse, NetworkException, OrderStatus};
+use stockmesh_proto::common::v1::{HoldReason, StockKey};
+use stockmesh_proto::coordinator::v1::{
+    AmendPurchaseOrderRequest, ExplainOrderResponse, NetworkException, OrderStatus, PurchaseOrder, PurchaseOrderLine,
+};
 use stockmesh_types::{ExceptionCode, Reason, Reject, Severity};
 
 /// Cause of a case.
@@ -17,6 +19,192 @@ pub enum Cause {
     Held(i32),
     /// Exceptions of this code, by its number.
     Raised(u32),
+}
+
+/// The records that an exception is about.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Topic {
+    /// Empty: none.
+    pub order_id: String,
+    /// Kind and id, for [`Document::of`]: `po/PO-1`. A problem of the desk has its source and id. Empty: none.
+    pub document: String,
+    /// Empty: none.
+    pub item: String,
+}
+
+impl Topic {
+    /// The topic of an exception of a node or the coordinator.
+    #[must_use]
+    pub fn new(kind: &str, id: &str, stock_key: Option<&StockKey>) -> Self {
+        let is_transfer = matches!(Document::of(id), Document::Transfer(_));
+        let (order_id, document) = match kind {
+            "" => ("", String::new()),
+            "order" if !is_transfer => (id, String::new()),
+            // Their ids begin with their kind.
+            "order" | "inbound" => ("", id.to_owned()),
+            _ => ("", format!("{kind}/{id}")),
+        };
+        Self {
+            order_id: order_id.to_owned(),
+            document,
+            item: stock_key.map(|key| key.item.clone()).unwrap_or_default(),
+        }
+    }
+
+    /// The topic of a problem of the desk.
+    #[must_use]
+    pub fn of_problem(source: &str, id: &str, order_id: &str) -> Self {
+        Self { order_id: order_id.to_owned(), document: format!("{source}/{id}"), item: String::new() }
+    }
+
+    /// The order, unless it only stands for a transfer.
+    #[must_use]
+    pub fn customer_order(&self) -> Option<&str> {
+        Some(self.order_id.as_str()).filter(|id| !id.is_empty() && !id.starts_with("transfer/"))
+    }
+
+    /// The item, also where only the document names it; empty: none.
+    #[must_use]
+    pub fn item(&self) -> &str {
+        if let Document::PartnerStock { item, .. } = Document::of(&self.document) { item } else { &self.item }
+    }
+}
+
+/// The document of a [`Topic`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Document<'a> {
+    /// A purchase order, by id.
+    PurchaseOrder(&'a str),
+    /// A transfer, by id.
+    Transfer(&'a str),
+    /// A count, by its number at the site.
+    Count(&'a str),
+    /// A supplier's blocked invoice.
+    Bill,
+    /// A line of a payout.
+    Payout,
+    /// A line of a bank statement.
+    Statement,
+    /// An event that finance can't book.
+    Suspense,
+    /// A failing link to another system.
+    Connection,
+    /// A parcel of the order.
+    Parcel,
+    /// A problem of the order's payments.
+    Payment {
+        /// Exception code, as interfaces write it.
+        code: &'a str,
+        /// Payment or refund; may be empty.
+        about: &'a str,
+    },
+    /// A partner's file, by number.
+    PartnerFile(u64),
+    /// An order that a partner's warehouse has not accepted.
+    ShippingOrder {
+        /// Name of the partner.
+        partner: &'a str,
+        /// Number of the shipping order.
+        number: &'a str,
+    },
+    /// Stock that a partner reports otherwise.
+    PartnerStock {
+        /// Name of the partner.
+        partner: &'a str,
+        /// SKU.
+        item: &'a str,
+    },
+    /// None, or one without a page.
+    Other,
+}
+
+impl<'a> Document<'a> {
+    /// Reads [`Topic::document`]. The ids of problems are stored with open exceptions, so their forms never change.
+    #[must_use]
+    pub fn of(document: &'a str) -> Self {
+        let (kind, id) = document.split_once('/').unwrap_or_default();
+        let words: Vec<&str> = id.splitn(3, ' ').collect();
+        match (kind, words.as_slice()) {
+            ("po", _) => Self::PurchaseOrder(id),
+            ("transfer", _) => Self::Transfer(id),
+            ("count", _) => Self::Count(id),
+            ("books", _) if id.starts_with("invoice/") => Self::Bill,
+            ("books", _) if id.starts_with("payout/") => Self::Payout,
+            ("books", _) if id.starts_with("statement/") => Self::Statement,
+            ("books", _) => Self::Suspense,
+            ("parcels", _) => Self::Parcel,
+            ("payments", &[_, code, about]) => Self::Payment { code, about },
+            ("partners", &[_, "file", number]) => number.parse().map_or(Self::Connection, Self::PartnerFile),
+            ("partners", &[partner, "order", rest]) => {
+                Self::ShippingOrder { partner, number: rest.rsplit_once(' ').map_or(rest, |(number, _)| number) }
+            }
+            ("partners", &[partner, "stock", item]) => Self::PartnerStock { partner, item },
+            ("partners" | "deliveries", _) => Self::Connection,
+            _ => Self::Other,
+        }
+    }
+}
+
+/// An open exception of any service.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Exception {
+    /// Number of its code, which this build may not know.
+    pub code: u32,
+    /// Site; empty: none.
+    pub node: String,
+    /// Owner role, as exceptions name it.
+    pub owner: String,
+    /// Its entry in a case.
+    pub subject: Subject,
+}
+
+impl Exception {
+    /// An exception that the coordinator lists; `None`: it is resolved.
+    #[must_use]
+    pub fn open(raised: &NetworkException) -> Option<Self> {
+        let is_order = raised.document_kind == "order";
+        let subject = Subject {
+            order_id: if is_order { raised.document_id.clone() } else { String::new() },
+            line: if is_order { raised.line } else { 0 },
+            lines: 0,
+            exception: raised.exception_number,
+            node_exception: raised.node_exception_id.clone(),
+            topic: Topic::new(&raised.document_kind, &raised.document_id, raised.stock_key.as_ref()),
+            units: raised.quantity,
+            text: raised.description.clone(),
+            since_ms: raised.raised_time_ms,
+        };
+        let (code, node) = (u32::try_from(raised.code).unwrap_or(0), raised.node.clone());
+        (raised.resolved_time_ms == 0).then(|| Self { code, node, owner: raised.owner_role.clone(), subject })
+    }
+
+    /// Whether it has this code.
+    #[must_use]
+    pub fn is(&self, code: ExceptionCode) -> bool {
+        self.code == code.number()
+    }
+}
+
+/// Moves the overdue goods of a purchase order to a new day. Goods that are not due yet keep theirs. Days are ISO 8601.
+#[must_use]
+pub fn postponement(order: &PurchaseOrder, today: &str, day: &str) -> AmendPurchaseOrderRequest {
+    let is_over = |date: &str| !date.is_empty() && date < today;
+    let overdue = order.lines.iter().filter(|line| line.received < line.quantity && is_over(&line.expected_date));
+    let moved = |line: &PurchaseOrderLine| PurchaseOrderLine {
+        expected_date: day.to_owned(),
+        received: 0,
+        claimed: 0,
+        ..line.clone()
+    };
+    let lines: Vec<PurchaseOrderLine> = overdue.map(moved).collect();
+    let expected_date = if lines.is_empty() || is_over(&order.expected_date) { day } else { "" };
+    AmendPurchaseOrderRequest {
+        request_id: String::new(),
+        purchase_order_id: order.purchase_order_id.clone(),
+        revision: order.revision,
+        expected_date: expected_date.to_owned(),
+        lines,
+    }
 }
 
 /// One held order or exception in a case.
@@ -30,8 +218,10 @@ pub struct Subject {
     pub lines: usize,
     /// Exception at the coordinator; 0: an order on hold.
     pub exception: u64,
-    /// Only its node can close the exception.
-    pub at_node: bool,
+    /// The exception's id at its node, which alone can close it; empty: no node raised it.
+    pub node_exception: String,
+    /// Records to name.
+    pub topic: Topic,
     /// Base units; 0: none in particular.
     pub units: i64,
     /// Human-readable details.
@@ -114,7 +304,7 @@ pub fn cut_off(order: &OrderStatus) -> Option<i64> {
 
 /// Groups held orders and open exceptions by cause and site.
 #[must_use]
-pub fn cases(held: &[OrderStatus], exceptions: &[NetworkException]) -> Vec<Case> {
+pub fn cases(held: &[OrderStatus], exceptions: &[Exception]) -> Vec<Case> {
     let mut cases: BTreeMap<(Cause, String), Case> = BTreeMap::new();
     let mut add = |cause: Cause, node: String, owner: &str, until_ms: Option<i64>, subject: Subject| {
         let case = cases.entry((cause, node.clone())).or_insert_with(|| Case {
@@ -137,6 +327,7 @@ pub fn cases(held: &[OrderStatus], exceptions: &[NetworkException]) -> Vec<Case>
             }
             let subject = Subject {
                 order_id: order_id.clone(),
+                topic: Topic::new("order", &order_id, None),
                 lines: order.lines.len(),
                 text: hold.note.clone(),
                 since_ms: hold.since_time_ms,
@@ -145,21 +336,8 @@ pub fn cases(held: &[OrderStatus], exceptions: &[NetworkException]) -> Vec<Case>
             add(Cause::Held(reason.into()), node.clone(), "", until_ms, subject);
         }
     }
-    for raised in exceptions.iter().filter(|raised| raised.resolved_time_ms == 0) {
-        let is_order = raised.document_kind == "order";
-        let subject = Subject {
-            order_id: if is_order { raised.document_id.clone() } else { String::new() },
-            line: if is_order { raised.line } else { 0 },
-            lines: 0,
-            exception: raised.exception_number,
-            at_node: !raised.node_exception_id.is_empty(),
-            units: raised.quantity,
-            text: raised.description.clone(),
-            since_ms: raised.raised_time_ms,
-        };
-        // A code that this build does not know is shown as it came.
-        let code = u32::try_from(raised.code).unwrap_or(0);
-        add(Cause::Raised(code), raised.node.clone(), &raised.owner_role, None, subject);
+    for Exception { code, node, owner, subject } in exceptions {
+        add(Cause::Raised(*code), node.clone(), owner, None, subject.clone());
     }
     let mut cases: Vec<Case> = cases.into_values().collect();
     cases.iter_mut().for_each(|case| case.subjects.sort_by_key(|subject| subject.since_ms));
@@ -272,7 +450,7 @@ mod tests {
             raised(3, ExceptionCode::PromiseBroken, "", "F"),
             NetworkException { resolved_time_ms: 1, ..raised(4, ExceptionCode::PromiseBroken, "", "G") },
         ];
-        let mut found = cases(&orders, &exceptions);
+        let mut found = cases(&orders, &exceptions.iter().filter_map(Exception::open).collect::<Vec<_>>());
         found.sort_by_key(urgency);
         let shown: Vec<_> = found.iter().map(|case| (case.key(), case.subjects.len(), case.until_ms)).collect();
         let expected = [
@@ -284,6 +462,44 @@ mod tests {
         ];
         assert_eq!(shown, expected.map(|(key, count, until)| (key.to_owned(), count, until)));
         assert_eq!(found[2].orders().into_iter().collect::<Vec<_>>(), ["E", "F"]);
+    }
+
+    #[test]
+    fn a_topic_tells_orders_from_documents() {
+        let key = StockKey { item: "MUG".into(), ..StockKey::default() };
+        let order = Topic::new("order", "O-1", Some(&key));
+        assert_eq!((order.customer_order(), order.item()), (Some("O-1"), "MUG"));
+        for (topic, expected) in [
+            (Topic::new("inbound", "po/PO-1", None), Document::PurchaseOrder("PO-1")),
+            (Topic::new("order", "transfer/T-1", None), Document::Transfer("T-1")),
+            (Topic::new("transfer", "T-1", None), Document::Transfer("T-1")),
+            (Topic::of_problem("books", "payout/p-1/2/X", ""), Document::Payout),
+            (Topic::of_problem("payments", "A/1 OVERPAID ", ""), Document::Payment { code: "OVERPAID", about: "" }),
+            (
+                Topic::of_problem("partners", "np order 17 4", ""),
+                Document::ShippingOrder { partner: "np", number: "17" },
+            ),
+            (Topic::of_problem("deliveries", "shop stock 7", ""), Document::Connection),
+        ] {
+            assert_eq!((Document::of(&topic.document), topic.customer_order()), (expected, None));
+        }
+    }
+
+    #[test]
+    fn a_new_date_moves_only_overdue_goods() {
+        let line = |line, received, date: &str| PurchaseOrderLine {
+            line,
+            quantity: 2,
+            received,
+            expected_date: date.into(),
+            ..Default::default()
+        };
+        let lines = vec![line(1, 0, ""), line(2, 1, "2027-01-02"), line(3, 2, "2027-01-02"), line(4, 0, "2027-02-01")];
+        for (date, expected) in [("2027-01-04", "2027-01-09"), ("2027-01-20", "")] {
+            let order = PurchaseOrder { expected_date: date.into(), lines: lines.clone(), ..Default::default() };
+            let moved = postponement(&order, "2027-01-05", "2027-01-09");
+            assert_eq!((moved.expected_date.as_str(), moved.lines), (expected, vec![line(2, 0, "2027-01-09")]));
+        }
     }
 
     #[test]

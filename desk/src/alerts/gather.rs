@@ -9,6 +9,7 @@ use kit::problems::{Problem, Source, sources};
 use kit::store::{Connection, StoreError, facts_after};
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::alerts::Raised;
+use stockmesh_desk_core::cases::Topic;
 use stockmesh_proto::desk::v1::ExceptionData;
 use stockmesh_proto::desk::v1::event::Data;
 use stockmesh_proto::feed::v1::ExceptionRaised;
@@ -33,7 +34,16 @@ fn raised(connection: &Connection, participant: &str, fact: &Fact, of: &Exceptio
         None => String::new(),
     };
     let node = participant.strip_prefix("node/").unwrap_or_default().to_owned();
-    Ok(Raised { number: 0, code: u32::try_from(of.code).unwrap_or(0), node, order_id, text: of.description.clone() })
+    let Topic { document, item, .. } = Topic::new(&of.document_kind, &of.document_id, of.stock_key.as_ref());
+    Ok(Raised {
+        number: 0,
+        code: u32::try_from(of.code).unwrap_or(0),
+        node,
+        order_id,
+        text: of.description.clone(),
+        document,
+        item,
+    })
 }
 
 /// Applies the next batch of facts. Returns whether there may be more.
@@ -107,7 +117,8 @@ fn from_sources(connection: &Connection, sources: &[Source]) -> Result<(), Store
         let (is_capped, all) = lists.entry(source.name).or_default();
         *is_capped |= source.is_capped;
         for Problem { id, code, node, order_id, text, since_ms } in source.read(connection, usize::MAX)? {
-            let raised = Raised { number: 0, code, node, order_id, text };
+            let Topic { order_id, document, item } = Topic::of_problem(source.name, &id, &order_id);
+            let raised = Raised { number: 0, code, node, order_id, text, document, item };
             all.push(Open { source: source.name.to_owned(), id, raised, since_ms });
         }
     }
@@ -126,7 +137,8 @@ async fn from_books(desk: &Desk) -> Option<Vec<Open>> {
     let open = |one: BookDifference| {
         let BookDifference { difference_id, code, entity, node, order_id, description, since_time_ms } = one;
         let text = if entity.is_empty() { description } else { format!("{entity}: {description}") };
-        let raised = Raised { number: 0, code: u32::try_from(code).unwrap_or(0), node, order_id, text };
+        let Topic { order_id, document, item } = Topic::of_problem(BOOKS, &difference_id, &order_id);
+        let raised = Raised { number: 0, code: u32::try_from(code).unwrap_or(0), node, order_id, text, document, item };
         Open { source: BOOKS.to_owned(), id: difference_id, raised, since_ms: since_time_ms }
     };
     Some(differences.differences.into_iter().map(open).collect())
@@ -169,7 +181,7 @@ mod tests {
     fn open(id: &str, order_id: &str) -> Open {
         let (order_id, text) = (order_id.to_owned(), "12.50 GBP".to_owned());
         let code = ExceptionCode::SettlementDifference.number();
-        let raised = Raised { number: 0, code, node: String::new(), order_id, text };
+        let raised = Raised { code, order_id, text, ..Raised::default() };
         Open { source: BOOKS.to_owned(), id: id.to_owned(), raised, since_ms: 5 }
     }
 

@@ -12,6 +12,7 @@
 
 mod gather;
 mod grpc;
+pub mod subjects;
 mod tables;
 mod work;
 
@@ -34,7 +35,7 @@ impl Capability for Alerts {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[tables::MIGRATION]
+        &[tables::MIGRATION, tables::TOPICS]
     }
 
     /// Keeps the facts for [`gather`], which reads them at its own pace, so that a rebuild notifies nobody twice.

@@ -38,6 +38,11 @@ CREATE TABLE alert_head (
 INSERT INTO alert_head (id, fact) VALUES (1, 0);
 ";
 
+pub const TOPICS: &str = "
+ALTER TABLE open_exception ADD COLUMN document TEXT NOT NULL DEFAULT '';
+ALTER TABLE open_exception ADD COLUMN item TEXT NOT NULL DEFAULT '';
+";
+
 /// An alert, and how far its recipient has been notified.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AlertRow {
@@ -93,7 +98,7 @@ pub struct ExceptionFilter {
     pub without: Vec<&'static str>,
 }
 
-from_row! { Raised { number, code, node, order_id, text } }
+from_row! { Raised { number, code, node, order_id, text, document, item } }
 from_row! { |row| Open { source, id, raised: row.read()?, since_ms } }
 
 /// Open exceptions after a number.
@@ -117,10 +122,10 @@ pub fn open_of(connection: &Connection, source: &str) -> Result<Vec<Open>, Store
 
 /// Records an exception and returns its number; `None`: it is already known and stays unchanged.
 pub fn raise(connection: &Connection, of: &Open) -> Result<Option<u64>, StoreError> {
-    let Open { source, id, raised: Raised { number: _, code, node, order_id, text }, since_ms } = of;
-    let sql = "INSERT INTO open_exception (source, id, code, node, order_id, text, since_ms) \
-               VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7) ON CONFLICT DO NOTHING RETURNING number";
-    connection.optional(sql, params![source, id, code, node, order_id, text, since_ms])
+    let Open { source, id, raised: Raised { number: _, code, node, order_id, text, document, item }, since_ms } = of;
+    let sql = "INSERT INTO open_exception (source, id, code, node, order_id, text, since_ms, document, item) \
+               VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9) ON CONFLICT DO NOTHING RETURNING number";
+    connection.optional(sql, params![source, id, code, node, order_id, text, since_ms, document, item])
 }
 
 /// Closes an exception.

@@ -12,15 +12,16 @@ use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Connection, StoreError};
 use kit::web::locale::Locale;
 use kit::web::service_client::ServiceClient;
-use stockmesh_desk_core::alerts::{Raised, deciders, letter, minutes, wants};
+use stockmesh_desk_core::alerts::{Description, NAMED, Raised, deciders, letter, minutes, wants};
 use stockmesh_desk_core::messages::Letter;
 use stockmesh_proto::desk::v1::Alert;
 use stockmesh_service::Caller;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
-use stockmesh_types::{Principal, PrincipalKind, Reject, RoleGrant};
+use stockmesh_types::{Principal, PrincipalKind, Reject, Role, RoleGrant};
 
 use super::gather::gather;
+use super::subjects::Names;
 use super::tables::{self, AlertRow, ExceptionFilter};
 use crate::mail::{Draft, Mail, html};
 
@@ -32,7 +33,7 @@ const MOST: usize = 10_000;
 const PAGE: usize = 1_000;
 
 pub fn task(desk: &Arc<Desk>) -> Task {
-    let state = (Arc::clone(desk), Locale::new(&desk.config));
+    let state = (Arc::clone(desk), desk.locale());
     Task::periodic("alerts", interval(desk), state, |(desk, locale)| Box::pin(turn(desk, locale))).graceful()
 }
 
@@ -72,14 +73,34 @@ fn due(
     Ok(Some((found, last)))
 }
 
+/// Reads from other services with these roles.
+fn client(desk: &Arc<Desk>, roles: Vec<RoleGrant>) -> ServiceClient {
+    let principals = vec![Principal { kind: PrincipalKind::System, id: "alerts".to_owned() }];
+    ServiceClient::of(desk, Credentials { caller: Arc::new(Caller { principals }), roles })
+}
+
+/// `url` is the address of the desk's pages; empty: not known.
+fn describe(locale: &Locale, names: &Names, url: &str, raised: &Raised) -> Description {
+    let topic = raised.topic();
+    let node =
+        if raised.node.is_empty() { names.destination(&topic).unwrap_or_default() } else { raised.node.as_str() };
+    let references = names.references(locale, node, &topic);
+    let first = references.first().filter(|_| !url.is_empty());
+    Description {
+        site: locale.site(node),
+        text: locale.with_site_names(&raised.text),
+        address: first.map(|first| format!("{url}{}", first.href)).unwrap_or_default(),
+        records: references.into_iter().map(|reference| reference.text).collect(),
+    }
+}
+
 /// The kind of each waiting approval that the alert's roles may decide. A service that does not answer is left out.
 async fn approvals(desk: &Arc<Desk>, alert: &Alert) -> Result<Vec<String>, Reject> {
     let roles: Vec<_> = deciders(alert).into_iter().map(|role| RoleGrant { role, node: None }).collect();
     if roles.is_empty() {
         return Ok(Vec::new());
     }
-    let principals = vec![Principal { kind: PrincipalKind::System, id: "alerts".to_owned() }];
-    let client = ServiceClient::of(desk, Credentials { caller: Arc::new(Caller { principals }), roles });
+    let client = client(desk, roles);
     let mut pending = list(&client, &Query::pending(MOST)).await?.approvals;
     pending.retain(|one| one.has_role && (alert.node.is_empty() || alert.node == one.node));
     Ok(pending.into_iter().map(|one| one.kind).collect())
@@ -96,9 +117,13 @@ async fn tell(desk: &Arc<Desk>, locale: &Locale) -> Result<(), Reject> {
         let (Some((raised, last)), kept) = desk.readers.read(read).await? else { continue };
         let approvals = approvals(desk, &kept.alert).await?;
         if !raised.is_empty() || !approvals.is_empty() {
-            let address = mail.settings.url.as_ref().map(|url| format!("{}/today", url.trim_end_matches('/')));
+            let url = mail.settings.url.as_ref().map_or("", |url| url.trim_end_matches('/'));
+            let address = if url.is_empty() { String::new() } else { format!("{url}/today") };
+            let reader = client(desk, vec![RoleGrant { role: Role::Auditor, node: None }]);
+            let topics: Vec<_> = raised.iter().take(NAMED).map(Raised::topic).collect();
+            let names = Names::load(&reader, topics).await?;
             let id = format!("alert-{}-{last}-{today}", safe(&kept.alert.alert_id));
-            let letter = letter(&raised, &approvals, &address.unwrap_or_default());
+            let letter = letter(&raised, &approvals, &address, |one| describe(locale, &names, url, one));
             if let Err(reject) = send(mail, &kept.alert.address, &letter, id, now_ms).await {
                 tracing::warn!(alert = kept.alert.alert_id, %reject, "somebody does not hear of exceptions: it is tried again");
                 continue;
@@ -148,7 +173,7 @@ mod tests {
         History::of(
             CAPABILITIES,
             &format!(
-                "INSERT INTO open_exception SELECT n, 'books', n, 1, iif(n > {ROWS} - 3 OR n IN (3, 7), 'store-1', 'dc-1'), '', '', 0 \
+                "INSERT INTO open_exception SELECT n, 'books', n, 1, iif(n > {ROWS} - 3 OR n IN (3, 7), 'store-1', 'dc-1'), '', '', 0, '', '' \
              FROM series WHERE {numbers};"
             ),
         )

@@ -5,14 +5,20 @@
 
 mod facts;
 mod grpc;
+pub mod pages;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod texts;
 pub mod views;
 
 use std::sync::Arc;
 
+use axum::Router;
 use kit::store::{Arrived, Connection, StoreError};
+use kit::web::page::Destination;
+use kit::web::request::Visitor;
+use kit::web::{Counting, Icon, Search};
 use kit::{Capability, Desk};
 use stockmesh_office_proto::v1::stock_count_service_server::StockCountServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -52,5 +58,29 @@ impl Capability for Counts {
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         routes.add_service(StockCountServiceServer::new(grpc::Handlers(desk.into())));
+    }
+
+    fn pages(&self, desk: &Arc<Desk>) -> Router {
+        pages::routes(desk)
+    }
+
+    fn destinations(&self) -> &'static [Destination] {
+        &[Destination {
+            path: pages::ADDRESS,
+            title: texts::COUNTS,
+            icon: Icon::COUNTS,
+            group: "Inventory",
+            method: views::LIST,
+            rank: 33,
+        }]
+    }
+
+    fn waiting<'a>(&self, visitor: &'a Visitor, _: &str) -> Option<Counting<'a>> {
+        Some(Box::pin(pages::waiting(visitor)))
+    }
+
+    fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
+        let hits = Box::pin(pages::hits(visitor, text));
+        visitor.client().may(views::GET).then(|| Search { group: texts::COUNTS, all: pages::ADDRESS.to_owned(), hits })
     }
 }

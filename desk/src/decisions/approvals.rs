@@ -36,11 +36,12 @@ pub async fn matters(client: &ServiceClient) -> Result<Vec<(String, SiteMatter)>
 }
 
 pub fn approval(client: &ServiceClient, node: &str, matter: &SiteMatter) -> Approval {
+    let site = client.desk.locale().site(node);
     let summary = match matter.kind() {
-        MatterKind::Refund => format!("{node} refunds order {}", matter.order_id),
-        MatterKind::Count => format!("A count at {node} differs"),
-        MatterKind::Loss => format!("{node} reports a loss"),
-        MatterKind::Unspecified => format!("Something waits at {node}"),
+        MatterKind::Refund => format!("{site} refunds order {}", matter.order_id),
+        MatterKind::Count => format!("A count at {site} differs"),
+        MatterKind::Loss => format!("{site} reports a loss"),
+        MatterKind::Unspecified => format!("Something waits at {site}"),
     };
     // Finishing a count is its counters' request for a review.
     let requesters: Vec<_> = matter.by.iter().chain(&matter.counters).collect();

@@ -23,6 +23,8 @@ pub mod texts;
 use std::sync::Arc;
 
 use kit::store::{Connection, Stop, StoreError, audit};
+use kit::web::flash::Flash;
+use kit::web::locale::Locale;
 use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk};
 use prost::Message;
@@ -150,6 +152,11 @@ pub async fn send(client: &ServiceClient, node: &str, decision_id: &str, about: 
     let decision = Some(SiteDecision { about: Some(about) });
     let request = DecideRequest { node: node.to_owned(), decision_id: decision_id.to_owned(), decision };
     decide(&client.desk, client.credentials(), request).await
+}
+
+/// The outcome of a form whose decision is on its way.
+pub fn sent(locale: &Locale, node: &str) -> Flash {
+    Flash::done(format!("Sent to {}", locale.site(node))).with(texts::SITE_JUDGES)
 }
 
 /// Sends a person's decision to a node.

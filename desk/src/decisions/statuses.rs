@@ -3,19 +3,23 @@
 //! Must not know: the pages that show them.
 
 use kit::store::{Connection, Stop};
+use kit::web::request::Visitor;
 use kit::web::{Tone, notice};
 use maud::{Markup, html};
 use stockmesh_office_proto::v1::{DecisionStatus, ListDecisionStatusesRequest};
 use stockmesh_proto::desk::v1::{Decision, DecisionState};
 use stockmesh_service::access::judge;
+use stockmesh_service::clock;
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_service::principal::Credentials;
+use stockmesh_types::Reject;
 
 use super::{check_reports, counts_at, kinds, may, tables, texts, visible_sites};
 
 const LIST: &str = "stockmesh.office.v1.SiteActionService/ListDecisionStatuses";
 /// Its callers see decisions of every kind.
 const READ_ALL: &str = "stockmesh.desk.v1.DecisionService/ListDecisions";
+const MAX_NOTICES: usize = 8;
 
 /// `None`: the viewer may neither read nor make such a decision at its site.
 fn status(viewer: &Credentials, decision: Decision) -> Option<DecisionStatus> {
@@ -53,12 +57,35 @@ pub fn is_pending(status: &DecisionStatus) -> bool {
     status.decision.as_ref().is_some_and(|decision| decision.state() == DecisionState::Sent)
 }
 
-/// A notice for each decision.
-pub fn notices(statuses: &[DecisionStatus]) -> Markup {
+/// The visitor's view of the decisions on a subject. An empty `node` stands for all sites.
+pub async fn load(visitor: &Visitor, node: &str, subject: String) -> Result<Vec<DecisionStatus>, Reject> {
+    if !visitor.client().may(LIST) {
+        return Ok(Vec::new());
+    }
+    // Naming a site that does not report would refuse the whole page.
+    let (viewer, request) = (visitor.credentials.clone(), ListDecisionStatusesRequest { node: String::new(), subject });
+    let mut found =
+        visitor.desk.readers.read(move |connection| list(connection, &viewer, &request, clock::now_ms())).await?;
+    found.retain(|status| node.is_empty() || status.decision.as_ref().is_some_and(|decision| decision.node == node));
+    Ok(found)
+}
+
+/// A notice for each of the latest decisions, refusals first.
+pub fn notices(visitor: &Visitor, statuses: &[DecisionStatus]) -> Markup {
     let tone = |status: &DecisionStatus| match status.decision.as_ref().map(Decision::state) {
         Some(DecisionState::Done) => Tone::Fine,
         Some(DecisionState::Refused | DecisionState::Unanswered) => Tone::Stop,
         Some(DecisionState::Sent | DecisionState::Unspecified) | None => Tone::Info,
     };
-    html! { @for one in statuses { (notice(tone(one), html! { b { (one.summary) ":" } " " (one.status) })) } }
+    let mut shown: Vec<&DecisionStatus> = statuses.iter().collect();
+    shown.sort_by_key(|status| tone(status) != Tone::Stop);
+    shown.truncate(MAX_NOTICES);
+    let locale = &visitor.locale;
+    html! { @for one in shown {
+        (notice(tone(one), html! {
+            b { @if let Some(decision) = &one.decision { (locale.site(&decision.node)) ": " } (one.summary) "." }
+            " " (locale.with_site_names(&one.status))
+            @if is_pending(one) { " " a href=(visitor.query.address_with(&visitor.path, &[])) { (texts::REFRESH) } }
+        }))
+    } }
 }

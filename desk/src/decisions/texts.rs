@@ -10,6 +10,8 @@ use stockmesh_types::Reason;
 
 pub const NEEDS_UPGRADE: &str = "this site needs an upgrade before the office can do this: do it at the site meanwhile";
 pub const RECOUNTED: &str = "it was counted again meanwhile: check it, and decide again";
+pub const SITE_JUDGES: &str = "The site carries out the decision as soon as it is online.";
+pub const REFRESH: &str = "Refresh";
 const DECIDED_ALREADY: &str = "It was already decided at the site.";
 const NOT_ALLOWED: &str = "The person's role does not allow this at the site.";
 const SIGN_IN_EXPIRED: &str = "The site could not confirm the person's sign-in. Sign in again, and decide again.";

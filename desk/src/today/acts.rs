@@ -17,7 +17,8 @@ use stockmesh_proto::coordinator::v1::{
     ApproveCreditRequest, ApprovePricesRequest, CancelLine, CancelOrderRequest, LiftHoldRequest, MoveOrderRequest,
     ReopenExceptionRequest, ResolveExceptionRequest,
 };
-use stockmesh_types::{Reason, Reject};
+use stockmesh_service::access::{CLOSE_ANY, check_owner};
+use stockmesh_types::{Reason, Reject, Role};
 
 use super::board::{Open, held};
 use super::texts as say;
@@ -29,6 +30,24 @@ pub const MOST: usize = 200;
 const AT_ONCE: usize = 8;
 /// Address of the forms.
 pub const ADDRESS: &str = "/today/act";
+
+const RESOLVE: &str = "stockmesh.coordinator.v1.ExceptionService/ResolveException";
+
+/// Whether the person may close an exception of the coordinator.
+pub fn may_close(client: &ServiceClient, node: &str, owner: &str) -> bool {
+    let roles: Vec<Role> = client.credentials().roles.iter().map(|grant| grant.role).collect();
+    client.may_at(RESOLVE, node) && check_owner(&roles, CLOSE_ANY, owner).is_ok()
+}
+
+pub async fn close(
+    client: &ServiceClient,
+    request_id: String,
+    exception_number: u64,
+    resolution: String,
+) -> Result<(), Reject> {
+    let message = ResolveExceptionRequest { request_id, exception_number, resolution };
+    ask!(client, coordinator, ExceptionServiceClient::resolve_exception, message).await.map(drop)
+}
 
 /// Encodes a case's subject as a form value: order, line, units, exception, lines. Ids contain no blanks.
 pub fn written(subject: &Subject) -> String {
@@ -111,11 +130,7 @@ impl Act {
                 ask!(client, coordinator, OrderServiceClient::cancel_order, message).await.map(drop)
             }
             Self::PayBack => pay_back(client, &order_id).await.map(drop),
-            Self::Close(words) => {
-                let (exception_number, resolution) = (subject.exception, words.clone());
-                let message = ResolveExceptionRequest { request_id, exception_number, resolution };
-                ask!(client, coordinator, ExceptionServiceClient::resolve_exception, message).await.map(drop)
-            }
+            Self::Close(words) => close(client, request_id, subject.exception, words.clone()).await,
             Self::Reopen => {
                 let (exception_number, reason) = (subject.exception, say::TAKEN_BACK.to_owned());
                 let message = ReopenExceptionRequest { request_id, exception_number, reason };

@@ -5,10 +5,13 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use kit::approvals::{Listing, Query, list};
-use kit::problems::{Problem, Source, sources};
+use kit::problems::{Problem, sources};
 use kit::store::{Connection, StoreError};
+use kit::web::Waiting;
+use kit::web::request::Visitor;
 use kit::web::service_client::{ServiceClient, ask, soon};
-use stockmesh_desk_core::cases::{Case, Subject, cases, urgency};
+use stockmesh_desk_core::about::Of;
+use stockmesh_desk_core::cases::{Case, Cause, Document, Exception, Subject, Topic, cases, urgency};
 use stockmesh_desk_core::story::Words;
 use stockmesh_office_proto::v1::Approval;
 use stockmesh_proto::common::v1 as common;
@@ -16,7 +19,7 @@ use stockmesh_proto::coordinator::v1::exception_service_client::ExceptionService
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    ListExceptionsRequest, ListHeldOrdersRequest, ListNodesRequest, NetworkException, NodeStanding, OrderStatus,
+    ListExceptionsRequest, ListHeldOrdersRequest, ListNodesRequest, NodeStanding, OrderStatus,
 };
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::MAX_PAGE_SIZE;
@@ -26,7 +29,9 @@ use tokio::time::Instant;
 use super::due::{Departure, departures, orders_at};
 use super::resolutions::{Way, propose};
 use super::transfers;
+use crate::alerts::subjects::Names;
 use crate::files::order::waits_for_day;
+use crate::orders::order_of;
 use crate::stories::story_of;
 
 /// Maximum orders examined per silent site.
@@ -87,6 +92,7 @@ pub struct Board {
     pub next: Vec<Departure>,
     /// The coordinator has more exceptions than were looked at.
     pub has_more: bool,
+    pub names: Names,
 }
 
 impl Board {
@@ -98,8 +104,6 @@ impl Board {
 
 /// Reads of the desk's own file.
 struct Own {
-    /// Problems of the desk's capabilities.
-    here: Vec<NetworkException>,
     /// Orders with something open at each silent site.
     at_sites: BTreeMap<String, Vec<String>>,
     short: (Vec<Short>, bool),
@@ -128,19 +132,23 @@ fn short(connection: &Connection) -> Result<(Vec<Short>, bool), StoreError> {
     Ok((items, waiting.len() > WAITING))
 }
 
-/// A problem in the form of a coordinator exception. It has no coordinator number, because it closes by itself.
-fn exception(Problem { id, code, node, order_id, text, since_ms }: Problem) -> NetworkException {
-    let (kind, document_id) = if order_id.is_empty() { ("document", id) } else { ("order", order_id) };
-    NetworkException {
-        code: i32::try_from(code).unwrap_or(0),
-        owner_role: ExceptionCode::from_number(code).map(ExceptionCode::owner_role).unwrap_or_default().to_owned(),
-        node,
-        document_kind: kind.to_owned(),
-        document_id,
-        description: text,
-        raised_time_ms: since_ms,
-        ..NetworkException::default()
-    }
+/// A problem as an exception. It has no number, because the coordinator does not know it.
+fn exception(source: &str, Problem { id, code, node, order_id, text, since_ms }: Problem) -> Exception {
+    let owner = ExceptionCode::from_number(code).map(ExceptionCode::owner_role).unwrap_or_default().to_owned();
+    let topic = Topic::of_problem(source, &id, &order_id);
+    Exception { code, node, owner, subject: Subject { order_id, topic, text, since_ms, ..Subject::default() } }
+}
+
+/// Finds the order behind an allocation, a pickup or a return.
+fn add_order(connection: &Connection, exception: &mut Exception) -> Result<(), StoreError> {
+    let topic = &mut exception.subject.topic;
+    let document = match topic.document.split_once('/').filter(|_| Document::of(&topic.document) == Document::Other) {
+        Some(("allocation", id)) => id.to_owned(),
+        Some((kind, id)) => format!("node/{} {kind} {id}", exception.node),
+        None => return Ok(()),
+    };
+    topic.order_id = order_of(connection, Of::Document(document))?.unwrap_or_default();
+    Ok(())
 }
 
 /// Pending approvals that the viewer may decide or has requested, oldest first. Those of a service that does not answer are left out.
@@ -152,14 +160,9 @@ async fn approvals(client: &ServiceClient) -> Result<Listing, Reject> {
     Ok(Listing { approvals: pending, missing_kinds })
 }
 
-fn own(connection: &Connection, sources: &[Source], silent: &[String]) -> Result<Own, StoreError> {
+fn own(connection: &Connection, silent: &[String]) -> Result<Own, StoreError> {
     let at_sites = silent.iter().map(|node| Ok((node.clone(), orders_at(connection, node, OF_SITE)?)));
-    let mut here = Vec::new();
-    for source in sources {
-        here.extend(source.read(connection, MAX_PAGE_SIZE)?.into_iter().map(exception));
-    }
     Ok(Own {
-        here,
         at_sites: at_sites.collect::<Result<_, StoreError>>()?,
         short: short(connection)?,
         next: departures(connection, SHOWN)?,
@@ -187,10 +190,25 @@ fn hide_not_due(orders: &mut [OrderStatus], today: BusinessDate) {
     }
 }
 
-async fn raised(client: &ServiceClient) -> Result<(Vec<NetworkException>, bool), Reject> {
+/// The coordinator's exceptions and the desk's problems that the viewer may see; and whether the coordinator has more.
+pub async fn exceptions(client: &ServiceClient) -> Result<(Vec<Exception>, bool), Reject> {
     let message = ListExceptionsRequest { page_size: most(), ..ListExceptionsRequest::default() };
     let found = ask!(client, coordinator, ExceptionServiceClient::list_exceptions, message).await?;
-    Ok((found.exceptions, !found.next_page_token.is_empty() || found.forgotten > 0))
+    let mut all: Vec<Exception> = found.exceptions.iter().filter_map(Exception::open).collect();
+    let mut sources = sources(&client.desk);
+    sources.retain(|source| source.is_visible(|method| client.may(method)));
+    let read = move |connection: &Connection| {
+        for raised in &mut all {
+            add_order(connection, raised)?;
+        }
+        for source in &sources {
+            all.extend(
+                source.read(connection, MAX_PAGE_SIZE)?.into_iter().map(|problem| exception(source.name, problem)),
+            );
+        }
+        Ok(all)
+    };
+    Ok((client.desk.readers.read(read).await?, !found.next_page_token.is_empty() || found.forgotten > 0))
 }
 
 async fn sites(client: &ServiceClient) -> Result<Vec<stockmesh_proto::coordinator::v1::Node>, Reject> {
@@ -211,8 +229,38 @@ fn is_theirs(client: &ServiceClient, case: &Case, way: &Way, is_allowed: bool) -
 /// Makes a silent site's orders the subjects of its case, since the orders are waiting, not the site.
 fn with_orders(case: &mut Case, orders: &[String]) {
     let Some(of) = case.subjects.first().filter(|_| !orders.is_empty()).cloned() else { return };
-    let order = |order_id: &String| Subject { order_id: order_id.clone(), units: 0, ..of.clone() };
+    let order = |order_id: &String| Subject {
+        order_id: order_id.clone(),
+        topic: Topic::new("order", order_id, None),
+        units: 0,
+        ..of.clone()
+    };
     case.subjects = orders.iter().map(order).collect();
+}
+
+/// The topics to name. Each case's first comes before the others, because Today shows that one.
+fn topics(open: &[Open], short: &[Short]) -> Vec<Topic> {
+    let first = open.iter().filter_map(|open| open.case.subjects.first());
+    let others = open.iter().flat_map(|open| open.case.subjects.iter().skip(1));
+    let items = short.iter().map(|short| Topic { item: short.item.clone(), ..Topic::default() });
+    first.chain(others).map(|subject| subject.topic.clone()).chain(items).collect()
+}
+
+/// The visitor's cases and approvals. It works out no proposals, so it misses other roles' cases whose proposal the visitor could apply.
+pub async fn waiting(visitor: &Visitor) -> Result<Waiting, Reject> {
+    let client = &visitor.client();
+    let network = soon(async { tokio::try_join!(held(client), exceptions(client), approvals(client)) });
+    let (held, (raised, _), approvals) = network.await?;
+    let is_mine = |case: &&Case| {
+        let way = match case.cause {
+            Cause::Held(reason) => Way::Release(common::HoldReason::try_from(reason).unwrap_or_default()),
+            Cause::Raised(_) => Way::Look,
+        };
+        is_theirs(client, case, &way, way.is_allowed(client, case))
+    };
+    let count = cases(&held, &raised).iter().filter(is_mine).count()
+        + approvals.approvals.iter().filter(|one| !one.is_own).count();
+    Ok(Waiting { count: i64::try_from(count).unwrap_or(i64::MAX), late: 0, label: "waiting" })
 }
 
 /// Collects the whole board.
@@ -220,23 +268,20 @@ fn with_orders(case: &mut Case, orders: &[String]) {
 /// # Errors
 /// The coordinator refuses, or does not answer. Figures that finance does not supply are left out.
 pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
-    let network = soon(async { tokio::try_join!(held(client), raised(client), sites(client)) });
+    let network = soon(async { tokio::try_join!(held(client), exceptions(client), sites(client)) });
     let (network, approvals) = tokio::join!(network, approvals(client));
-    let (held, (mut raised, has_more), nodes) = network?;
-    let unreachable = raised.iter().filter(|one| one.code() == common::ExceptionCode::NodeUnreachable);
+    let (held, (raised, has_more), nodes) = network?;
+    let unreachable = raised.iter().filter(|one| one.is(ExceptionCode::NodeUnreachable));
     let mut silent: Vec<Silent> = unreachable
         .map(|one| Silent {
             node: one.node.clone(),
-            since_ms: one.raised_time_ms,
+            since_ms: one.subject.since_ms,
             standing: NodeStanding::Unspecified,
-            text: one.description.clone(),
+            text: one.subject.text.clone(),
         })
         .collect();
     let names: Vec<String> = silent.iter().map(|site| site.node.clone()).collect();
-    let mut sources = sources(&client.desk);
-    sources.retain(|source| source.is_visible(|method| client.may(method)));
-    let mut own = client.desk.readers.read(move |connection| Ok(own(connection, &sources, &names)?)).await?;
-    raised.append(&mut own.here);
+    let own = client.desk.readers.read(move |connection| Ok(own(connection, &names)?)).await?;
     let mut cases = cases(&held, &raised);
     for case in cases.iter_mut().filter(|case| case.is(ExceptionCode::NodeUnreachable)) {
         with_orders(case, own.at_sites.get(&case.node).map(Vec::as_slice).unwrap_or_default());
@@ -263,6 +308,7 @@ pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
     let mut open: Vec<Open> = futures::stream::iter(proposed).buffered(AT_ONCE).collect().await;
     open.sort_by_key(|open| urgency(&open.case));
     let approvals = approvals?;
+    let names = Names::load(client, topics(&open, &own.short.0)).await?;
     Ok(Board {
         open,
         nodes: nodes.len(),
@@ -273,6 +319,7 @@ pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
         more_wait: own.short.1,
         next: own.next,
         has_more,
+        names,
     })
 }
 

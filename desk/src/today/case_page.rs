@@ -1,7 +1,7 @@
 //! The page of one case: its subjects to tick, and the ways to resolve them.
 
 use axum::extract::State;
-use kit::web::request::{Form, Visitor, encoded};
+use kit::web::request::{Form, Visitor};
 use kit::web::{Cell, Column, Editor, Field, Head, Reply, Table, card, hidden};
 use maud::html;
 use stockmesh_desk_core::cases::Subject;
@@ -9,9 +9,11 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
 use super::acts::{ADDRESS, MOST, act, way_fields, written};
-use super::pages::{Pages, back, load_board};
+use super::exception_page::{address_of, links};
+use super::pages::{Pages, back, has_exception_pages, load_board};
 use super::resolutions::Way;
 use super::{SHOW, texts as say};
+use crate::alerts::subjects::Reference;
 
 const RESOLUTION: Field = Field::text("words", say::RESOLUTION).optional().hint(say::NO_NAMES).path("resolution");
 
@@ -26,19 +28,31 @@ async fn page(pages: &Pages, visitor: &Visitor, form: &Form, refusal: Option<&Re
     let say::Proposal { what, why, button } = say::proposal(locale, open);
     let may_settle = open.way != Way::Settle
         && Way::Settle.is_allowed(&client, &open.case)
-        && subjects.iter().all(|of| of.exception > 0 && !of.at_node);
-    let sees_orders = client.may(crate::order_pages::FIND);
-    let table = Table::<Subject>::new()
-        .column(say::SUBJECT, |of| {
-            let (name, note) = if of.order_id.is_empty() { (&of.text, "") } else { (&of.order_id, of.text.as_str()) };
+        && subjects.iter().all(|of| of.exception > 0 && of.node_exception.is_empty());
+    let has_ticks = may_settle || (open.is_allowed && !button.is_empty());
+    let references = |of: &Subject| shown.content.names.references(locale, &open.case.node, &of.topic);
+    let name =
+        |of: &Subject| references(of).first().map_or_else(|| say::description(locale, of), |first| first.text.clone());
+    let mut table = Table::<Subject>::new();
+    if has_ticks {
+        table = table.column(Column::page_only(say::SELECT).class("thin"), |of| {
             let is_ticked = refusal.is_none() || form.all("of").any(|sent| sent == written(of));
-            Cell::tick("of", &written(of), is_ticked, name).note(note)
-        })
-        .column(say::SINCE, |of| Cell::markup(locale.brief(of.since_ms, now_ms())))
-        .column(Column::page_only("").class("thin"), |of| {
-            let link = html! { a.button href={ "/orders/" (encoded(&of.order_id)) } { (say::OPEN) span.unseen { " " (of.order_id) } } };
-            if sees_orders && !of.order_id.is_empty() { Cell::markup(link) } else { Cell::default() }
+            Cell::markup(
+                html! { input type="checkbox" name="of" value=(written(of)) checked[is_ticked] aria-label=(name(of)); },
+            )
         });
+    }
+    table = table
+        .column(say::SUBJECT, |of| match references(of).as_slice() {
+            [] => Cell::text(say::description(locale, of)),
+            references => Cell::markup(links(visitor, references)).note(say::description(locale, of)),
+        })
+        .column(say::SINCE, |of| Cell::markup(locale.brief(of.since_ms, now_ms())));
+    if has_exception_pages(open) {
+        table = table.column(Column::page_only(say::DETAILS).class("thin"), |of| {
+            Cell::markup(html! { a.button href=(address_of(of)) { (say::OPEN) span.unseen { " " (name(of)) } } })
+        });
+    }
     let actions = html! {
         div.body {
             p { b { (what) } } p.quiet { (why) }
@@ -58,7 +72,9 @@ async fn page(pages: &Pages, visitor: &Visitor, form: &Form, refusal: Option<&Re
         fieldset.stack disabled[shown.as_of_ms.is_some()] { (editor.form(ADDRESS, content)) }
         (way_back)
     };
-    Ok(visitor.page(Head::new(say::title(&open.case)).line(&open.case.node), main))
+    let site =
+        html! { @if !open.case.node.is_empty() { (links(visitor, &[Reference::site(locale, &open.case.node)])) } };
+    Ok(visitor.page(Head::new(say::title(locale, &open.case)).line(site), main))
 }
 
 pub async fn show(State(pages): State<Pages>, visitor: Visitor) -> Reply {

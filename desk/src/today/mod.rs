@@ -5,11 +5,16 @@
 //! Must not know: customers; which capabilities have approvals or problems.
 
 mod acts;
+mod advice;
+mod at_site;
 mod board;
 mod case_page;
 mod due;
+mod exception_page;
+mod late;
 mod pages;
 mod refunds;
+mod remedies;
 mod resolutions;
 mod site_approvals;
 mod texts;
@@ -19,9 +24,10 @@ use std::sync::Arc;
 
 use axum::Router;
 use kit::store::{Arrived, Connection, StoreError};
-use kit::web::Icon;
 use kit::web::page::Destination;
+use kit::web::request::Visitor;
 use kit::web::service_client::ServiceClient;
+use kit::web::{Counting, Icon};
 use kit::{Capability, Desk};
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -66,6 +72,10 @@ impl Capability for Today {
 
     fn destinations(&self) -> &'static [Destination] {
         &[Destination { path: "/today", title: "Today", icon: Icon::TODAY, group: "", method: SHOW, rank: 10 }]
+    }
+
+    fn waiting<'a>(&self, visitor: &'a Visitor, _: &str) -> Option<Counting<'a>> {
+        Some(Box::pin(board::waiting(visitor)))
     }
 
     fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {

@@ -12,13 +12,15 @@ use kit::web::request::{Form, Visitor, address};
 use kit::web::stale_cache::Cached;
 use kit::web::{Cell, ExportFormat, Head, Reply, Table, Tone, badge, card, export_menu, notice, post_form, row};
 use maud::{Markup, html};
-use stockmesh_desk_core::cases::Subject;
+use stockmesh_desk_core::cases::{Cause, Subject};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::Reject;
+use stockmesh_types::{ExceptionCode, Reject};
 
 use super::acts::{ADDRESS, MOST, way_fields, written};
 use super::board::{Board, Open, look};
-use super::{SHOW, case_page, refunds, site_approvals, texts as say, transfers};
+use super::exception_page::links;
+use super::{SHOW, case_page, exception_page, refunds, site_approvals, texts as say, transfers};
+use crate::alerts::subjects::{Names, Reference};
 
 /// A cut-off this close is highlighted.
 const SOON_MS: i64 = 3_600_000;
@@ -30,6 +32,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .route("/today", get(show))
         .route("/today/case", get(case_page::show))
         .route(ADDRESS, post(case_page::resolve))
+        .route(exception_page::ADDRESS, get(exception_page::show).post(exception_page::submit))
         .route(refunds::ADDRESS, get(refunds::show).post(refunds::decide))
         .route(site_approvals::ADDRESS, get(site_approvals::show).post(site_approvals::decide))
         .route(transfers::ADDRESS, get(transfers::show).post(transfers::decide))
@@ -53,23 +56,36 @@ pub async fn load_board(pages: &Pages, visitor: &Visitor) -> Result<Cached<Board
 }
 
 /// The file has a row for each subject of a case.
-fn export_table<'a>(locale: &'a Locale) -> Table<'a, (&'a Open, &'a Subject)> {
+fn export_table<'a>(locale: &'a Locale, names: &'a Names) -> Table<'a, (&'a Open, &'a Subject)> {
     Table::<(&Open, &Subject)>::new()
         .column("until", |(open, _)| open.case.until_ms.map(Cell::time).unwrap_or_default())
-        .column("site", |(open, _)| Cell::text(&open.case.node))
-        .column("case", |(open, _)| Cell::text(say::title(&open.case)))
+        .column("site", |(open, _)| Cell::site(&open.case.node))
+        .column("case", move |(open, _)| Cell::text(say::title(locale, &open.case)))
         .column("about", |(_, subject)| Cell::text(&subject.text))
-        .column("order", |(_, subject)| Cell::text(&subject.order_id))
+        .column("order", |(_, subject)| Cell::text(&subject.topic.order_id))
         .column("units", |(_, subject)| Cell::number(subject.units))
         .column("proposal", move |(open, _)| Cell::text(say::proposal(locale, open).what))
         .column("since", |(_, subject)| Cell::time(subject.since_ms))
+        .column("subject", move |(open, subject)| {
+            let references = names.references(locale, &open.case.node, &subject.topic);
+            Cell::text(references.into_iter().map(|reference| reference.text).collect::<Vec<_>>().join(", "))
+        })
 }
 
-fn case_row(visitor: &Visitor, open: &Open, is_main: bool, now: i64) -> Markup {
+/// Whether each subject of a case has a page of its own. Held orders, and those of an offline site, have only their order's.
+pub fn has_exception_pages(open: &Open) -> bool {
+    matches!(open.case.cause, Cause::Raised(_)) && !open.case.is(ExceptionCode::NodeUnreachable)
+}
+
+fn case_row(visitor: &Visitor, names: &Names, open: &Open, is_main: bool, now: i64) -> Markup {
     let (case, locale, query) = (&open.case, &visitor.locale, &visitor.query);
     let say::Proposal { what, why, button } = say::proposal(locale, open);
     let href =
         address("/today/case", &[("key", &case.key()), ("site", query.get("site")), ("whose", query.get("whose"))]);
+    let first = case.subjects.first();
+    let mut references = first.map(|first| names.references(locale, &case.node, &first.topic)).unwrap_or_default();
+    references.extend((!case.node.is_empty()).then(|| Reference::site(locale, &case.node)));
+    let only = first.filter(|_| case.subjects.len() == 1 && has_exception_pages(open));
     html! { li {
         p {
             @if let Some(until_ms) = case.until_ms {
@@ -77,7 +93,11 @@ fn case_row(visitor: &Visitor, open: &Open, is_main: bool, now: i64) -> Markup {
                 (locale.until(until_ms, now)) " " @if until_ms - now < SOON_MS { (badge(Tone::Care, &left)) } @else { small { (left) } }
             } @else { small { (say::SINCE) " " (locale.since(case.since_ms(), now)) } }
         }
-        p { a.plain href=(href) { (say::title(case)) } " " small { (say::about(case)) } }
+        p {
+            a.plain href=(href) { (say::title(locale, case)) } " "
+            @if !references.is_empty() { small { (links(visitor, &references)) } " " }
+            small { (say::about(locale, case)) }
+        }
         p { (what) " " small { (why) } }
         @if open.is_allowed && !button.is_empty() {
             (post_form(ADDRESS, &[], html! {
@@ -85,12 +105,12 @@ fn case_row(visitor: &Visitor, open: &Open, is_main: bool, now: i64) -> Markup {
                 @for subject in case.subjects.iter().take(MOST) { input type="hidden" name="of" value=(written(subject)); }
                 button.main[is_main] { (button) }
             }))
-        } @else { a.button href=(href) { (say::OPEN) } }
+        } @else { a.button href=(only.map_or(href, exception_page::address_of)) { (say::OPEN) } }
     } }
 }
 
 /// The card of the cases in `open`, below a tab for each site that has one of `listed`.
-fn cases(visitor: &Visitor, listed: &[&Open], open: &[&Open], now: i64) -> Markup {
+fn cases(visitor: &Visitor, names: &Names, listed: &[&Open], open: &[&Open], now: i64) -> Markup {
     let mut sites: BTreeMap<&str, usize> = BTreeMap::from([("", listed.len())]);
     for one in listed.iter().filter(|one| !one.case.node.is_empty()) {
         *sites.entry(&one.case.node).or_default() += 1;
@@ -102,19 +122,20 @@ fn cases(visitor: &Visitor, listed: &[&Open], open: &[&Open], now: i64) -> Marku
         h2.unseen { (say::CASES) }
         nav.tabs aria-label=(say::SITES) { @for (site, number) in sites {
             a href=(filtered(site, visitor.query.get("whose"))) aria-current=[(site == visitor.query.get("site")).then_some("true")] {
-                (if site.is_empty() { say::ALL_SITES } else { site }) " " span.count { (number) }
+                @if site.is_empty() { (say::ALL_SITES) } @else { (visitor.locale.site(site)) } " " span.count { (number) }
             }
         } }
         @for (title, group) in [(say::BY_CUT_OFF, by_cut_off), (say::NO_CUT_OFF, others)] { @if !group.is_empty() {
             h3 { (title) }
-            ol.cases { @for one in group { (case_row(visitor, one, main == Some(one.case.key()), now)) } }
+            ol.cases { @for one in group { (case_row(visitor, names, one, main == Some(one.case.key()), now)) } }
         } }
         @if open.is_empty() { p.empty { (say::NO_CASES) } }
     } }
 }
 
-fn sidebar(locale: &Locale, board: &Board, now: i64) -> Markup {
-    let Board { nodes, silent, approvals, short, more_wait, next, .. } = board;
+fn sidebar(visitor: &Visitor, board: &Board, now: i64) -> Markup {
+    let Board { nodes, silent, approvals, short, more_wait, next, names, .. } = board;
+    let locale = &visitor.locale;
     html! {
         (card(&say::approvals(board.to_approve()), html! { ul.rows { @for one in approvals {
             (row(
@@ -125,14 +146,14 @@ fn sidebar(locale: &Locale, board: &Board, now: i64) -> Markup {
         } } @if board.lacks_approvals { footer { (badge(Tone::Care, say::INCOMPLETE)) small { (say::LACKS_APPROVALS) } } } }))
         (card(&say::offline(silent.len(), *nodes), html! { ul.rows { @for site in silent {
             @let age = html! { @if site.since_ms > 0 { (badge(Tone::Care, &length(now - site.since_ms))) } };
-            (row(&site.node, html! { (site.text) " " (say::standing(site.standing)) }, age))
+            (row(locale.site(&site.node), html! { (locale.with_site_names(&site.text)) " " (say::standing(site.standing)) }, age))
         } } }))
         @if !short.is_empty() { (card(say::BACKORDERS, html! {
-            ul.rows { @for item in short { (row(&item.item, "", say::waiting(item.units, item.orders))) } }
+            ul.rows { @for item in short { (row(links(visitor, &[names.item(&item.item)]), "", say::waiting(item.units, item.orders))) } }
             @if *more_wait { footer { small { (say::MORE_WAIT) } } }
         })) }
         @if !next.is_empty() {
-            (card(say::NEXT, html! { ul.rows { @for of in next { (row(&of.node, locale.day(&of.day), say::to_ship(of.orders))) } } }))
+            (card(say::NEXT, html! { ul.rows { @for of in next { (row(locale.site(&of.node), locale.day(&of.day), say::to_ship(of.orders))) } } }))
         }
     }
 }
@@ -146,7 +167,7 @@ async fn show(State(pages): State<Pages>, visitor: Visitor) -> Reply {
     let open: Vec<&Open> = listed.iter().copied().filter(|open| site.is_empty() || site == open.case.node).collect();
     if let Some(format) = ExportFormat::of(&visitor.query)? {
         let rows: Vec<_> = open.iter().flat_map(|&one| one.case.subjects.iter().map(move |of| (one, of))).collect();
-        return export_table(locale).export(locale, format, "today", &rows).await;
+        return export_table(locale, &board.names).export(locale, format, "today", &rows).await;
     }
     let first = open.iter().filter_map(|one| one.case.until_ms).min();
     let at_risk = open.iter().filter(|one| one.case.until_ms == first).map(|one| one.case.orders().len());
@@ -161,7 +182,7 @@ async fn show(State(pages): State<Pages>, visitor: Visitor) -> Reply {
         (shown.strip(locale, say::COORDINATOR))
         @if board.has_more { (notice(Tone::Care, say::MORE)) }
         fieldset disabled[shown.as_of_ms.is_some()] {
-            div.split { (cases(&visitor, &listed, &open, now)) div.stack { (sidebar(locale, board, now)) } }
+            div.split { (cases(&visitor, &board.names, &listed, &open, now)) div.stack { (sidebar(&visitor, board, now)) } }
         }
     };
     let headline = say::headline(open.len(), board.to_approve(), at_risk.sum(), until.as_deref());

@@ -10,15 +10,15 @@ use stockmesh_proto::coordinator::v1::explain_order_request::Subject as Explaine
 use stockmesh_proto::coordinator::v1::explanation_service_client::ExplanationServiceClient;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::{ExplainOrderRequest, GetOrderRequest, OrderStatus};
-use stockmesh_service::access::{CLOSE_ANY, check_owner};
-use stockmesh_types::{ExceptionCode, Role};
+use stockmesh_types::ExceptionCode;
+
+use super::acts::may_close;
 
 const LIFT: &str = "stockmesh.coordinator.v1.OrderHoldService/LiftHold";
 const CREDIT: &str = "stockmesh.coordinator.v1.OrderHoldService/ApproveCredit";
 const PRICES: &str = "stockmesh.coordinator.v1.OrderHoldService/ApprovePrices";
 const MOVE: &str = "stockmesh.coordinator.v1.AmendmentService/MoveOrder";
 const CANCEL: &str = "stockmesh.coordinator.v1.OrderService/CancelOrder";
-const RESOLVE: &str = "stockmesh.coordinator.v1.ExceptionService/ResolveException";
 
 /// Maximum orders that one view asks the coordinator about. Cases with more are shown without the coordinator's data.
 const ASKED: usize = 40;
@@ -40,9 +40,7 @@ pub enum Way {
     PayBack,
     /// The person declares the case settled.
     Settle,
-    /// The case is resolved at its site, as the exception describes.
-    AtSite,
-    /// Somebody has to look.
+    /// Each subject is dealt with on its own page.
     Look,
 }
 
@@ -56,7 +54,7 @@ impl Way {
             Self::Cancel => "cancel",
             Self::PayBack => "pay-back",
             Self::Settle => "settle",
-            Self::AtSite | Self::Look => "",
+            Self::Look => "",
         }
     }
 
@@ -71,11 +69,8 @@ impl Way {
             Self::Move(_) => client.may(MOVE),
             Self::Cancel => client.may(CANCEL),
             Self::PayBack => client.may(crate::payments::PAY_BACK),
-            Self::Settle | Self::Wait(_) => {
-                let roles: Vec<Role> = client.credentials().roles.iter().map(|grant| grant.role).collect();
-                client.may_at(RESOLVE, &case.node) && check_owner(&roles, CLOSE_ANY, &case.owner).is_ok()
-            }
-            Self::AtSite | Self::Look => false,
+            Self::Settle | Self::Wait(_) => may_close(client, &case.node, &case.owner),
+            Self::Look => false,
         }
     }
 }
@@ -174,8 +169,8 @@ pub async fn propose(client: &ServiceClient, case: &mut Case) -> Way {
         Cause::Held(reason) => return Way::Release(HoldReason::try_from(reason).unwrap_or_default()),
         Cause::Raised(code) => ExceptionCode::from_number(code),
     };
-    if case.subjects.iter().any(|subject| subject.at_node) {
-        return Way::AtSite;
+    if case.is(ExceptionCode::LateReceipt) || case.subjects.iter().any(|subject| !subject.node_exception.is_empty()) {
+        return Way::Look;
     }
     let ids: BTreeSet<String> = case.orders().into_iter().take(ASKED).map(str::to_owned).collect();
     let known = orders(client, ids).await;

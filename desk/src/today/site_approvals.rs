@@ -6,14 +6,16 @@ use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Change, Head, Reply, facts, post_form};
 use maud::html;
-use stockmesh_office_proto::v1::{DecisionStatus, ListDecisionStatusesRequest};
+use stockmesh_desk_core::cases::Topic;
+use stockmesh_office_proto::v1::DecisionStatus;
 use stockmesh_proto::desk::v1::{MatterKind, SiteMatter};
 use stockmesh_proto::feed::v1::site_decision::About;
 use stockmesh_proto::feed::v1::{CheckedCountReview, CountReview, LossDecision, RefundDecision};
-use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
 
+use super::exception_page::links;
 use super::{SHOW, texts as say};
+use crate::alerts::subjects::{Names, Reference};
 use crate::decisions::approvals::{PAGE, approval, kind_of, matters};
 use crate::decisions::kinds::Subject;
 use crate::decisions::{self, statuses};
@@ -32,15 +34,13 @@ async fn named(client: &ServiceClient, form: &Form) -> Result<(String, SiteMatte
 }
 
 /// Decisions on a matter that wait for its site, or that it refused.
-async fn sent(client: &ServiceClient, node: &str, matter: &SiteMatter) -> Result<Vec<DecisionStatus>, Reject> {
+async fn sent(visitor: &Visitor, node: &str, matter: &SiteMatter) -> Result<Vec<DecisionStatus>, Reject> {
     let subject = match matter.kind() {
         MatterKind::Refund => Subject::Refund(&matter.id),
         MatterKind::Count => Subject::Count(&matter.id),
         MatterKind::Loss | MatterKind::Unspecified => Subject::Exception(&matter.id),
     };
-    let request = ListDecisionStatusesRequest { node: node.to_owned(), subject: subject.to_string() };
-    let viewer = client.credentials().clone();
-    client.desk.readers.read(move |connection| statuses::list(connection, &viewer, &request, now_ms())).await
+    statuses::load(visitor, node, subject.to_string()).await
 }
 
 pub async fn show(visitor: Visitor) -> Reply {
@@ -55,13 +55,21 @@ pub async fn show(visitor: Visitor) -> Reply {
     let fields =
         [("node", &node), ("kind", &kind), ("id", &matter.id), ("exception", &matter.exception_id), ("since", &since)];
     let form = post_form(ADDRESS, &fields.map(|(name, value)| (name, value.as_str())), buttons);
-    let sent = sent(&client, &node, &matter).await?;
+    let sent = sent(&visitor, &node, &matter).await?;
+    let (kind, id) =
+        if matter.kind() == MatterKind::Count { ("count", &matter.id) } else { ("order", &matter.order_id) };
+    let topic = Topic::new(kind, id, matter.stock_key.as_ref());
+    let references = Names::load(&client, vec![topic.clone()]).await?.references(locale, &node, &topic);
     // A count's description has the recorded units, which its counters must not know before a recount.
     let details = if approval.is_own && matter.kind() == MatterKind::Count { "" } else { matter.description.as_str() };
     let change = Change {
         title: &say::awaits_approval(&amount),
         by: html! { (approval.requester) @if matter.time_ms > 0 { " " (locale.time(matter.time_ms)) } },
-        differences: facts(&[(say::SITE, &node), (say::DETAILS, &details)]),
+        differences: facts(&[
+            (say::SUBJECT, &links(&visitor, &references)),
+            (say::SITE, &links(&visitor, &[Reference::site(locale, &node)])),
+            (say::DETAILS, &details),
+        ]),
         reason: "",
         actions: if approval.is_own || sent.iter().any(statuses::is_pending) {
             html! {}
@@ -69,8 +77,9 @@ pub async fn show(visitor: Visitor) -> Reply {
             form
         },
     };
-    let head = Head::new(&approval.summary).line(if approval.is_own { say::YOU_ASKED } else { say::SITE_JUDGES });
-    Ok(visitor.page(head, html! { div.narrow.stack { (statuses::notices(&sent)) (change) } }))
+    let head =
+        Head::new(&approval.summary).line(if approval.is_own { say::YOU_ASKED } else { decisions::texts::SITE_JUDGES });
+    Ok(visitor.page(head, html! { div.narrow.stack { (statuses::notices(&visitor, &sent)) (change) } }))
 }
 
 pub async fn decide(visitor: Visitor, form: Form) -> Reply {
@@ -105,5 +114,5 @@ async fn send(client: &ServiceClient, request: &str, form: &Form) -> Result<Flas
         MatterKind::Unspecified => return Err(Reject::new(Reason::MissingField, say::GONE).field("kind")),
     };
     decisions::send(client, &node, request, about).await?;
-    Ok(Flash::done(say::sent_to(&node)).with(say::SITE_JUDGES))
+    Ok(decisions::sent(&client.desk.locale(), &node))
 }

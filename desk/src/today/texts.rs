@@ -1,14 +1,17 @@
 //! Texts of the Today page: cases, their proposals and their outcomes.
 
 use kit::web::locale::Locale;
+use kit::web::problem::for_people;
 use kit::web::texts::{count, names};
-use stockmesh_desk_core::cases::{Case, Cause, OtherWay};
+use stockmesh_desk_core::cases::{Case, Cause, OtherWay, Subject};
 use stockmesh_office_proto::v1::Approval;
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::{NodeStanding, PendingRefund};
 use stockmesh_proto::desk::v1::MatterKind;
+use stockmesh_service::text::sentence;
 use stockmesh_types::{ExceptionCode, Role};
 
+pub use super::advice::advice;
 use super::board::Open;
 use super::resolutions::Way;
 use crate::orders::texts::units as units_of;
@@ -46,8 +49,30 @@ pub const SETTLED: &str = "settled, says the person who closed it";
 pub const WAITS_FOR_GOODS: &str = "the orders wait for goods that are expected";
 pub const TAKEN_BACK: &str = "it was closed by mistake";
 
+pub const SELECT: &str = "Select";
+pub const NOTE: &str = "Note";
+pub const DONE: &str = "Done";
+pub const STAYS_IF_OPEN: &str = "The case stays here as long as its cause does.";
+pub const NO_ACTION: &str = "say what is to be done";
+pub const NOT_OFFERED: &str = "your role can't do this for this case";
+pub const FOR_OWNER: &str = "The case's owner decides this.";
+pub const SERIALS: &str = "Serial numbers";
+pub const SERIALS_HINT: &str = "One for each unit, each on a line. For lots, request a count instead.";
+pub const FOUND: &str = "Units found again";
+pub const FOUND_HINT: &str = "Enter 0 if none turned up. The others are written off.";
+pub const DECIDE_LOSS: &str = "Book found and lost units";
+pub const REVIEW_COUNT: &str = "Review count";
+pub const REQUEST_COUNT: &str = "Request count";
+pub const HELD_GOODS: &str = "Decide about the held goods";
+pub const ACCEPT_OR_REFUSE: &str = "Accept or refuse the goods";
+pub const NEW_DATE: &str = "New expected date";
+pub const NEW_DATE_HINT: &str = "For the overdue goods. Goods that are not due yet keep their date.";
+pub const CHANGE_DATE: &str = "Change the expected date";
+pub const DATE_CHANGED: &str = "Expected date changed";
+pub const DATE_IS_OVER: &str = "this day is over: choose today or a later one";
+pub const CLOSE_REST: &str = "Close the rest";
+
 pub const YOU_ASKED: &str = "You asked: somebody else decides.";
-pub const SITE_JUDGES: &str = "The site carries out the decision as soon as it is online.";
 pub const SITE: &str = "Site";
 pub const ORDER: &str = "Order";
 pub const DETAILS: &str = "Details";
@@ -70,9 +95,9 @@ kit::texts! {
     awaits_approval(amount: &str) = "Awaiting approval: {amount}";
     approve(amount: &str) = "Approve {amount}";
     refund_approved(amount: &str) = "Refund of {amount} approved";
-    sent_to(node: &str) = "Sent to {node}";
+    rest_closed(id: &str) = "Purchase order {id} closed";
     transfers(number: usize) = "{} to release", counted(number, "transfer", "transfers");
-    from_to(source: &str, destination: &str) = "{source} to {destination}";
+    from_to(locale: &Locale, source: &str, destination: &str) = "{} to {}", locale.site(source), locale.site(destination);
     transfers_done(number: usize, releases: bool) = "{} {}", counted(number, "transfer", "transfers"), if releases { "released" } else { "cancelled" };
     released(number: usize) = "{} released", orders(number);
     moved(number: usize) = "{} moved", orders(number);
@@ -153,8 +178,30 @@ const RAISED: &[(ExceptionCode, &str)] = &[
     (ExceptionCode::BarcodeShared, "Duplicate barcode"),
 ];
 
+/// Name of an exception code.
+pub fn name(code: u32) -> &'static str {
+    ExceptionCode::from_number(code).map_or("Something is wrong", |code| {
+        RAISED.iter().find(|(known, _)| *known == code).map_or(code.code(), |(_, name)| name)
+    })
+}
+
+pub fn owner(role: &str) -> String {
+    sentence(role)
+}
+
+pub fn close_rest_effect(missing: i64, claimed: i64) -> String {
+    let orders = if claimed == 0 { String::new() } else { format!(" Customers' orders wait for {claimed} of them.") };
+    format!("The site stops expecting the {} that have not arrived.{orders}", units_of(missing))
+}
+
+/// The details of a subject. A hold's note is a person's own text, and stays as it is.
+pub fn description(locale: &Locale, subject: &Subject) -> String {
+    let is_hold = subject.exception == 0 && subject.topic.document.is_empty();
+    if is_hold { subject.text.clone() } else { locale.with_site_names(&for_people(&subject.text)) }
+}
+
 /// Name of the problem.
-pub fn title(case: &Case) -> String {
+pub fn title(locale: &Locale, case: &Case) -> String {
     let name = match case.cause {
         Cause::Held(reason) => {
             let (reason, _) = hold(HoldReason::try_from(reason).unwrap_or_default());
@@ -164,12 +211,10 @@ pub fn title(case: &Case) -> String {
             };
         }
         Cause::Raised(_) if case.is(ExceptionCode::NodeUnreachable) => {
-            let (offline, has) = (format!("{} is offline", case.node), case.orders().len());
+            let (offline, has) = (format!("{} is offline", locale.site(&case.node)), case.orders().len());
             return if has == 0 { offline } else { format!("{offline}, and has {} to ship", orders(has)) };
         }
-        Cause::Raised(code) => ExceptionCode::from_number(code).map_or("Something is wrong", |code| {
-            RAISED.iter().find(|(known, _)| *known == code).map_or(code.code(), |(_, name)| name)
-        }),
+        Cause::Raised(code) => name(code),
     };
     let is_of_payment = case.is(ExceptionCode::Overpaid) || case.is(ExceptionCode::PaymentMissing);
     match case.subjects.as_slice() {
@@ -179,11 +224,11 @@ pub fn title(case: &Case) -> String {
     }
 }
 
-/// The site of a case, and the first of its descriptions.
-pub fn about(case: &Case) -> String {
-    let mut texts = case.subjects.iter().map(|of| of.text.as_str()).filter(|text| !text.is_empty());
-    let Some(first) = texts.next() else { return case.node.clone() };
-    let text = if case.node.is_empty() { first.to_owned() } else { format!("{}: {first}", case.node) };
+/// The first of a case's descriptions.
+pub fn about(locale: &Locale, case: &Case) -> String {
+    let mut texts = case.subjects.iter().filter(|of| !of.text.is_empty());
+    let Some(first) = texts.next() else { return String::new() };
+    let text = description(locale, first);
     match texts.count() {
         0 => text,
         more => format!("{text} ({more} more)"),
@@ -200,14 +245,15 @@ pub struct Proposal {
 pub fn proposal(locale: &Locale, Open { case, way, .. }: &Open) -> Proposal {
     let of =
         |what: &str, why: &str, button: &str| Proposal { what: what.into(), why: why.into(), button: button.into() };
-    let (node, number) = (&case.node, case.orders().len());
+    let (node, number) = (locale.site(&case.node), case.orders().len());
     match way {
         Way::Release(reason) => {
             let ships = if node.is_empty() { String::new() } else { format!(", and ship from {node}") };
             of(&format!("Release the hold{ships}"), hold(*reason).1, &format!("Release {}", orders(number)))
         }
         Way::Move(other) => {
-            let what = format!("Ship from {}", names(other.sites.iter().map(String::as_str)));
+            let sites: Vec<String> = other.sites.iter().map(|site| locale.site(site)).collect();
+            let what = format!("Ship from {}", names(sites.iter().map(String::as_str)));
             of(&what, &effect_of_move(locale, other), &format!("Move {}", orders(number)))
         }
         Way::Wait(day) => of(
@@ -232,23 +278,11 @@ pub fn proposal(locale: &Locale, Open { case, way, .. }: &Open) -> Proposal {
                 &format!("Resolve {}", counted(case.subjects.len(), "problem", "problems")),
             )
         }
-        Way::AtSite => {
-            let code = if let Cause::Raised(code) = case.cause { ExceptionCode::from_number(code) } else { None };
-            of(
-                &format!("{node} resolves it"),
-                &format!("Closed by {}.", code.map_or("a person", ExceptionCode::closed_by)),
-                "",
-            )
+        Way::Look => {
+            let code = if let Cause::Raised(code) = case.cause { code } else { 0 };
+            let (what, why) = advice(code, case.subjects.first().unwrap_or(&Subject::default()));
+            of(what, why, "")
         }
-        Way::Look if case.is(ExceptionCode::RefundNotPaid) => {
-            of("Open the order", "Its page says how the money goes back, and takes your confirmation.", "")
-        }
-        Way::Look if case.is(ExceptionCode::PaymentDisputed) => {
-            let why = "Answer the bank at the payment provider. Refunds wait for an open dispute, and a lost one settles them.";
-            of("Open the order", why, "")
-        }
-        Way::Look if node.is_empty() => of("Have a look", "No other way is known now.", ""),
-        Way::Look => of(&format!("Call {node}"), "No other way is known now.", ""),
     }
 }
 

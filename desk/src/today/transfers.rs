@@ -46,8 +46,9 @@ fn goods(transfer: &Transfer) -> Vec<(i64, &str)> {
 
 /// The transfers as approvals. None is anybody's own, because planners may release their own requests.
 pub async fn pending(client: &ServiceClient) -> Result<Vec<Approval>, Reject> {
+    let locale = client.desk.locale();
     let approval = |draft: Transfer| Approval {
-        summary: say::from_to(&draft.source_node, &draft.destination_node),
+        summary: say::from_to(&locale, &draft.source_node, &draft.destination_node),
         quantity: units(&draft),
         requester: principal_text(draft.created_by.as_ref()),
         requested_time_ms: draft.created_time_ms,
@@ -76,7 +77,12 @@ pub async fn show(visitor: Visitor) -> Reply {
     }
     let table = Table::<Transfer>::new()
         .column(say::TRANSFER, |draft| {
-            Cell::tick("of", &draft.transfer_id, true, &say::from_to(&draft.source_node, &draft.destination_node))
+            Cell::tick(
+                "of",
+                &draft.transfer_id,
+                true,
+                &say::from_to(locale, &draft.source_node, &draft.destination_node),
+            )
         })
         .column(Column::page_only(say::ITEMS).class("full"), |draft| Cell::text(say::goods(&goods(draft))))
         .column(say::REQUESTED, |draft| {

@@ -1,0 +1,212 @@
+//! Names the subject of an exception, for Today and for mails: its order, purchase order and supplier, transfer, item and site, each with its page.
+//!
+//! Must not know: how exceptions are resolved.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures::StreamExt as _;
+use kit::web::locale::Locale;
+use kit::web::request::{address, encoded};
+use kit::web::service_client::{ServiceClient, ask};
+use stockmesh_desk_core::cases::{Document, Topic};
+use stockmesh_proto::coordinator::v1::supply_service_client::SupplyServiceClient;
+use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
+use stockmesh_proto::coordinator::v1::{GetPurchaseOrderRequest, GetTransferRequest, PurchaseOrder};
+use stockmesh_types::Reject;
+use tokio::time::{Instant, timeout_at};
+
+use crate::{catalog, counts};
+
+/// Maximum purchase orders and transfers that are looked up. Others are named by their number alone.
+const MAX_DELIVERIES: usize = 60;
+const AT_ONCE: usize = 8;
+/// Timeout of all look-ups together.
+const TIMEOUT: Duration = Duration::from_secs(2);
+/// Items of a delivery that are named.
+const MAX_ITEMS: usize = 3;
+
+const ORDERS: &str = "stockmesh.desk.v1.OrderStoryService/FindOrders";
+const PURCHASE_ORDER: &str = "stockmesh.coordinator.v1.SupplyService/GetPurchaseOrder";
+const TRANSFER: &str = "stockmesh.coordinator.v1.TransferService/GetTransfer";
+const STOCK: &str = "stockmesh.office.v1.StockLevelService/ListStockLevels";
+const SITE: &str = "stockmesh.office.v1.SiteDirectoryService/GetSite";
+const BILLS: &str = "stockmesh.finance.v1.BillingService/ListBills";
+const PAYOUTS: &str = "stockmesh.finance.v1.SettlementService/ListPayouts";
+const BOOKS: &str = "stockmesh.finance.v1.CloseService/GetCloseStatus";
+const SUSPENSE: &str = "stockmesh.finance.v1.LedgerService/ListSuspense";
+const CONNECTIONS: &str = "stockmesh.office.v1.SiteDirectoryService/SetSiteDetails";
+
+/// A record with its page.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Reference {
+    pub text: String,
+    /// Empty: it has no page.
+    pub href: String,
+    /// Method that guards the page.
+    method: &'static str,
+    /// Site at which the method must be allowed; empty: any.
+    node: String,
+}
+
+impl Reference {
+    fn new(text: impl Into<String>, href: impl Into<String>, method: &'static str) -> Self {
+        Self { text: text.into(), href: href.into(), method, node: String::new() }
+    }
+
+    fn at(self, node: &str) -> Self {
+        Self { node: node.to_owned(), ..self }
+    }
+
+    pub fn site(locale: &Locale, node: &str) -> Self {
+        Self::new(locale.site(node), format!("/settings/sites/{}", encoded(node)), SITE).at(node)
+    }
+
+    pub fn opens_for(&self, client: &ServiceClient) -> bool {
+        let may = if self.node.is_empty() { client.may(self.method) } else { client.may_at(self.method, &self.node) };
+        may && !self.href.is_empty()
+    }
+}
+
+/// A purchase order or a transfer.
+#[derive(Clone, Debug, Default)]
+struct Delivery {
+    /// Supplier, or the sending site.
+    source: String,
+    destination: String,
+    /// Items that are still to arrive.
+    items: Vec<String>,
+}
+
+pub async fn purchase_order(client: &ServiceClient, id: &str) -> Result<PurchaseOrder, Reject> {
+    let message = GetPurchaseOrderRequest { purchase_order_id: id.to_owned() };
+    let found = ask!(client, coordinator, SupplyServiceClient::get_purchase_order, message).await?;
+    Ok(found.purchase_order.unwrap_or_default())
+}
+
+async fn delivery(client: &ServiceClient, document: &str) -> Option<Delivery> {
+    match Document::of(document) {
+        Document::PurchaseOrder(id) if client.may(PURCHASE_ORDER) => {
+            let order = purchase_order(client, id).await.ok()?;
+            let due = order.lines.into_iter().filter(|line| line.received < line.quantity);
+            let items = due.filter_map(|line| Some(line.stock_key?.item)).collect();
+            Some(Delivery { source: order.supplier, destination: order.node, items })
+        }
+        Document::Transfer(id) if client.may(TRANSFER) => {
+            let message = GetTransferRequest { transfer_id: id.to_owned() };
+            let transfer =
+                ask!(client, coordinator, TransferServiceClient::get_transfer, message).await.ok()?.transfer?;
+            let items = transfer.lines.into_iter().filter_map(|line| Some(line.stock_key?.item)).collect();
+            Some(Delivery { source: transfer.source_node, destination: transfer.destination_node, items })
+        }
+        _ => None,
+    }
+}
+
+/// Names of items, and the parties of deliveries.
+#[derive(Clone, Debug, Default)]
+pub struct Names {
+    items: BTreeMap<String, String>,
+    deliveries: BTreeMap<String, Delivery>,
+}
+
+impl Names {
+    /// Looks up the first topics' deliveries, as far as the coordinator answers the client in time.
+    pub async fn load(client: &ServiceClient, topics: Vec<Topic>) -> Result<Self, Reject> {
+        let (mut seen, mut lookups, until) = (BTreeSet::new(), Vec::new(), Instant::now() + TIMEOUT);
+        for topic in &topics {
+            let is_delivery =
+                matches!(Document::of(&topic.document), Document::PurchaseOrder(_) | Document::Transfer(_));
+            if is_delivery && lookups.len() < MAX_DELIVERIES && seen.insert(topic.document.clone()) {
+                let document = topic.document.clone();
+                lookups.push(async move {
+                    let found = timeout_at(until, delivery(client, &document)).await.ok().flatten();
+                    found.map(|delivery| (document, delivery))
+                });
+            }
+        }
+        let found: Vec<Option<(String, Delivery)>> = futures::stream::iter(lookups).buffered(AT_ONCE).collect().await;
+        let deliveries: BTreeMap<String, Delivery> = found.into_iter().flatten().collect();
+        let mut items: BTreeSet<String> = topics.iter().map(|topic| topic.item().to_owned()).collect();
+        items.extend(deliveries.values().flat_map(|delivery| delivery.items.iter().take(MAX_ITEMS).cloned()));
+        let items = client.desk.readers.read(move |connection| Ok(catalog::names(connection, items)?)).await?;
+        Ok(Self { items, deliveries })
+    }
+
+    pub fn item(&self, item: &str) -> Reference {
+        let name = self.items.get(item).filter(|name| !name.is_empty());
+        let text = name.map_or_else(|| item.to_owned(), |name| format!("{name} ({item})"));
+        Reference::new(text, address("/stock/item", &[("item", item)]), STOCK)
+    }
+
+    /// The site that expects a delivery. The coordinator's facts name none.
+    pub fn destination(&self, topic: &Topic) -> Option<&str> {
+        self.deliveries.get(&topic.document).map(|delivery| delivery.destination.as_str())
+    }
+
+    fn document(&self, locale: &Locale, node: &str, document: &str) -> Option<Reference> {
+        let delivery = self.deliveries.get(document);
+        Some(match Document::of(document) {
+            Document::PurchaseOrder(id) => {
+                let supplier = delivery.map(|of| format!(" from {}", of.source)).unwrap_or_default();
+                let href = address("/incoming/purchase-order", &[("id", id)]);
+                Reference::new(format!("Purchase order {id}{supplier}"), href, PURCHASE_ORDER)
+            }
+            Document::Transfer(id) => {
+                let route =
+                    |of: &Delivery| format!(" from {} to {}", locale.site(&of.source), locale.site(&of.destination));
+                let text = format!("Transfer {id}{}", delivery.map(route).unwrap_or_default());
+                Reference::new(text, address("/transfers/transfer", &[("id", id)]), TRANSFER).at(node)
+            }
+            Document::Count(id) => {
+                Reference::new(format!("Count {id}"), counts::pages::count_address(node, id), counts::views::GET)
+                    .at(node)
+            }
+            Document::Bill => Reference::new("Bills", "/payables/bills", BILLS),
+            Document::Payout => Reference::new("Payout differences", "/journal/payouts", PAYOUTS),
+            Document::Statement => Reference::new("Bank lines", "/books", BOOKS),
+            Document::Suspense => Reference::new("Suspense", "/journal/suspense", SUSPENSE),
+            Document::Connection | Document::PartnerFile(_) | Document::ShippingOrder { .. } => {
+                Reference::new("Connections", "/settings/connections", CONNECTIONS)
+            }
+            Document::PartnerStock { .. } | Document::Payment { .. } | Document::Parcel | Document::Other => {
+                return None;
+            }
+        })
+    }
+
+    /// The document, order and items of an exception at `node`.
+    pub fn references(&self, locale: &Locale, node: &str, topic: &Topic) -> Vec<Reference> {
+        let mut all = Vec::from_iter(self.document(locale, node, &topic.document));
+        if let Some(order_id) = topic.customer_order() {
+            all.push(Reference::new(format!("Order {order_id}"), format!("/orders/{}", encoded(order_id)), ORDERS));
+        }
+        if !topic.item().is_empty() {
+            all.push(self.item(topic.item()));
+        } else if let Some(Delivery { items, .. }) = self.deliveries.get(&topic.document) {
+            all.extend(items.iter().take(MAX_ITEMS).map(|item| self.item(item)));
+            let more = items.len().saturating_sub(MAX_ITEMS);
+            all.extend((more > 0).then(|| Reference::new(format!("and {more} more"), "", STOCK)));
+        }
+        all
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_late_delivery_names_its_purchase_order_supplier_and_missing_items() {
+        let items = ["MUG", "B", "C", "D", "E"].map(String::from).to_vec();
+        let delivery = Delivery { source: "Potters".into(), destination: "dc-1".into(), items };
+        let names = Names {
+            items: [("MUG".into(), "Blue mug".into())].into(),
+            deliveries: [("po/PO-1".into(), delivery)].into(),
+        };
+        let found = names.references(&Locale::default(), "dc-1", &Topic::new("inbound", "po/PO-1", None));
+        let texts: Vec<&str> = found.iter().map(|reference| reference.text.as_str()).collect();
+        assert_eq!(texts, ["Purchase order PO-1 from Potters", "Blue mug (MUG)", "B", "C", "and 2 more"]);
+        assert_eq!(found[0].href, "/incoming/purchase-order?id=PO-1");
+    }
+}

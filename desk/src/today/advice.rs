@@ -1,0 +1,102 @@
+//! The next step for each kind of exception, in people's words.
+
+use stockmesh_desk_core::cases::{Document, Subject};
+use stockmesh_types::ExceptionCode;
+
+const LOOK: (&str, &str) = ("Check it", "Then mark it as resolved.");
+
+fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static str, &'static str)> {
+    Some(match document {
+        Document::Bill => ("Check the bill", "Approve or reject it under Bills."),
+        Document::Payout => ("Settle the difference", "Say under Payout differences where the amount belongs."),
+        Document::Statement => ("Match the bank line", "Do it in the month's Close."),
+        Document::Suspense => {
+            ("Settle it in Suspense", "It is booked once the missing document or your decision is there.")
+        }
+        Document::PartnerFile(_) => {
+            ("Book the file, or set it aside", "A file with faults needs a corrected one from the partner.")
+        }
+        Document::ShippingOrder { .. } => ("Ask the partner", "Send the order again if they don't have it."),
+        Document::PartnerStock { .. } => ("Check the partner's figure", "Enter it as a count if it is right."),
+        Document::Connection => (
+            "Check the connection",
+            "The case closes with the next success. Addresses and secrets in the desk's settings are an operator's job, outside the browser.",
+        ),
+        Document::Transfer(_) if code == ExceptionCode::LateReceipt => {
+            ("Ask the carrier", "A planner can change the expected date. The case closes when the goods arrive.")
+        }
+        Document::Transfer(_) if code == ExceptionCode::DamagedInTransit => {
+            ("Claim from the carrier", "Then mark it as resolved. The store manager decides about the damaged goods.")
+        }
+        _ => return None,
+    })
+}
+
+/// The step, and a sentence about it.
+pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
+    use ExceptionCode as Code;
+    let Some(code) = Code::from_number(code) else { return LOOK };
+    if let Some(advice) = by_document(Document::of(&subject.topic.document), code) {
+        return advice;
+    }
+    match code {
+        Code::ShortPick => ("Look for the goods", "Say how many were found, or request a count."),
+        Code::LossReported => ("Look for the goods", "Say how many were found. The others are written off."),
+        Code::PromiseBroken => ("Tell the customer", "Let the order wait, or cancel the line on the order's page."),
+        Code::NodeUnreachable => (
+            "Call the site",
+            "The case closes when the site is online. Its machine and network are an operator's job, outside the browser.",
+        ),
+        Code::FeedGap => (
+            "Have the affected goods counted",
+            "Then mark it as resolved. Restoring a machine or its disk is an operator's job, outside the browser.",
+        ),
+        Code::CutoffMissed => ("Ship the order", "Or move it to another site on the order's page."),
+        Code::OverReceipt if subject.node_exception.is_empty() => {
+            ("Agree it with the sender", "Then mark it as resolved.")
+        }
+        Code::OverReceipt | Code::DamagedInTransit => {
+            ("Accept or refuse the goods", "They are not for sale meanwhile.")
+        }
+        Code::UnderReceipt => ("Ask the supplier", "Mark it as resolved once they credit or deliver the rest."),
+        Code::LateReceipt => ("Ask the supplier", "Change the expected date, or close the rest."),
+        Code::TransferShort => ("Find the goods, or claim from the carrier", "Then mark it as resolved."),
+        Code::StockoutRisk => ("Transfer or order more", "The item's page shows the stock of every site."),
+        Code::OverduePickup => ("Remind the customer", "Or cancel the order on its page."),
+        Code::ReturnFraudSuspected | Code::RefundExceeded => {
+            ("Check the sale and the refund", "Then mark it as resolved.")
+        }
+        Code::DocumentConflict => {
+            ("Check both documents", "Mark it as resolved once the second has a number of its own.")
+        }
+        Code::LotExpired => ("Write off the expired goods", "Do it under Held goods, then mark this as resolved."),
+        Code::UnitsUnidentified => ("Name the serial numbers or lots", "Enter the serial numbers, or request a count."),
+        Code::CountVariance => ("Review the count", "Somebody who did not count approves it, or requests a recount."),
+        Code::TaxesDiffer => ("Check the order's taxes", "Then mark it as resolved."),
+        Code::PaymentMissing => ("Open the order", "Take the payment there, or cancel the order."),
+        Code::RefundNotPaid => {
+            ("Open the order", "Its page says how the money goes back, and takes your confirmation.")
+        }
+        Code::PaymentDisputed => (
+            "Open the order",
+            "Answer the bank at the payment provider. Refunds wait for an open dispute, and a lost one settles them.",
+        ),
+        Code::Overpaid => ("Refund the overpayment", "It goes back the way it was paid."),
+        Code::ParcelReturned | Code::ParcelLost => {
+            ("Ask the customer", "Send the goods again or refund them, then mark it as resolved.")
+        }
+        Code::LabelRefused => ("Correct the address or the parcel", "The case closes when the site prints the label."),
+        Code::ReturnOverdue => {
+            ("Remind the customer", "The case closes when the goods are back, or when you resolve it.")
+        }
+        Code::GiftCardUnknown => ("Check the card where it was issued", "Then mark it as resolved."),
+        Code::BarcodeShared => {
+            ("Keep the barcode on one item only", "Import the corrected items, and the case closes.")
+        }
+        Code::InvoiceMismatch
+        | Code::DuplicateInvoice
+        | Code::SettlementDifference
+        | Code::IntegrationFailed
+        | Code::NotBooked => LOOK,
+    }
+}

@@ -1,0 +1,90 @@
+//! Ways out of a late delivery: a new expected date, or closing the rest of a purchase order.
+
+use kit::web::flash::Flash;
+use kit::web::request::{Form, Visitor};
+use kit::web::service_client::{ServiceClient, ask, soon};
+use kit::web::{Editor, Field, card, hidden, post_form};
+use maud::{Markup, html};
+use stockmesh_desk_core::cases::{Document, Exception, postponement};
+use stockmesh_proto::coordinator::v1::supply_service_client::SupplyServiceClient;
+use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
+use stockmesh_proto::coordinator::v1::{
+    AmendPurchaseOrderRequest, ChangeTransferDateRequest, ClosePurchaseOrderRequest,
+};
+use stockmesh_service::clock::now_ms;
+use stockmesh_types::{ExceptionCode, LogTime, Reason, Reject};
+
+use super::texts as say;
+use crate::alerts::subjects::purchase_order;
+
+const AMEND: &str = "stockmesh.coordinator.v1.SupplyService/AmendPurchaseOrder";
+const CHANGE_TRANSFER: &str = "stockmesh.coordinator.v1.TransferService/ChangeTransferDate";
+
+const DATE: Field = Field::date("expected_date", say::NEW_DATE).hint(say::NEW_DATE_HINT);
+
+/// Empty: it is no late delivery, or the visitor may not change it.
+pub async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor, here: &str) -> Result<Markup, Reject> {
+    let (client, node) = (visitor.client(), &exception.node);
+    let date_form = |revision: u64| {
+        let fields = html! { div.body {
+            (hidden(&[("revision", &revision.to_string())])) (editor.field(&DATE))
+            button.main name="do" value="date" { (say::CHANGE_DATE) }
+        } };
+        editor.form(here, card(say::CHANGE_DATE, fields))
+    };
+    Ok(match Document::of(&exception.subject.topic.document) {
+        _ if !exception.is(ExceptionCode::LateReceipt) => html! {},
+        Document::PurchaseOrder(id) if client.may_at(AMEND, node) => {
+            let order = soon(purchase_order(&client, id)).await?;
+            let missing: i64 = order.lines.iter().map(|line| (line.quantity - line.received).max(0)).sum();
+            let claimed: i64 = order.lines.iter().map(|line| line.claimed).sum();
+            let close = html! { div.body { p.quiet { (say::close_rest_effect(missing, claimed)) } button { (say::CLOSE_REST) } } };
+            html! { (date_form(order.revision)) (card(say::CLOSE_REST, post_form(here, &[("do", "close-rest")], close))) }
+        }
+        Document::Transfer(_) if client.may_at(CHANGE_TRANSFER, node) => date_form(0),
+        _ => html! {},
+    })
+}
+
+/// ISO dates sort as texts.
+fn new_date(editor: &Editor, today: &str) -> Result<String, Reject> {
+    let date = editor.text(&DATE)?;
+    if date.as_str() < today {
+        return Err(editor.blame(&DATE, Reject::new(Reason::InvalidValue, say::DATE_IS_OVER)));
+    }
+    Ok(date)
+}
+
+pub async fn decide(
+    client: &ServiceClient,
+    exception: &Exception,
+    editor: &Editor,
+    form: &Form,
+) -> Result<Flash, Reject> {
+    let (request_id, today) = (form.request()?, LogTime(now_ms()).date().to_string());
+    match (Document::of(&exception.subject.topic.document), form.get("do")) {
+        (Document::PurchaseOrder(id), "close-rest") => {
+            let message = ClosePurchaseOrderRequest { request_id, purchase_order_id: id.to_owned(), cancel: false };
+            ask!(client, coordinator, SupplyServiceClient::close_purchase_order, message).await?;
+            Ok(Flash::done(say::rest_closed(id)))
+        }
+        (Document::PurchaseOrder(id), "date") => {
+            let date = new_date(editor, &today)?;
+            let amendment = postponement(&purchase_order(client, id).await?, &today, &date);
+            // The revision that the page showed, so that nobody's change is lost.
+            let revision = form.number("revision").filter(|revision: &u64| *revision > 0).unwrap_or(amendment.revision);
+            let message = AmendPurchaseOrderRequest { request_id, revision, ..amendment };
+            ask!(client, coordinator, SupplyServiceClient::amend_purchase_order, message).await?;
+            Ok(Flash::done(say::DATE_CHANGED))
+        }
+        (Document::Transfer(id), "date") => {
+            let expected_date = new_date(editor, &today)?;
+            let message = ChangeTransferDateRequest { request_id, transfer_id: id.to_owned(), expected_date };
+            ask!(client, coordinator, TransferServiceClient::change_transfer_date, message).await?;
+            // The list of transfers catches up by itself otherwise.
+            let _ = soon(crate::stock::refresh_transfer(&client.desk, id)).await;
+            Ok(Flash::done(say::DATE_CHANGED))
+        }
+        _ => Err(Reject::new(Reason::MissingField, say::NO_ACTION)),
+    }
+}
