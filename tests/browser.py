@@ -260,7 +260,7 @@ def run_the_day(browser: Browser, checks: Checks, shop: Shop) -> None:
     checks.page("today")
     export = browser.load("a[href*=export]")
     checks.that("SHOP-1004" in export and export.count("\r\n") > 2, "the export has the same cases")
-    browser.press("Order SHOP-1004 is on hold")
+    browser.press("Order SHOP-1004")
     checks.page("today-case")
     browser.press("Release 1 order")
     checks.that("1 order released" in browser.text("[role=status]"), "one press releases it")

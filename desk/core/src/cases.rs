@@ -87,7 +87,7 @@ pub enum Document<'a> {
     Statement,
     /// An event that finance can't book.
     Suspense,
-    /// A failing link to another system.
+    /// A failing link to another system, or a file or order that is stuck in it.
     Connection,
     /// A parcel of the order.
     Parcel,
@@ -97,15 +97,6 @@ pub enum Document<'a> {
         code: &'a str,
         /// Payment or refund; may be empty.
         about: &'a str,
-    },
-    /// A partner's file, by number.
-    PartnerFile(u64),
-    /// An order that a partner's warehouse has not accepted.
-    ShippingOrder {
-        /// Name of the partner.
-        partner: &'a str,
-        /// Number of the shipping order.
-        number: &'a str,
     },
     /// Stock that a partner reports otherwise.
     PartnerStock {
@@ -134,10 +125,6 @@ impl<'a> Document<'a> {
             ("books", _) => Self::Suspense,
             ("parcels", _) => Self::Parcel,
             ("payments", &[_, code, about]) => Self::Payment { code, about },
-            ("partners", &[_, "file", number]) => number.parse().map_or(Self::Connection, Self::PartnerFile),
-            ("partners", &[partner, "order", rest]) => {
-                Self::ShippingOrder { partner, number: rest.rsplit_once(' ').map_or(rest, |(number, _)| number) }
-            }
             ("partners", &[partner, "stock", item]) => Self::PartnerStock { partner, item },
             ("partners" | "deliveries", _) => Self::Connection,
             _ => Self::Other,
@@ -475,10 +462,7 @@ mod tests {
             (Topic::new("transfer", "T-1", None), Document::Transfer("T-1")),
             (Topic::of_problem("books", "payout/p-1/2/X", ""), Document::Payout),
             (Topic::of_problem("payments", "A/1 OVERPAID ", ""), Document::Payment { code: "OVERPAID", about: "" }),
-            (
-                Topic::of_problem("partners", "np order 17 4", ""),
-                Document::ShippingOrder { partner: "np", number: "17" },
-            ),
+            (Topic::of_problem("partners", "np order 17 4", ""), Document::Connection),
             (Topic::of_problem("deliveries", "shop stock 7", ""), Document::Connection),
         ] {
             assert_eq!((Document::of(&topic.document), topic.customer_order()), (expected, None));

@@ -35,7 +35,7 @@ const BILLS: &str = "stockmesh.finance.v1.BillingService/ListBills";
 const PAYOUTS: &str = "stockmesh.finance.v1.SettlementService/ListPayouts";
 const BOOKS: &str = "stockmesh.finance.v1.CloseService/GetCloseStatus";
 const SUSPENSE: &str = "stockmesh.finance.v1.LedgerService/ListSuspense";
-const CONNECTIONS: &str = "stockmesh.office.v1.SiteDirectoryService/SetSiteDetails";
+const CONNECTIONS: &str = "stockmesh.office.v1.ConnectionService/ListConnections";
 
 /// A record with its page.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -166,9 +166,7 @@ impl Names {
             Document::Payout => Reference::new("Payout differences", "/journal/payouts", PAYOUTS),
             Document::Statement => Reference::new("Bank lines", "/books", BOOKS),
             Document::Suspense => Reference::new("Suspense", "/journal/suspense", SUSPENSE),
-            Document::Connection | Document::PartnerFile(_) | Document::ShippingOrder { .. } => {
-                Reference::new("Connections", "/settings/connections", CONNECTIONS)
-            }
+            Document::Connection => Reference::new("Connections", "/settings/connections", CONNECTIONS),
             Document::PartnerStock { .. } | Document::Payment { .. } | Document::Parcel | Document::Other => {
                 return None;
             }

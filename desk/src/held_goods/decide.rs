@@ -123,6 +123,7 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     let editor = Editor::submitted(&visitor.locale, &form);
     match send(&visitor, &editor, &row, &form.request()?).await {
         Ok(()) => return Ok(visitor.finish(ADDRESS, Ok(decisions::sent(&visitor.locale, &row.node)))),
+        Err(reject) if reject.reason == Reason::NotAllowed => return Err(reject.into()),
         Err(reject) => editor.refuse(reject),
     }
     page(&visitor, &row, &editor).await

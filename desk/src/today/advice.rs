@@ -13,14 +13,10 @@ fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static 
         Document::Suspense => {
             ("Settle it in Suspense", "It is booked once the missing document or your decision is there.")
         }
-        Document::PartnerFile(_) => {
-            ("Book the file, or set it aside", "A file with faults needs a corrected one from the partner.")
-        }
-        Document::ShippingOrder { .. } => ("Ask the partner", "Send the order again if they don't have it."),
         Document::PartnerStock { .. } => ("Check the partner's figure", "Enter it as a count if it is right."),
         Document::Connection => (
             "Check the connection",
-            "The case closes with the next success. Addresses and secrets in the desk's settings are an operator's job, outside the browser.",
+            "Retry or settle it under Connections. Addresses and secrets in the desk's settings are an operator's job, outside the browser.",
         ),
         Document::Transfer(_) if code == ExceptionCode::LateReceipt => {
             ("Ask the carrier", "A planner can change the expected date. The case closes when the goods arrive.")
@@ -90,9 +86,10 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
             ("Remind the customer", "The case closes when the goods are back, or when you resolve it.")
         }
         Code::GiftCardUnknown => ("Check the card where it was issued", "Then mark it as resolved."),
-        Code::BarcodeShared => {
-            ("Keep the barcode on one item only", "Import the corrected items, and the case closes.")
-        }
+        Code::BarcodeShared => (
+            "Keep the barcode on one item only",
+            "Tell a merchandiser which item keeps it. The case closes with their correction.",
+        ),
         Code::InvoiceMismatch
         | Code::DuplicateInvoice
         | Code::SettlementDifference

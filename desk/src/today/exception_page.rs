@@ -49,14 +49,14 @@ async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor) -> Resu
     }
     if subject.exception == 0 {
         let offered = remedies::offered(&client, exception);
-        return Ok(html! { @for remedy in offered {
-            (card(remedy.button, post_form(&here, &[("do", remedy.word)], html! {
+        return Ok(html! { @if let Some(remedy) = offered {
+            (card(remedy.button, post_form(&here, &[], html! {
                 div.body { p.quiet { (remedy.effect) } button { (remedy.button) } }
             })))
         } });
     }
     let late = late::ways(visitor, exception, editor, &here).await?;
-    // Closing a late delivery's exception would leave the orders that wait for it on a day that is over.
+    // A new date is better than just closing: orders wait for the delivery's day.
     if !late.0.is_empty() || !acts::may_close(&client, &exception.node, &exception.owner) {
         return Ok(late);
     }
@@ -101,7 +101,7 @@ async fn act(visitor: &Visitor, exception: &Exception, editor: &Editor, form: &F
     if !subject.node_exception.is_empty() {
         at_site::decide(visitor, exception, editor, form).await
     } else if subject.exception == 0 {
-        remedies::apply(&client, exception, form.get("do")).await
+        remedies::apply(&client, exception).await
     } else if form.get("do") == "close" {
         acts::close(&client, request_id, subject.exception, editor.text(&RESOLUTION)?).await?;
         Ok(Flash::done(say::closed(1)))

@@ -1,5 +1,7 @@
 //! Texts of the Today page: cases, their proposals and their outcomes.
 
+use std::collections::BTreeMap;
+
 use kit::web::locale::Locale;
 use kit::web::problem::for_people;
 use kit::web::texts::{count, names};
@@ -352,8 +354,11 @@ pub fn decisions(kind: MatterKind, amount: &str) -> (String, &'static str) {
     }
 }
 
-/// `5 × MUG-BLUE, 2 × TOWEL and 3 more`.
-pub fn goods(lines: &[(i64, &str)]) -> String {
-    let lines: Vec<String> = lines.iter().map(|(units, item)| format!("{units} × {item}")).collect();
+/// `5 × Blue mug, 2 × Towel and 3 more`.
+pub fn goods(lines: &[(i64, &str)], item_names: &BTreeMap<String, String>) -> String {
+    let line = |&(units, item): &(i64, &str)| {
+        format!("{units} × {}", item_names.get(item).filter(|name| !name.is_empty()).map_or(item, String::as_str))
+    };
+    let lines: Vec<String> = lines.iter().map(line).collect();
     names(lines.iter().map(String::as_str))
 }

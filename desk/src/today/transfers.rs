@@ -75,6 +75,8 @@ pub async fn show(visitor: Visitor) -> Reply {
     if drafts.is_empty() {
         return Ok(visitor.page(Head::new(say::GONE), html! {}));
     }
+    let items: Vec<String> = drafts.iter().flat_map(goods).map(|(_, item)| item.to_owned()).collect();
+    let names = visitor.desk.readers.read(move |connection| Ok(crate::catalog::names(connection, items)?)).await?;
     let table = Table::<Transfer>::new()
         .column(say::TRANSFER, |draft| {
             Cell::tick(
@@ -84,7 +86,7 @@ pub async fn show(visitor: Visitor) -> Reply {
                 &say::from_to(locale, &draft.source_node, &draft.destination_node),
             )
         })
-        .column(Column::page_only(say::ITEMS).class("full"), |draft| Cell::text(say::goods(&goods(draft))))
+        .column(Column::page_only(say::ITEMS).class("full"), |draft| Cell::text(say::goods(&goods(draft), &names)))
         .column(say::REQUESTED, |draft| {
             Cell::markup(locale.brief(draft.created_time_ms, now_ms())).note(principal_text(draft.created_by.as_ref()))
         })

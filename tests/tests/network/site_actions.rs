@@ -148,7 +148,7 @@ async fn a_surplus_on_today_names_its_supplier_and_pages_decide_it_and_a_count()
     let held = page_with(world, buyer, "/held-goods", "/held-goods/decide").await;
     let decide = &format!("/held-goods/decide{}", after(&held, "/held-goods/decide"));
     let accept = |quantity: i64| format!("request={}&held=6&action=accept&quantity={quantity}", new_request_id());
-    assert!(post(world, auditor, decide, &accept(6)).await.contains("role=\"alert\""));
+    assert!(post(world, auditor, decide, &accept(6)).await.starts_with("HTTP/1.1 403"));
     assert!(post(world, buyer, decide, &accept(7)).await.contains("aria-invalid"));
     let four = accept(4);
     for _ in 0..2 {
