@@ -17,16 +17,19 @@ mod tables;
 mod texts;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Router;
 use kit::config::{Config, Section};
+use kit::jobs::{Cause, Pace, Task};
 use kit::keys::Keys;
-use kit::store::Connection;
+use kit::store::{Connection, audit};
 use kit::web::page::Destination;
 use kit::{Authenticator, Capability, Desk, StartError, TypeMap};
 use stockmesh_office_proto::v1::audit_service_server::AuditServiceServer;
 use stockmesh_office_proto::v1::people_service_server::PeopleServiceServer;
 use stockmesh_proto::desk::v1::account_service_server::AccountServiceServer;
+use stockmesh_service::clock::now_ms;
 use tonic::service::RoutesBuilder;
 
 pub use present::{present, words};
@@ -76,6 +79,12 @@ CREATE INDEX temporary_secret_of ON temporary_secret (name, until_ms);
 ",
 ];
 
+/// Deletes old failed sign-ins, even if no new one comes.
+async fn prune(desk: &Desk) -> Result<Pace, Cause> {
+    desk.writer.run(|connection| Ok(audit::prune_tally(connection, now_ms(), sessions::FAILED)?)).await?;
+    Ok(Pace::Interval)
+}
+
 impl Capability for People {
     fn name(&self) -> &'static str {
         "people"
@@ -109,6 +118,12 @@ impl Capability for People {
         routes.add_service(AccountServiceServer::new(grpc::Handlers(desk.into())));
         routes.add_service(PeopleServiceServer::new(grpc::Handlers(desk.into())));
         routes.add_service(AuditServiceServer::new(grpc::Handlers(desk.into())));
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![Task::periodic("failed sign-ins", Duration::from_secs(3_600), Arc::clone(desk), |desk| {
+            Box::pin(prune(desk))
+        })]
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {

@@ -1,6 +1,7 @@
 //! Texts of the pages for people, passwords and the audit log.
 
 use kit::texts;
+use kit::web::locale::Locale;
 use kit::web::page::sentence;
 use stockmesh_proto::desk::v1::Account;
 
@@ -69,7 +70,7 @@ pub const SIGNS_OUT: &str = "Saving signs them out everywhere.";
 pub const AT_ONCE: &str = "The change applies at once.";
 pub const ROLES_SAVED: &str = "Roles saved";
 pub const NO_ROLE: &str = "tick at least one role, or close the account";
-pub const SITES_HINT: &str = "Site codes, separated by commas. Empty: every site.";
+pub const SITES_HINT: &str = "With no site ticked, the role counts at every site.";
 pub const CHANNEL_HINT: &str =
     "It then reaches only the orders, carts and prices of this channel. Empty: every channel.";
 pub const SHOP_CHANNEL: &str = "Channel of the web shop";
@@ -155,21 +156,21 @@ texts! {
     times(times: u32) = "{times} times within an hour";
 }
 
-/// A role as people know it, and what it may do: `Store manager at store-1`.
-pub fn role(word: &str) -> (String, &'static str) {
+/// A role as people know it, and what it may do: `Store manager at Leeds`.
+pub fn role(locale: &Locale, word: &str) -> (String, &'static str) {
     let (plain, place) = word.split_once('@').unwrap_or((word, ""));
     let known = ROLES.into_iter().find(|(known, ..)| *known == plain);
     let (title, about) = known.map_or((plain, ""), |(_, title, about)| (title, about));
     let title = match (plain, place) {
         (_, "") => title.to_owned(),
         ("shop", channel) => format!("{title} in channel {channel}"),
-        (_, site) => format!("{title} at {site}"),
+        (_, site) => format!("{title} at {}", locale.site(site)),
     };
     (title, about)
 }
 
-pub fn roles(words: &[String]) -> String {
-    words.iter().map(|word| role(word).0).collect::<Vec<_>>().join(", ")
+pub fn roles(locale: &Locale, words: &[String]) -> String {
+    words.iter().map(|word| role(locale, word).0).collect::<Vec<_>>().join(", ")
 }
 
 pub fn kind(account: &Account) -> &'static str {
@@ -196,9 +197,9 @@ mod tests {
     #[test]
     fn every_role_is_explained() {
         for word in Role::ALL.map(Role::word).into_iter().chain(["owner", "shop"]) {
-            assert!(!role(word).1.is_empty(), "{word}");
+            assert!(!role(&Locale::default(), word).1.is_empty(), "{word}");
         }
         let held = ["store-manager@store-1", "shop@web"].map(str::to_owned);
-        assert_eq!(roles(&held), "Store manager at store-1, Web shop in channel web");
+        assert_eq!(roles(&Locale::default(), &held), "Store manager at store-1, Web shop in channel web");
     }
 }

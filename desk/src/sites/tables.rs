@@ -1,5 +1,7 @@
 //! The orders that concern each site, and the sites' profiles.
 
+use std::fmt::Display;
+
 use kit::store::{Connection, Stop, StoreError, audit, columns, params};
 use kit::web::KnownSite;
 use prost::Message;
@@ -128,8 +130,8 @@ pub fn change(
     site.version += 1;
     put(connection, &site)?;
     let differences = rules::differences(&before, &site);
-    let differences: Vec<String> =
-        differences.iter().map(|(label, old, new)| format!("{label} “{old}” → “{new}”")).collect();
-    audit::record(connection, by, "site.changed", &format!("{node}: {}", differences.join("; ")))?;
+    let values: Vec<(&str, &dyn Display, &dyn Display)> =
+        differences.iter().map(|(label, old, new)| (*label, old as &dyn Display, new as &dyn Display)).collect();
+    audit::record_changes(connection, by, "site.changed", node, &values)?;
     Ok(site)
 }

@@ -49,8 +49,12 @@ fn a_change_is_logged_once_loses_no_other_and_outlasts_a_retirement() {
     ] {
         assert_eq!(rename(connection, node, name, expected_version), outcome, "{node} {name}");
     }
-    let logged: Vec<String> = audit::actions(connection, None, 9).unwrap().into_iter().map(|one| one.subject).collect();
-    assert_eq!(logged, ["store-1: Name “” → “Leeds”"]);
+    let logged = audit::actions(connection, None, 9).unwrap();
+    let changes = logged.iter().flat_map(|entry| entry.changes.iter().map(move |change| (entry, change)));
+    let changes: Vec<_> = changes
+        .map(|(entry, change)| [&entry.subject, &change.field, &change.before, &change.after].map(String::as_str))
+        .collect();
+    assert_eq!(changes, [["store-1", "Name", "", "Leeds"]]);
 
     assert_eq!(register(connection, &[node("store-1", NodeStanding::Lost)]), 1);
     let known = tables::known(connection).unwrap();

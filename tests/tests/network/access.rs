@@ -137,7 +137,9 @@ async fn an_owner_does_everything_but_approve_themselves(olga: &Caller<'_>) {
 async fn people_set_their_own_passwords(olga: &Caller<'_>) {
     let (world, account) = (olga.world, "/settings/people/account?name=ben");
     let stranger = Caller { world, headers: String::new() };
-    let link = olga.secret("/settings/people/new", "name=ben&signs-in=link&associate=yes&associate-at=store-1").await;
+    let link = olga
+        .secret("/settings/people/new", "name=ben&signs-in=link&associate=yes&sites=store-1&associate%40store-1=yes")
+        .await;
     assert!(stranger.page(&link).await.contains("You sign in as ben"));
     let (_, token) = link.split_once("token=").unwrap();
     let set = |password: &str| format!("token={token}&password={password}&repeated={password}");

@@ -78,6 +78,11 @@ pub fn tally(connection: &Connection, time_ms: i64, action: &str, subject: &str)
         return Ok(());
     }
     record_again(connection, time_ms, action, subject)?;
+    prune_tally(connection, time_ms, action)
+}
+
+/// Deletes the entries of [`tally`] that are older than 90 days.
+pub fn prune_tally(connection: &Connection, time_ms: i64, action: &str) -> Result<(), StoreError> {
     let sql = "DELETE FROM action INDEXED BY action_by_kind WHERE action = ?1 AND time_ms < ?2";
     connection.execute(sql, params![action, time_ms - TALLY_KEPT_MS])
 }

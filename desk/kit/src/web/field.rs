@@ -53,6 +53,7 @@ pub struct Field<'a> {
     max_length: usize,
     pattern: Option<&'a str>,
     datalist: Option<&'a str>,
+    autocomplete: Option<&'a str>,
 }
 
 /// The state of one input.
@@ -79,6 +80,7 @@ impl<'a> Field<'a> {
             max_length: MAX_LENGTH,
             pattern: None,
             datalist: None,
+            autocomplete: None,
         }
     }
 
@@ -180,6 +182,11 @@ impl<'a> Field<'a> {
     /// Suggests the values of the page's `datalist` with this id.
     pub const fn datalist(self, id: &'a str) -> Self {
         Self { datalist: Some(id), ..self }
+    }
+
+    /// Tells password managers the field's purpose, such as `new-password`.
+    pub const fn autocomplete(self, purpose: &'a str) -> Self {
+        Self { autocomplete: Some(purpose), ..self }
     }
 
     /// Names the request's field that this one fills, so that a refusal of it, or of a part of it, marks this field.
@@ -296,7 +303,7 @@ impl<'a> Field<'a> {
                 min=[bounds.map(|(min, _)| min)] max=[bounds.map(|(_, max)| max).filter(|max| *max < i64::MAX)]
                 maxlength=[matches!(kind, "text" | "search").then_some(self.max_length)]
                 placeholder=[(self.kind == Kind::Search).then_some(self.label)]
-                pattern=[self.pattern] list=[self.datalist] required[required] autofocus[*has_focus]
+                pattern=[self.pattern] list=[self.datalist] autocomplete=[self.autocomplete] required[required] autofocus[*has_focus]
                 aria-label=[aria_label] aria-describedby=[described_by] aria-invalid=[invalid];
         }
     }

@@ -2,6 +2,7 @@
 
 use axum::http::HeaderMap;
 use kit::store::{Connection, Stop, audit};
+use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Editor, Field, Head, Reply, action, card, facts, history, post_form};
 use maud::{Markup, html};
@@ -83,10 +84,10 @@ fn actions(visitor: &Visitor, view: &AccountView) -> Markup {
     }
 }
 
-fn roles_form(account: &Account, editor: &Editor) -> Markup {
+fn roles_form(locale: &Locale, account: &Account, editor: &Editor) -> Markup {
     let effect = if account.system { say::AT_ONCE } else { say::SIGNS_OUT };
     let content = html! {
-        (roles::fields(editor, account.system))
+        (roles::fields(locale, editor, account.system))
         footer { small { (effect) } button.main name="do" value="roles" { (say::SAVE_ROLES) } }
     };
     editor.form(&account_address(&account.name), card(say::ROLES_TITLE, content))
@@ -96,7 +97,7 @@ fn roles_form(account: &Account, editor: &Editor) -> Markup {
 async fn page(visitor: &Visitor, refused: Option<Editor>) -> Reply {
     let view = load(visitor).await?;
     let (account, locale) = (&view.account, &visitor.locale);
-    let editor = refused.unwrap_or_else(|| roles::fill(Editor::new(locale), &account.roles));
+    let editor = refused.unwrap_or_else(|| roles::fill(Editor::new(locale), &visitor.desk.sites, &account.roles));
     let time = |time_ms: i64| html! { @if time_ms > 0 { (locale.time(time_ms)) } };
     let details = facts(&[
         (say::KIND, &say::kind(account)),
@@ -124,7 +125,7 @@ async fn page(visitor: &Visitor, refused: Option<Editor>) -> Reply {
         (reveal::take(visitor))
         div.split {
             div.stack {
-                @if view.may_change { (roles_form(account, &editor)) } @else { (card(say::ROLES_TITLE, roles::list(&account.roles))) }
+                @if view.may_change { (roles_form(locale, account, &editor)) } @else { (card(say::ROLES_TITLE, roles::list(locale, &account.roles))) }
             }
             div.stack {
                 (card(say::DETAILS, details))
@@ -133,7 +134,8 @@ async fn page(visitor: &Visitor, refused: Option<Editor>) -> Reply {
             }
         }
     };
-    Ok(visitor.page(Head::new(&account.name).badges(status_badge(account)).line(say::roles(&account.roles)), main))
+    Ok(visitor
+        .page(Head::new(&account.name).badges(status_badge(account)).line(say::roles(locale, &account.roles)), main))
 }
 
 pub async fn show(visitor: Visitor) -> Reply {

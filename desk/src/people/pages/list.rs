@@ -1,6 +1,7 @@
 //! The list of people and systems.
 
 use kit::store::{Connection, Row};
+use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
 use kit::web::{Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, Tone, badge, export_menu};
 use maud::{Markup, html};
@@ -39,11 +40,11 @@ pub fn status_badge(account: &Account) -> Markup {
 }
 
 #[rustfmt::skip]
-fn table() -> Table<'static, Account> {
+fn table(locale: Locale) -> Table<'static, Account> {
     Table::<Account>::new()
         .column(Column::new(say::NAME, "name"), |account| Cell::text(&account.name).link(account_address(&account.name)))
         .column(Column::new(say::KIND, "kind"), |account| Cell::text(say::kind(account)))
-        .column(Column::new(say::ROLES_TITLE, "roles").class("full"), |account| Cell::text(say::roles(&account.roles)))
+        .column(Column::new(say::ROLES_TITLE, "roles").class("full"), move |account| Cell::text(say::roles(&locale, &account.roles)))
         .column(Column::new(say::SIGNS_IN, "signs_in_with"), |account| Cell::text(say::ways(account)))
         .column(Column::new(say::LAST_ACTIVE, "last_action"), |account| match account.last_action_time_ms { 0 => Cell::default(), time_ms => Cell::time(time_ms) })
         .column(Column::new(say::STATUS, "status"), |account| Cell::text(status(account).map_or("", |(_, text)| text)).shown(status_badge(account)))
@@ -62,7 +63,7 @@ async fn load(visitor: &Visitor, selection: Selection) -> Result<Batch<Account>,
 
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
-    let list = LIST.open(&visitor, table())?;
+    let list = LIST.open(&visitor, table(visitor.locale.clone()))?;
     if list.is_export() {
         return list.export("people", |selection| load(&visitor, selection)).await;
     }

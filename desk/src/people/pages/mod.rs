@@ -14,10 +14,11 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::get;
 use kit::Desk;
-use kit::web::Icon;
+use kit::web::locale::Locale;
 use kit::web::page::Destination;
 use kit::web::request::address;
-use maud::{Markup, html};
+use kit::web::{Editor, Field, Icon};
+use maud::Markup;
 
 pub use reveal::Reveals;
 
@@ -37,11 +38,11 @@ const CHANGE_OWN: &str = "stockmesh.office.v1.PeopleService/ChangeOwnPassword";
 const SHOW_AUDIT: &str = "stockmesh.office.v1.AuditService/ListAuditEntries";
 
 pub const DESTINATIONS: &[Destination] = &[
-    Destination { path: PEOPLE, title: say::PEOPLE, icon: Icon::SITES, group: say::SETTINGS, method: SHOW, rank: 81 },
+    Destination { path: PEOPLE, title: say::PEOPLE, icon: Icon::PEOPLE, group: say::SETTINGS, method: SHOW, rank: 81 },
     Destination {
         path: AUDIT,
         title: say::AUDIT,
-        icon: Icon::SITES,
+        icon: Icon::AUDIT,
         group: say::SETTINGS,
         method: SHOW_AUDIT,
         rank: 86,
@@ -64,14 +65,7 @@ fn account_address(name: &str) -> String {
     address(ACCOUNT, &[("name", name)])
 }
 
-/// A field for a password or PIN. Unlike the kit's fields, it is never filled in again after a refusal.
+/// A password or PIN in a form that keeps no entries.
 fn secret_field(name: &str, label: &str, autocomplete: &str, hint: &str) -> Markup {
-    let note = (!hint.is_empty()).then(|| format!("{name}-note"));
-    html! {
-        div.field {
-            label for=(name) { (label) }
-            input id=(name) name=(name) type="password" autocomplete=(autocomplete) maxlength="200" required aria-describedby=[note.as_deref()];
-            @if let Some(note) = &note { small id=(note) { (hint) } }
-        }
-    }
+    Editor::new(&Locale::default()).field(&Field::password(name, label).autocomplete(autocomplete).hint(hint))
 }

@@ -26,7 +26,7 @@ fn page(visitor: &Visitor, editor: &Editor) -> Response {
         html! { div.body { div.fields { (editor.field(&NAME)) @if !is_system { (editor.field(&SIGNS_IN)) } } } };
     let content = html! {
         (card(say::DETAILS, details))
-        (card(say::ROLES_TITLE, roles::fields(editor, is_system)))
+        (card(say::ROLES_TITLE, roles::fields(&visitor.locale, editor, is_system)))
         (editor.savebar(then, title))
     };
     visitor.page(Head::new(title), editor.form(&address(NEW, &[("kind", visitor.query.get("kind"))]), content))
@@ -34,7 +34,7 @@ fn page(visitor: &Visitor, editor: &Editor) -> Response {
 
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(CHANGE)?;
-    Ok(page(&visitor, &Editor::new(&visitor.locale)))
+    Ok(page(&visitor, &roles::fill(Editor::new(&visitor.locale), &visitor.desk.sites, &[])))
 }
 
 async fn add(visitor: &Visitor, editor: &Editor) -> Result<(String, String), Reject> {

@@ -58,7 +58,7 @@ pub async fn show_own(visitor: Visitor) -> Reply {
     } else {
         card(say::PASSWORD, html! { p.body { (say::NO_PASSWORD) } })
     };
-    let main = html! { div.split.even { (password) (card(say::OWN_ROLES, roles::list(&held))) } };
+    let main = html! { div.split.even { (password) (card(say::OWN_ROLES, roles::list(&visitor.locale, &held))) } };
     Ok(visitor.page(Head::new(say::OWN_ACCOUNT).line(say::signs_in_as(visitor.name())), main))
 }
 

@@ -1,59 +1,78 @@
 //! The roles of an account as a form: a checkbox with a sentence for each, and the sites or the channel to which it is held.
 
-use kit::web::{Editor, Field, row};
+use kit::web::locale::Locale;
+use kit::web::{Editor, Field, SiteDirectory, row};
 use maud::{Markup, html};
 use stockmesh_desk_core::accounts::AccountRole;
 use stockmesh_types::{Reason, Reject};
 
 use super::say;
 
-const fn sites(name: &'static str, label: &'static str) -> Field<'static> {
-    Field::text(name, label).optional().max_length(4_000).hint(say::SITES_HINT)
-}
+const CHANNEL: Field = Field::text("channel", say::SHOP_CHANNEL).optional().hint(say::CHANNEL_HINT);
+/// Ids of the sites that the form offers, with commas between. They include held sites that are retired or unknown: dropping such a site unseen
+/// could widen its role to all sites.
+const OFFERED: Field = Field::hidden("sites");
 
-/// Roles that can be held to sites or to a channel, with the field for that.
-const SCOPES: [(&str, Field); 5] = [
-    ("shop", Field::text("channel", say::SHOP_CHANNEL).optional().hint(say::CHANNEL_HINT)),
-    ("point-of-sale", sites("point-of-sale-at", say::TILL_SITES)),
-    ("associate", sites("associate-at", say::ASSOCIATE_SITES)),
-    ("store-manager", sites("store-manager-at", say::MANAGER_SITES)),
-    ("loss-prevention", sites("loss-prevention-at", say::LOSS_SITES)),
+/// Roles that can be held to sites, with the heading of their sites. A site's checkbox is named like the role: `associate@store-1`.
+const AT_SITES: [(&str, &str); 4] = [
+    ("point-of-sale", say::TILL_SITES),
+    ("associate", say::ASSOCIATE_SITES),
+    ("store-manager", say::MANAGER_SITES),
+    ("loss-prevention", say::LOSS_SITES),
 ];
 
-fn scope(word: &str) -> Option<Field<'static>> {
-    SCOPES.into_iter().find(|(known, _)| *known == word).map(|(_, field)| field)
+fn offered(editor: &Editor) -> impl Iterator<Item = &str> {
+    editor.get(&OFFERED).split(',').filter(|site| !site.is_empty())
 }
 
-/// Fills a form with an account's roles.
-pub fn fill(mut editor: Editor, held: &[String]) -> Editor {
-    for (word, title, _) in say::ROLES {
-        let is_everywhere = held.iter().any(|role| role == word);
-        let places: Vec<&str> = held.iter().filter_map(|role| role.strip_prefix(word)?.strip_prefix('@')).collect();
-        if is_everywhere || !places.is_empty() {
-            editor = editor.with(&Field::checkbox(word, title), "yes");
+fn is_ticked(editor: &Editor, name: &str) -> bool {
+    editor.is_ticked(&Field::checkbox(name, ""))
+}
+
+fn ticked_sites<'a>(editor: &'a Editor, word: &str) -> Vec<&'a str> {
+    offered(editor).filter(|site| is_ticked(editor, &format!("{word}@{site}"))).collect()
+}
+
+/// Fills a form with an account's roles, and with the sites to choose from.
+pub fn fill(mut editor: Editor, sites: &SiteDirectory, held: &[String]) -> Editor {
+    let mut offered: Vec<String> =
+        sites.all().into_iter().filter(|site| !site.is_retired).map(|site| site.id).collect();
+    let mut channels = Vec::new();
+    for role in held {
+        let (word, place) = role.split_once('@').unwrap_or((role.as_str(), ""));
+        editor = editor.with(&Field::checkbox(word, ""), "yes");
+        if held.iter().any(|everywhere| everywhere == word) {
+            continue;
         }
-        if let Some(field) = scope(word).filter(|_| !is_everywhere) {
-            editor = editor.with(&field, places.join(", "));
+        if word == "shop" {
+            channels.push(place);
+            continue;
+        }
+        editor = editor.with(&Field::checkbox(role, ""), "yes");
+        if offered.iter().all(|site| site != place) {
+            offered.push(place.to_owned());
         }
     }
-    editor
+    editor.with(&CHANNEL, channels.join(", ")).with(&OFFERED, offered.join(","))
 }
 
 /// The ticked roles, as accounts write them. None is refused: a change would read that as "unchanged".
 pub fn read(editor: &Editor) -> Result<Vec<String>, Reject> {
     let mut roles = Vec::new();
-    for (word, title, _) in say::ROLES {
-        if !editor.is_ticked(&Field::checkbox(word, title)) {
-            continue;
-        }
-        let Some(field) = scope(word).filter(|field| !editor.get(field).is_empty()) else {
-            roles.push(word.to_owned());
-            continue;
+    for (word, ..) in say::ROLES.into_iter().filter(|(word, ..)| is_ticked(editor, word)) {
+        let (field, places) = match editor.get(&CHANNEL) {
+            channels if word == "shop" && !channels.is_empty() => {
+                (CHANNEL.name, channels.split(',').map(str::trim).collect())
+            }
+            _ => (word, ticked_sites(editor, word)),
         };
-        for place in editor.text(&field)?.split(',').map(str::trim) {
+        if places.is_empty() {
+            roles.push(word.to_owned());
+        }
+        for place in places {
             let role = format!("{word}@{place}");
             if AccountRole::parse(&role).is_none() {
-                return Err(editor.blame(&field, Reject::new(Reason::InvalidValue, say::not_a_code(place))));
+                return Err(Reject::new(Reason::InvalidValue, say::not_a_code(place)).field(field));
             }
             roles.push(role);
         }
@@ -64,8 +83,20 @@ pub fn read(editor: &Editor) -> Result<Vec<String>, Reject> {
     Ok(roles)
 }
 
+fn site_choices(locale: &Locale, editor: &Editor, word: &str, heading: &str) -> Markup {
+    html! {
+        details open[!ticked_sites(editor, word).is_empty()] {
+            summary { (heading) }
+            p.quiet { (say::SITES_HINT) }
+            div.fields role="group" aria-label=(heading) {
+                @for site in offered(editor) { (editor.field(&Field::checkbox(&format!("{word}@{site}"), &locale.site(site)))) }
+            }
+        }
+    }
+}
+
 /// The fields, for a card. A role that doesn't suit this kind of account appears only while it is ticked, so that saving keeps it.
-pub fn fields(editor: &Editor, is_system: bool) -> Markup {
+pub fn fields(locale: &Locale, editor: &Editor, is_system: bool) -> Markup {
     let suits = |word: &str| match word {
         "owner" => !is_system,
         "shop" | "order-router" | "point-of-sale" => is_system,
@@ -73,14 +104,12 @@ pub fn fields(editor: &Editor, is_system: bool) -> Markup {
     };
     html! {
         div.body {
+            (editor.field(&OFFERED))
             @for (word, title, about) in say::ROLES {
-                @let tick = Field::checkbox(word, title).hint(about);
-                @if suits(word) || editor.is_ticked(&tick) {
-                    @if let Some(field) = scope(word) {
-                        div.fields { (editor.field(&tick)) (editor.field(&field)) }
-                    } @else {
-                        (editor.field(&tick))
-                    }
+                @if suits(word) || is_ticked(editor, word) {
+                    (editor.field(&Field::checkbox(word, title).hint(about)))
+                    @if word == "shop" { (editor.field(&CHANNEL)) }
+                    @for (_, heading) in AT_SITES.into_iter().filter(|(known, _)| *known == word) { (site_choices(locale, editor, word, heading)) }
                 }
             }
         }
@@ -88,38 +117,38 @@ pub fn fields(editor: &Editor, is_system: bool) -> Markup {
 }
 
 /// Roles with their sentences, for a card that can't change them.
-pub fn list(held: &[String]) -> Markup {
+pub fn list(locale: &Locale, held: &[String]) -> Markup {
     html! {
-        ul.rows { @for (title, about) in held.iter().map(|word| say::role(word)) { (row(html! { b { (title) } }, about, "")) } }
+        ul.rows { @for (title, about) in held.iter().map(|word| say::role(locale, word)) { (row(html! { b { (title) } }, about, "")) } }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use kit::web::locale::Locale;
-
     use super::*;
 
     fn filled(roles: &[&str]) -> Editor {
         let held: Vec<String> = roles.iter().map(|role| (*role).to_owned()).collect();
-        fill(Editor::new(&Locale::default()), &held)
+        fill(Editor::new(&Locale::default()), &SiteDirectory::default(), &held)
     }
 
     #[test]
-    fn saving_an_untouched_form_keeps_the_roles() {
+    fn saving_an_untouched_form_keeps_the_roles_even_at_unknown_sites() {
         let mixed = ["order-router", "associate@dc-1", "associate@store-1", "store-manager@store-2", "buyer"];
         for roles in [&mixed[..], &["owner"], &["shop@web"], &["loss-prevention"]] {
             assert_eq!(read(&filled(roles)).unwrap(), roles);
         }
-        assert!(fields(&filled(&mixed), false).0.contains("Order router"), "a person's role of a system is shown");
-        assert!(!fields(&filled(&["buyer"]), false).0.contains("Order router"));
+        let shown = |roles: &[&str]| fields(&Locale::default(), &filled(roles), false).0;
+        assert!(shown(&mixed).contains("Order router"), "a person's role of a system is shown");
+        assert!(shown(&mixed).contains("name=\"store-manager@store-2\" value=\"yes\" checked"));
+        assert!(!shown(&["buyer"]).contains("Order router"));
     }
 
     #[test]
-    fn a_mistyped_site_never_widens_a_role_to_all_sites() {
-        for typed in [",", "Leeds Centre", "store-1,,"] {
-            let editor = filled(&["associate"]).with(&scope("associate").unwrap(), typed);
-            assert_eq!(read(&editor).unwrap_err().field, "associate-at", "{typed}");
+    fn a_mistyped_channel_never_widens_a_role_to_all_channels() {
+        for typed in [",", "Web shop", "web,,"] {
+            let editor = filled(&["shop"]).with(&CHANNEL, typed);
+            assert_eq!(read(&editor).unwrap_err().field, "channel", "{typed}");
         }
         assert_eq!(read(&filled(&[])).unwrap_err().reason, Reason::MissingField);
     }
