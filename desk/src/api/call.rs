@@ -23,7 +23,7 @@ use stockmesh_types::{Reason, Reject};
 use tonic::{Code, Status};
 
 use super::keys::{self, HEADER, hash};
-use super::{ApiState, CONTRACT, shop};
+use super::{ApiState, CONTRACT, places, shop};
 
 /// Field by which services recognise a repeated request.
 const REQUEST_ID: &str = "request_id";
@@ -54,6 +54,7 @@ pub async fn call(State(state): State<ApiState>, mut visitor: Visitor, request: 
         if let Some(admitted) = &admitted {
             shop::check(&visitor, admitted, ready.method, &mut message).await.map_err(|reject| refused(&reject))?;
         }
+        places::check(&visitor.desk, ready.method, &message).await.map_err(|reject| refused(&reject))?;
         let mut answer = state.forward(&visitor, &parts, &ready, (path, package), message).await?;
         if admitted.is_some() {
             hide_costs(&mut answer);

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   /v1/… ── call (who, which method, JSON to message) ── keys (a repeat takes effect once) ── forward ──▶ the service
+//!              ├── places (unknown countries and sites)
 //!              └── shop (the calls of a web shop's key)
 //!   /v1/openapi.json, /api ── pages, from the same descriptors
 //! ```
@@ -14,6 +15,7 @@ mod call;
 mod forward;
 mod keys;
 mod pages;
+mod places;
 mod shop;
 
 use std::sync::{Arc, LazyLock, OnceLock};
@@ -21,7 +23,7 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use axum::Router;
 use axum::extract::FromRef;
 use axum::routing::{any, get};
-use kit::config::Config;
+use kit::config::{Config, Section};
 use kit::{Capability, Desk, StartError, TypeMap};
 use prost::Message;
 use stockmesh_desk_core::api::{Contract, decode, write};
@@ -78,6 +80,10 @@ impl Capability for Api {
         keys::MIGRATIONS
     }
 
+    fn settings(&self) -> Option<Section> {
+        Some(Section::new::<places::Settings>("api", |_| Ok(())))
+    }
+
     fn open(&self, _: &Config, _: &mut TypeMap) -> Result<(), StartError> {
         add_office_methods();
         Ok(())
@@ -123,6 +129,26 @@ mod tests {
         for address in ADDRESSES {
             assert!(contract.method(address.method).is_some(), "{} is not offered", address.path);
         }
+    }
+
+    #[test]
+    fn countries_and_sites_are_found_at_any_depth_of_a_request() {
+        let order = serde_json::json!({ "order": {
+            "order_id": "node", "ship_to": { "country_code": "XX" }, "delivery": { "pickup_node": "store-9" },
+        } });
+        let minimums = serde_json::json!({ "minimums": [{ "node": "" }, { "node": "dc-1" }] });
+        let found = |method: &str, request: &serde_json::Value| {
+            let request = stockmesh_desk_core::api::read(&CONTRACT.method(method).unwrap().input(), request).unwrap();
+            let places = stockmesh_desk_core::api::named_places(&request).into_iter();
+            let sorted: BTreeSet<_> =
+                places.map(|place| format!("{:?} {} {}", place.kind, place.field, place.value)).collect();
+            Vec::from_iter(sorted)
+        };
+        assert_eq!(
+            found("OrderService/PlaceOrder", &order),
+            ["Country order.ship_to.country_code XX", "Site order.delivery.pickup_node store-9"]
+        );
+        assert_eq!(found("StockLevelService/SetStockMinimums", &minimums), ["Site minimums[1].node dc-1"]);
     }
 
     #[test]

@@ -13,6 +13,7 @@
 mod addresses;
 mod contract;
 mod openapi;
+mod places;
 mod required;
 pub mod shop;
 mod tags;
@@ -20,6 +21,7 @@ mod tags;
 pub use addresses::{ADDRESSES, Address, Found, PLAIN, find, request_of};
 pub use contract::Contract;
 pub use openapi::document;
+pub use places::{NamedPlace, PlaceKind, named_places};
 pub use stockmesh_json::{
     Described, MessageDescriptor, MessageType, Method, decode, read, set_text, text_of, write, write_part,
 };

@@ -35,6 +35,8 @@ const METHODS: &[(&str, &[Tie])] = &[
     ("AvailabilityStreamService/BatchGetAvailability", CHANNEL),
     ("CatalogService/ListItems", &[]),
     ("ItemService/GetItem", &[]),
+    // Addresses and hours, for pickups.
+    ("SiteDirectoryService/ListSites", &[]),
     ("PriceService/ListPrices", CHANNEL),
     ("PriceService/QuotePrices", CHANNEL),
     ("OrderStreamService/QuoteOrder", &[Channel("order.channel"), OptionalOrder("amendment.order_id")]),
