@@ -2,6 +2,8 @@
 //!
 //! Everything is entered through the public API under fixed ids, so the next start completes an interrupted first start.
 
+mod office;
+
 use std::path::Path;
 use std::time::Duration;
 
@@ -26,14 +28,14 @@ use stockmesh_service::status::{explain, known_reason};
 use stockmesh_types::Reason;
 use tonic::Status;
 
-use crate::network::config::{GUARDED, MAILS};
+use crate::network::config::{GUARDED, INVOICING, MAILS};
 use crate::network::floor::{Counter, Floor, Printer, print_to_files};
 use crate::network::{Clients, Layout, Network, NetworkOptions, clients, kept_ports, patiently};
 
 /// Name of the account at the desk.
 pub const PERSON: &str = "shopkeeper";
 /// Roles of that account.
-const ROLES: [&str; 3] = ["customer-service", "store-manager", "merchandiser"];
+const ROLES: [&str; 1] = ["owner"];
 /// File with the account's password.
 const PASSWORD: &str = "sign-in.txt";
 /// Marker file: the shop is set up.
@@ -50,7 +52,7 @@ const STAFF: [(&str, &str, &str); 2] =
 const NODES: [&str; 2] = ["dc-1", "store-1"];
 
 /// Number, description, weight in grams, net price in pence, units at each node.
-const ITEMS: [(&str, &str, i64, i64, [i64; 2]); 7] = [
+const ITEMS: [(&str, &str, i64, i64, [i64; 2]); 10] = [
     ("MUG-BLUE", "Mug, blue, 350 ml", 380, 750, [120, 24]),
     ("TEA-500", "Tea, 500 g", 540, 500, [0, 40]),
     ("KETTLE-STEEL", "Kettle, steel", 1_200, 2_900, [30, 0]),
@@ -58,6 +60,9 @@ const ITEMS: [(&str, &str, i64, i64, [i64; 2]); 7] = [
     ("TOWEL", "Tea towel, linen", 90, 600, [200, 30]),
     ("PLATE-26", "Plate, 26 cm", 650, 900, [80, 12]),
     ("LAMP", "Lamp, brass", 2_100, 6_500, [0, 0]),
+    ("HOODIE-BLUE-M", "Hoodie, blue, M", 520, 3_500, [60, 10]),
+    ("HOODIE-BLUE-L", "Hoodie, blue, L", 560, 3_500, [45, 8]),
+    ("HOODIE-GREY-M", "Hoodie, grey, M", 520, 3_500, [12, 3]),
 ];
 
 /// Order, customer, e-mail address, phone, street, lines. The first order ships at once.
@@ -95,6 +100,7 @@ pub async fn up(dir: &Path, governed: bool) -> anyhow::Result<()> {
     std::fs::create_dir_all(dir)?;
     if !dir.join("data").exists() {
         std::fs::write(dir.join(GUARDED), "")?;
+        std::fs::write(dir.join(INVOICING), "")?;
     }
     let floor = open_floor(dir, governed).await?;
     let pages = format!("http://{}/", floor.listen);
@@ -138,7 +144,7 @@ pub async fn up(dir: &Path, governed: bool) -> anyhow::Result<()> {
         println!("  export STOCKMESH_TLS_{flag}={}", dir.join("certificates").join(format!("{file}.pem")).display());
     }
     print_addresses(&network);
-    println!("To see its books, sign in as somebody else: stockmesh-desk account add books --role controller");
+    println!("To try a single role, add an account: stockmesh-desk account add books --role controller");
     if let Some((node, order_id)) = open_order(network.clients()).await {
         let node_of = |nodes: &Vec<String>| nodes.contains(&node);
         let address =
@@ -305,6 +311,7 @@ async fn set_up(network: &Network) -> anyhow::Result<()> {
     // Two stay at the counter, and an earlier start may have sold three.
     until_promised(clients, item, units.iter().sum::<i64>() - 5).await?;
     set_prices(clients).await?;
+    office::set_up(clients).await?;
     println!("taking the first orders ...");
     for sale in &SALES {
         let request = &order(sale);

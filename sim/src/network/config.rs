@@ -24,6 +24,9 @@ pub const MAILS: &str = "mails";
 /// start, and a shop that an earlier release began keeps running without these.
 pub const GUARDED: &str = "money-guarded";
 
+/// Marker file, like [`GUARDED`]: finance issues invoices.
+pub const INVOICING: &str = "invoicing";
+
 /// Name of the desk's process.
 pub const DESK_PROCESS: &str = "desk";
 
@@ -143,6 +146,8 @@ struct FinanceConfig {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     desk: Vec<String>,
     tls: Tls,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    accounting: Option<serde_json::Value>,
 }
 
 #[derive(Serialize)]
@@ -294,6 +299,7 @@ impl Plan {
             coordinator: coordinator(&name),
             desk: desk.clone(),
             tls: tls(certificates.files_of(&name)),
+            accounting: None,
         });
         let config = config(&name);
         let (kind, address_of_finance) = (ServiceKind::Finance, finance_address.clone());
@@ -355,6 +361,20 @@ impl Plan {
                 Config::Node(config) => config.daily_refund_limits = DAILY_LIMITS.into(),
                 Config::Desk(config) => config.gift_cards = Some(GiftCardsConfig { refuse_unknown: true }),
                 Config::Finance(_) => {}
+            }
+        }
+    }
+
+    /// Has finance issue invoices for a legal entity, as a fictitious seller.
+    pub fn issue_invoices(&mut self, entity: &str) {
+        let party = serde_json::json!({
+            "name": "Example Retail Ltd", "street": "12 Sample Arcade", "city": "Leeds", "postal_code": "LS1 0ZZ",
+            "country_code": "GB", "vat_id": "GB123456789",
+        });
+        let issuer = serde_json::json!({ "prefix": "INV-", "iban": "GB33BUKB20201555555555", "party": party });
+        for planned in &mut self.processes {
+            if let Config::Finance(config) = &mut planned.text {
+                config.accounting = Some(serde_json::json!({ "invoicing": { entity: issuer } }));
             }
         }
     }

@@ -180,6 +180,9 @@ impl Network {
         if dir.join(config::GUARDED).exists() {
             plan.guard_money();
         }
+        if dir.join(config::INVOICING).exists() {
+            plan.issue_invoices(&layout.legal_entity);
+        }
         plan.write()?;
         let mut processes = BTreeMap::new();
         if floor.as_ref().is_some_and(|floor| floor.governed) {
