@@ -11,6 +11,7 @@ mod approvals;
 mod catalog;
 pub mod cli;
 mod close;
+mod connections;
 mod counts;
 mod customer_portal;
 pub mod customers;
@@ -33,6 +34,7 @@ mod payments;
 mod people;
 mod portal_pages;
 pub mod prices;
+mod retention;
 mod returns;
 mod sales;
 mod shipping;
@@ -84,6 +86,8 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &portal_pages::PortalPages,
     &site_service::SiteApi,
     &partners::Partners,
+    &connections::Connections,
+    &retention::Retention,
     &alerts::Alerts,
     &invoices::Invoices,
     &order_pages::OrderPages,

@@ -4,13 +4,40 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use kit::store::lists::{ListError, append, read};
-use kit::store::{Connection, audit};
+use kit::store::{Connection, Stop, audit};
+use stockmesh_types::Principal;
 
 use super::changes::{self, was_erased};
-use super::tables::erase;
+use super::tables::{aliases, erase};
 
 /// Action that notes an erasure.
 pub(super) const ACTION: &str = "customer.erased";
+
+/// Erases customers, given by their main references, and adds them to the list. Returns those that existed. The caller checks for open orders.
+pub fn erase_for_good(
+    connection: &Connection,
+    list: &Path,
+    by: &Principal,
+    customers: &[String],
+    time_ms: i64,
+) -> Result<Vec<String>, Stop> {
+    let mut references = Vec::new();
+    for customer in customers {
+        references.push(customer.clone());
+        references.extend(aliases(connection, customer)?);
+    }
+    append(list, &references, time_ms)?;
+    let mut gone = Vec::new();
+    for reference in references {
+        changes::erased(connection, &reference)?;
+        // Other names as well: an older backup may have them as customers.
+        audit::record_at(connection, time_ms, by, ACTION, &reference)?;
+        if erase(connection, &reference, i64::MAX)? {
+            gone.push(reference);
+        }
+    }
+    Ok(gone)
+}
 
 /// Each customer's latest erasure. A customer may have come back and been erased again.
 fn latest(erasures: &[(i64, String)]) -> BTreeMap<&str, i64> {
@@ -61,7 +88,6 @@ mod tests {
     use kit::keys::Keys;
     use kit::store::{FILE_NAME, Store};
     use stockmesh_proto::desk::v1::CustomerDetails;
-    use stockmesh_types::Principal;
 
     use super::super::tables::{get, put};
     use super::*;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kit::Desk;
 use kit::grpc::{Context, Reply, refused, reply};
-use kit::store::{Connection, Stop, audit, lists};
+use kit::store::{Connection, Stop, audit};
 use stockmesh_desk_core::customers::check;
 use stockmesh_proto::convert::required;
 use stockmesh_proto::desk::v1::customer_service_server::CustomerService;
@@ -142,19 +142,7 @@ impl CustomerService for Handlers {
             if !open.is_empty() {
                 return Err(has_open_orders(&open).into());
             }
-            let mut references = tables::aliases(connection, &reference)?;
-            references.insert(0, reference);
-            lists::append(&desk.config.erased(), &references, now_ms())?;
-            let mut gone = Vec::new();
-            for reference in references {
-                changes::erased(connection, &reference)?;
-                // Other names as well: an older backup may have them as customers.
-                audit::record(connection, &by, erased::ACTION, &reference)?;
-                if tables::erase(connection, &reference, i64::MAX)? {
-                    gone.push(reference);
-                }
-            }
-            Ok(gone)
+            erased::erase_for_good(connection, &desk.config.erased(), &by, &[reference], now_ms())
         });
         let erased = work.await?;
         let unconfirmed = !self.0.changes.reached(COPYING).await;

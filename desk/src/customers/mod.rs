@@ -29,6 +29,7 @@ use stockmesh_service::MAX_MESSAGE_BYTES;
 use tonic::service::RoutesBuilder;
 
 pub use changes::{Changes, changes, was_erased};
+pub(crate) use erased::erase_for_good;
 pub use order::{check_placement, place};
 pub use tables::{check_addressee, copy_recipient, forget_recipient, put, readdress, set_placed};
 

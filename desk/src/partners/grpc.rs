@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kit::Desk;
 use kit::grpc::{Context, Reply, paging, refused, reply};
 use kit::store::{Connection, Stop, audit, params};
 use stockmesh_proto::desk::v1::partner_service_server::PartnerService;
@@ -86,23 +87,25 @@ impl Handlers {
     }
 }
 
+/// All partners, by name.
+pub fn list(connection: &Connection, desk: &Desk) -> Result<Vec<PartnerState>, Stop> {
+    let state = |(name, settings): (&String, &super::settings::Settings)| {
+        let standing = standing(connection, name)?;
+        Ok(PartnerState {
+            partner: name.clone(),
+            node: settings.warehouse.as_ref().map(|warehouse| warehouse.node.clone()).unwrap_or_default(),
+            looked_time_ms: standing.looked_ms,
+            trouble: standing.trouble,
+            trouble_since_ms: standing.since_ms,
+            waiting: files::waiting(connection, name)?,
+        })
+    };
+    desk.config.get::<PartnerSettings>().iter().map(state).collect()
+}
+
 impl PartnerService for Handlers {
     async fn list_partners(&self, _: Request<ListPartnersRequest>) -> Reply<ListPartnersResponse> {
-        let read = self.0.read(move |connection, desk| {
-            let state = |(name, settings): (&String, &super::settings::Settings)| {
-                let standing = standing(connection, name)?;
-                Ok(PartnerState {
-                    partner: name.clone(),
-                    node: settings.warehouse.as_ref().map(|warehouse| warehouse.node.clone()).unwrap_or_default(),
-                    looked_time_ms: standing.looked_ms,
-                    trouble: standing.trouble,
-                    trouble_since_ms: standing.since_ms,
-                    waiting: files::waiting(connection, name)?,
-                })
-            };
-            desk.config.get::<PartnerSettings>().iter().map(state).collect::<Result<Vec<_>, Stop>>()
-        });
-        reply(ListPartnersResponse { partners: read.await? })
+        reply(ListPartnersResponse { partners: self.0.read(list).await? })
     }
 
     async fn list_partner_files(&self, request: Request<ListPartnerFilesRequest>) -> Reply<ListPartnerFilesResponse> {

@@ -46,6 +46,7 @@ use place::Trouble;
 use settings::{Settings, Warehouse};
 use tables::files::File;
 
+pub use grpc::list;
 pub use settings::PartnerSettings;
 
 /// Partners' exceptions are shown to anyone who may call this method.

@@ -65,7 +65,7 @@ use provider::Gateway;
 
 pub use added::PAID_ONLY;
 pub(crate) use gate::Disbursement;
-pub use look::claims_of;
+pub use look::{claims_of, money_of as stored_money};
 pub use online::pay_online;
 pub use outside::awaits_first_payment;
 pub use reuse::{expect_credit, has_card, take_over};

@@ -1,5 +1,6 @@
 //! gRPC methods for shops, used by programs and people.
 
+use kit::Desk;
 use kit::grpc::{Context, Reply, paging, refused, reply};
 use kit::store::{Connection, Stop, StoreError, audit};
 use stockmesh_proto::desk::v1::shop_service_server::ShopService;
@@ -49,6 +50,11 @@ fn shop(connection: &Connection, link: &ShopConnection, now_ms: i64) -> Result<S
     Ok(Shop { name, channel, trouble, heard_time_ms, orders, waiting, problems })
 }
 
+/// All shops, by name.
+pub fn list(connection: &Connection, desk: &Desk) -> Result<Vec<Shop>, Stop> {
+    desk.get::<ShopConnections>().values().map(|link| shop(connection, link, now_ms())).collect()
+}
+
 impl Handlers {
     /// Changes an order, notes the action, and gives the order.
     async fn change(
@@ -71,14 +77,7 @@ impl Handlers {
 
 impl ShopService for Handlers {
     async fn list_shops(&self, _: Request<ListShopsRequest>) -> Reply<ListShopsResponse> {
-        let read = self.0.read(move |connection, desk| {
-            let now = now_ms();
-            desk.get::<ShopConnections>()
-                .values()
-                .map(|link| shop(connection, link, now))
-                .collect::<Result<Vec<_>, Stop>>()
-        });
-        reply(ListShopsResponse { shops: read.await? })
+        reply(ListShopsResponse { shops: self.0.read(list).await? })
     }
 
     async fn list_shop_orders(&self, request: Request<ListShopOrdersRequest>) -> Reply<ListShopOrdersResponse> {

@@ -40,6 +40,8 @@ use tonic::service::RoutesBuilder;
 use crate::shop_orders::tables;
 use port::{Settings, Shop};
 
+pub use grpc::list;
+
 /// Maximum order exceptions listed per shop.
 const MOST: usize = 500;
 

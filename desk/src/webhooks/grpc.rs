@@ -153,6 +153,11 @@ fn message(connection: &Connection, endpoint: Endpoint) -> Result<Webhook, Store
     })
 }
 
+/// All endpoints, whoever created them.
+pub fn list(connection: &Connection) -> Result<Vec<Webhook>, StoreError> {
+    endpoints::all(connection)?.into_iter().map(|endpoint| message(connection, endpoint)).collect()
+}
+
 fn known(connection: &Connection, by: &Principal, id: &str) -> Result<Endpoint, Stop> {
     let unknown = || Reject::new(Reason::UnknownWebhook, format!("no endpoint is called {id:?}")).field("webhook_id");
     let shop = Shop::of(connection, by)?;

@@ -41,6 +41,7 @@ use tonic::service::RoutesBuilder;
 
 use crate::orders::order_of;
 
+pub use grpc::list;
 pub use log::tell;
 
 pub struct Webhooks;
