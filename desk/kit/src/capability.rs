@@ -5,10 +5,12 @@
 use std::sync::Arc;
 
 use axum::Router;
+use futures::future::BoxFuture;
 use stockmesh_proto::desk::v1::GetDeskStatusResponse;
 use stockmesh_proto::feed::v1::EntryBody;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::metrics::Figure;
+use stockmesh_types::Reject;
 use tonic::service::RoutesBuilder;
 
 use crate::config::{Config, Section};
@@ -26,6 +28,9 @@ pub type Capabilities = &'static [&'static dyn Capability];
 
 /// A capability's reason for which the desk can't start. The operator reads its text.
 pub type StartError = Box<dyn std::error::Error + Send + Sync>;
+
+/// A check of a call, which refuses it or lets it pass.
+pub type Screening<'a> = BoxFuture<'a, Result<(), Reject>>;
 
 /// A feature of the desk. Only its name is required.
 pub trait Capability: Send + Sync {
@@ -138,6 +143,11 @@ pub trait Capability: Send + Sync {
     /// Its kinds of approvals, for Today, the digest and the API. `client` calls other services in the viewer's name.
     fn approvals<'a>(&self, _client: &'a ServiceClient) -> Vec<approvals::Source<'a>> {
         Vec::new()
+    }
+
+    /// Its check of a call in JSON, before the desk passes it on; `None`: it has none for this method. `request` is encoded.
+    fn screen<'a>(&self, _client: &'a ServiceClient, _method: &str, _request: &[u8]) -> Option<Screening<'a>> {
+        None
     }
 
     /// Its problems, for Today and for alerts.

@@ -31,6 +31,6 @@ mod type_map;
 pub mod web;
 pub mod writer;
 
-pub use capability::{Capabilities, Capability, StartError};
+pub use capability::{Capabilities, Capability, Screening, StartError};
 pub use desk::{Authenticator, Desk};
 pub use type_map::TypeMap;

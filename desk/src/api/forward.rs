@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use kit::Desk;
 use kit::status::StatusService;
+use kit::web::service_client::ServiceClient;
 use stockmesh_proto::desk::v1::desk_service_server::DeskServiceServer;
 use stockmesh_proto::rpc::Encoded;
 use stockmesh_service::access::judge;
@@ -51,6 +52,13 @@ impl Services {
         request: Bytes,
     ) -> Result<Bytes, Status> {
         let to: PathAndQuery = format!("/{path}").parse().map_err(|_| Status::internal("a method without a path"))?;
+        let client = ServiceClient::of(&self.desk, credentials.clone());
+        let capabilities = self.desk.config.capabilities.iter();
+        let checks: Vec<_> =
+            capabilities.filter_map(|capability| capability.screen(&client, &path, &request)).collect();
+        for check in checks {
+            check.await.map_err(|reject| to_status(&reject))?;
+        }
         let asked = |channel| {
             let request = self.desk.asked_by(credentials, request.clone());
             let to = to.clone();

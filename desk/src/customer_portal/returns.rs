@@ -8,8 +8,7 @@ use kit::web::service_client::{refusal, soon};
 use stockmesh_proto::common::v1::ReturnReason;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    AuthoriseReturnRequest, ListReturnAuthorisationsRequest, ListReturnReasonsRequest, ReturnAuthorisation,
-    ReturnAuthorisationLine, ReturnAuthorisationState,
+    ListReturnAuthorisationsRequest, ListReturnReasonsRequest, ReturnAuthorisation, ReturnAuthorisationState,
 };
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
@@ -87,40 +86,8 @@ pub fn announced(returns: &[ReturnAuthorisation]) -> BTreeMap<u32, i64> {
     units
 }
 
-/// Starts a return; gives its number.
-pub async fn start(
-    desk: &Desk,
-    order_id: &str,
-    request_id: &str,
-    wanted: ReturnLines,
-    valid: &str,
-) -> Result<String, Reject> {
-    let authorisation_id = number(request_id);
-    let line = |(line, (quantity, _)): (&u32, &(i64, String))| ReturnAuthorisationLine {
-        line: *line,
-        quantity: *quantity,
-        received: 0,
-    };
-    let authorisation = ReturnAuthorisation {
-        authorisation_id: authorisation_id.clone(),
-        order_id: order_id.to_owned(),
-        lines: wanted.iter().map(line).collect(),
-        valid_until: valid.to_owned(),
-        ..ReturnAuthorisation::default()
-    };
-    let request = &AuthoriseReturnRequest { request_id: request_id.to_owned(), authorisation: Some(authorisation) };
-    let ask = |channel| async move { RefundServiceClient::new(channel).authorise_return(request.clone()).await };
-    soon(async { desk.coordinator.call(ask).await.map_err(|status| refusal(&status)) }).await?;
-    let id = authorisation_id.clone();
-    let keep = move |connection: &Connection| {
-        for (line, (_, reason)) in &wanted {
-            let row = columns! { authorisation_id: id, line, reason };
-            connection.upsert("customer_return", &["authorisation_id", "line"], row)?;
-        }
-        Ok(())
-    };
-    desk.writer.run(keep).await?;
-    Ok(authorisation_id)
+pub fn keep_reason(connection: &Connection, authorisation_id: &str, line: u32, reason: &str) -> Result<(), StoreError> {
+    connection.upsert("customer_return", &["authorisation_id", "line"], columns! { authorisation_id, line, reason })
 }
 
 /// Deadline for the goods of a return that starts now, milliseconds since 1970-01-01T00:00:00Z.
@@ -137,6 +104,8 @@ pub fn reasons_of(connection: &Connection, authorisation_id: &str) -> Result<BTr
 
 #[cfg(test)]
 mod tests {
+    use stockmesh_proto::coordinator::v1::ReturnAuthorisationLine;
+
     use super::*;
 
     #[test]

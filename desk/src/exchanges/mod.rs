@@ -22,16 +22,21 @@ use std::sync::Arc;
 use axum::Router;
 use kit::jobs::Task;
 use kit::store::{Arrived, Connection, StoreError};
-use kit::{Capability, Desk};
+use kit::web::service_client::ServiceClient;
+use kit::{Capability, Desk, Screening};
+use prost::Message;
 use stockmesh_desk_core::about::about;
+use stockmesh_proto::desk::v1::ExchangeGoodsRequest;
 use stockmesh_proto::desk::v1::exchange_service_server::ExchangeServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::MAX_MESSAGE_BYTES;
 use tonic::service::RoutesBuilder;
 
 use crate::orders::order_of;
+use crate::returns::reviews::{EXCHANGE, refuse_if_waiting};
 
 pub use pages::{form, list};
+pub use steps::exchange;
 pub use tables::of_order;
 
 pub struct Exchanges;
@@ -64,6 +69,14 @@ impl Capability for Exchanges {
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         let service = ExchangeServiceServer::new(grpc::Handlers(desk.into()));
         routes.add_service(service.max_decoding_message_size(MAX_MESSAGE_BYTES));
+    }
+
+    fn screen<'a>(&self, client: &'a ServiceClient, method: &str, request: &[u8]) -> Option<Screening<'a>> {
+        if method != EXCHANGE {
+            return None;
+        }
+        let request = ExchangeGoodsRequest::decode(request).ok()?;
+        Some(Box::pin(async move { refuse_if_waiting(steps::hold_back(client, &request).await?) }))
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {

@@ -21,9 +21,8 @@ use stockmesh_types::Reject;
 use super::{steps, texts as say};
 use crate::orders::forms::{Forms, Preview, Route, UNITS, confirmed_fields, no_answer, order_address};
 use crate::orders::{known, texts as order_texts};
+use crate::returns::{self, reviews::EXCHANGE as METHOD};
 
-/// The method that the form calls.
-const METHOD: &str = "stockmesh.desk.v1.ExchangeService/ExchangeGoods";
 const ROUTE: Route = Route { path: "exchange", method: "post", selector: "" };
 const ITEM: Field = Field::text("item", say::ITEM).optional().hint(say::ITEM_HINT).max_length(64);
 const PRICE: Field = Field::money("price", say::PRICE).optional().hint(say::PRICE_HINT);
@@ -97,7 +96,7 @@ fn preview(exchange: &Exchange, request: &ExchangeGoodsRequest, locale: &Locale)
     let old = order_texts::units(request.quantity);
     let waits = request.time() == ExchangeTime::AfterInspection;
     let mut effects = vec![
-        say::goods(&goods, &goods.item, &day),
+        locale.with_site_names(&say::goods(&goods, &goods.item, &day)),
         say::old(&old, exchange.expects_return, waits, request.keeps),
         say::difference(&amount(exchange.due_minor), &amount(exchange.back_minor), exchange.takes_card),
         say::LIMIT.to_owned(),
@@ -124,10 +123,16 @@ async fn submit(visitor: Visitor, Path(id): Path<String>, sent: Form) -> Reply {
         let request = read(&sent, &id, &order.currency_code, &visitor.locale)?;
         if sent.get("sure") == "1" {
             sent.request()?;
+            if steps::hold_back(&client, &request).await? {
+                return Ok(forms.finish(Ok(returns::waits())));
+            }
             // A refused exchange may be kept. The order's page lists it; a filled form would invite a second one.
             return Ok(forms.finish(flash(steps::exchange(&client, &request).await)));
         }
-        let preview = preview(&steps::preview(&client, &request).await?, &request, &visitor.locale);
+        let exchange = steps::preview(&client, &request).await?;
+        let mut preview = preview(&exchange, &request, &visitor.locale);
+        let lines = steps::proposed(&request, exchange.expects_return);
+        preview.effects.extend(returns::risk_effects(&visitor, &id, lines).await);
         let request_id = sent.request().unwrap_or_else(|_| new_request_id());
         Ok::<_, Reject>(forms.confirm(&ROUTE, &preview, &confirmed_fields(&sent, &request_id), false))
     };

@@ -7,6 +7,8 @@ use kit::web::service_client::{ServiceClient, ask};
 use prost::Message;
 use stockmesh_desk_core::exchanges::{Basis, Exchange, Wish, difference, inspected};
 use stockmesh_desk_core::prices::markdown::Replaced;
+use stockmesh_office_proto::v1::ProposedReturnLine;
+use stockmesh_office_proto::v1::return_review::Action;
 use stockmesh_proto::common::v1::{HoldReason, Order, PaymentTerms};
 use stockmesh_proto::convert::check_amount;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
@@ -21,12 +23,13 @@ use stockmesh_proto::desk::v1::{self as api, ExchangeGoodsRequest, ExchangeTime,
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::retry_delay;
-use stockmesh_types::{OrderId, Reason, Reject, RequestId};
+use stockmesh_types::{OrderId, Reason, Reject, RequestId, is_person};
 
 use super::tables::{self, ExchangeRow, NEVER, Step};
 use crate::customer_portal::return_number;
 use crate::orders::{facts, known, tax_by_class};
 use crate::people::words;
+use crate::returns::reviews::{self, Proposal};
 use crate::{customers, payments, prices};
 
 /// Delay before the background task takes over an unanswered step, milliseconds.
@@ -143,6 +146,31 @@ pub async fn preview(client: &ServiceClient, request: &ExchangeGoodsRequest) -> 
         goods: Some(goods(&exchange, &quote)),
         ..api::Exchange::default()
     })
+}
+
+/// Goods that an exchange adds to the customer's returns.
+pub fn proposed(request: &ExchangeGoodsRequest, expects_return: bool) -> Vec<ProposedReturnLine> {
+    expects_return
+        .then_some(ProposedReturnLine { line: request.line, quantity: request.quantity })
+        .into_iter()
+        .collect()
+}
+
+/// Holds a person's new exchange back if the customer's return risk is high. Returns whether it waits.
+pub async fn hold_back(client: &ServiceClient, request: &ExchangeGoodsRequest) -> Result<bool, Reject> {
+    if !is_person(client.credentials().caller.principal()) {
+        return Ok(false);
+    }
+    let id = RequestId::new(&request.request_id).map_err(|reject| reject.field("request_id"))?.to_string();
+    if client.desk.readers.read(move |connection| Ok(tables::of_request(connection, &id)?)).await?.is_some() {
+        return Ok(false);
+    }
+    // A failed preview must not let the exchange pass unchecked.
+    let previewed = preview(client, request).await;
+    let (expects_return, minor) = previewed.map_or((!request.keeps, 0), |it| (it.expects_return, it.credit_minor));
+    let proposal =
+        Proposal { action: Action::Exchange(request.clone()), lines: proposed(request, expects_return), minor };
+    reviews::hold_back(&client.desk, Some(client), proposal).await
 }
 
 /// A request's content, used to recognise a retry.

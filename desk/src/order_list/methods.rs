@@ -23,10 +23,12 @@ use tonic::Request;
 
 use super::notes;
 use super::queries::{self, OrderQuery, SORTS, is_filling};
-use crate::stories::story_of;
+use crate::stories::{self, story_of};
 use crate::{customers, shipping};
 
 const GET_CUSTOMER: &str = "stockmesh.desk.v1.CustomerService/GetCustomer";
+/// Most orders of a search.
+const MAX_FOUND: usize = 1_000;
 
 /// Today, in the time zone of the pages.
 pub fn today(desk: &Desk) -> BusinessDate {
@@ -69,6 +71,7 @@ pub(super) fn query_of(request: ListOrdersRequest, locale: &Locale) -> Result<Or
         sort,
         page_size: size,
         page_token,
+        query: _,
     } = request;
     check_site(&node)?;
     check_channel(&channel)?;
@@ -88,6 +91,7 @@ pub(super) fn query_of(request: ListOrdersRequest, locale: &Locale) -> Result<Or
         state: choice(state, "state")?,
         channel,
         customer: customer_id,
+        found: None,
         from_ms: first_moment(&from_date, 0, "from_date")?,
         before_ms: first_moment(&to_date, 1, "to_date")?,
         sort: SORTS.iter().position(|(known, ..)| *known == name).ok_or_else(unknown_sort)?,
@@ -100,8 +104,17 @@ pub(super) fn query_of(request: ListOrdersRequest, locale: &Locale) -> Result<Or
 pub async fn list(client: &ServiceClient, request: ListOrdersRequest) -> Result<ListOrdersResponse, Reject> {
     let sees_customers = check_customer(client, &request.customer_id)?;
     let desk = Arc::clone(&client.desk);
-    let (query, today) = (query_of(request, &Locale::new(&desk.config))?, today(&desk));
+    let text = request.query.trim().to_owned();
+    let (mut query, today) = (query_of(request, &Locale::new(&desk.config))?, today(&desk));
     let read = move |connection: &Connection| {
+        if !text.is_empty() {
+            query.found = Some(if sees_customers {
+                let rows = stories::find(connection, &desk.keys, &text, None, MAX_FOUND)?;
+                rows.into_iter().map(|row| row.position.order_id).collect()
+            } else {
+                crate::orders::INDEX.find(connection, &text, MAX_FOUND)?.into_iter().map(|(id, _)| id).collect()
+            });
+        }
         let Batch { rows: mut orders, next_page_token } = queries::page(connection, &query, today)?;
         let words = Words { items: &BTreeMap::new(), day_of: &|_| String::new() };
         for order in &mut orders {

@@ -16,6 +16,8 @@ const FEW: usize = 5_000;
 
 const BY_VIEW: &str = "order_view CROSS JOIN order_row USING (placed_ms, order_id)";
 const BY_CUSTOMER: &str = "placed_order INDEXED BY placed_order_by_customer CROSS JOIN order_row USING (order_id, placed_ms, channel, customer)";
+const BY_FOUND: &str =
+    "(SELECT value AS order_id FROM json_each({found})) AS found CROSS JOIN order_row USING (order_id)";
 const BY_STATE: &str = "order_row INDEXED BY order_row_by_state";
 const BY_CHANNEL: &str = "order_row INDEXED BY order_row_by_channel";
 const BY_TIME: &str = "order_row INDEXED BY order_row_by_time";
@@ -35,6 +37,8 @@ pub(super) struct OrderQuery {
     pub state: OrderListState,
     pub channel: String,
     pub customer: String,
+    /// Orders that a search found; `None`: there was no search.
+    pub found: Option<Vec<String>>,
     pub from_ms: Option<i64>,
     pub before_ms: Option<i64>,
     /// Position in [`SORTS`].
@@ -47,6 +51,19 @@ pub(super) struct OrderQuery {
 /// Whether many orders are missing from the list, or out of date.
 pub fn is_filling(connection: &Connection) -> Result<bool, StoreError> {
     connection.exists("SELECT 1 FROM order_queue LIMIT 1 OFFSET ?1", params![BACKLOG])
+}
+
+/// Codes of the channels that have orders, at most 100. Each costs one step in their index.
+pub fn channels(connection: &Connection) -> Result<Vec<String>, StoreError> {
+    let sql = "SELECT channel FROM order_row WHERE channel > ?1 ORDER BY channel LIMIT 1";
+    let mut codes: Vec<String> = Vec::new();
+    while codes.len() < 100 {
+        let last = codes.last().cloned().unwrap_or_default();
+        let next: Option<String> = connection.optional(sql, params![last])?;
+        let Some(next) = next else { break };
+        codes.push(next);
+    }
+    Ok(codes)
 }
 
 /// All references by which orders may name a customer, from any one of them.
@@ -65,6 +82,8 @@ pub fn customer_references(connection: &Connection, reference: &str) -> Result<V
 fn source(connection: &Connection, query: &OrderQuery) -> Result<&'static str, StoreError> {
     if query.view != OrderListView::Unspecified {
         return Ok(BY_VIEW);
+    } else if query.found.is_some() {
+        return Ok(BY_FOUND);
     } else if !query.customer.is_empty() {
         return Ok(BY_CUSTOMER);
     } else if is_open(query.state) {
@@ -116,6 +135,12 @@ pub(super) fn page(
     if !query.customer.is_empty() {
         let references = to_json(&customer_references(connection, &query.customer)?)?;
         selection = selection.and("customer IN (SELECT value FROM json_each(?))", &references);
+    }
+    if let Some(found) = &query.found {
+        selection = selection.bind("found", &to_json(found)?);
+        if source != BY_FOUND {
+            selection = selection.and("order_id IN (SELECT value FROM json_each({found}))", &0_i64);
+        }
     }
     let state = i32::from(query.state);
     let filters: [(bool, &'static str, &dyn ToValue); 4] = [

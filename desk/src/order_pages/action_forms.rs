@@ -13,15 +13,16 @@ use stockmesh_types::{Principal, Reason, Reject};
 
 use super::actions::{Action, Subject};
 use super::view::OrderView;
-use super::{GET, amend, texts as say};
-use crate::exchanges;
+use super::{GET, amend, return_form, texts as say};
 use crate::orders::forms::{Forms, Route, UNITS};
+use crate::payments::ADD;
 use crate::stories::Stories;
+use crate::{exchanges, returns};
 
 const ROUTE: Route = Route { path: "do", method: "get", selector: "do" };
 const AMOUNT: Field = Field::money("amount", say::AMOUNT).path("amount_minor");
 const WAY: Field = Field::choice("way", say::METHOD, &say::TILL_METHODS);
-const SITE: Field = Field::text("site", say::SITE).max_length(64);
+const SITE: Field = Field::site("site", say::SITE);
 const WHY: Field = Field::text("why", say::REASON).path("reason");
 const NOTE: Field = Field::text("note", say::NOTE).optional().hint(say::NOTE_HINT);
 
@@ -30,10 +31,14 @@ pub async fn preview(State(stories): State<Stories>, visitor: Visitor, Path(id):
     visitor.may(GET)?;
     let view = OrderView::load(&stories, &visitor, &id).await?;
     let (subject, forms) = (view.subject(&visitor.locale)?, Forms::new(&visitor, &id));
-    match Action::read(&visitor.query, &subject) {
+    match Action::read(&visitor.query, &subject).and_then(|action| action.check(&subject).map(|()| action)) {
         Err(reject) => Ok(forms.refuse(&visitor.query, reject, |forms| with_input(forms, &view, &subject))),
         Ok(action) if action.is_allowed(&visitor.client()) => {
-            Ok(forms.confirm(&ROUTE, &action.preview(&subject), &action.fields(&subject), false))
+            let mut preview = action.preview(&subject);
+            if action.refund_for_goods(subject.standing).is_some() {
+                preview.effects.extend(returns::risk_effects(&visitor, &view.story.order_id, Vec::new()).await);
+            }
+            Ok(forms.confirm(&ROUTE, &preview, &action.fields(&subject), false))
         }
         Ok(_) => Err(Reject::new(Reason::NotAllowed, say::NOT_YOURS).into()),
     }
@@ -65,6 +70,7 @@ pub fn all(visitor: &Visitor, view: &OrderView, subject: &Subject<'_>) -> Markup
             (action(title, at == 0, ready.preview(subject).form(&address, &ready.fields(subject), at == 0)))
         }
         (with_input(&forms, view, subject))
+        (return_form::form(&forms, view, subject))
         (exchanges::form(&forms, subject.standing, |line| subject.units(line, 1)))
         (amend::forms(&forms, subject.standing, view.recipient.address.clone().unwrap_or_default()))
     }
@@ -124,6 +130,7 @@ fn with_input(forms: &Forms<'_>, view: &OrderView, subject: &Subject<'_>) -> Mar
     let may = |action: Action| action.is_allowed(&client);
     let (minor, due) = (subject.unpaid_minor(), subject.money(subject.unpaid_minor()));
 
+    let sites = forms.visitor.open_sites(ADD);
     let open = standing.status.lines.iter().map(|line| (line.line, standing.cancellable(line))).filter(|it| it.1 > 0);
     let open: Vec<_> =
         open.map(|(line, units)| (format!("units.{line}"), subject.units(line, 1), units, units.to_string())).collect();
@@ -142,7 +149,7 @@ fn with_input(forms: &Forms<'_>, view: &OrderView, subject: &Subject<'_>) -> Mar
         (Field::choice("of", say::REFUND_FOR, &refundable), Field::choice("reason", say::REASON, &reasons));
     html! {
         @if minor > 0 && may(Action::TakeAtTill { site: String::new(), by_card: false, minor }) {
-            (forms.form(&ROUTE, "till", &say::at_till(&due), &[(AMOUNT, &due), (WAY, ""), (SITE, "")]))
+            (forms.form(&ROUTE, "till", &say::at_till(&due), &[(AMOUNT, &due), (WAY, ""), (SITE.among(&sites), "")]))
         }
         @if minor > 0 && !view.awaits_payment && may(Action::Waive { minor, why: String::new() }) {
             (forms.form(&ROUTE, "waive", say::WAIVE, &[(AMOUNT, &due), (WHY, "")]))

@@ -26,6 +26,7 @@ use stockmesh_types::{Reason, Reject, Terms};
 use super::texts as say;
 use crate::orders::forms::Preview;
 use crate::payments::{self, ADD, CONFIRM, Leg, PAY_BACK, To, Trail, pay_back};
+use crate::returns::{self, reviews};
 
 const CANCEL: &str = "stockmesh.coordinator.v1.OrderService/CancelOrder";
 const REFUND: &str = "stockmesh.coordinator.v1.RefundService/RequestRefund";
@@ -251,8 +252,49 @@ impl Action {
         }
     }
 
+    /// Amount of a refund for shipped goods, minor units; `None`: the action is none.
+    pub fn refund_for_goods(&self, standing: &Standing) -> Option<i64> {
+        match self {
+            Self::RefundReturned { line, units } => {
+                Some(standing.worth_of_returns(*line, (*units).clamp(0, standing.due_for_returns(*line).0)))
+            }
+            Self::Allow { minor, .. } => Some(*minor),
+            _ => None,
+        }
+    }
+
+    /// Refuses a refund that the coordinator would refuse for its size.
+    pub fn check(&self, subject: &Subject<'_>) -> Result<(), Reject> {
+        let standing = subject.standing;
+        let too_many = |most| Err(Reject::new(Reason::RefundExceedsUnits, say::units_left(most)).field("units"));
+        let (minor, most_minor) = match *self {
+            Self::RefundReturned { line, units } if units > standing.due_for_returns(line).0 => {
+                return too_many(standing.due_for_returns(line).0);
+            }
+            Self::Allow { line, units, .. } if !(1..=standing.kept(line)).contains(&units) => {
+                return too_many(standing.kept(line));
+            }
+            Self::Allow { line, units, minor } => (minor, standing.allowable_minor(line, units)),
+            Self::RefundCharge { charge, minor } => {
+                let of = standing.refunds.charges.iter().find(|of| of.charge == charge);
+                (minor, of.map_or(0, |of| of.refundable_minor))
+            }
+            _ => return Ok(()),
+        };
+        if minor > most_minor {
+            let message = say::above_price(&subject.money(minor), &subject.money(most_minor));
+            return Err(Reject::new(Reason::RefundExceedsCharge, message).field("amount"));
+        }
+        Ok(())
+    }
+
     /// The effect that the action would have now.
     pub fn preview(&self, subject: &Subject<'_>) -> Preview {
+        let Preview { effects, button } = self.preview_with_site_ids(subject);
+        Preview { effects: effects.iter().map(|effect| subject.locale.with_site_names(effect)).collect(), button }
+    }
+
+    fn preview_with_site_ids(&self, subject: &Subject<'_>) -> Preview {
         let Subject { standing, pending, customer, .. } = subject;
         let refund = |minor: i64, stock: String| {
             if minor <= 0 {
@@ -283,8 +325,8 @@ impl Action {
             Self::RefundCancelled => {
                 refund(subject.paid_part(standing.refunds.cancelled_refundable_minor, 0), say::STOCK_STAYS.to_owned())
             }
-            Self::RefundReturned { line, units: _ } => {
-                refund(standing.due_for_returns(*line).1, say::STOCK_STAYS.to_owned())
+            Self::RefundReturned { .. } => {
+                refund(self.refund_for_goods(standing).unwrap_or(0), say::STOCK_STAYS.to_owned())
             }
             Self::Allow { line, units, minor } => refund(*minor, say::keeps(&subject.units(*line, *units))),
             Self::RefundCharge { minor, .. } => refund(*minor, say::STOCK_STAYS.to_owned()),
@@ -295,7 +337,7 @@ impl Action {
             Self::PayBack => Preview::default(),
             Self::Confirm(number) => {
                 let leg = subject.leg(*number).filter(|leg| leg.is_by_hand());
-                leg.map(|leg| confirmation(leg, &subject.money(leg.command.amount_minor))).unwrap_or_default()
+                leg.map(|leg| confirmation(leg, subject)).unwrap_or_default()
             }
             Self::TakeAtTill { site, minor, .. } => {
                 let excess_minor = minor - subject.unpaid_minor();
@@ -370,6 +412,22 @@ impl Action {
             order_id: order_id.clone(),
             ..RequestRefundRequest::default()
         };
+        let new = match *self {
+            Self::RefundReturned { line, units } => {
+                RequestRefundRequest { line, quantity: units, with_return: true, ..new }
+            }
+            Self::Allow { line, units, minor } => {
+                RequestRefundRequest { line, quantity: units, amount_minor: minor, ..new }
+            }
+            Self::RefundCharge { charge, minor } => RequestRefundRequest { charge, amount_minor: minor, ..new },
+            Self::RefundCancelled => RequestRefundRequest { cancelled: true, ..new },
+            _ => new,
+        };
+        if let Some(minor) = self.refund_for_goods(subject.standing)
+            && reviews::hold_back(&client.desk, Some(client), reviews::Proposal::of_refund(new.clone(), minor)).await?
+        {
+            return Ok(returns::waits());
+        }
         let refund = match self {
             Self::Cancel(lines) => {
                 let lines = lines.iter().map(|(line, quantity)| CancelLine { line: *line, quantity: *quantity });
@@ -462,17 +520,8 @@ impl Action {
                 ask!(client, coordinator, RefundServiceClient::reject_refund, message).await?;
                 return Ok(Flash::done(say::done::REJECTED));
             }
-            Self::RefundCancelled => request_refund(client, RequestRefundRequest { cancelled: true, ..new }).await?,
-            Self::RefundReturned { line, units } => {
-                let message = RequestRefundRequest { line: *line, quantity: *units, with_return: true, ..new };
-                request_refund(client, message).await?
-            }
-            Self::Allow { line, units, minor } => {
-                let message = RequestRefundRequest { line: *line, quantity: *units, amount_minor: *minor, ..new };
-                request_refund(client, message).await?
-            }
-            Self::RefundCharge { charge, minor } => {
-                request_refund(client, RequestRefundRequest { charge: *charge, amount_minor: *minor, ..new }).await?
+            Self::RefundCancelled | Self::RefundReturned { .. } | Self::Allow { .. } | Self::RefundCharge { .. } => {
+                request_refund(client, new).await?
             }
         };
         let amount = refund.and_then(|refund| refund.amount);
@@ -484,7 +533,8 @@ impl Action {
 }
 
 /// Effect of confirming a part of a refund.
-fn confirmation(leg: &Leg, amount: &str) -> Preview {
+fn confirmation(leg: &Leg, subject: &Subject<'_>) -> Preview {
+    let amount = &subject.money(leg.command.amount_minor);
     let (effects, button) = match &leg.to {
         To::Order(old) if !old.is_paid_elsewhere => {
             (vec![say::back::not_back(&old.order_id), say::gets("", amount)], say::back::pay_now(amount))
@@ -497,7 +547,8 @@ fn confirmation(leg: &Leg, amount: &str) -> Preview {
         To::Outside => (vec![say::back::outside(amount)], say::back::was_paid(amount)),
         To::Payment(_) => {
             let refused = (!leg.command.trouble.is_empty()).then(|| say::back::refused(&leg.command.trouble));
-            let effects = refused.into_iter().chain([say::back::by_hand(amount, &super::money::place(leg))]);
+            let effects =
+                refused.into_iter().chain([say::back::by_hand(amount, &super::money::place(leg, subject.locale))]);
             (effects.collect(), say::back::was_paid(amount))
         }
     };

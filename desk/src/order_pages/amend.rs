@@ -169,7 +169,7 @@ impl Change {
             more @ 1.. => say::costs(standing.terms(), by_terms, &locale.money(more, currency)),
             less => say::costs_less(standing.terms(), by_terms, &locale.money(-less, currency)),
         };
-        let mut effects = vec![say::leaves(&nodes, &day, is_short, is_new), money];
+        let mut effects = vec![locale.with_site_names(&say::leaves(&nodes, &day, is_short, is_new)), money];
         if quote.tax_change_minor != 0 {
             effects.insert(1, say::TAX_CHANGES.to_owned());
         }
@@ -194,6 +194,13 @@ pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress) -> 
     let may_amend = is_open && forms.visitor.client().may(AMEND);
     let Some(order) = standing.status.order.as_ref().filter(|_| may_amend) else { return html! {} };
     let (terms, lines) = (order.delivery.clone().unwrap_or_default(), &address.lines);
+    let mut sites = forms.visitor.open_sites(AMEND);
+    if !terms.pickup_node.is_empty() && !sites.contains(&terms.pickup_node) {
+        sites.push(terms.pickup_node.clone());
+    }
+    let names: Vec<String> = sites.iter().map(|id| forms.visitor.locale.site(id)).collect();
+    let mut pickups = vec![("", say::NO_PICKUP)];
+    pickups.extend(sites.iter().zip(&names).map(|(id, name)| (id.as_str(), name.as_str())));
     let text = |name, label| Field::text(name, label).max_length(100);
     html! {
         (forms.form(&ROUTE, "add", say::ADD, &[
@@ -205,17 +212,17 @@ pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress) -> 
         (forms.form(&ROUTE, "delivery", say::DELIVERY, &[
             (text("service", say::SERVICE).optional().path("delivery.service"), &terms.service),
             (Field::date("deliver_by", say::DELIVER_BY).optional().path("delivery.deliver_by"), &terms.deliver_by),
-            (text("pickup_node", say::PICKUP).optional().hint(say::PICKUP_HINT).path("delivery.pickup_node"), &terms.pickup_node),
+            (Field::choice("pickup_node", say::PICKUP, &pickups).path("delivery.pickup_node"), &terms.pickup_node),
         ]))
         // Nobody types an address that is refused then.
-        @if let Some(site) = standing.site_at_work(true) { (forms.unavailable(say::ADDRESS, &say::at_work(site))) } @else {
+        @if let Some(site) = standing.site_at_work(true) { (forms.unavailable(say::ADDRESS, &say::at_work(&forms.visitor.locale.site(site)))) } @else {
             (forms.form(&ROUTE, "address", say::ADDRESS, &[
                 (text("street", say::STREET).optional(), lines.first().map_or("", String::as_str)),
                 (text("more", say::MORE).optional(), &lines.get(1..).unwrap_or_default().join(", ")),
                 (text("city", say::CITY), &address.city),
                 (text("postal_code", say::POSTAL_CODE).optional().path("ship_to.postal_code"), &address.postal_code),
                 (text("region", say::REGION).optional(), &address.region),
-                (text("country", say::COUNTRY).hint(say::COUNTRY_HINT).path("ship_to.country_code"), &address.country_code),
+                (Field::country("country", say::COUNTRY).path("ship_to.country_code"), &address.country_code),
             ]))
         }
     }

@@ -6,8 +6,13 @@
 mod action_forms;
 mod actions;
 mod amend;
+mod bulk;
+mod cards;
 mod list;
 mod money;
+mod return_form;
+mod review_page;
+mod reviews;
 mod show;
 pub mod texts;
 mod view;
@@ -17,16 +22,19 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::{get, post};
 use kit::config::Config;
+use kit::jobs::Task;
 use kit::web::page::Destination;
 use kit::web::request::Visitor;
 use kit::web::stale_cache::StaleCache;
-use kit::web::{Icon, Search};
+use kit::web::{Counting, Icon, Search};
 use kit::{Capability, Desk, StartError, TypeMap};
+use stockmesh_office_proto::v1::return_review_service_server::ReturnReviewServiceServer;
+use tonic::service::RoutesBuilder;
 
 use crate::orders::LiveOrder;
 use crate::stories::Stories;
 
-/// Anyone who may call this method may see the order lists.
+/// Anyone who may call this method may search orders, and has them in the navigation.
 pub const FIND: &str = "stockmesh.desk.v1.OrderStoryService/FindOrders";
 /// Anyone who may call this method may see a single order.
 const GET: &str = "stockmesh.desk.v1.OrderStoryService/GetOrderStory";
@@ -45,11 +53,27 @@ impl Capability for OrderPages {
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         Router::new()
-            .route("/orders", get(list::show))
+            .route("/orders", get(list::show).post(bulk::submit))
             .route("/orders/{id}", get(show::show))
+            .route("/orders/{id}/notes", post(cards::submit_note))
+            .route("/orders/{id}/close", post(cards::close_problem))
+            .route("/orders/{id}/return", post(return_form::submit))
+            .route(crate::returns::reviews::PAGE, get(review_page::show).post(review_page::submit))
             .route("/orders/{id}/amend", post(amend::submit))
             .route("/orders/{id}/do", get(action_forms::preview).post(action_forms::submit))
             .with_state(Stories::new(desk))
+    }
+
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        routes.add_service(ReturnReviewServiceServer::new(reviews::Handlers(desk.into())));
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![reviews::task(desk)]
+    }
+
+    fn waiting<'a>(&self, visitor: &'a Visitor, path: &str) -> Option<Counting<'a>> {
+        (path == "/orders").then(|| Box::pin(list::waiting(visitor)) as Counting<'a>)
     }
 
     fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {

@@ -1,5 +1,6 @@
 //! The money on an order's page: the charged, refunded, paid and open amounts.
 
+use kit::web::locale::Locale;
 use kit::web::{Cell, Table, Tone, badge, card};
 use maud::{Markup, html};
 use stockmesh_desk_core::payments::{Step, named_refund};
@@ -9,6 +10,7 @@ use stockmesh_proto::coordinator::v1::Refund;
 use stockmesh_proto::desk::v1::{OrderMoney, OrderStory};
 
 use super::actions::Subject;
+use super::cards::is_uncollected;
 use super::texts as say;
 use crate::orders::forms::order_address;
 use crate::orders::texts::STATUS;
@@ -47,9 +49,9 @@ fn refund_status(subject: &Subject<'_>, refund: &Refund) -> Cell {
 }
 
 /// Describes where a part of a refund is paid to.
-pub(super) fn place(leg: &Leg) -> String {
+pub(super) fn place(leg: &Leg, locale: &Locale) -> String {
     match &leg.to {
-        To::Payment(payment) => say::back::payment(payment.kind.word(), &payment.site, &payment.order_id),
+        To::Payment(payment) => say::back::payment(payment.kind.word(), &locale.site(&payment.site), &payment.order_id),
         To::Order(old) => say::back::order(&old.order_id),
         To::Outside => say::back::OUTSIDE.to_owned(),
     }
@@ -73,7 +75,7 @@ fn payouts(subject: &Subject<'_>, order_id: &str) -> Markup {
         if leg.granted_for() == order_id { cell } else { cell.note(say::back::granted_for(leg.granted_for())) }
     };
     let table = Table::<Leg>::new()
-        .column(say::back::TO, |leg| Cell::text(place(leg)))
+        .column(say::back::TO, |leg| Cell::text(place(leg, subject.locale)))
         .column(say::DATE, |leg| Cell::time(leg.command.created_ms))
         .column(STATUS, status)
         .column(say::AMOUNT, |leg| Cell::money(leg.command.amount_minor, &subject.standing.refunds.currency_code));
@@ -132,7 +134,14 @@ pub fn cards(subject: &Subject<'_>, story: &OrderStory, money: Option<&OrderMone
         .column(say::AMOUNT, |entry| Cell::money(entry.minor, &refunds.currency_code));
     let (due, paid, open) = sums(&account, money);
     let open = open - trail.owed_elsewhere_minor(order_id);
-    let headline = say::money(open, &subject.money(due), &subject.money(paid), &subject.money(-open));
+    // Prepaid terms count added goods as paid, and the desk hears of an addition a moment after the coordinator.
+    let has_uncollected = money.is_some_and(|money| money.problems.iter().any(is_uncollected));
+    let is_behind = story.lines.len() < subject.standing.status.lines.len();
+    let headline = match open {
+        0 if has_uncollected => say::added_unpaid(&subject.money(due)),
+        0 if is_behind => subject.money(due),
+        _ => say::money(open, &subject.money(due), &subject.money(paid), &subject.money(-open)),
+    };
     html! {
         (card(&headline, table.render(subject.locale, &entries)))
         @if !trail.legs.is_empty() { (payouts(subject, order_id)) }

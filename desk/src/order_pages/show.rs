@@ -4,25 +4,25 @@ use std::collections::BTreeSet;
 
 use axum::extract::{Path, State};
 use kit::web::locale::Locale;
-use kit::web::request::Visitor;
+use kit::web::request::{Visitor, encoded};
 use kit::web::{Cell, Head, Reply, Table, Tone, badge, card, facts, history, notice};
 use maud::{Markup, html};
 use stockmesh_desk_core::payments::Step;
 use stockmesh_proto::address;
 use stockmesh_proto::common::v1::HoldReason;
-use stockmesh_proto::coordinator::v1::ReturnAuthorisation;
-use stockmesh_proto::desk::v1::{CustomerDetails, OrderStory, StoryLine, StoryParcel, StoryReturn, StoryUnits};
+use stockmesh_proto::desk::v1::{CustomerDetails, OrderStory, StoryLine, StoryParcel, StoryUnits};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Terms;
 
 use super::actions::Subject;
 use super::view::OrderView;
-use super::{GET, action_forms, list, money, texts as say};
+use super::{GET, action_forms, cards, list, money, review_page, texts as say};
 use crate::orders::texts::{ACTIONS, STATUS, title};
 use crate::payments::PAID_ONLY;
 use crate::stories::Stories;
-use crate::{exchanges, invoices, messages};
+use crate::{exchanges, invoices, messages, returns};
 
+const GET_CUSTOMER: &str = "stockmesh.desk.v1.CustomerService/GetCustomer";
 /// State of the stand-in parcel for goods that wait for stock.
 const BACKORDERED: &str = "backordered";
 
@@ -37,6 +37,15 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
     } else {
         html! {}
     };
+    let (notes, returned) =
+        (cards::notes(&visitor, &story.order_id).await?, returns::order_card(&visitor, &story.order_id).await?);
+    let has_shipped = story.lines.iter().any(|line| line.left > 0);
+    let risk = if has_shipped {
+        returns::order_risk_card(&visitor, &story.order_id, Vec::new()).await
+    } else {
+        html! {}
+    };
+    let order = subject.as_ref().and_then(|subject| subject.standing.status.order.as_ref());
     let is_fresh = view.live.as_ref().is_ok_and(|live| live.as_of_ms.is_none());
     let actions = html! {
         @if let Some(subject) = subject.as_ref().filter(|_| is_fresh) { (action_forms::all(&visitor, &view, subject)) }
@@ -46,7 +55,7 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
         let note = html! {
             (locale.brief(event.time_ms, now_ms())) @if let Some(person) = event.by.strip_prefix("user/") { " · " (person) }
         };
-        (html! { (event.text) }, note)
+        (html! { (locale.with_site_names(&event.text)) }, note)
     });
     let content = html! {
         @match &view.live {
@@ -55,34 +64,44 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
         }
         div.split {
             div.stack {
-                @for text in warnings(&view, subject.as_ref()) { (notice(Tone::Care, text)) }
-                section.plate { h2 { (say::SAY) } p { (summary(story, subject.as_ref())) } }
+                (review_page::notices(&visitor, &view.reviews))
+                (warnings(&visitor, &view, subject.as_ref()))
+                section.plate { h2 { (say::SAY) } p { (locale.with_site_names(summary(story, subject.as_ref()))) } }
+                (cards::lines(&visitor, story, order))
                 (parcels(locale, story))
                 @if let Some(subject) = &subject { (money::cards(subject, story, view.money.as_ref())) }
                 (invoices)
-                (returns(locale, &view))
+                (returned)
                 (exchanges::list(&story.order_id, &view.exchanges, locale))
             }
             div.stack {
                 @if !actions.0.is_empty() { (card(ACTIONS, actions)) }
                 @else if is_fresh { (card(ACTIONS, html! { div.body { p.quiet { (say::NO_ACTIONS) } } })) }
-                (customer(&view))
+                (customer(&visitor, &view))
+                (risk)
+                (notes)
                 (card(say::HISTORY, history(events)))
             }
         }
     };
     let line = html! {
-        @if !view.name.is_empty() { (view.name) " · " } (locale.time(story.placed_time_ms)) " · " (story.channel)
+        @if !view.name.is_empty() { (view.name) " · " } (locale.time(story.placed_time_ms)) " · " (locale.channel(&story.channel))
     };
     Ok(visitor.page(Head::new(title(&story.order_id)).badges(list::status(&story.state)).line(line), content))
 }
 
-fn customer(view: &OrderView) -> Markup {
+fn customer(visitor: &Visitor, view: &OrderView) -> Markup {
     let CustomerDetails { name, email, phone, address: postal, .. } = &view.recipient;
     let link = |href: String, text: &str| html! { @if !text.is_empty() { a.whole href=(href) { (text) } } };
     let lines = postal.as_ref().map(address::lines).unwrap_or_default();
+    let page = format!("/customers/{}", encoded(&view.story.customer_id));
+    let customer = if visitor.client().may(GET_CUSTOMER) {
+        link(page, &view.name)
+    } else {
+        html! { (view.name) }
+    };
     let details = facts(&[
-        (say::NAME, &view.name),
+        (say::NAME, &customer),
         (say::RECIPIENT, &if *name == view.name { "" } else { name.as_str() }),
         (say::ADDRESS, &html! { @for line in &lines { div { (line) } } }),
         (say::EMAIL, &link(format!("mailto:{email}"), email)),
@@ -92,7 +111,7 @@ fn customer(view: &OrderView) -> Markup {
 }
 
 /// The order's exceptions and holds. A refund that waits for a person is only summarised, because its form has the details.
-fn warnings(view: &OrderView, subject: Option<&Subject<'_>>) -> Vec<String> {
+fn warnings(visitor: &Visitor, view: &OrderView, subject: Option<&Subject<'_>>) -> Markup {
     let holds = view.story.holds.iter().filter(|_| view.story.state != "cancelled");
     let mut texts: Vec<String> = view.story.exceptions.iter().chain(holds).cloned().collect();
     let mut short = BTreeSet::new();
@@ -104,8 +123,10 @@ fn warnings(view: &OrderView, subject: Option<&Subject<'_>>) -> Vec<String> {
     }
     let problems = view.money.iter().flat_map(|money| &money.problems);
     let shown = problems.filter(|problem| !short.contains(&problem.about) || problem.description.contains(PAID_ONLY));
-    texts.extend(shown.map(|problem| problem.description.clone()));
-    texts
+    html! {
+        @for text in &texts { (notice(Tone::Care, visitor.locale.with_site_names(text))) }
+        @for problem in shown { (cards::problem(visitor, &view.story.order_id, problem)) }
+    }
 }
 
 /// The text for the customer. The story's summary names days of dispatch, which an order that is held for its payment won't keep.
@@ -133,8 +154,8 @@ fn parcels(locale: &Locale, story: &OrderStory) -> Markup {
         .column(say::ITEMS, |parcel| goods(&parcel.units))
         .column(STATUS, |parcel| Cell::markup(parcel_status(locale, parcel)))
         .column(say::SITE, |parcel| match parcel.short_at.as_str() {
-            "" => Cell::text(&parcel.node),
-            site => Cell::text(&parcel.node).note(say::short_at(site)),
+            "" => Cell::site(&parcel.node),
+            site => Cell::site(&parcel.node).note(say::short_at(&locale.site(site))),
         })
         .column(say::TRACKING, tracking);
     html! { @if !rows.is_empty() { (card(say::PARCELS, table.render(locale, &rows))) } }
@@ -175,28 +196,4 @@ fn parcel_status(locale: &Locale, parcel: &StoryParcel) -> Markup {
         _ => (Tone::Info, say::PREPARING, html! { small { (say::ships_on(&day)) } (arrives) }),
     };
     html! { (badge(tone, text)) " " (notes) }
-}
-
-/// Returns that arrived, and those that are still expected.
-fn returns(locale: &Locale, view: &OrderView) -> Markup {
-    let received = Table::<StoryReturn>::new()
-        .column(say::ITEMS, |one| goods(one.units.as_slice()))
-        .column(say::DATE, |one| Cell::time(one.time_ms))
-        .column(say::SITE, |one| Cell::text(&one.node))
-        .column(say::DISPOSITION, |one| {
-            Cell::text(if one.disposition.is_empty() { say::NOT_INSPECTED } else { &one.disposition })
-        });
-    let name = |line: u32| view.goods.get(&line).map_or("", String::as_str);
-    let expected = Table::<ReturnAuthorisation>::new()
-        .column(say::ITEMS, |one| {
-            Cell::markup(
-                html! { @for of in &one.lines { div { (say::goods(of.quantity - of.received, name(of.line))) } } },
-            )
-        })
-        .column(say::RETURN_NUMBER, |one| Cell::text(&one.authorisation_id))
-        .column(say::EXPECTED_BY, |one| Cell::day(&one.valid_until));
-    html! {
-        @if !view.story.returns.is_empty() { (card(say::RETURNS, received.render(locale, &view.story.returns))) }
-        @if !view.expected_returns.is_empty() { (card(say::EXPECTED_RETURNS, expected.render(locale, &view.expected_returns))) }
-    }
 }

@@ -9,6 +9,8 @@ use kit::store::Connection;
 use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::stale_cache::{Cached, StaleCache};
+use stockmesh_office_proto::v1::ReturnReview;
+use stockmesh_proto::common::v1::ReturnReason;
 use stockmesh_proto::coordinator::v1::{ReturnAuthorisation, ReturnAuthorisationState};
 use stockmesh_proto::desk::v1::{CustomerDetails, Exchange, OrderMoney, OrderStory, Payment};
 use stockmesh_types::{ExceptionCode, Reject};
@@ -16,9 +18,11 @@ use stockmesh_types::{ExceptionCode, Reject};
 use super::actions::Subject;
 use super::money::unpaid;
 use super::texts::item_name;
+use crate::customer_portal::returns::reasons;
 use crate::customer_portal::returns_of;
 use crate::orders::{LiveOrder, known};
 use crate::payments::{Trail, awaits_first_payment, money_of, trail};
+use crate::returns::reviews;
 use crate::stories::Stories;
 use crate::{customers, exchanges};
 
@@ -40,12 +44,16 @@ pub struct OrderView {
     pub exchanges: Vec<Exchange>,
     /// Empty while the coordinator can't answer.
     pub expected_returns: Vec<ReturnAuthorisation>,
+    /// Empty while the coordinator can't answer.
+    pub return_reasons: Vec<ReturnReason>,
+    pub reviews: Vec<ReturnReview>,
 }
 
 impl OrderView {
     pub async fn load(stories: &Stories, visitor: &Visitor, id: &str) -> Result<Self, Reject> {
         let (client, desk) = (visitor.client(), Arc::clone(&visitor.desk));
-        let (story, fresh, returns) = tokio::join!(stories.story(id), known(&client, id), returns_of(&desk, id));
+        let (story, fresh, returns, return_reasons) =
+            tokio::join!(stories.story(id), known(&client, id), returns_of(&desk, id), reasons(&desk));
         let story = story?;
         let mut expected_returns = returns.unwrap_or_default();
         expected_returns.retain(|one| one.state() == ReturnAuthorisationState::Open);
@@ -58,9 +66,10 @@ impl OrderView {
                 exchanges::of_order(connection, &order)?,
                 trail(connection, &order)?,
                 awaits_first_payment(connection, &order)?,
+                reviews::of_order(connection, &order)?,
             ))
         };
-        let (name, recipient, exchanges, trail, awaits_payment) = visitor.desk.readers.read(read).await?;
+        let (name, recipient, exchanges, trail, awaits_payment, reviews) = visitor.desk.readers.read(read).await?;
         let goods = story.lines.iter().map(|of| (of.line, item_name(&of.description, &of.item).to_owned())).collect();
         let money = money_of(&visitor.desk, &story.order_id).await.ok();
         let awaits_payment = awaits_payment && money.as_ref().is_some_and(|money| money.by_terms);
@@ -79,6 +88,8 @@ impl OrderView {
             waivers,
             exchanges,
             expected_returns,
+            return_reasons: return_reasons.unwrap_or_default(),
+            reviews,
         })
     }
 

@@ -364,16 +364,7 @@ impl PaymentService for Handlers {
     ) -> Reply<ClosePaymentProblemResponse> {
         let by = self.0.by(&request)?;
         let ClosePaymentProblemRequest { order_id, code, about } = request.into_inner();
-        let close = self.0.write(move |connection, _| {
-            let sql =
-                "UPDATE payment_problem SET closed = 1 WHERE order_id = ?1 AND code = ?2 AND about = ?3 AND closed = 0";
-            if connection.execute_count(sql, params![order_id, code, about])? == 0 {
-                let message = format!("order {order_id} has no such open exception");
-                return Err(Reject::new(Reason::UnknownException, message).field("code").into());
-            }
-            Ok(audit::record(connection, &by, "payment.exception_closed", &format!("{order_id} {code} {about}"))?)
-        });
-        close.await?;
+        self.0.write(move |connection, _| super::close_problem(connection, &order_id, &code, &about, &by)).await?;
         reply(ClosePaymentProblemResponse {})
     }
 }

@@ -134,6 +134,22 @@ pub async fn confirm(client: &ServiceClient, number: u64, reference: String) -> 
     client.desk.writer.run(move |connection| grpc::confirm(connection, number, &reference, &by)).await
 }
 
+/// Closes an exception of an order's payments.
+pub fn close_problem(
+    connection: &Connection,
+    order_id: &str,
+    code: &str,
+    about: &str,
+    by: &Principal,
+) -> Result<(), Stop> {
+    let sql = "UPDATE payment_problem SET closed = 1 WHERE order_id = ?1 AND code = ?2 AND about = ?3 AND closed = 0";
+    if connection.execute_count(sql, params![order_id, code, about])? == 0 {
+        let message = format!("order {order_id} has no such open exception");
+        return Err(Reject::new(Reason::UnknownException, message).field("code").into());
+    }
+    Ok(audit::record(connection, by, "payment.exception_closed", &format!("{order_id} {code} {about}"))?)
+}
+
 /// Adds a payment.
 ///
 /// # Errors

@@ -28,6 +28,8 @@ use crate::customer_portal::returns::{self, ReturnLines};
 use crate::mail::Mail;
 use crate::messages::texts::units;
 use crate::orders::customer_of;
+use crate::returns::changes;
+use crate::returns::reviews::{Proposal, hold_back};
 use crate::stories::Stories;
 use crate::{customers, payments};
 
@@ -214,13 +216,22 @@ async fn start(
     if begun.iter().any(|one| one.authorisation_id == returns::number(&request)) {
         return Ok(redirect(&format!("{address}/return/{}", returns::number(&request))));
     }
+    if order.is_in_review() {
+        return Ok(redirect(&address));
+    }
     let wanted = wanted(&sent, &order.returnable(mail), &reasons);
     if wanted.is_empty() {
         return Ok(again(Reject::new(Reason::MissingField, say::NOTHING).field("units")));
     }
-    let valid = portal.stories.locale.date(returns::valid_until_ms());
-    Ok(match returns::start(&portal.stories.desk, &order.story.order_id, &request, wanted, &valid).await {
-        Ok(id) => redirect(&format!("{address}/return/{id}")),
+    let desk = &portal.stories.desk;
+    let planned = changes::plan(desk, &order.story.order_id, &request, wanted, String::new());
+    let outcome = match hold_back(desk, None, Proposal::of_return(planned.clone())).await {
+        Ok(true) => return Ok(redirect(&address)),
+        Ok(false) => changes::authorise(desk, None, &request, planned).await,
+        Err(reject) => Err(reject),
+    };
+    Ok(match outcome {
+        Ok(()) => redirect(&format!("{address}/return/{}", returns::number(&request))),
         Err(reject) if is_down(&reject) => again(Reject::new(reject.reason, say::LATER)),
         Err(reject) => again(reject),
     })

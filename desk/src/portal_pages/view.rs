@@ -8,6 +8,7 @@ use kit::web::{Tone, badge, card, row};
 use maud::{Markup, html};
 use stockmesh_desk_core::customer_portal::returnable;
 use stockmesh_desk_core::payments::unpaid_minor;
+use stockmesh_office_proto::v1::{ReturnReview, ReturnReviewState};
 use stockmesh_proto::coordinator::v1::{ReturnAuthorisation, ReturnAuthorisationState};
 use stockmesh_proto::desk::v1::{OrderMoney, OrderStory, StoryParcel};
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -22,6 +23,7 @@ use crate::messages::texts::units;
 use crate::orders::facts;
 use crate::payments::money_of;
 use crate::payments::provider::Gateway;
+use crate::returns::reviews;
 use crate::stories::Stories;
 
 /// Everything that the page is made of.
@@ -30,6 +32,8 @@ pub struct CustomerOrder {
     money: Option<OrderMoney>,
     /// `Err`: the coordinator can't answer now.
     pub returns: Result<Vec<ReturnAuthorisation>, Reject>,
+    /// The customer's latest request for a return that needed a person.
+    review: Option<ReturnReview>,
     /// Pickup codes, by the site where the goods wait.
     codes: BTreeMap<String, String>,
     /// Part of the refunds that paid for other orders, minor units.
@@ -61,21 +65,29 @@ impl CustomerOrder {
                     moved_minor += refund.amount.as_ref().map_or(0, |amount| amount.minor);
                 }
             }
-            Ok((codes, moved_minor))
+            let review = reviews::of_order(connection, &order)?.into_iter().find(|one| one.requester.is_empty());
+            Ok((codes, moved_minor, review))
         };
-        let (codes, moved_minor) = stories.desk.readers.read(read).await?;
+        let (codes, moved_minor, review) = stories.desk.readers.read(read).await?;
         let money = money_of(&stories.desk, order_id).await.ok();
-        Ok(Self { story: story?, money, returns, codes, moved_minor })
+        Ok(Self { story: story?, money, returns, review, codes, moved_minor })
     }
 
-    /// Units by line that the customer may send back now.
+    pub fn is_in_review(&self) -> bool {
+        self.review.as_ref().is_some_and(reviews::is_open)
+    }
+
+    /// Units by line that the customer may send back now. Only one request waits at a time.
     pub fn returnable(&self, mail: &Mail) -> BTreeMap<u32, i64> {
-        let Ok(returns) = &self.returns else { return BTreeMap::new() };
+        let (Ok(returns), false) = (&self.returns, self.is_in_review()) else { return BTreeMap::new() };
         returnable(&self.story, &announced(returns), mail.settings.return_days, now_ms())
     }
 
     /// Why nothing may be sent back now.
     pub fn no_returns(&self, mail: &Mail) -> &'static str {
+        if self.is_in_review() {
+            return say::IN_REVIEW;
+        }
         let is_to_come = self.story.parcels.iter().any(|parcel| parcel.left_time_ms == 0);
         if is_to_come && mail.settings.return_days > 0 { say::NO_RETURNS_YET } else { say::NO_RETURNS }
     }
@@ -154,7 +166,12 @@ impl CustomerOrder {
             let status = if is_open { badge(Tone::Info, say::EXPECTED) } else { badge(Tone::Fine, say::CAME_BACK) };
             row(link, say::items(one.lines.iter().map(|line| line.quantity).sum()), status)
         };
+        let is_declined = self.review.as_ref().is_some_and(|review| {
+            let is_latest = self.returns.iter().flatten().all(|one| one.created_time_ms < review.requested_time_ms);
+            is_latest && matches!(review.state(), ReturnReviewState::Rejected | ReturnReviewState::Failed)
+        });
         let content = html! {
+            @if is_declined { div.body { p { (say::DECLINED) } } }
             @if let Ok(returns @ [_, ..]) = self.returns.as_deref() { ul.rows { @for one in returns { (entry(one)) } } }
             footer {
                 @if self.returns.is_err() { p { (say::LATER) } }

@@ -90,7 +90,7 @@ pub(super) fn changed(
 }
 
 /// Stores an authorisation as the coordinator gave it, and updates the returns of its order at once.
-pub fn record(
+pub(super) fn record(
     connection: &Connection,
     authorisation: &ReturnAuthorisation,
     today: BusinessDate,

@@ -44,15 +44,25 @@ fn complete(connection: &Connection, keys: Option<&Keys>, row: &mut ListedReturn
 }
 
 pub async fn list(client: &ServiceClient, request: ListReturnsRequest) -> Result<ListReturnsResponse, Reject> {
-    let ListReturnsRequest { state, node, source, order_id, customer_id, oldest_first, page_size: size, page_token } =
-        request;
+    let ListReturnsRequest {
+        state,
+        node,
+        source,
+        order_id,
+        customer_id,
+        oldest_first,
+        page_size: size,
+        page_token,
+        query: text,
+    } = request;
     let sees_customers = check_customer(client, &customer_id)?;
     check_site(&node)?;
     if !order_id.is_empty() {
         OrderId::check(&order_id).map_err(|reject| reject.field("order_id"))?;
     }
     let (state, source, size) = (choice(state, "state")?, choice(source, "source")?, page_size(size)?);
-    let query = ReturnQuery { state, node, source, order_id, customer: customer_id, oldest_first, size, page_token };
+    let query =
+        ReturnQuery { state, node, source, order_id, customer: customer_id, text, oldest_first, size, page_token };
     let desk = Arc::clone(&client.desk);
     let read = move |connection: &Connection| {
         let Batch { rows: mut returns, next_page_token } = tables::page(connection, &query)?;

@@ -6,21 +6,35 @@
 //!   authorisations, read from the coordinator ───┴─ tables::refresh ────▶ all rows of that order, from its facts
 //! ```
 //!
-//! Must not know: payments, exchanges, pages.
+//! Must not know: payments, and how exchanges are arranged.
 
-pub mod authorisations;
+mod authorisations;
+pub mod changes;
+mod list_page;
 pub mod methods;
+mod return_page;
+pub mod reviews;
 mod risk;
+mod risk_card;
 mod tables;
 #[cfg(test)]
 mod tests;
+pub mod texts;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Router;
+use axum::routing::{get, post};
+use kit::approvals::Source;
 use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Arrived, Connection, StoreError};
-use kit::{Capability, Desk};
+use kit::web::flash::Flash;
+use kit::web::page::Destination;
+use kit::web::request::{Visitor, address};
+use kit::web::service_client::ServiceClient;
+use kit::web::{Counting, Icon, Search, Tone};
+use kit::{Capability, Desk, Screening};
 use stockmesh_desk_core::returns::till;
 use stockmesh_office_proto::v1::return_list_service_server::ReturnListServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -28,11 +42,31 @@ use tonic::service::RoutesBuilder;
 
 use crate::order_list::methods::today;
 
+pub use list_page::order_card;
+pub use risk_card::{order_risk_card, risk_card, risk_effects};
+
+pub const AUTHORISE: &str = "stockmesh.coordinator.v1.RefundService/AuthoriseReturn";
+const REFUND: &str = "stockmesh.coordinator.v1.RefundService/RequestRefund";
+const LIST: &str = "stockmesh.office.v1.ReturnListService/ListReturns";
+const GET: &str = "stockmesh.office.v1.ReturnListService/GetListedReturn";
+const RISK: &str = "stockmesh.office.v1.ReturnListService/GetReturnRisk";
+const GET_ORDER: &str = "stockmesh.desk.v1.OrderStoryService/GetOrderStory";
+const GET_CUSTOMER: &str = "stockmesh.desk.v1.CustomerService/GetCustomer";
+
 const INTERVAL: Duration = Duration::from_millis(250);
 /// Orders of one transaction.
 const BATCH: usize = 50;
 
 pub struct Returns;
+
+pub fn return_address(return_id: &str) -> String {
+    address("/returns/return", &[("id", return_id)])
+}
+
+/// The outcome of a form whose request was held back.
+pub fn waits() -> Flash {
+    Flash { tone: Tone::Care, ..Flash::done(texts::WAITS) }.with(texts::WAITS_BECAUSE)
+}
 
 const MIGRATIONS: &[&str] = &["
 -- Rows of the list.
@@ -70,7 +104,7 @@ CREATE TABLE return_authorisation (
     body BLOB NOT NULL,                -- stockmesh.coordinator.v1.ReturnAuthorisation
     PRIMARY KEY (order_id, authorisation_id)
 ) STRICT, WITHOUT ROWID;
-"];
+", reviews::MIGRATION];
 
 impl Capability for Returns {
     fn name(&self) -> &'static str {
@@ -103,6 +137,45 @@ impl Capability for Returns {
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         routes.add_service(ReturnListServiceServer::new(methods::Handlers(desk.into())));
+    }
+
+    fn pages(&self, desk: &Arc<Desk>) -> Router {
+        Router::new()
+            .route("/returns", get(list_page::show))
+            .route("/returns/return", get(return_page::show))
+            .route("/returns/cancel", post(return_page::cancel))
+            .with_state(Arc::clone(desk))
+    }
+
+    fn destinations(&self) -> &'static [Destination] {
+        // The roles that work on returns. Others may read the list, and reach it by links.
+        &[Destination {
+            path: "/returns",
+            title: "Returns",
+            icon: Icon::RETURNS,
+            group: "Sales",
+            method: RISK,
+            rank: 21,
+        }]
+    }
+
+    fn waiting<'a>(&self, visitor: &'a Visitor, path: &str) -> Option<Counting<'a>> {
+        (path == "/returns").then(|| Box::pin(list_page::waiting(visitor)) as Counting<'a>)
+    }
+
+    fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
+        list_page::search(visitor, text)
+    }
+
+    fn approvals<'a>(&self, _: &'a ServiceClient) -> Vec<Source<'a>> {
+        vec![Source::stored(&reviews::RULES)]
+    }
+
+    fn screen<'a>(&self, client: &'a ServiceClient, method: &str, request: &[u8]) -> Option<Screening<'a>> {
+        let proposal = reviews::proposal_of(method, request)?;
+        Some(Box::pin(async move {
+            reviews::refuse_if_waiting(reviews::hold_back(&client.desk, Some(client), proposal).await?)
+        }))
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {

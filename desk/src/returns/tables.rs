@@ -1,5 +1,6 @@
 //! Rows of returns, and their counts.
 
+use kit::store::search::{Index, Words};
 use kit::store::{Connection, Row, Stop, StoreError, ToValue, columns, params, to_json};
 use kit::web::{Batch, Selection};
 use prost::Message;
@@ -12,6 +13,11 @@ use stockmesh_types::BusinessDate;
 use crate::order_list::{customer_references, dequeue_returns, queued_returns};
 use crate::orders::facts;
 
+/// Keys are return ids. A key whose row is gone matches nothing.
+const INDEX: Index = Index::new("return");
+/// Most returns of a search.
+const MAX_FOUND: usize = 1_000;
+
 /// A checked request for a page of returns. Empty filters match every return.
 #[derive(Clone, Default)]
 pub(super) struct ReturnQuery {
@@ -20,6 +26,7 @@ pub(super) struct ReturnQuery {
     pub source: ReturnSource,
     pub order_id: String,
     pub customer: String,
+    pub text: String,
     pub oldest_first: bool,
     pub size: usize,
     pub page_token: String,
@@ -48,6 +55,7 @@ fn put(connection: &Connection, row: &ListedReturn) -> Result<(), StoreError> {
         state: row.state, source: row.source, last_day, body: row.encode_to_vec()
     };
     connection.insert("return_row", values)?;
+    INDEX.put(connection, &row.return_id, &Words::default().with(&row.number).with(&row.sale_id))?;
     count(connection, row, 1)
 }
 
@@ -99,7 +107,9 @@ pub(super) fn get(connection: &Connection, return_id: &str) -> Result<Option<Lis
 /// The index of the filter that usually matches the fewest returns.
 fn index(query: &ReturnQuery) -> &'static str {
     use ListedReturnState::{Done, Unspecified};
-    if !query.order_id.is_empty() || !query.customer.is_empty() {
+    if !query.text.is_empty() {
+        "(SELECT value AS return_id FROM json_each({found})) AS found CROSS JOIN return_row USING (return_id)"
+    } else if !query.order_id.is_empty() || !query.customer.is_empty() {
         "return_row INDEXED BY return_row_by_order"
     } else if !matches!(query.state, Unspecified | Done) {
         "return_row INDEXED BY return_row_by_state"
@@ -128,6 +138,11 @@ pub(super) fn page(connection: &Connection, query: &ReturnQuery) -> Result<Batch
         Selection::sorted_page(("opened_ms", !query.oldest_first), query.size, query.page_token.clone());
     for (_, condition, value) in filters.into_iter().filter(|(is_set, ..)| *is_set) {
         selection = selection.and(condition, value);
+    }
+    if !query.text.is_empty() {
+        let found: Vec<String> =
+            INDEX.find(connection, &query.text, MAX_FOUND)?.into_iter().map(|(id, _)| id).collect();
+        selection = selection.bind("found", &to_json(&found)?);
     }
     selection.select(connection, index(query), &["return_id"], |row| body(row).map(Some))
 }

@@ -14,7 +14,7 @@ use stockmesh_service::MAX_MESSAGE_BYTES;
 use tonic::service::RoutesBuilder;
 
 pub(crate) use grpc::{Stories, place_of};
-pub use queries::story_of;
+pub use queries::{find, story_of};
 
 pub(crate) struct OrderStories;
 

@@ -110,8 +110,12 @@ async fn a_customer_calls_and_is_answered_from_the_page() {
     let refused = ask(&world, "GET /v1/orders/CALL-1", "", "").await;
     assert!(refused.starts_with("HTTP/1.1 401") && refused.contains("application/problem+json"), "{refused}");
     let cookie = sign_in(&world).await;
-    let found = ask(&world, "GET /orders?q=01632+960145", &cookie, "").await;
-    assert!(found.contains("CALL-1") && found.contains("CALL-2") && !found.contains("CALL-3"), "{found}");
+    let found = eventually("the list has both orders", || async {
+        let found = ask(&world, "GET /orders?q=01632+960145", &cookie, "").await;
+        if found.contains("CALL-1") && found.contains("CALL-2") { Ok(found) } else { Err(found) }
+    })
+    .await;
+    assert!(!found.contains("CALL-3"), "{found}");
     let page = ask(&world, "GET /orders/CALL-1", &cookie, "").await;
     assert!(page.contains("Say to the customer") && page.contains("J. &lt;b&gt;Example&lt;/b&gt;"), "{page}");
     let json = ask(&world, "GET /v1/orders/CALL-1", &cookie, "").await;

@@ -27,6 +27,7 @@ mod moving;
 mod office;
 mod one_node;
 mod order_list;
+mod order_pages;
 mod parcels;
 mod partners;
 mod payments;

@@ -1,6 +1,8 @@
 //! Texts of the list of orders, and of an order's page.
 
 pub mod amendments;
+pub mod list;
+pub mod returns;
 
 use std::collections::BTreeMap;
 
@@ -13,8 +15,6 @@ use crate::orders::texts::units;
 
 pub const ORDERS: &str = "Orders";
 pub const FILTER: &str = "Find orders";
-pub const LATEST_FIRST: &str = "Latest orders first";
-pub const BEST_FIRST: &str = "Best matches first";
 pub const NO_ORDERS: &str = "No orders yet.";
 pub const HOW_TO_FIND: &str = "Try the beginning of a name or an order number, the last four digits of a phone number, or a whole tracking number.";
 pub const CUSTOMER: &str = "Customer";
@@ -36,6 +36,8 @@ pub fn state(state: &str) -> &'static str {
     match state {
         "left" => "Shipped",
         "delivered" => "Delivered",
+        "picked_up" => PICKED_UP,
+        "ready" => READY,
         "partly_left" => "Partially shipped",
         "waiting" => BACKORDERED,
         "held" => "On hold",
@@ -60,12 +62,24 @@ pub const PREPARING: &str = "Preparing";
 pub const READY: &str = "Ready for pickup";
 pub const PICKED_UP: &str = "Picked up";
 pub const LATE: &str = "Late";
-pub const RETURNS: &str = "Returns";
-pub const DISPOSITION: &str = "Disposition";
-pub const NOT_INSPECTED: &str = "Not inspected yet";
-pub const EXPECTED_RETURNS: &str = "Expected returns";
-pub const RETURN_NUMBER: &str = "Return number";
-pub const EXPECTED_BY: &str = "Expected by";
+pub const EACH: &str = "Each, with tax";
+pub const TAX: &str = "Tax included";
+pub const TOTAL: &str = "Total";
+pub const AS_ORDERED: &str = "Total as ordered";
+pub const NOTES: &str = "Notes";
+pub const NEW_NOTE: &str = "New note";
+pub const NEW_NOTE_HINT: &str = "For staff only, up to 2,000 characters. It can't be changed later.";
+pub const ADD_NOTE: &str = "Add note";
+pub const NOTE_ADDED: &str = "Note added";
+pub const MARK_COLLECTED: &str = "Mark as collected";
+pub const MARK_RESOLVED: &str = "Mark as resolved";
+pub const RECORDED: &str = "Recorded";
+
+/// Units of a line that were cancelled or returned; empty: none.
+pub fn changes(cancelled: i64, returned: i64) -> String {
+    let parts = [(cancelled, "cancelled"), (returned, "returned")].into_iter().filter(|(units, _)| *units > 0);
+    parts.map(|(units, what)| format!("{units} {what}")).collect::<Vec<_>>().join(", ")
+}
 
 kit::texts! {
     short_at(site: &str) = "Out of stock at {site}";
@@ -104,6 +118,9 @@ pub const KEEPS: &str = "without return";
 
 kit::texts! {
     goods_of(order: &str) = "Goods of order {order}";
+    added_unpaid(due: &str) = "{due}, added items not paid yet";
+    above_price(amount: &str, most: &str) = "{amount} is more than the {most} that can be refunded for this";
+    units_left(most: i64) = "no more than {} can be refunded this way", units(most);
     approved_by(who: &str) = "Approved by {who}";
 }
 
@@ -276,7 +293,7 @@ pub const HOLDS: [(HoldReason, &str); 4] = [
     (HoldReason::Fraud, "Suspected fraud"),
 ];
 
-fn hold(reason: HoldReason) -> &'static str {
+pub fn hold(reason: HoldReason) -> &'static str {
     match reason {
         HoldReason::Credit => "Credit check",
         HoldReason::Price => "Prices differ from the list",

@@ -1,0 +1,93 @@
+//! Tests the pages of orders and returns over HTTP: bulk actions, a plain return, and the second person for a customer with a high return risk.
+
+use stockmesh_service::request::new_request_id;
+
+use crate::customers::ask;
+use crate::restores::ITEM;
+use crate::signed_in::sign_in;
+use crate::world::{World, eventually, shipment, web_order};
+
+async fn post(world: &World, cookie: &str, path: &str, form: &str) -> String {
+    let headers = format!("{cookie}content-type: application/x-www-form-urlencoded\r\n");
+    let answer = ask(world, &format!("POST {path}"), &headers, form).await;
+    match answer.lines().find_map(|line| line.strip_prefix("location: ")) {
+        Some(next) => ask(world, &format!("GET {next}"), cookie, "").await,
+        None => answer,
+    }
+}
+
+/// Waits until a page has a text.
+async fn shows(world: &World, cookie: &str, path: &str, text: &str) -> String {
+    eventually(&format!("{path} shows {text}"), || async {
+        let page = ask(world, &format!("GET {path}"), cookie, "").await;
+        if page.contains(text) { Ok(page) } else { Err(page) }
+    })
+    .await
+}
+
+#[track_caller]
+fn has(page: &str, text: &str) {
+    assert!(page.contains(text), "no {text:?} in {page}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_high_return_risk_holds_refunds_and_returns_back_until_a_second_person_approves_them_once() {
+    let world = &World::start_with_desk().await;
+    world.master_data(&[ITEM]).await;
+    world.receive("dc-1", ITEM, 20, 400).await;
+    world.wait_until_available(ITEM, 20).await;
+    let dana = &sign_in(world, "dana", "customer-service").await;
+    let cora = &sign_in(world, "cora", "controller").await;
+    let orders = ["W-1", "W-2", "W-3", "W-4", "W-5"];
+    for id in orders {
+        world.place(&web_order(id, &[(ITEM, 2)])).await.unwrap();
+        for (node, task) in &world.work_of(id, 2).await {
+            world.clients.ship_items(shipment(node, task, task.quantity)).await.unwrap();
+        }
+    }
+    world.place(&web_order("W-6", &[(ITEM, 1)])).await.unwrap();
+    world.settle().await;
+
+    shows(world, dana, "/orders", "W-6").await;
+    has(&post(world, dana, "/orders", "do=cancel&key=W-6").await, "£12.00 is owed to the customer then");
+    let cancel = format!("request={}&do=cancel&key=W-6&sure=1", new_request_id());
+    has(&post(world, cora, "/orders", &cancel).await, "HTTP/1.1 403");
+    has(&post(world, dana, "/orders", &cancel).await, "1 order cancelled");
+
+    shows(world, dana, "/orders/W-1", "Return items").await;
+    has(&post(world, dana, "/orders/W-1/return", "back.1=3&reason=undeliverable").await, "most 2 can still come back");
+    let too_much = ask(world, "GET /orders/W-1/do?do=allow&of=line-1&units=1&amount=12.01", dana, "").await;
+    has(&too_much, "£12.01 is more than the £12.00");
+
+    // Five orders with a refund without return make a high score.
+    let allow = |request: &str, amount: &str| format!("request={request}&do=allow&of=line-1&units=1&amount={amount}");
+    for id in orders {
+        shows(world, dana, &format!("/orders/{id}"), "Refund without return").await;
+        has(&post(world, dana, &format!("/orders/{id}/do"), &allow(&new_request_id(), "6.00")).await, "£6.00 granted");
+    }
+    shows(world, dana, "/orders/W-1", "High, 60 of 100").await;
+
+    let request = new_request_id();
+    has(&post(world, dana, "/orders/W-1/do", &allow(&request, "1.23")).await, "awaits approval by a second person");
+    shows(world, cora, "/today", "Refund without return, order W-1").await;
+    let approve = format!("id=refund-desk-{request}&do=approve");
+    has(&post(world, dana, "/returns/review", &approve).await, "Not done");
+    assert!(!ask(world, "GET /orders/W-1", dana, "").await.contains("−£1.23"));
+    for _ in 0..2 {
+        has(&post(world, cora, "/returns/review", &approve).await, "Approved and carried out");
+    }
+    let page = post(world, dana, "/orders/W-1/do", &allow(&request, "1.23")).await;
+    has(&page, "carried out already");
+    assert_eq!(ask(world, "GET /orders/W-1", dana, "").await.matches("−£1.23").count(), 1);
+
+    let headers = format!("{dana}content-type: application/json\r\n");
+    let body = r#"{"authorisation":{"authorisation_id":"R-7","order_id":"W-2","lines":[{"line":1,"quantity":1}]}}"#;
+    has(&ask(world, "POST /v1/RefundService/AuthoriseReturn", &headers, body).await, "REFUND_NEEDS_APPROVAL");
+    has(&post(world, cora, "/returns/review", "id=return-R-7&do=approve").await, "Approved and carried out");
+    shows(world, dana, "/returns?view=expected&q=R-7", "/returns/return?id=R-7").await;
+    has(
+        &post(world, dana, "/returns/cancel", &format!("request={}&id=R-7", new_request_id())).await,
+        "Return cancelled",
+    );
+    shows(world, dana, "/returns?view=cancelled", "/returns/return?id=R-7").await;
+}
