@@ -14,6 +14,7 @@ mod access_tests;
 mod call;
 mod forward;
 mod keys;
+mod link;
 mod pages;
 mod places;
 mod shop;
@@ -32,6 +33,7 @@ use stockmesh_service::access::{add_descriptors, descriptor_sets, is_offered_by_
 use keys::UnderWay;
 
 pub use forward::Services;
+pub use link::Link;
 
 pub struct Api;
 

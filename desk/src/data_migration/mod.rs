@@ -10,14 +10,17 @@
 //! A document is stored before it is carried out, with the id of its request. After a crash the next run carries it out again under the same
 //! id, which takes effect once.
 //!
-//! Must not know: files, which `stockmesh_desk_core::data_migration` reads on the user's machine.
+//! [`rehearse`] and [`book`] are the client's side, which the command and the page Imports share.
+//! Must not know: the formats of files, which `stockmesh_desk_core::data_migration` reads.
 
 mod approve;
+pub mod book;
 mod calls;
 mod carry_out;
 mod check;
 mod grpc;
 mod opened;
+pub mod rehearse;
 mod stock;
 mod tables;
 

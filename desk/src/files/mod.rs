@@ -1,8 +1,9 @@
 //! Orders from other shops' files: conversion to requests of the network ([`order`]), and a preview before anything is placed.
-//! `stockmesh-formats` reads the files on the user's machine; they never reach the desk.
+//! `stockmesh-formats` reads the files.
 //!
 //! Must not know: customers' tables, formats of files.
 
+pub mod import;
 pub mod order;
 pub mod placed;
 

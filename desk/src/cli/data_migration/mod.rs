@@ -5,23 +5,23 @@
 //!                                                                    └── book ──▶ documents, step by step
 //! ```
 
-mod book;
 mod page;
-mod rehearse;
 mod show;
 
 use std::path::{Path, PathBuf};
 
-use stockmesh_desk_core::data_migration::{FILE_NAME, Settings, Source};
+use stockmesh_desk_core::data_migration::{FILE_NAME, Settings, Source, Step};
 use stockmesh_proto::desk::v1::ApproveMoveDocumentsRequest;
 use stockmesh_proto::desk::v1::move_in_service_client::MoveInServiceClient;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::output::OutputFormat;
-use stockmesh_service::{Cluster, ask, say, table_import};
+use stockmesh_service::{Cluster, ask, hint, say, table_import};
 use stockmesh_types::{Currency, LogTime};
 
 use super::client::Failure;
-use rehearse::Rehearsed;
+use crate::api::Link;
+use crate::data_migration::book;
+use crate::data_migration::rehearse::{self, Rehearsed};
 
 const HELP: &str = "FOLDER has tables as the old system or a spreadsheet saved them (CSV, .xlsx), and perhaps move-in.toml with what they don't say.
 A file is known by its name: items, prices, customers, stock, purchase-orders, orders, balances, invoices, gift-cards; and totals,
@@ -139,7 +139,8 @@ pub(super) async fn call(cluster: &Cluster, args: MoveInArgs, output: OutputForm
     if args.approve {
         return approve(cluster, &settings.name, output).await;
     }
-    let network = (!args.files_only).then_some(cluster);
+    let link = Link::Remote(cluster.clone());
+    let network = (!args.files_only).then_some(&link);
     let rehearsed = rehearse::rehearse(network, settings, sources(&args.folder)?).await?;
     if let Some(path) = &args.report {
         write_report(path, &rehearsed)?;
@@ -154,6 +155,11 @@ pub(super) async fn call(cluster: &Cluster, args: MoveInArgs, output: OutputForm
         show::rehearsed(output, &rehearsed)?;
         return Err(Failure::other("nothing was booked: mend the files, or book what is right with --as-it-is"));
     }
-    let outcomes = book::book(cluster, rehearsed, output).await?;
+    let announce = |step: &Step| {
+        if output == OutputFormat::Table {
+            hint!("{}: {}", step.name, step.documents.len());
+        }
+    };
+    let outcomes = book::book(&link, &rehearsed.settings.name, rehearsed.steps, announce).await?;
     show::outcomes(output, &outcomes)
 }

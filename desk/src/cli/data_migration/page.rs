@@ -3,8 +3,8 @@
 use maud::{DOCTYPE, html};
 use stockmesh_desk_core::data_migration::Section;
 
-use super::rehearse::Rehearsed;
 use super::show::words;
+use crate::data_migration::rehearse::Rehearsed;
 
 const STYLE: &str = "body{font:13px/1.45 system-ui,sans-serif;margin:2rem;color:#111}h1{font-size:1.4rem}h2{font-size:1.05rem;margin-top:1.6rem}\
 table{border-collapse:collapse;width:100%}th,td{border-bottom:1px solid #bbb;padding:.25rem .5rem;text-align:left;vertical-align:top}\

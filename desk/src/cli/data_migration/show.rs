@@ -8,7 +8,7 @@ use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::say;
 
 use super::super::client::Failure;
-use super::rehearse::Rehearsed;
+use crate::data_migration::rehearse::Rehearsed;
 
 fn table(section: &Section) -> Table {
     let table = Table::new(&section.columns);
@@ -48,7 +48,7 @@ fn takes(method: &str) -> String {
 
 /// Sentences that sum a rehearsal up.
 pub fn words(rehearsed: &Rehearsed) -> Vec<String> {
-    let Rehearsed { settings, report, steps, booked, network } = rehearsed;
+    let Rehearsed { settings, report, steps, booked, network, rows: _ } = rehearsed;
     let documents: usize = steps.iter().map(|step| step.documents.len()).sum();
     let mut words =
         vec![format!("{}: opening balances of {}, amounts in {}", settings.name, settings.date, settings.currency)];

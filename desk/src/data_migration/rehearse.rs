@@ -7,20 +7,21 @@ use stockmesh_desk_core::data_migration::{
     Finding, Known, Matter, Missing, Piece, Place, Report, Settings, Source, Step, check, documents, missing, pieces,
     read, totals,
 };
-use stockmesh_proto::desk::v1::customer_service_client::CustomerServiceClient;
-use stockmesh_proto::desk::v1::move_in_service_client::MoveInServiceClient;
-use stockmesh_proto::desk::v1::order_file_service_client::OrderFileServiceClient;
 use stockmesh_proto::desk::v1::{
-    CheckMoveDocumentsRequest, CheckOrdersRequest, FindMoveRowsRequest, GetCustomerRequest, GetMoveInRequest,
+    CheckMoveDocumentsRequest, CheckMoveDocumentsResponse, CheckOrdersRequest, CheckOrdersResponse,
+    FindMoveRowsRequest, FindMoveRowsResponse, GetCustomerRequest, GetCustomerResponse, GetMoveInRequest,
     GetMoveInResponse, MoveDocument, MoveOutcome, MoveRow, MoveRowState,
 };
+use stockmesh_service::program::Failure;
 use stockmesh_service::status::known_reason;
-use stockmesh_service::{Cluster, ask};
 use stockmesh_types::Reason;
 
-use super::super::client::Failure;
+use crate::api::Link;
+use crate::catalog;
 use crate::files::AT_ONCE;
 
+/// End of a finding about a record that exists already.
+pub const KEPT: &str = ", and stays as it is";
 /// Rows per request.
 const ROWS: usize = 1_000;
 /// Customers looked up at a time.
@@ -36,6 +37,8 @@ pub struct Rehearsed {
     pub steps: Vec<Step>,
     /// Rows already booked with the same values.
     pub booked: usize,
+    /// Rows of the files, by the key under which they are booked.
+    pub rows: BTreeMap<String, Vec<Place>>,
     /// The network's state; the default value if it was not queried.
     pub network: GetMoveInResponse,
 }
@@ -47,7 +50,21 @@ impl Rehearsed {
     }
 }
 
-async fn known(cluster: &Cluster, network: &GetMoveInResponse, missing: Missing) -> Result<Known, Failure> {
+async fn known_items(link: &Link, items: Vec<String>) -> Result<Vec<String>, Failure> {
+    // The desk's own catalog needs no role that takes orders, which a merchandiser lacks.
+    if let Link::Local { desk, .. } = link {
+        return Ok(catalog::fresh_names(desk, items.into_iter().collect()).await?.into_keys().collect());
+    }
+    let mut known = Vec::new();
+    for items in items.chunks(AT_ONCE) {
+        let request = CheckOrdersRequest { order_ids: Vec::new(), items: items.to_vec(), order: None };
+        let unknown = link.ask::<CheckOrdersResponse>("OrderFileService/CheckOrders", &request).await?.unknown_items;
+        known.extend(items.iter().filter(|item| !unknown.contains(item)).cloned());
+    }
+    Ok(known)
+}
+
+async fn known(link: &Link, network: &GetMoveInResponse, missing: Missing) -> Result<Known, Failure> {
     let GetMoveInResponse { nodes, accounts, balances, .. } = network.clone();
     let mut known = Known {
         is_asked: true,
@@ -57,15 +74,10 @@ async fn known(cluster: &Cluster, network: &GetMoveInResponse, missing: Missing)
         ..Known::default()
     };
     let Missing { items, customers } = missing;
-    let items: Vec<String> = items.into_iter().collect();
-    for items in items.chunks(AT_ONCE) {
-        let request = CheckOrdersRequest { order_ids: Vec::new(), items: items.to_vec(), order: None };
-        let unknown = ask!(cluster, OrderFileServiceClient, check_orders, request)?.unknown_items;
-        known.items.extend(items.iter().filter(|item| !unknown.contains(item)).cloned());
-    }
+    known.items.extend(known_items(link, items.into_iter().collect()).await?);
     let find = |customer_id: String| async move {
         let request = GetCustomerRequest { customer_id: customer_id.clone() };
-        match ask!(cluster, CustomerServiceClient, get_customer, request) {
+        match link.ask::<GetCustomerResponse>("CustomerService/GetCustomer", &request).await {
             Ok(_) => Ok(Some(customer_id)),
             Err(status) if known_reason(&status) == Some(Reason::UnknownCustomer) => Ok(None),
             Err(status) => Err(Failure::from(status)),
@@ -96,7 +108,7 @@ fn entity(settings: &Settings, known: &Known) -> Result<String, Failure> {
 
 /// The unbooked parts, the number of booked parts, and the rows that changed after booking.
 async fn unbooked(
-    cluster: &Cluster,
+    link: &Link,
     move_id: &str,
     pieces: Vec<Piece>,
 ) -> Result<(Vec<Piece>, usize, Vec<Finding>), Failure> {
@@ -106,7 +118,7 @@ async fn unbooked(
         let some: Vec<Piece> = pieces.by_ref().take(ROWS).collect();
         let rows = some.iter().map(|piece| MoveRow { key: piece.key.clone(), content: piece.content.clone() });
         let request = FindMoveRowsRequest { move_id: move_id.to_owned(), rows: rows.collect() };
-        let states = ask!(cluster, MoveInServiceClient, find_move_rows, request)?.states;
+        let states = link.ask::<FindMoveRowsResponse>("MoveInService/FindMoveRows", &request).await?.states;
         for (piece, state) in some.into_iter().zip(states) {
             match MoveRowState::try_from(state).unwrap_or_default() {
                 MoveRowState::Unspecified | MoveRowState::New => new.push(piece),
@@ -123,7 +135,7 @@ async fn unbooked(
 }
 
 /// The services' findings about documents, attached to the affected rows.
-async fn asked(cluster: &Cluster, steps: &[Step], places: &BTreeMap<String, Place>) -> Result<Vec<Finding>, Failure> {
+async fn asked(link: &Link, steps: &[Step], places: &BTreeMap<String, Vec<Place>>) -> Result<Vec<Finding>, Failure> {
     let mut found = Vec::new();
     for step in steps {
         // Documents of many rows go alone.
@@ -132,7 +144,7 @@ async fn asked(cluster: &Cluster, steps: &[Step], places: &BTreeMap<String, Plac
         while !left.is_empty() {
             let documents = &left[..size.min(left.len())];
             let request = CheckMoveDocumentsRequest { documents: documents.to_vec() };
-            let answer = ask!(cluster, MoveInServiceClient, check_move_documents, request)?;
+            let answer = link.ask::<CheckMoveDocumentsResponse>("MoveInService/CheckMoveDocuments", &request).await?;
             found.extend(answer.outcomes.iter().flat_map(|outcome| findings(outcome, documents, places)));
             left = &left[(answer.checked as usize).clamp(1, documents.len())..];
         }
@@ -140,32 +152,28 @@ async fn asked(cluster: &Cluster, steps: &[Step], places: &BTreeMap<String, Plac
     Ok(found)
 }
 
-fn findings(outcome: &MoveOutcome, documents: &[MoveDocument], places: &BTreeMap<String, Place>) -> Vec<Finding> {
+fn findings(outcome: &MoveOutcome, documents: &[MoveDocument], places: &BTreeMap<String, Vec<Place>>) -> Vec<Finding> {
     let MoveOutcome { document_id, message, row, kept, .. } = outcome;
     let document = documents.iter().find(|document| document.document_id == *document_id);
     let first = document.and_then(|document| document.rows.first()).map(|row| row.key.as_str()).unwrap_or_default();
-    let place = places.get(if row.is_empty() { first } else { row.as_str() }).copied();
+    let place = places.get(if row.is_empty() { first } else { row.as_str() }).and_then(|all| all.first()).copied();
     let finding = |matter, message: String| Finding { place, matter, column: String::new(), message };
     let refused = (!message.is_empty()).then(|| finding(Matter::Refused, message.clone()));
-    let kept = kept.iter().map(|kept| finding(Matter::Look, format!("{kept}, and stays as it is")));
+    let kept = kept.iter().map(|kept| finding(Matter::Look, format!("{kept}{KEPT}")));
     refused.into_iter().chain(kept).collect()
 }
 
 /// Rehearses a folder. Without the network, only the files are checked.
-pub async fn rehearse(
-    cluster: Option<&Cluster>,
-    mut settings: Settings,
-    sources: Vec<Source>,
-) -> Result<Rehearsed, Failure> {
+pub async fn rehearse(link: Option<&Link>, mut settings: Settings, sources: Vec<Source>) -> Result<Rehearsed, Failure> {
     let mut network = GetMoveInResponse::default();
-    if let Some(cluster) = cluster {
+    if let Some(link) = link {
         let request = GetMoveInRequest { move_id: settings.name.clone() };
-        network = ask!(cluster, MoveInServiceClient, get_move_in, request)?;
+        network = link.ask::<GetMoveInResponse>("MoveInService/GetMoveIn", &request).await?;
         settings.nodes = network.nodes.iter().map(|node| node.node.clone()).collect();
     }
     let read = read(sources, &settings);
-    let known = match cluster {
-        Some(cluster) => known(cluster, &network, missing(&read.tables)).await?,
+    let known = match link {
+        Some(link) => known(link, &network, missing(&read.tables)).await?,
         None => Known::default(),
     };
     let entity = entity(&settings, &known)?;
@@ -173,19 +181,19 @@ pub async fn rehearse(
     found.extend(check(&read, &settings, &known));
     let (totals, unnamed) = totals(&read.tables, &pieces, &settings, &known);
     found.extend(unnamed);
-    let places: BTreeMap<String, Place> =
-        pieces.iter().filter_map(|piece| Some((piece.key.clone(), *piece.places.first()?))).collect();
+    let rows: BTreeMap<String, Vec<Place>> =
+        pieces.iter().map(|piece| (piece.key.clone(), piece.places.clone())).collect();
     let (mut new, mut booked) = (pieces, 0);
-    if let Some(cluster) = cluster {
+    if let Some(link) = link {
         let changed;
-        (new, booked, changed) = unbooked(cluster, &settings.name, new).await?;
+        (new, booked, changed) = unbooked(link, &settings.name, new).await?;
         found.extend(changed);
     }
     let wrong = Report::new(&read, found.clone(), Vec::new()).wrong();
     new.retain(|piece| !piece.places.iter().any(|place| wrong.contains(place)));
     let mut steps = documents(new.clone(), &settings, &entity);
-    if let Some(cluster) = cluster {
-        let asked = asked(cluster, &steps, &places).await?;
+    if let Some(link) = link {
+        let asked = asked(link, &steps, &rows).await?;
         let refused: BTreeSet<Place> =
             asked.iter().filter(|finding| finding.matter.is_wrong()).filter_map(|finding| finding.place).collect();
         if !refused.is_empty() {
@@ -195,5 +203,5 @@ pub async fn rehearse(
         found.extend(asked);
     }
     let report = Report::new(&read, found, totals);
-    Ok(Rehearsed { settings, report, steps, booked, network })
+    Ok(Rehearsed { settings, report, steps, booked, rows, network })
 }
