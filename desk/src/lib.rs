@@ -22,6 +22,7 @@ mod figures;
 mod files;
 mod gift_cards;
 mod held_goods;
+mod imports;
 mod invoices;
 mod mail;
 mod messages;
@@ -95,6 +96,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &figures::Figures,
     &today::Today,
     &data_migration::DataMigration,
+    &imports::Imports,
 ];
 
 #[cfg(test)]

@@ -38,7 +38,7 @@ use kit::web::Icon;
 use kit::web::locale::Locale;
 use kit::web::page::Destination;
 use kit::web::service_client::ServiceClient;
-use kit::{Capability, Desk, StartError, TypeMap};
+use kit::{Capability, Desk, StartError};
 use stockmesh_pricing::Market;
 use stockmesh_proto::desk::v1::price_service_server::PriceServiceServer;
 use stockmesh_proto::desk::v1::site_price_service_server::SitePriceServiceServer;
@@ -48,9 +48,13 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, Currency, LogTime};
 use tonic::service::RoutesBuilder;
 
+pub(crate) use change::change as change_list;
+pub(crate) use grpc::waiting;
 pub use markdown::count_markdown;
+pub(crate) use pages::{currency, describe};
 pub use quote::public_key;
 pub use settings::Settings;
+pub(crate) use texts::limit;
 
 pub(crate) struct Prices;
 
@@ -99,11 +103,6 @@ impl Capability for Prices {
 
     fn settings(&self) -> Option<Section> {
         Some(Section::new("prices", Settings::check))
-    }
-
-    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
-        resources.insert(pages::PageState::default());
-        Ok(())
     }
 
     fn recover(&self, connection: &Connection, _: &Config, _: &Keys) -> Result<(), StartError> {

@@ -19,6 +19,7 @@ mod filters;
 mod found;
 mod group_restores;
 mod images;
+mod import_page;
 mod imports;
 mod invoices;
 mod kills;

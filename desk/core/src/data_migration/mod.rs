@@ -27,6 +27,7 @@ mod tests;
 pub use books::OPENING;
 pub use check::{Known, Missing, check, missing};
 pub use documents::{Step, documents};
+pub use fields::{ignored as ignored_fields, of as fields_of};
 pub use pieces::{Piece, pieces};
 pub use read::{Read, Source, Tables, Understood, read};
 pub use report::{Report, Section};

@@ -46,6 +46,14 @@ pub struct Understood {
     pub(super) table: Option<Arc<Table>>,
 }
 
+impl Understood {
+    /// The rows that have these faults, as CSV; `None`: the file holds no table.
+    #[must_use]
+    pub fn bad_rows(&self, faults: &[Fault]) -> Option<String> {
+        Some(self.table.as_ref()?.bad_rows(faults))
+    }
+}
+
 /// Rows of all files.
 #[derive(Clone, Debug, Default)]
 pub struct Tables {

@@ -83,7 +83,7 @@ impl Report {
         }
         let files = self.files.iter().enumerate().filter_map(|(file, read)| {
             let faults = faults.get(&file).map(Vec::as_slice).unwrap_or_default();
-            Some((read.name.as_str(), read.table.as_ref()?.bad_rows(faults)))
+            Some((read.name.as_str(), read.bad_rows(faults)?))
         });
         files.collect()
     }

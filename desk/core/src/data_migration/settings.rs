@@ -118,6 +118,13 @@ impl Settings {
         written.settings(today, currency).map_err(Fault::file)
     }
 
+    /// Assigns a file to a table. `columns` are fields with their headings, and `sites` are names with their nodes.
+    pub fn assign(&mut self, file: &str, kind: Kind, columns: Vec<(String, String)>, sites: Vec<(String, String)>) {
+        self.files.push((kind, file.to_owned()));
+        self.columns.extend(columns.into_iter().map(|(field, heading)| ((kind, field), heading)));
+        self.sites.extend(sites.into_iter().map(|(name, node)| (plain(&name), node)));
+    }
+
     /// The tables that the settings assign to a file.
     pub(super) fn kinds_of(&self, file: &str) -> Vec<Kind> {
         self.files.iter().filter(|(_, name)| name.eq_ignore_ascii_case(file)).map(|(kind, _)| *kind).collect()

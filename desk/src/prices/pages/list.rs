@@ -9,7 +9,7 @@ use stockmesh_pricing::price::check_channel;
 use stockmesh_proto::desk::v1::{Price, PriceStep};
 use stockmesh_types::{BusinessDate, Reject};
 
-use super::{CHANGE, form, item, item_address, upload, waiting};
+use super::{CHANGE, IMPORT, form, item, item_address, waiting};
 use crate::catalog;
 use crate::prices::{SHOW, tables, texts as say, today};
 
@@ -93,9 +93,9 @@ pub async fn show(visitor: Visitor) -> Reply {
     }
     let batch = load(&visitor, list.selection(), day).await?;
     let button = |href, label| html! { @if visitor.client().may(CHANGE) { a.button href=(href) { (label) } } };
-    let head = Head::new(say::TITLE).line(say::on(&visitor.locale.day(&day.to_string()))).actions(
-        html! { (export_menu(&visitor)) (button(upload::ADDRESS, say::IMPORT)) (button(form::ADDRESS, say::CHANGE)) },
-    );
+    let head = Head::new(say::TITLE)
+        .line(say::on(&visitor.locale.day(&day.to_string())))
+        .actions(html! { (export_menu(&visitor)) (button(IMPORT, say::IMPORT)) (button(form::ADDRESS, say::CHANGE)) });
     let (waiting, overrides) = (waiting(&visitor, "").await?, item::overrides(&visitor).await?);
-    Ok(visitor.page(head, html! { (waiting) (list.card(&batch, button(upload::ADDRESS, say::IMPORT))) (overrides) }))
+    Ok(visitor.page(head, html! { (waiting) (list.card(&batch, button(IMPORT, say::IMPORT))) (overrides) }))
 }

@@ -1,18 +1,17 @@
-//! Pages of the price list: prices in force on a day, one item with its history, changes by form or file, and their approval.
+//! Pages of the price list: prices in force on a day, one item with its history, changes by form, and their approval.
 
 mod form;
 mod item;
 mod list;
-mod upload;
 
-use std::collections::VecDeque;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use axum::Router;
 use axum::routing::{get, post};
 use kit::Desk;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
+use kit::web::page::redirect;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Cell, Change, Editor, Reply, Table, Tone, post_form};
 use maud::{Markup, html};
@@ -26,24 +25,18 @@ use super::{change, grpc, tables, texts as say};
 
 /// Method that the forms call.
 const CHANGE: &str = "stockmesh.desk.v1.PriceService/ChangePrices";
+const IMPORT: &str = "/imports?kind=prices";
 /// Maximum pending changes shown.
 const WAITING: usize = 20;
 /// Differences of a change that the page shows.
 const DIFFERENCES: usize = 8;
-
-/// State that the pages keep between requests.
-#[derive(Default)]
-pub struct PageState {
-    /// Previewed files, each with the person who sent it.
-    drafts: Mutex<VecDeque<(String, ChangePricesRequest)>>,
-}
 
 pub fn routes(desk: &Arc<Desk>) -> Router {
     Router::new()
         .route("/prices", get(list::show))
         .route("/prices/item", get(item::show))
         .route(form::ADDRESS, get(form::show).post(form::submit))
-        .route(upload::ADDRESS, get(upload::show).post(upload::preview))
+        .route("/prices/file", get(|| async { redirect(IMPORT) }))
         .route("/prices/act", post(act))
         .with_state(Arc::clone(desk))
 }
@@ -69,6 +62,15 @@ fn amounts(locale: &Locale, price: &Price) -> String {
 
 fn days(locale: &Locale, price: &Price) -> String {
     say::days(&locale.day(&price.from_date), &locale.day(&price.until_date))
+}
+
+/// A price in words: its amounts, tax, channel and days.
+pub fn describe(locale: &Locale, price: &Price) -> String {
+    let taxed = say::with_tax(&amounts(locale, price), price.taxes_inside, price.tax_ppm);
+    let channel = if price.channel.is_empty() { String::new() } else { locale.channel(&price.channel) };
+    let parts: Vec<String> =
+        [taxed, channel, days(locale, price)].into_iter().filter(|part| !part.is_empty()).collect();
+    parts.join(", ")
 }
 
 /// The first prices of a change, before and after.
@@ -121,7 +123,7 @@ async fn waiting(visitor: &Visitor, item: &str) -> Result<Markup, Reject> {
 }
 
 /// Default currency of forms: the list's currency, or the country's while the list is empty.
-async fn currency(visitor: &Visitor) -> Result<String, Reject> {
+pub async fn currency(visitor: &Visitor) -> Result<String, Reject> {
     let last = visitor.desk.readers.read(|connection| Ok(tables::last_currency(connection)?)).await?;
     Ok(last.unwrap_or_else(|| visitor.locale.currency().to_owned()))
 }
@@ -159,7 +161,6 @@ async fn act(visitor: Visitor, form: Form) -> Reply {
                 let price = Price { item, channel, currency_code, from_date, until_date, ..Price::default() };
                 ChangePricesRequest { withdrawn: vec![price], ..request }
             }
-            "book" => upload::draft(&visitor, form.get("change"))?,
             _ => return Err(Reject::new(Reason::MissingField, "say what is to be done").field("do")),
         };
         apply(&visitor, request).await

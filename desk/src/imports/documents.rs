@@ -1,0 +1,151 @@
+//! Adapters for files in other systems' formats: orders, bank statements, payouts and suppliers' invoices.
+
+use std::collections::BTreeSet;
+
+use stockmesh_formats::kept::{BankTable, Kept};
+use stockmesh_formats::orders::{Handlings, ShopOrder};
+use stockmesh_formats::{Content, Options, Understood, Unread, read_with_handling};
+use stockmesh_imports::{Books, Choices, Fate, hold_back, look, take};
+use stockmesh_proto::coordinator::v1::ListNodesRequest;
+use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
+use stockmesh_service::program::Failure;
+use stockmesh_service::{Security, ask};
+use stockmesh_tables::Faults;
+
+use super::columns::{self, Mapping};
+use super::job::Job;
+use super::kinds::{
+    ACCOUNT, BANK, CHANNEL, CLAIM, CONFIRMED, ENTITY, ITEM_NAMES, ON_ACCOUNT, OPENING, PICKUPS, POSTING_DATE, PREFIX,
+    Reader, SUPPLIER,
+};
+use super::outcome::{Outcome, State};
+use super::{recognise, texts as say};
+use crate::api::Link;
+use crate::files::import::{self, Fate as OrderFate};
+
+fn bank_mapping(job: &Job<'_>) -> Option<Mapping> {
+    let fields = job.kind.fields();
+    let guess = || Some(columns::guess(&columns::table(&job.draft.file, &fields, &job.choices())?, &fields));
+    job.draft.plan.mapping.clone().or_else(guess)
+}
+
+fn read(job: &Job<'_>, kept: &Kept, outcome: &mut Outcome) -> Result<(Understood, Handlings), Failure> {
+    let mut options = Options::default();
+    options.currency = Some(job.currency()?);
+    options.dates = job.dates();
+    options.pickup_sites = job.site_pairs(&PICKUPS)?.into_iter().collect();
+    options.on_account.extend(Some(job.get(&ON_ACCOUNT).to_owned()).filter(|method| !method.is_empty()));
+    let mut read = read_with_handling(job.draft.file.to_vec(), kept, &options);
+    outcome.is_fixed = !matches!(read, Err(Unread::Unknown(_)));
+    let is_own_layout = !outcome.is_fixed && job.kind.reader == Reader::Statements;
+    if let Some(mapping) = is_own_layout.then(|| bank_mapping(job)).flatten() {
+        let pairs = mapping.iter().map(|(field, heading)| (field.as_str(), heading.as_str()));
+        options.table = Some((say::BANK_TABLE.to_owned(), BankTable::of(pairs).map_err(Failure::usage)?));
+        read = read_with_handling(job.draft.file.to_vec(), kept, &options);
+        outcome.mapping = Some(mapping);
+    }
+    read.map_err(|unread| match unread {
+        Unread::Unknown(_) => Failure::usage(say::other_format(job.kind.effect)),
+        wrong @ Unread::Wrong(_) => Failure::usage(Faults::from(wrong)),
+    })
+}
+
+pub async fn run(job: &Job<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
+    let items = job.pairs(&ITEM_NAMES)?.into_iter().collect();
+    let kept = Kept { order_prefix: job.get(&PREFIX).to_owned(), items, ..Kept::default() };
+    let (Understood { format, content, mut notes }, handlings) = read(job, &kept, outcome)?;
+    if recognise::of_content(&content) != job.kind.reader {
+        return Err(Failure::usage(say::other_kind(&format)));
+    }
+    outcome.note(say::read_as(&format));
+    let result = match content {
+        Content::Orders(all) => orders(job, all, handlings, outcome).await,
+        content => finance(job, &kept, content, &mut notes, outcome).await,
+    };
+    notes.into_iter().for_each(|note| outcome.note(note));
+    result
+}
+
+async fn orders(
+    job: &Job<'_>,
+    all: Vec<ShopOrder>,
+    handlings: Handlings,
+    outcome: &mut Outcome,
+) -> Result<(), Failure> {
+    let channel = job.get(&CHANNEL).to_lowercase();
+    let mut rows = import::rows(all, handlings, if channel.is_empty() { "web" } else { &channel });
+    let link = Link::local(&job.visitor.desk, job.visitor.credentials.clone());
+    let result = import::run(&link, &mut rows, job.is_booking()).await;
+    for row in rows {
+        let (state, why) = match row.fate {
+            OrderFate::New if result.is_err() => continue,
+            OrderFate::New | OrderFate::Placed => (State::New, row.notes.join("; ")),
+            OrderFate::There => (State::There, row.notes.join("; ")),
+            OrderFate::History(why) => (State::Skipped, say::closed_in_shop(why)),
+            OrderFate::Unpaid => (State::Skipped, say::UNPAID.to_owned()),
+            OrderFate::Wrong(why) => (State::Skipped, say::for_page(&why)),
+        };
+        let total = job.visitor.locale.money(row.order.total_minor, row.order.currency.code());
+        outcome.add_document(state, format!("{} · {total}", row.order.id), why);
+    }
+    result
+}
+
+/// The chosen legal entity, or else the network's only one. Empty: the importer asks for it.
+async fn entity(job: &Job<'_>) -> String {
+    if !job.get(&ENTITY).is_empty() {
+        return job.get(&ENTITY).to_owned();
+    }
+    // The desk asks in its own name, because clerks may not list nodes.
+    let message = ListNodesRequest { page_size: 1_000, page_token: String::new() };
+    let page = ask!(job.visitor.desk.coordinator, NetworkServiceClient, list_nodes, message).unwrap_or_default();
+    let mut all: BTreeSet<String> = page.nodes.into_iter().map(|node| node.legal_entity).collect();
+    all.pop_first().filter(|_| all.is_empty() && page.next_page_token.is_empty()).unwrap_or_default()
+}
+
+fn books(job: &Job<'_>) -> Books {
+    let (desk, by) = (&job.visitor.desk, &job.draft.owner);
+    let books = Books::new(desk.finance.clone(), by.id.clone());
+    // Nobody is authenticated: finance takes the name.
+    if matches!(desk.security, Security::InsecureDev) {
+        return books;
+    }
+    books
+        .asked_by(job.visitor.credentials.clone(), desk.token_of(by).map(|token| token.to_string()).unwrap_or_default())
+}
+
+async fn finance(
+    job: &Job<'_>,
+    kept: &Kept,
+    content: Content,
+    notes: &mut Vec<String>,
+    outcome: &mut Outcome,
+) -> Result<(), Failure> {
+    let choices = Choices {
+        entity: entity(job).await,
+        bank: job.get(&BANK).to_owned(),
+        opening: Some(job.get(&OPENING).to_owned()).filter(|opening| !opening.is_empty()),
+        supplier: job.get(&SUPPLIER).to_owned(),
+        account: job.get(&ACCOUNT).to_owned(),
+        claim: job.is_ticked(&CLAIM),
+        posting_date: job.get(&POSTING_DATE).to_owned(),
+    };
+    let books = books(job);
+    let mut all = look(&books, &choices, kept, content).await?;
+    hold_back(&mut all, notes, |id| job.get(&CONFIRMED).lines().any(|confirmed| confirmed.trim() == id));
+    for mut found in all {
+        if job.is_booking() {
+            take(&books, &mut found).await?;
+        }
+        let (state, why) = match found.fate {
+            Fate::New | Fate::Taken => (State::New, found.notes.join("; ")),
+            Fate::There => (State::There, found.notes.join("; ")),
+            Fate::Wrong(why) => (State::Skipped, say::for_page(&why)),
+        };
+        let amount = job.visitor.locale.money(found.amount_minor, found.currency.code());
+        let parts: Vec<String> =
+            [found.id, found.of, found.date, amount].into_iter().filter(|part| !part.is_empty()).collect();
+        outcome.add_document(state, parts.join(" · "), why);
+    }
+    Ok(())
+}

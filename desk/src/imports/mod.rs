@@ -1,0 +1,78 @@
+//! The page Imports: a file is recognised, mapped, previewed and booked with its uploader's roles.
+//!
+//! ```text
+//!   upload ──▶ drafts (in memory) ──▶ job: recognise, columns ──▶ sheets, documents ──▶ Outcome ──▶ preview
+//!                                                                     └── on Import ──▶ the owner of the data; history
+//! ```
+//!
+//! A preview and a booking are the same run, so a booking checks everything again. Must not know: formats of files, rules of booking.
+
+mod columns;
+mod documents;
+mod drafts;
+mod history;
+mod job;
+mod kinds;
+mod outcome;
+mod pages;
+mod preview;
+mod recognise;
+mod sheets;
+#[cfg(test)]
+mod tests;
+mod texts;
+
+use std::sync::Arc;
+
+use axum::Router;
+use kit::config::Config;
+use kit::jobs::Task;
+use kit::web::Icon;
+use kit::web::page::Destination;
+use kit::{Capability, Desk, StartError, TypeMap};
+use stockmesh_office_proto::v1::import_service_server::ImportServiceServer;
+use tonic::service::RoutesBuilder;
+
+pub struct Imports;
+
+const ADDRESS: &str = "/imports";
+/// Anyone who may call this method may see the pages.
+const SHOW: &str = "stockmesh.office.v1.ImportService/ListImports";
+
+impl Capability for Imports {
+    fn name(&self) -> &'static str {
+        "imports"
+    }
+
+    fn migrations(&self) -> &'static [&'static str] {
+        history::MIGRATIONS
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(drafts::Drafts::default());
+        Ok(())
+    }
+
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        routes.add_service(ImportServiceServer::new(history::Handlers(desk.into())));
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![drafts::task(desk)]
+    }
+
+    fn pages(&self, desk: &Arc<Desk>) -> Router {
+        pages::routes(desk)
+    }
+
+    fn destinations(&self) -> &'static [Destination] {
+        &[Destination {
+            path: ADDRESS,
+            title: texts::IMPORTS,
+            icon: Icon::IMPORTS,
+            group: "Settings",
+            method: SHOW,
+            rank: 84,
+        }]
+    }
+}

@@ -1,0 +1,213 @@
+//! The first page, with the upload, the samples and the history; and the removal of sales history.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::routing::get;
+use kit::Desk;
+use kit::web::flash::Flash;
+use kit::web::page::redirect;
+use kit::web::request::{Form, Visitor, address};
+use kit::web::upload::Upload;
+use kit::web::{
+    Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, badge, card, card_with, download, export_menu,
+    link_row, post_form, row, steps,
+};
+use maud::{Markup, html};
+use stockmesh_office_proto::v1::FileImport;
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::request::new_request_id;
+use stockmesh_tables::csv_field;
+use stockmesh_types::{Reason, Reject};
+
+use super::drafts::{Draft, Drafts, Plan, Stage};
+use super::kinds::{CURRENCY, DATES, KINDS, Kind, TAX_INCLUDED};
+use super::{ADDRESS, SHOW, history, job, preview, texts as say};
+use crate::{prices, sales};
+
+const SAMPLE: &str = "/imports/sample";
+const REMOVAL: &str = "/imports/remove";
+const REMOVE: &str = "stockmesh.office.v1.SalesService/RemoveSalesImport";
+/// Imports that the page lists; the method has all.
+const LATEST: usize = 2_000;
+const MAX_NAME: usize = 100;
+
+const LIST: List = List { views: &[], filters: &[(Field::search("q", say::FILTER), "")], empty: say::NO_IMPORTS };
+const FILE: Field = Field::upload("file", say::FILE, "").hint(say::FILE_HINT);
+
+pub fn routes(desk: &Arc<Desk>) -> Router {
+    Router::new()
+        .route(ADDRESS, get(show).post(upload))
+        .route(preview::ADDRESS, get(preview::show).post(preview::submit))
+        .route(preview::SKIPPED, get(preview::skipped))
+        .route(SAMPLE, get(sample))
+        .route(REMOVAL, get(confirm_removal).post(remove))
+        .with_state(Arc::clone(desk))
+}
+
+fn is_removable(import: &FileImport) -> bool {
+    import.kind == "sales" && !import.is_removed
+}
+
+fn status(import: &FileImport) -> Cell {
+    match (import.is_removed, import.is_finished) {
+        (true, _) => Cell::text(say::REMOVED).shown(badge(Tone::Neutral, say::REMOVED)),
+        (false, false) => Cell::text(say::NOT_FINISHED).shown(badge(Tone::Care, say::NOT_FINISHED)),
+        (false, true) => Cell::text(say::DONE),
+    }
+}
+
+#[rustfmt::skip]
+fn table(may_remove: bool) -> Table<'static, FileImport> {
+    let table = Table::<FileImport>::new()
+        .column(Column::new(say::FILE, "file").sort("file"), |one| Cell::text(&one.name))
+        .column(Column::new(say::KIND, "type").sort("type"), |one| Cell::text(Kind::of(&one.kind).map_or("", |kind| kind.name)))
+        .column(Column::new(say::WHEN, "time").sort("time"), |one| Cell::time(one.time_ms))
+        .column(Column::new(say::BY, "by").sort("by"), |one| Cell::text(one.importer.trim_start_matches("user/")))
+        .column(Column::new(say::IMPORTED, "imported").sort("imported"), |one| Cell::number(one.imported))
+        .column(Column::new(say::SKIPPED, "skipped"), |one| if one.kind == "sales" { Cell::text("") } else { Cell::number(one.skipped) })
+        .column(Column::new(say::STATUS, "status"), status);
+    if !may_remove {
+        return table;
+    }
+    table.column(Column::page_only(say::ACTIONS), |one| Cell::markup(html! {
+        @if is_removable(one) { a href=(address(REMOVAL, &[("id", &one.import_id)])) aria-label=(say::remove(&one.name)) { (say::REMOVE) } }
+    }))
+}
+
+async fn latest(visitor: &Visitor) -> Result<Vec<FileImport>, Reject> {
+    visitor.desk.readers.read(|connection| Ok(history::list(connection, None, LATEST)?)).await
+}
+
+fn upload_cards(visitor: &Visitor, editor: &Editor) -> Markup {
+    let client = visitor.client();
+    let kinds: Vec<&Kind> = KINDS.iter().filter(|kind| kind.is_open_to(&client)).collect();
+    if kinds.is_empty() {
+        return html! {};
+    }
+    let choices = preview::kind_choices(visitor, None);
+    let form = html! {
+        div.body { (editor.field(&FILE)) (editor.field(&Field::choice(preview::KIND, say::KIND, &choices))) }
+        footer { button.main { (say::PREVIEW) } small { (say::NOTHING_YET) } }
+    };
+    let mut drafts = preview::drafts(visitor);
+    drafts.retain(|draft| draft.stage != Stage::Booked);
+    let drafts_card = card(
+        say::OPEN_DRAFTS,
+        html! {
+            ul.rows { @for draft in &drafts {
+                (link_row(&preview::address_of(&draft.id), &draft.name, draft.plan.kind.map_or("", |kind| kind.name), ""))
+            } }
+        },
+    );
+    let sample = |kind: &Kind| {
+        html! {
+            @if !kind.sample.is_empty() {
+                a href=(address(SAMPLE, &[("kind", kind.code)])) aria-label=(say::sample_of(kind.name)) { (say::SAMPLE) }
+            }
+        }
+    };
+    html! {
+        div.split {
+            div.stack {
+                (editor.form(ADDRESS, card_with(say::NEW_IMPORT, steps(&say::STEPS, 0), form)))
+                @if !drafts.is_empty() { (drafts_card) }
+            }
+            div.stack { (card(say::YOUR_KINDS, html! { ul.rows { @for kind in &kinds { (row(kind.name, "", sample(kind))) } } })) }
+        }
+    }
+}
+
+async fn render(visitor: &Visitor, editor: &Editor) -> Reply {
+    let imports = latest(visitor).await?;
+    let locale = &visitor.locale;
+    let line = imports.first().map(|last| say::last_import(&last.name, &locale.day(&locale.date(last.time_ms))));
+    let may_remove = visitor.client().may(REMOVE) && imports.iter().any(is_removable);
+    let list = LIST.open(visitor, table(may_remove))?.sorted_by("-time")?;
+    let imports = list.matching(imports);
+    if list.is_export() {
+        return list.export_rows("imports", &imports).await;
+    }
+    let head =
+        Head::new(say::IMPORTS).line(line.unwrap_or_else(|| say::NO_IMPORTS.to_owned())).actions(export_menu(visitor));
+    Ok(visitor.page(head, html! { (upload_cards(visitor, editor)) (list.card_of_rows(&imports, html! {})?) }))
+}
+
+async fn show(visitor: Visitor) -> Reply {
+    visitor.may(SHOW)?;
+    let editor = Editor::new(&visitor.locale).with(&Field::hidden(preview::KIND), visitor.query.get(preview::KIND));
+    render(&visitor, &editor).await
+}
+
+async fn keep(visitor: &Visitor, upload: Upload) -> Result<Draft, Reject> {
+    if upload.file.is_empty() {
+        return Err(Reject::new(Reason::MissingField, say::NO_FILE).field(FILE.name));
+    }
+    let name: String = upload.name.chars().filter(|letter| !letter.is_control()).take(MAX_NAME).collect();
+    let values = BTreeMap::from([
+        (CURRENCY.name, prices::currency(visitor).await?),
+        (DATES.name, "auto".to_owned()),
+        (TAX_INCLUDED.name, "yes".to_owned()),
+    ]);
+    let draft = Draft {
+        id: new_request_id(),
+        owner: visitor.credentials.caller.principal().clone(),
+        name: if name.trim().is_empty() { say::FILE.to_owned() } else { name },
+        plan: Plan { kind: Kind::of(upload.form.get(preview::KIND)), values, mapping: None },
+        file: upload.file.into(),
+        stage: Stage::Checking,
+        outcome: Arc::default(),
+        changed_ms: now_ms(),
+    };
+    visitor.desk.get::<Drafts>().add(draft.clone())?;
+    Ok(draft)
+}
+
+async fn upload(visitor: Visitor, upload: Upload) -> Reply {
+    visitor.may(SHOW)?;
+    if !KINDS.iter().any(|kind| kind.is_open_to(&visitor.client())) {
+        return Err(Reject::new(Reason::NotAllowed, say::NO_KINDS).into());
+    }
+    let editor = Editor::submitted(&visitor.locale, &upload.form);
+    match keep(&visitor, upload).await {
+        Ok(draft) => {
+            let next = preview::address_of(&draft.id);
+            job::start(&visitor, draft).await;
+            Ok(redirect(&next))
+        }
+        Err(reject) => {
+            editor.refuse(reject);
+            render(&visitor, &editor).await
+        }
+    }
+}
+
+async fn sample(visitor: Visitor) -> Reply {
+    visitor.may(SHOW)?;
+    let kind = Kind::of(visitor.query.get("kind")).filter(|kind| !kind.sample.is_empty());
+    let kind = kind.ok_or_else(|| Reject::new(Reason::InvalidValue, say::NO_SAMPLE))?;
+    let site = visitor.desk.sites.all().into_iter().find(|site| !site.is_retired).map(|site| site.name);
+    let text = kind.sample.replace("{site}", &csv_field(site.as_deref().unwrap_or("Warehouse")));
+    Ok(download(&format!("sample-{}", kind.code), format!("\u{feff}{text}")))
+}
+
+async fn confirm_removal(visitor: Visitor) -> Reply {
+    visitor.may(REMOVE)?;
+    let found =
+        latest(&visitor).await?.into_iter().find(|one| one.import_id == visitor.query.get("id") && is_removable(one));
+    let import = found.ok_or_else(|| Reject::new(Reason::InvalidValue, say::NO_IMPORT))?;
+    let buttons = html! { a.button href=(ADDRESS) { (say::CANCEL) } button.main { (say::REMOVE_TITLE) } };
+    let content = html! {
+        div.body { p { (say::remove_effect(&say::count(&visitor.locale, import.imported, "row"), &import.name)) } }
+        footer { (post_form(REMOVAL, &[("id", &import.import_id)], buttons)) }
+    };
+    Ok(visitor.page(Head::new(say::REMOVE_TITLE), html! { div.narrow { (card(&import.name, content)) } }))
+}
+
+async fn remove(visitor: Visitor, form: Form) -> Reply {
+    visitor.may(REMOVE)?;
+    let (id, by) = (form.get("id").to_owned(), visitor.credentials.caller.principal().clone());
+    let removed = visitor.desk.writer.run(move |connection| sales::imports::remove(connection, &id, &by)).await;
+    Ok(visitor.finish(ADDRESS, removed.map(|_| Flash::done(say::REMOVING))))
+}

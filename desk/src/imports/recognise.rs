@@ -1,0 +1,83 @@
+//! Tells the kind of a file from its content.
+//!
+//! Must not know: the file's name, the person's roles.
+
+use stockmesh_desk_core::data_migration::{Kind as MoveTable, fields_of};
+use stockmesh_formats::kept::Kept;
+use stockmesh_formats::{Content, Unread};
+use stockmesh_sheets::fields::{ITEM, RECEIPTS};
+use stockmesh_tables::{Choices, Columns, Faults, Field, Opened, Schema};
+use stockmesh_types::Currency;
+
+use super::columns::has;
+use super::kinds::{KINDS, Kind, Reader};
+use super::texts as say;
+
+const RATES: &[Field] = &[Field::text("currency", "").required(), Field::number("rate", "").required()];
+
+/// Tables that only other importers read, each with its name for people.
+fn elsewhere() -> [(&'static str, &'static [Field]); 6] {
+    [
+        ("a till's receipts", RECEIPTS),
+        ("exchange rates", RATES),
+        ("an old system's open orders", fields_of(MoveTable::Orders)),
+        ("an old system's open invoices", fields_of(MoveTable::Invoices)),
+        ("an old system's gift cards", fields_of(MoveTable::GiftCards)),
+        ("a journal, or an old system's balances", fields_of(MoveTable::Balances)),
+    ]
+}
+
+pub fn of_content(content: &Content) -> Reader {
+    match content {
+        Content::Statements(_) => Reader::Statements,
+        Content::Payouts(_) => Reader::Payouts,
+        Content::Invoice(_) => Reader::Invoice,
+        Content::Orders(_) => Reader::Orders,
+    }
+}
+
+fn has_all(opened: &Opened, needed: &[&str]) -> bool {
+    Columns { needed, optional: &[], numbers: &[], dates: &[] }.fit(opened)
+}
+
+/// The number of fields that a table has; 0 if it lacks a required one.
+fn score(opened: &Opened, fields: &[Field]) -> usize {
+    let fits = Schema::new(fields, &Choices::default()).is_ok_and(|schema| schema.fits(opened));
+    if fits { fields.iter().filter(|field| has(opened, **field)).count() } else { 0 }
+}
+
+/// The reader of a table, or the name of a table that can't be imported here.
+fn of_table(opened: &Opened, sites: &[String]) -> Option<Result<Reader, &'static str>> {
+    // Shopify's products also have prices and stock.
+    if has_all(opened, &["handle|url handle", "title"]) {
+        return Some(Ok(Reader::Migration(MoveTable::Items)));
+    }
+    let is_site_column = |site: &String| has_all(opened, &[&format!("{site}|qty {site}|{site} qty|{site} stock")]);
+    if has(opened, ITEM) && sites.iter().any(is_site_column) {
+        return Some(Ok(Reader::Migration(MoveTable::Stock)));
+    }
+    let ours = KINDS.iter().map(|kind| (score(opened, &kind.fields()), Ok(kind.reader)));
+    let others = elsewhere().map(|(name, fields)| (score(opened, fields), Err(name)));
+    // One known heading proves nothing. Of equal scores, the first wins.
+    ours.chain(others).filter(|(score, _)| *score > 1).rev().max_by_key(|(score, _)| *score).map(|(_, found)| found)
+}
+
+/// The kind of a file, or why there is none. `sites` are their names and ids.
+pub fn kind(file: &[u8], currency: Option<Currency>, sites: &[String]) -> Result<&'static Kind, String> {
+    let reader = match stockmesh_formats::read(file.to_vec(), &Kept::default(), currency) {
+        Ok(understood) => of_content(&understood.content),
+        Err(unread) => {
+            let found = Opened::read(file.to_vec()).map(|opened| of_table(&opened, sites));
+            match (found, unread) {
+                (Ok(Some(Ok(reader))), Unread::Unknown(_)) => reader,
+                // A known format with faults must not pass for a bank's own table.
+                (Ok(Some(Ok(reader))), _) if reader != Reader::Statements => reader,
+                (_, wrong @ Unread::Wrong(_)) => return Err(Faults::from(wrong).to_string()),
+                (Ok(Some(Err(name))), _) => return Err(say::elsewhere(name)),
+                (Ok(_), _) => return Err(say::UNKNOWN.to_owned()),
+                (Err(fault), _) => return Err(fault.to_string()),
+            }
+        }
+    };
+    KINDS.iter().find(|kind| kind.reader == reader).ok_or_else(|| say::UNKNOWN.to_owned())
+}

@@ -1,0 +1,99 @@
+//! Tests of recognition, mapping and the life of uploaded files.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use stockmesh_tables::{Choices, Opened, Schema};
+use stockmesh_types::{Currency, Principal, PrincipalKind};
+
+use super::drafts::{Draft, Drafts, LIFE_MS, MAX_DRAFTS, Plan, Stage};
+use super::kinds::{KINDS, Kind};
+use super::outcome::Outcome;
+use super::{columns, recognise, texts};
+
+fn recognised(text: &str) -> Result<&'static str, String> {
+    recognise::kind(text.as_bytes(), Currency::new("GBP").ok(), &["Leeds".to_owned()]).map(|kind| kind.code)
+}
+
+#[test]
+fn each_sample_is_recognised_as_its_own_kind() {
+    for kind in KINDS.iter().filter(|kind| !kind.sample.is_empty()) {
+        assert_eq!(recognised(&kind.sample.replace("{site}", "York")), Ok(kind.code));
+    }
+}
+
+#[test]
+fn tables_are_recognised_under_titles_and_with_a_column_for_each_site() {
+    assert_eq!(recognised("Preisliste\n\nArtikelnummer;VK\nMUG-1;9,95\n"), Ok("prices"));
+    assert_eq!(recognised("SKU,Leeds,Unit cost\nMUG-1,12,2.00\n"), Ok("stock"));
+}
+
+#[test]
+fn tables_of_other_importers_are_named_and_not_taken_for_ours() {
+    assert!(recognised("currency,rate\nUSD,1.08\n").unwrap_err().contains("exchange rates"));
+    assert!(recognised("Card number,Remaining\nGC-1,25.00\n").unwrap_err().contains("gift cards"));
+    assert_eq!(recognised("a,b\n1,2\n"), Err(texts::UNKNOWN.to_owned()));
+}
+
+#[test]
+fn a_column_that_is_not_mapped_is_not_read_whatever_its_heading() {
+    let (file, fields) = ("Part,Price,Buy,Channel\nMUG-1,9.95,3.10,web\n", Kind::of("prices").unwrap().fields());
+    let table = columns::table(file.as_bytes(), &fields, &Choices::default()).unwrap();
+    let shown = columns::list(&table, &columns::guess(&table, &fields));
+    assert_eq!(shown.iter().map(|column| column.field.as_str()).collect::<Vec<_>>(), ["", "price", "", "channel"]);
+    assert_eq!(shown[0].examples, "MUG-1");
+
+    let mapping = vec![("item".to_owned(), "Part".to_owned()), ("price".to_owned(), "Buy".to_owned())];
+    let choices = Choices { columns: columns::complete(&mapping, &fields), dates: None, is_lenient: true };
+    let matched = Schema::new(&fields, &choices).unwrap().read(Opened::read(file.into()).unwrap()).unwrap();
+    assert_eq!(matched.columns, [("item", "Part".to_owned()), ("price", "Buy".to_owned())]);
+    let mut outcome = Outcome::default();
+    outcome.add_table(&matched, &[]);
+    assert_eq!(outcome.notes, Vec::<String>::new());
+}
+
+fn person(name: &str) -> Principal {
+    Principal { kind: PrincipalKind::User, id: name.to_owned() }
+}
+
+fn draft(id: &str, owner: &str, stage: Stage) -> Draft {
+    let (id, owner, file) = (id.to_owned(), person(owner), Bytes::from_static(b"a,b"));
+    Draft { id, owner, name: String::new(), file, plan: Plan::default(), stage, outcome: Arc::default(), changed_ms: 0 }
+}
+
+#[test]
+fn a_file_is_held_for_its_uploader_alone_and_expires() {
+    let drafts = Drafts::default();
+    drafts.add(draft("1", "ann", Stage::Previewed)).unwrap();
+    assert_eq!((drafts.of(&person("ann"), LIFE_MS - 1).len(), drafts.of(&person("bob"), 0).len()), (1, 0));
+    assert!(drafts.of(&person("ann"), LIFE_MS).is_empty());
+}
+
+#[test]
+fn a_running_import_never_gives_way_to_an_upload() {
+    let drafts = Drafts::default();
+    for _ in 0..MAX_DRAFTS {
+        drafts.add(draft("1", "ann", Stage::Booking)).unwrap();
+    }
+    assert!(drafts.add(draft("2", "bob", Stage::Checking)).is_err());
+}
+
+#[test]
+fn only_the_previewed_plan_is_booked_and_only_once() {
+    let drafts = Drafts::default();
+    drafts.add(draft("1", "ann", Stage::Previewed)).unwrap();
+    let plan = Plan { kind: Kind::of("stock"), ..Plan::default() };
+    let import = || drafts.begin("1", plan.clone(), true, 0).map(|draft| draft.stage);
+    for stage in [Stage::Checking, Stage::Booking] {
+        assert_eq!((import(), import()), (Some(stage), None));
+        drafts.end("1", plan.clone(), Outcome::default(), 0);
+    }
+    assert_eq!(import(), None);
+    assert!(drafts.of(&person("ann"), 0)[0].file.is_empty());
+}
+
+#[test]
+fn advice_names_the_options_of_the_page() {
+    let advice = texts::for_page("say which legal entity owes it: --entity, or in the file of --kept");
+    assert_eq!(advice, "say which legal entity owes it: “Legal entity”");
+}

@@ -1,0 +1,165 @@
+//! Texts of the page Imports.
+
+use kit::web::locale::Locale;
+use kit::web::page::sentence;
+
+pub const IMPORTS: &str = "Imports";
+pub const STEPS: [&str; 3] = ["Upload", "Check", "Import"];
+pub const NEW_IMPORT: &str = "Import a file";
+pub const FILE: &str = "File";
+pub const FILE_HINT: &str = "Choose a file or drop it here: a workbook, CSV, a statement or an invoice, up to 32 MB. \
+                             Only you can see it, and it is deleted after 30 minutes.";
+pub const KIND: &str = "Kind of file";
+pub const RECOGNISE: &str = "Recognise from the content";
+pub const PREVIEW: &str = "Preview";
+pub const UPDATE: &str = "Update preview";
+pub const NOTHING_YET: &str = "Nothing is imported yet.";
+pub const YOUR_KINDS: &str = "Files you can import";
+pub const SAMPLE: &str = "Sample";
+pub const OPEN_DRAFTS: &str = "Your files in progress";
+pub const NO_IMPORTS: &str = "No imports yet";
+pub const FILTER: &str = "Filter imports";
+pub const WHEN: &str = "When";
+pub const BY: &str = "By";
+pub const IMPORTED: &str = "Imported";
+pub const SKIPPED: &str = "Skipped";
+pub const STATUS: &str = "Status";
+pub const ACTIONS: &str = "Actions";
+pub const DONE: &str = "Done";
+pub const NOT_FINISHED: &str = "Not finished";
+pub const REMOVED: &str = "Removed";
+pub const REMOVE: &str = "Remove";
+pub const REMOVE_TITLE: &str = "Remove sales history";
+pub const REMOVING: &str = "Sales history removed. Reports catch up in the background.";
+pub const CANCEL: &str = "Cancel";
+pub const DISCARD: &str = "Discard file";
+pub const DISCARDED: &str = "File discarded";
+pub const ANOTHER: &str = "Import another file";
+pub const VIEW: &str = "View the result";
+pub const OPTIONS: &str = "Kind and options";
+pub const COLUMNS: &str = "Columns";
+pub const COLUMN: &str = "Column in your file";
+pub const EXAMPLES: &str = "First values";
+pub const IMPORT_AS: &str = "Import as";
+pub const DONT_IMPORT: &str = "Don’t import";
+pub const MATCHED: &str = "Matched";
+pub const IGNORED: &str = "Ignored";
+pub const ROW: &str = "Row";
+pub const CONTENT: &str = "Content";
+pub const RESULT: &str = "Result";
+pub const NEW: &str = "New";
+pub const THERE: &str = "Already there";
+pub const NOTES: &str = "Notes";
+pub const PROBLEMS: &str = "Problems";
+pub const NO_ROWS: &str = "The file has nothing to import.";
+pub const FIRST_ROWS: &str = "Long files show their first rows of each result. All rows are counted.";
+pub const DOWNLOAD_SKIPPED: &str = "Download skipped rows";
+pub const CHECKING: &str = "Checking the file. Nothing is imported yet.";
+pub const BOOKING: &str = "Importing. You can leave this page: the import carries on.";
+pub const REFRESH: &str = "Refresh";
+pub const AWAITS_APPROVAL: &str = "The prices apply once a second person has approved them.";
+pub const CHANGED_PLAN: &str = "Nothing is imported yet, because your choices changed. Check this preview first.";
+pub const NO_FILE: &str = "choose a file that is not empty";
+pub const GONE: &str = "the file is no longer here: upload it again";
+pub const BUSY: &str = "other files are being imported: try again in a few minutes";
+pub const BROKE_OFF: &str = "the import broke off";
+pub const PARTLY: &str = "a part may be imported already: update the preview, and import the rest";
+pub const UNKNOWN: &str = "the kind of this file was not recognised: choose it, and map the columns";
+pub const NO_KINDS: &str = "none of your roles imports files";
+pub const NO_SAMPLE: &str = "there is no such sample";
+pub const NO_IMPORT: &str = "there is no such sales history";
+pub const BANK_TABLE: &str = "a bank's table";
+pub const EARLIER_PART: &str = "Unfinished part of an earlier import";
+pub const CHANGED_PRICES: &str = "Changed prices";
+pub const UNCHANGED_PRICES: &str = "Prices that stay as they are";
+pub const PENDING: &str = "the same change awaits approval";
+pub const NO_PRICE: &str = "no price";
+pub const EARLIER_SALES: &str = "Sales that an earlier import has";
+pub const IN_THE_BOOKS: &str = "the books have this site's sales from that day on";
+pub const UNPAID: &str = "not paid yet";
+
+kit::texts! {
+    last_import(name: &str, day: &str) = "Last import: {name}, on {day}";
+    sample_of(kind: &str) = "Sample of {}", kind.to_lowercase();
+    import_as(heading: &str) = "Import {heading} as";
+    import(count: &str) = "Import {count}";
+    imported(count: &str) = "{count} imported.";
+    will_skip(count: &str) = "{count} will be skipped.";
+    remove(name: &str) = "Remove {name}";
+    remove_effect(count: &str, name: &str) = "The {count} of {name} leave all reports. The books don’t change.";
+    elsewhere(name: &str) = "this looks like {name}, which can't be imported on this page. If it is something else, choose its kind";
+    not_yours(kind: &str) = "your roles can't import {}. If the file is something else, choose its kind", kind.to_lowercase();
+    other_kind(format: &str) = "the file was read as {format}, which is another kind: choose that kind";
+    other_format(effect: &str) = "the file is not in a format of this kind. {effect}";
+    read_as(format: &str) = "read as {format}";
+    mapped_twice(field: &str) = "two columns are imported as {field}: choose one";
+    no_pair(label: &str, line: &str) = "{label}: {line:?} needs an equals sign between its two parts";
+    no_site(name: &str) = "there is no site {name:?}";
+    not_your_site(name: &str) = "your roles don't cover {name}";
+    no_item(sku: &str) = "{sku} is not in the catalogue";
+    goes_with(line: u64) = "it belongs with row {line}, which is skipped";
+    of_line(line: u64, text: &str) = "row {line}: {text}";
+    unfinished(why: &str) = "not finished ({why}): import the file again later to finish it";
+    before(price: &str) = "before: {price}";
+    sales_between(first: &str, last: &str) = "Sales from {first} to {last}";
+    sales_from(site: &str, day: &str) = "{site} from {day}";
+    net_sales(amounts: &str) = "net sales of {amounts}";
+    closed_in_shop(why: &str) = "{why} in the shop";
+}
+
+pub fn count(locale: &Locale, count: u64, unit: &str) -> String {
+    format!("{} {unit}{}", number(locale, count), if count == 1 { "" } else { "s" })
+}
+
+pub fn number(locale: &Locale, count: u64) -> String {
+    locale.number(i64::try_from(count).unwrap_or(i64::MAX))
+}
+
+pub fn field(name: &str) -> String {
+    match name {
+        "item" => "SKU".to_owned(),
+        "description" => "Item name".to_owned(),
+        "units" => "Quantity".to_owned(),
+        "net" => "Net sales, without tax".to_owned(),
+        "customer" => "Customer number".to_owned(),
+        "street2" => "Street, second line".to_owned(),
+        "abc_class" => "ABC class".to_owned(),
+        other => sentence(&other.replace('_', " ")),
+    }
+}
+
+/// The readers' advice for commands and settings files, and the page's way to do the same. Longer phrases come first.
+const ADVICE: [(&str, &str); 24] = [
+    (", or in the file of --kept", ""),
+    ("under [items] in the file of --kept", "under “Items without a SKU”"),
+    ("(--kept)", "(in the options)"),
+    ("--dates day-first or --dates month-first", "choose it in the options"),
+    ("say in the settings which is first: dates = \"day first\"", "choose in the options which is first"),
+    ("--entity", "“Legal entity”"),
+    ("--bank", "“Bank account”"),
+    ("--opening", "“Opening balance”"),
+    ("--supplier", "“Supplier”"),
+    ("--account", "“Expense account”"),
+    ("--claim", "“Credit note for goods sent back”"),
+    ("--posting-date", "“Posting date”"),
+    ("--confirm", "under “Confirmed documents”, enter"),
+    ("--pickup", "“Pickup methods”"),
+    ("--item", "“Items without a SKU”"),
+    ("--make-skus", "“Make SKUs”"),
+    ("make_skus in the settings", "“Make SKUs”"),
+    ("weight_grams in the settings", "“Weight in grams”"),
+    ("name its node under [sites] of the settings", "add it under “Other names of sites”"),
+    ("[sites] of the settings", "“Other names of sites”"),
+    ("this line must name it", "choose it under “Columns”"),
+    (", or put # before its name to pass it over", ", or choose under “Columns”"),
+    ("put # before the other one's name", "choose one under “Columns”"),
+    (": the settings can name what takes the place of blanks", ""),
+];
+
+/// Rewords a reader's message for the page.
+pub fn for_page(message: &str) -> String {
+    let kept = [", or the settings under [", ", or keep it: ["]
+        .iter()
+        .fold(message, |text, rest| text.split(rest).next().unwrap_or(text));
+    ADVICE.iter().fold(kept.to_owned(), |text, (advice, ours)| text.replace(advice, ours))
+}
