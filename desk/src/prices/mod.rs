@@ -38,7 +38,7 @@ use kit::web::Icon;
 use kit::web::locale::Locale;
 use kit::web::page::Destination;
 use kit::web::service_client::ServiceClient;
-use kit::{Capability, Desk, StartError};
+use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_pricing::Market;
 use stockmesh_proto::desk::v1::price_service_server::PriceServiceServer;
 use stockmesh_proto::desk::v1::site_price_service_server::SitePriceServiceServer;
@@ -103,6 +103,11 @@ impl Capability for Prices {
 
     fn settings(&self) -> Option<Section> {
         Some(Section::new("prices", Settings::check))
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(pages::PageState::default());
+        Ok(())
     }
 
     fn recover(&self, connection: &Connection, _: &Config, _: &Keys) -> Result<(), StartError> {

@@ -1,17 +1,18 @@
-//! Pages of the price list: prices in force on a day, one item with its history, changes by form, and their approval.
+//! Pages of the price list: prices in force on a day, one item with its history, changes by form or file, and their approval.
 
 mod form;
 mod item;
 mod list;
+mod upload;
 
-use std::sync::Arc;
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex};
 
 use axum::Router;
 use axum::routing::{get, post};
 use kit::Desk;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
-use kit::web::page::redirect;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Cell, Change, Editor, Reply, Table, Tone, post_form};
 use maud::{Markup, html};
@@ -25,18 +26,26 @@ use super::{change, grpc, tables, texts as say};
 
 /// Method that the forms call.
 const CHANGE: &str = "stockmesh.desk.v1.PriceService/ChangePrices";
-const IMPORT: &str = "/imports?kind=prices";
 /// Maximum pending changes shown.
 const WAITING: usize = 20;
 /// Differences of a change that the page shows.
 const DIFFERENCES: usize = 8;
+
+const IMPORT: &str = "/imports?kind=prices";
+
+/// State that the pages keep between requests.
+#[derive(Default)]
+pub struct PageState {
+    /// Previewed files, each with the person who sent it.
+    drafts: Mutex<VecDeque<(String, ChangePricesRequest)>>,
+}
 
 pub fn routes(desk: &Arc<Desk>) -> Router {
     Router::new()
         .route("/prices", get(list::show))
         .route("/prices/item", get(item::show))
         .route(form::ADDRESS, get(form::show).post(form::submit))
-        .route("/prices/file", get(|| async { redirect(IMPORT) }))
+        .route(upload::ADDRESS, get(upload::show).post(upload::preview))
         .route("/prices/act", post(act))
         .with_state(Arc::clone(desk))
 }
@@ -161,6 +170,7 @@ async fn act(visitor: Visitor, form: Form) -> Reply {
                 let price = Price { item, channel, currency_code, from_date, until_date, ..Price::default() };
                 ChangePricesRequest { withdrawn: vec![price], ..request }
             }
+            "book" => upload::draft(&visitor, form.get("change"))?,
             _ => return Err(Reject::new(Reason::MissingField, "say what is to be done").field("do")),
         };
         apply(&visitor, request).await
