@@ -30,12 +30,14 @@ mod order_list;
 mod order_pages;
 pub mod orders;
 mod outbox;
+mod overview;
 mod partners;
 mod payments;
 mod people;
 mod portal_pages;
 pub mod prices;
 mod retention;
+mod reports;
 mod returns;
 mod sales;
 mod shipping;
@@ -95,6 +97,8 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &close::Close,
     &figures::Figures,
     &today::Today,
+    &reports::Reports,
+    &overview::Overview,
     &data_migration::DataMigration,
     &imports::Imports,
 ];

@@ -42,7 +42,7 @@ const MAX_FILE_BYTES: usize = 16 * MAX_MESSAGE_BYTES;
 
 pub struct Sales;
 
-/// Today, by the time zone of the pages. The windows of best sellers end the day before.
+/// Today, by the time zone of the pages. The windows of best sellers end with it.
 pub fn today(desk: &Desk) -> BusinessDate {
     let time_ms = now_ms();
     BusinessDate::parse(&Locale::new(&desk.config).date(time_ms)).unwrap_or_else(|_| LogTime(time_ms).date())

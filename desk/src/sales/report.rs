@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use kit::Desk;
 use kit::store::{Connection, Row, StoreError, params, to_json};
 use stockmesh_desk_core::sales::rollup::{ALL, Cover, Window};
-use stockmesh_desk_core::sales::{Books, Figures, Sums};
+use stockmesh_desk_core::sales::{Books, Figures, Sums, days_after};
 use stockmesh_office_proto::v1::{
     ListSalesRequest, ListSalesResponse, SalesBy, SalesFigures, SalesProgress, SalesRow, SalesSort, SalesTotal,
 };
@@ -54,6 +54,8 @@ pub struct Query {
     is_reversed: bool,
     pub offset: usize,
     pub limit: usize,
+    /// For a list of all items: adds up only these, in this order, which spares the ranking.
+    pub only_items: Option<Vec<String>>,
 }
 
 impl Query {
@@ -91,6 +93,7 @@ impl Query {
             is_reversed: request.reverse,
             offset: decode_token(PAGES, &request.page_token)?.unwrap_or(0),
             limit: page_size(request.page_size)?,
+            only_items: None,
         })
     }
 
@@ -235,6 +238,23 @@ fn sorted(mut rows: Rows, query: &Query) -> Rows {
     rows
 }
 
+/// Like [`Cover::of`]. A month's rollup also serves the month so far, as long as its other days have no sales.
+fn item_cover(
+    connection: &Connection,
+    from: BusinessDate,
+    to: BusinessDate,
+    windows: &[Window],
+) -> Result<Cover, StoreError> {
+    let cover = Cover::of(from, to, windows);
+    let next_month = days_after(to, 32 - to.civil().2);
+    let month_end = days_after(next_month, -next_month.civil().2);
+    let later = "SELECT 1 FROM sales_sum WHERE level = 0 AND period > ?1 AND period <= ?2";
+    if cover.days.is_empty() || connection.exists(later, params![to.to_string(), month_end.to_string()])? {
+        return Ok(cover);
+    }
+    Ok(Cover::of(from, month_end, &[]))
+}
+
 /// A page of all items, in the order of [`sorted`].
 fn items(
     connection: &Connection,
@@ -246,7 +266,7 @@ fn items(
     let Query { from, to, offset, .. } = *query;
     // Items are rolled up by site or by channel, not by both.
     let has_rollups = query.nodes.is_none() || query.channel.is_none();
-    let cover = if has_rollups { Cover::of(from, to, windows) } else { Cover::of_days(from, to) };
+    let cover = if has_rollups { item_cover(connection, from, to, windows)? } else { Cover::of_days(from, to) };
     let figure = match query.sort {
         SalesSort::Unspecified | SalesSort::Net => {
             "sales_minor + deductions_minor + imported_sales_minor + imported_returns_minor"
@@ -285,7 +305,10 @@ fn items(
              ) AS found GROUP BY item ORDER BY item = '', sum(figure) {direction}, item LIMIT ?7 OFFSET ?8"
         )
     };
-    let ranked: Vec<String> = connection.all(&sql, &[scope, params![size, offset]].concat())?;
+    let ranked: Vec<String> = match &query.only_items {
+        Some(items) => items.iter().map(|item| if item == NONE { String::new() } else { item.clone() }).collect(),
+        None => connection.all(&sql, &[scope, params![size, offset]].concat())?,
+    };
 
     // The days are scanned once more. Seeking them by item would take a look-up for each item and day.
     let sql = format!(

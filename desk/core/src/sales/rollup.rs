@@ -38,7 +38,7 @@ pub enum Level {
 /// The days that a window holds. Its name is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Span {
-    /// This many days that end yesterday, as sums of [`Level::Item`].
+    /// This many days that end today, as sums of [`Level::Item`].
     Days(i64),
     /// The 28 days that end today, as the units sold of each item at each site. Later days count too: a site's date may be ahead of the desk's.
     Rate,
@@ -50,7 +50,7 @@ impl Span {
     /// The first day, and the day after the last.
     fn bounds(self, today: BusinessDate) -> (BusinessDate, BusinessDate) {
         match self {
-            Self::Days(days) => (days_after(today, -days), today),
+            Self::Days(days) => (days_after(today, 1 - days), days_after(today, 1)),
             Self::Rate => (days_after(today, -27), BusinessDate::from_days(LAST_DAY)),
         }
     }
@@ -235,8 +235,8 @@ mod tests {
     fn a_range_is_covered_by_its_window_or_by_whole_months_and_single_days() {
         let windows = Window::all(day("2026-12-10"));
         for (from, to, rollups, days) in [
-            ("2026-11-10", "2026-12-09", &["30d"][..], 0),
-            ("2025-12-10", "2026-12-09", &["365d"][..], 0),
+            ("2026-11-11", "2026-12-10", &["30d"][..], 0),
+            ("2025-12-11", "2026-12-10", &["365d"][..], 0),
             ("2026-11-10", "2026-12-10", &[][..], 31),
             ("2026-12-09", "2026-12-09", &[][..], 1),
             ("2024-01-30", "2024-04-01", &["2024-02", "2024-03"][..], 3),
@@ -250,15 +250,16 @@ mod tests {
     }
 
     #[test]
-    fn windows_end_yesterday_and_the_rate_includes_today() {
+    fn windows_end_today_and_the_rate_includes_later_days() {
         let windows = Window::all(day("2026-12-10"));
         for (date, periods, is_in_rate) in [
             ("2026-12-11", "2026-12", true),
-            ("2026-12-10", "2026-12", true),
-            ("2026-12-03", "2026-12 30d 365d 7d", true),
+            ("2026-12-10", "2026-12 30d 365d 7d", true),
+            ("2026-12-04", "2026-12 30d 365d 7d", true),
+            ("2026-12-03", "2026-12 30d 365d", true),
             ("2026-11-13", "2026-11 30d 365d", true),
             ("2026-11-12", "2026-11 30d 365d", false),
-            ("2025-12-09", "2025-12", false),
+            ("2025-12-10", "2025-12", false),
         ] {
             let mut changes = Changes::default();
             changes.add(&sale_on(date), 1, &windows);
@@ -287,7 +288,7 @@ mod tests {
             moves.push(format!("{sign} {}", target.period));
             *position = target;
         }
-        assert_eq!(moves, ["1 2027-01-10", "-1 2027-01-03"]);
+        assert_eq!(moves, ["1 2027-01-11", "-1 2027-01-04"]);
         assert_eq!(week.late_edge(day("2027-01-09")), None);
         assert!(!week.is_ahead(day("2027-01-09")), "another time zone");
         assert!(week.is_ahead(day("2026-12-10")), "the clock was wrong");

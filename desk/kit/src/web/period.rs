@@ -28,7 +28,7 @@ pub struct Period {
 }
 
 impl Period {
-    /// The period of the visitor's address, or else the one named `default`. Periods up to now include today.
+    /// The period of the visitor's address, or else the one named `default`. Periods up to now include today; a year is 365 days.
     ///
     /// # Errors
     /// An unknown name; dates that are missing, in the wrong order or too far apart.
@@ -57,7 +57,7 @@ impl Period {
             let refusal = || Reject::new(Reason::InvalidDate, texts::no_period(MAX_YEARS)).field(TO.name);
             return if is_valid { Ok(period) } else { Err(refusal()) };
         }
-        let (now, (year, _, day)) = (today.days(), today.civil());
+        let (now, (_, _, day)) = (today.days(), today.civil());
         let (first, last) = match name(query, default) {
             "today" => (now, now),
             "yesterday" => (now - 1, now - 1),
@@ -65,7 +65,7 @@ impl Period {
             "30d" => (now - 29, now),
             "month" => (now - day + 1, now),
             "last-month" => (now - day - BusinessDate::from_days(now - day).civil().2 + 1, now - day),
-            "year" => (BusinessDate::parse(&format!("{year:04}-01-01"))?.days(), now),
+            "year" => (now - 364, now),
             other => {
                 let names = texts::PERIODS.map(|(name, _)| name);
                 return Err(texts::not_one_of(texts::PERIOD, other, &names).field("period"));
@@ -144,7 +144,7 @@ mod tests {
             ("period=7d", "2028-03-04 2028-03-10"),
             ("period=month", "2028-03-01 2028-03-10"),
             ("period=last-month", "2028-02-01 2028-02-29"),
-            ("period=year", "2028-01-01 2028-03-10"),
+            ("period=year", "2027-03-12 2028-03-10"),
             ("period=year&from=2026-01-05&to=2026-01-05", "2026-01-05 2026-01-05"),
         ] {
             assert_eq!(read(query).as_deref(), Ok(days), "{query}");

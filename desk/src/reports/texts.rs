@@ -1,0 +1,269 @@
+//! The words of the reports.
+
+use kit::web::Period;
+use kit::web::locale::{Locale, percent};
+use stockmesh_desk_core::sales::Books;
+use stockmesh_proto::finance::v1::{StatementLineKind, TaxTreatment};
+
+use super::months::month;
+use super::{statements, stock_value, tax};
+
+pub const SALES: &str = "Sales";
+pub const BY_DAY: &str = "By day";
+pub const BY_CHANNEL: &str = "By channel";
+pub const BY_SITE: &str = "By site";
+pub const BY_ITEM: &str = "Best sellers";
+pub const GROUPING: &str = "Grouping";
+pub const BAD_DIMENSION: &str = "Sales are listed by day, channel, site or item";
+pub const DAY: &str = "Day";
+pub const CHANNEL: &str = "Channel";
+pub const SITE: &str = "Site";
+pub const ITEM: &str = "Item";
+pub const SKU: &str = "SKU";
+pub const NO_SITE: &str = "No site";
+pub const NO_ITEM: &str = "No item";
+pub const NO_ITEM_NOTE: &str = "Delivery, other charges and journals";
+pub const ORDERS: &str = "Orders";
+pub const UNITS: &str = "Units";
+pub const RETURNED: &str = "Units returned";
+pub const RETURNS: &str = "Returns";
+pub const NET_SALES: &str = "Net sales";
+pub const COST: &str = "Cost";
+pub const MARGIN: &str = "Margin";
+pub const MARGIN_SHARE: &str = "Margin %";
+pub const GROSS_MARGIN: &str = "Gross margin";
+pub const AVERAGE: &str = "Average order value";
+pub const BOOKS: &str = "In the books";
+pub const HISTORY: &str = "Imported history, not in the books";
+pub const IMPORTED_UNITS: &str = "Imported units";
+pub const IMPORTED_SALES: &str = "Imported sales";
+pub const IMPORTED_MARGIN: &str = "Imported margin";
+pub const ALL_SALES: &str = "All net sales";
+pub const LAST_YEAR: &str = "Last year";
+pub const CHANGE: &str = "Change";
+pub const NOT_KNOWN: &str = "–";
+pub const NO_COMPARISON: &str = "Nothing to compare with";
+pub const NET_BASIS: &str = "Per day, after discounts and refunds, excl. tax";
+pub const MARGIN_BASIS: &str = "Per day, as a share of net sales";
+pub const ORDERS_BASIS: &str = "Per day, shipped or sold at a till";
+pub const SALES_BASIS: &str =
+    "Amounts exclude tax. An order counts on the day that it first ships. Cost includes stock losses.";
+pub const MARGIN_OPENS: &str = "Each margin opens its journal entries.";
+pub const LAST_YEAR_IMPORTED: &str = "Last year includes imported history.";
+pub const UPDATED: &str = "Updated";
+pub const SALES_BEHIND: &str = "Finance does not answer, so the latest sales may be missing.";
+pub const NO_SALES: &str = "Nothing was sold in these days. Orders appear here when they ship.";
+pub const SHOW_YEAR: &str = "Show a year";
+
+pub const REPORTS: &str = "Reports";
+pub const REPORTS_LINE: &str = "Straight from the books. Figures open the entries behind them.";
+pub const INCOME_STATEMENT: &str = "Income statement";
+pub const BALANCE_SHEET: &str = "Balance sheet";
+pub const LINE: &str = "Line";
+pub const AMOUNT: &str = "Amount";
+pub const CONSOLIDATED: &str = "Consolidated";
+pub const BY_ENTITY: &str = "By legal entity";
+pub const NOTHING_POSTED: &str = "Nothing is posted for these months.";
+pub const FIRST_MONTH: &str = "First month";
+pub const LAST_MONTH: &str = "Last month to include";
+pub const END_OF_MONTH: &str = "At the end of";
+pub const SHOW: &str = "Show";
+pub const BAD_MONTHS: &str = "Choose months such as 2026-01, the earlier one first, and at most ten years";
+
+pub const TAX_REPORT: &str = "Tax report";
+pub const JURISDICTION: &str = "Jurisdiction";
+pub const TAX_RATE: &str = "Tax rate";
+pub const BY_JURISDICTION: &str = "Owed by jurisdiction";
+pub const BY_RATE: &str = "By rate";
+pub const PREPAYMENTS: &str = "Prepayments";
+pub const PURCHASES: &str = "Purchases";
+pub const OUTPUT_TAX: &str = "Output tax";
+pub const INPUT_TAX: &str = "Input tax";
+pub const TAX_OWED: &str = "Owed for the period";
+pub const TAX_ADJUSTMENTS: &str = "Payments and corrections";
+pub const NO_TAX: &str = "These months have no sales or purchases.";
+pub const TAX_BASIS: &str = "Net sales are after returns. Their entries leave out order lines with more than one tax.";
+
+pub const STOCK_VALUE: &str = "Stock value and age";
+pub const VALUE: &str = "Value";
+pub const VALUE_BY_AGE: &str = "Value by days at the site";
+pub const AGE_NOT_KNOWN: &str = "Not known";
+pub const OTHER_ITEMS: &str = "All other items";
+pub const OTHER_ITEMS_NOTE: &str = "Filter by SKU to see one of them";
+pub const NO_STOCK: &str = "The books have no stock on hand here.";
+
+pub const JOURNAL: &str = "Journal";
+pub const ENTRY: &str = "Entry";
+pub const DATE: &str = "Date";
+pub const ENTITY: &str = "Legal entity";
+pub const CURRENCY: &str = "Currency";
+pub const DESCRIPTION: &str = "Description";
+pub const ACCOUNT: &str = "Account";
+pub const ORDER: &str = "Order";
+pub const UNTIL: &str = "Up to";
+pub const POSTINGS: &str = "Postings";
+pub const OF_MARGIN: &str = "of the gross margin";
+pub const OF_ACCOUNT: &str = "without sub-accounts";
+pub const DEBIT: &str = "Debit";
+pub const CREDIT: &str = "Credit";
+pub const NET_DEBIT: &str = "Debit less credit";
+pub const NET_CREDIT: &str = "Credit less debit";
+pub const NO_ENTRIES: &str = "Nothing is posted yet. Receipts, sales and refunds are posted by themselves.";
+pub const WHOLE_ENTRIES: &str = "Entries of the books, the latest first.";
+pub const MATCHING_POSTINGS: &str = "The latest first. Amounts count only the postings that match the filters.";
+pub const NO_TOTAL: &str = "Amounts count only the postings that match the filters. There are too many to add up here; the export has them all.";
+pub const NOT_ALL_SEARCHED: &str = "None of the entries searched so far matches.";
+pub const SEARCH_FURTHER: &str = "Search further";
+pub const TASKS: &str = "Bookkeeping";
+pub const NEW_JOURNAL: &str = "New journal";
+pub const MANUAL_JOURNALS: &str = "Manual journals";
+pub const SUSPENSE: &str = "Suspense";
+pub const PAYOUTS: &str = "Payout differences";
+pub const ALL_ENTRIES: &str = "All entries";
+pub const NO_SUCH_ENTRY: &str = "The journal has no such entry";
+pub const DETAILS: &str = "Details";
+pub const POSTED: &str = "Posted for";
+pub const HAPPENED: &str = "Took place";
+
+pub const MONTH_PRESETS: [&str; 6] =
+    ["This month", "Last month", "This quarter", "Last quarter", "This year", "Last year"];
+
+/// The address, name and summary of a report.
+type Report = (&'static str, &'static str, &'static str);
+
+pub const INDEX: [(&str, [Report; 3]); 3] = [
+    (
+        "Statements",
+        [
+            (statements::INCOME, INCOME_STATEMENT, "Sales, costs and profit"),
+            (statements::BALANCE, BALANCE_SHEET, "Assets, liabilities and equity at a month's end"),
+            (tax::ADDRESS, TAX_REPORT, "Tax owed, by jurisdiction and rate"),
+        ],
+    ),
+    (
+        "Margin",
+        [
+            ("/sales?by=channel", "Margin by channel", "Web shop, stores and others"),
+            ("/sales?by=item&sort=-margin", "Margin by item", "The items that earn most"),
+            ("/sales?by=site", "Margin by site", "By the site that sold or shipped"),
+        ],
+    ),
+    (
+        "Stock and debts",
+        [
+            (stock_value::ADDRESS, STOCK_VALUE, "At cost, by site and item"),
+            ("/receivables", "Receivables by age", "Owed to you, by customer"),
+            ("/payables", "Payables by age", "Owed by you, by supplier"),
+        ],
+    ),
+];
+
+/// Accounts whose name is an abbreviation, or unclear without its first part.
+pub const ACCOUNT_NAMES: [(&str, &str); 14] = [
+    ("Assets:Accruals", "Accrued income"),
+    ("Assets:InTransit", "Goods in transit"),
+    ("Assets:PspClearing", "Due from payment providers"),
+    ("Assets:VatOnDeposits", "VAT on deposits"),
+    ("Expenses:Interest", "Interest paid"),
+    ("Expenses:It", "IT"),
+    ("Expenses:Other", "Other expenses"),
+    ("Income:Breakage", "Expired gift cards and credit"),
+    ("Income:Interest", "Interest received"),
+    ("Income:Other", "Other income"),
+    ("Liabilities:Accruals", "Accrued expenses"),
+    ("Liabilities:Grni", "Goods received, not invoiced"),
+    ("Liabilities:IncomeTax", "Income tax payable"),
+    ("Liabilities:OutputVat", "Output VAT"),
+];
+
+pub fn books(books: &Books) -> String {
+    match (books.entity.as_str(), books.currency.as_str()) {
+        ("", _) => "All legal entities".to_owned(),
+        (entity, "") => format!("Books of {entity}"),
+        (entity, currency) => format!("Books of {entity}, {currency}"),
+    }
+}
+
+pub fn sales_period(days: &str, ends_today: bool, has_last_year: bool) -> String {
+    let so_far = if ends_today { " so far" } else { "" };
+    format!("{days}{so_far}{}.", if has_last_year { ", against the same weekdays last year" } else { "" })
+}
+
+pub fn sales_loading(read: u64, total: u64) -> String {
+    let progress = if read < total { format!(" ({}% done)", read * 100 / total) } else { String::new() };
+    format!("Earlier sales are still being added up{progress}, so these figures are incomplete.")
+}
+
+pub fn sources(booked: &str, imported: &str) -> String {
+    format!("Net sales are {booked} in the books and {imported} of imported history.")
+}
+
+/// A change from nothing, or from a loss, has no percentage.
+pub fn change(now: i64, before: i64) -> String {
+    format!("{}{}", if before > 0 && now > before { "+" } else { "" }, percent(now - before, before.max(0)))
+}
+
+pub fn months(locale: &Locale, period: Period) -> String {
+    let [first, last] = [period.first, period.last].map(|day| locale.month(&month(day)));
+    if first == last { last } else { format!("{first} to {last}") }
+}
+
+pub fn as_of(month: &str) -> String {
+    format!("At the end of {month}")
+}
+
+pub fn line_kind(kind: StatementLineKind) -> &'static str {
+    match kind {
+        StatementLineKind::Unspecified | StatementLineKind::Account => "account",
+        StatementLineKind::Section => "section",
+        StatementLineKind::Total => "total",
+    }
+}
+
+pub fn out_of_balance(amount: &str) -> String {
+    format!("Assets differ from liabilities and equity by {amount}.")
+}
+
+pub fn jurisdiction(code: &str) -> &str {
+    if code.is_empty() { "Not stated" } else { code }
+}
+
+/// A tax rate with all its digits: `8.875%`.
+pub fn rate(ppm: u32) -> String {
+    let digits = format!("{}.{:04}", ppm / 10_000, ppm % 10_000);
+    format!("{}%", digits.trim_end_matches('0').trim_end_matches('.'))
+}
+
+pub fn treatment(treatment: TaxTreatment, ppm: u32) -> String {
+    match treatment {
+        TaxTreatment::Unspecified | TaxTreatment::Taxed => rate(ppm),
+        TaxTreatment::Marketplace => format!("{}, paid by a marketplace", rate(ppm)),
+        TaxTreatment::Exempt => "Exempt".to_owned(),
+        TaxTreatment::NotStated => "No tax stated".to_owned(),
+        TaxTreatment::ZeroRated => "Zero-rated".to_owned(),
+    }
+}
+
+pub fn tax_differs(jurisdiction: &str, amount: &str) -> String {
+    format!("The tax accounts of {jurisdiction} differ from this report by {amount}.")
+}
+
+pub fn stock_of_all(total: &str) -> String {
+    format!("{total} on hand now, at cost. Open a site for its items and their age.")
+}
+
+pub fn stock_at(total: &str, site: &str) -> String {
+    format!("{total} on hand now at {site}, at cost.")
+}
+
+pub fn age(from_days: i64, to_days: i64) -> String {
+    if to_days < 0 { format!("{from_days} days or more") } else { format!("{from_days} to {to_days} days") }
+}
+
+pub fn entry(number: u64) -> String {
+    format!("Entry {number}")
+}
+
+pub fn posted_late(day: &str) -> String {
+    format!("This entry belongs to {day}, whose month was already closed.")
+}
