@@ -139,7 +139,7 @@ impl SalesSummary {
             ChartUnit::Count => locale.number(value),
         };
         let now = measure.of(self.now);
-        let figure = KeyFigure::new(label, now.map_or_else(|| say::NOT_KNOWN.to_owned(), &written));
+        let figure = KeyFigure::new(label, now.map_or_else(|| say::NOT_KNOWN.to_owned(), written));
         match now.zip(self.last_year.and_then(|sales| measure.of(sales))) {
             Some((now, before)) if measure == Measure::Margin => figure.points_against(now, before),
             Some((now, before)) => figure.against(now, before, &written(before)),

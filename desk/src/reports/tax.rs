@@ -15,6 +15,7 @@ use super::{journal, texts as say};
 pub const ADDRESS: &str = "/reports/tax";
 const SHOW: &str = "stockmesh.finance.v1.ReportService/GetTaxReport";
 const OUTPUT: &str = "Liabilities:TaxPayable";
+const PREPAID: &str = "Liabilities:OutputVat";
 const INPUT: &str = "Assets:InputTax";
 
 #[rustfmt::skip]
@@ -36,11 +37,9 @@ fn rates(books: &Books, period: Period) -> Table<'_, TaxRow> {
         .column(Column::export_only("returns"), move |row| money(row.returns_minor))
         .column(Column::export_only("returns_tax"), move |row| money(row.returns_tax_minor))
         .column(Column::new(say::NET_SALES, "net_sales"), move |row| linked(row, row.supplies_minor + row.returns_minor, "Income"))
-        .column(Column::new(say::PREPAYMENTS, "prepayments"), move |row| money(row.prepayments_minor))
-        .column(Column::export_only("prepayments_tax"), move |row| money(row.prepayments_tax_minor))
-        .column(Column::new(say::OUTPUT_TAX, "output_tax"), move |row| {
-            linked(row, row.supplies_tax_minor + row.returns_tax_minor + row.prepayments_tax_minor, OUTPUT)
-        })
+        .column(Column::new(say::SALES_TAX, "net_sales_tax"), move |row| linked(row, row.supplies_tax_minor + row.returns_tax_minor, OUTPUT))
+        .column(Column::export_only("prepayments"), move |row| money(row.prepayments_minor))
+        .column(Column::new(say::PREPAYMENTS_TAX, "prepayments_tax"), move |row| linked(row, row.prepayments_tax_minor, PREPAID))
         .column(Column::new(say::PURCHASES, "purchases"), move |row| money(row.purchases_minor))
         .column(Column::new(say::INPUT_TAX, "input_tax"), move |row| linked(row, row.purchases_tax_minor, INPUT))
 }

@@ -75,7 +75,8 @@ pub const JURISDICTION: &str = "Jurisdiction";
 pub const TAX_RATE: &str = "Tax rate";
 pub const BY_JURISDICTION: &str = "Owed by jurisdiction";
 pub const BY_RATE: &str = "By rate";
-pub const PREPAYMENTS: &str = "Prepayments";
+pub const SALES_TAX: &str = "Tax on sales";
+pub const PREPAYMENTS_TAX: &str = "Tax on prepayments";
 pub const PURCHASES: &str = "Purchases";
 pub const OUTPUT_TAX: &str = "Output tax";
 pub const INPUT_TAX: &str = "Input tax";
@@ -173,7 +174,7 @@ pub const ACCOUNT_NAMES: [(&str, &str); 14] = [
     ("Liabilities:Accruals", "Accrued expenses"),
     ("Liabilities:Grni", "Goods received, not invoiced"),
     ("Liabilities:IncomeTax", "Income tax payable"),
-    ("Liabilities:OutputVat", "Output VAT"),
+    ("Liabilities:OutputVat", "VAT due on prepayments"),
 ];
 
 pub fn books(books: &Books) -> String {

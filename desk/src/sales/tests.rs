@@ -226,6 +226,8 @@ fn nets(rows: Vec<SalesRow>) -> Vec<(String, i64)> {
 fn compare_every_list(shop: &Shop, journal: &[SalesSum]) {
     let ago = |days: i64| days_after(shop.today, -days).to_string();
     let mut ranges = [1, 7, 30, 365].map(|days| (ago(days), ago(1))).to_vec();
+    // The presets of the pages: the windows, and the month so far.
+    ranges.extend([0, 6, 29, 364, shop.today.civil().2 - 1].map(|days| (ago(days), ago(0))));
     ranges.extend([(ago(500), ago(-9)), ("2026-11-01".to_owned(), "2026-11-30".to_owned())]);
     let filters = [["", "", ""], ["dc-1", "", ""], ["", "web", ""], ["leeds", NONE, ""], [NONE, "", ""], ["", "", "B"]];
     for (from, to) in &ranges {

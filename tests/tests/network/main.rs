@@ -24,6 +24,7 @@ mod imports;
 mod invoices;
 mod kills;
 mod messages;
+mod money_pages;
 mod moving;
 mod office;
 mod one_node;

@@ -28,7 +28,7 @@ const POT: &str = "POT-1";
 const STORE: &str = "store-1";
 const NONE: &str = "(none)";
 
-fn in_days(days: i64) -> String {
+pub fn in_days(days: i64) -> String {
     BusinessDate::from_days(LogTime(now_ms()).date().days() + days).to_string()
 }
 
@@ -115,6 +115,22 @@ async fn return_and_refund(desk: &Desk) {
     .await;
 }
 
+/// A day of web orders, till sales, a refund and a loss, all posted.
+pub async fn trade(world: &World, desk: &Desk) {
+    world.master_data(&[MUG, POT]).await;
+    world.receive("dc-1", MUG, 20, 400).await;
+    world.receive("dc-1", POT, 20, 700).await;
+    // The store keeps all of its mugs for the till, so the distribution center ships every order.
+    world.receive(STORE, MUG, STORE_RESERVE, 300).await;
+    world.wait_until_available(MUG, 20).await;
+    world.wait_until_available(POT, 20).await;
+    ship_orders(world, desk).await;
+    sell_and_void(world).await;
+    return_and_refund(desk).await;
+    desk.node("dc-1", &["adjust", MUG, "-1", "--reason", "loss"]).await;
+    world.settle().await;
+}
+
 async fn import(world: &World, skip_bad_rows: bool) -> Result<ImportSalesResponse, Status> {
     let day = in_days(-364);
     let file = format!("Day;Shop;SKU;Qty;Net sales\n{day};Leeds;{MUG};4;38,00\n{day};York;{MUG};1;9,00\n").into_bytes();
@@ -130,18 +146,7 @@ async fn import(world: &World, skip_bad_rows: bool) -> Result<ImportSalesRespons
 async fn sales_by_channel_site_and_item_equal_finances_margins_to_the_penny() {
     let mut world = World::start_with_desk().await;
     let desk = Desk::of(&world);
-    world.master_data(&[MUG, POT]).await;
-    world.receive("dc-1", MUG, 20, 400).await;
-    world.receive("dc-1", POT, 20, 700).await;
-    // The store keeps all of its mugs for the till, so the distribution center ships every order.
-    world.receive(STORE, MUG, STORE_RESERVE, 300).await;
-    world.wait_until_available(MUG, 20).await;
-    world.wait_until_available(POT, 20).await;
-    ship_orders(&world, &desk).await;
-    sell_and_void(&world).await;
-    return_and_refund(&desk).await;
-    desk.node("dc-1", &["adjust", MUG, "-1", "--reason", "loss"]).await;
-    world.settle().await;
+    trade(&world, &desk).await;
 
     let (sales_minor, cost_minor) = (3_000 + 3_000 + 400 + 2_000, -(3 * 400 + 2 * 700 + 2 * 300 + 400));
     let (discount_minor, returns_minor) = (-500, -1_000);
