@@ -8,6 +8,7 @@
 mod alerts;
 mod api;
 mod approvals;
+mod bookkeeping;
 mod catalog;
 pub mod cli;
 mod close;
@@ -94,6 +95,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &alerts::Alerts,
     &invoices::Invoices,
     &order_pages::OrderPages,
+    &bookkeeping::Bookkeeping,
     &close::Close,
     &figures::Figures,
     &today::Today,

@@ -6,25 +6,20 @@ use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_desk_core::cases::nth_request;
 use stockmesh_proto::feed::v1::BankLineResolved;
 use stockmesh_proto::finance::v1::close_service_client::CloseServiceClient;
-use stockmesh_proto::finance::v1::journal_service_client::JournalServiceClient;
-use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::settlement_service_client::SettlementServiceClient;
 use stockmesh_proto::finance::v1::{
-    ApproveJournalRequest, ApprovePaymentRequest, HardClosePeriodRequest, ProposeReopenRequest, RejectInvoiceRequest,
-    RejectJournalRequest, RejectPaymentRequest, ReleaseInvoiceRequest, ReopenPeriodRequest, ResolveBankLineRequest,
-    SoftClosePeriodRequest, WaiveCloseItemRequest,
+    HardClosePeriodRequest, ProposeReopenRequest, ReopenPeriodRequest, ResolveBankLineRequest, SoftClosePeriodRequest,
+    WaiveCloseItemRequest,
 };
 use stockmesh_types::{Reason, Reject};
 
 use super::texts as say;
+use crate::bookkeeping::plain;
 
 /// Maximum bank lines accepted by one form.
 pub const MOST: usize = 200;
 
 pub const BANK: &str = "stockmesh.finance.v1.SettlementService/ResolveBankLine";
-pub const JOURNAL: &str = "stockmesh.finance.v1.JournalService/ApproveJournal";
-pub const PAYMENT: &str = "stockmesh.finance.v1.PayableService/ApprovePayment";
-pub const INVOICE: &str = "stockmesh.finance.v1.PayableService/ReleaseInvoice";
 pub const CLOSE: &str = "stockmesh.finance.v1.CloseService/HardClosePeriod";
 
 /// Encodes a bank line and its match as a form value: statement, line, document. The document is empty if the match is only an account. Ids contain
@@ -62,7 +57,9 @@ async fn accept(client: &ServiceClient, request: &str, form: &Form) -> Result<Fl
             resolution: Some(resolution),
             person: client.person(),
         };
-        answers.push(ask!(client, finance, SettlementServiceClient::resolve_bank_line, message).await.map(drop));
+        answers.push(
+            ask!(client, finance, SettlementServiceClient::resolve_bank_line, message).await.map(drop).map_err(plain),
+        );
     }
     if answers.is_empty() {
         return Err(Reject::new(Reason::MissingField, say::NOTHING).field("line"));
@@ -76,7 +73,7 @@ async fn accept(client: &ServiceClient, request: &str, form: &Form) -> Result<Fl
 /// Finance's refusal.
 pub async fn act(client: &ServiceClient, request: &str, form: &Form) -> Result<Flash, Reject> {
     let field = |name: &str| form.get(name).to_owned();
-    let (request_id, person, id) = (request.to_owned(), client.person(), field("id"));
+    let (request_id, person) = (request.to_owned(), client.person());
     let (entity, period) = (field("entity"), field("period"));
     let reason = match form.get("reason").trim() {
         "" => say::FROM_DESK.to_owned(),
@@ -84,30 +81,6 @@ pub async fn act(client: &ServiceClient, request: &str, form: &Form) -> Result<F
     };
     let done = match form.get("do") {
         "bank" => return accept(client, request, form).await,
-        "approve-journal" => {
-            let message = ApproveJournalRequest { request_id, journal_id: id, note: String::new(), person };
-            ask!(client, finance, JournalServiceClient::approve_journal, message).await.map(|_| say::done::APPROVED)
-        }
-        "reject-journal" => {
-            let message = RejectJournalRequest { request_id, journal_id: id, reason, person };
-            ask!(client, finance, JournalServiceClient::reject_journal, message).await.map(|_| say::done::REJECTED)
-        }
-        "approve-payment" => {
-            let message = ApprovePaymentRequest { request_id, payment_id: id, note: String::new(), person };
-            ask!(client, finance, PayableServiceClient::approve_payment, message).await.map(|_| say::done::APPROVED)
-        }
-        "reject-payment" => {
-            let message = RejectPaymentRequest { request_id, payment_id: id, reason, person };
-            ask!(client, finance, PayableServiceClient::reject_payment, message).await.map(|_| say::done::REJECTED)
-        }
-        "release-invoice" => {
-            let message = ReleaseInvoiceRequest { request_id, invoice_id: id, reason, person };
-            ask!(client, finance, PayableServiceClient::release_invoice, message).await.map(|_| say::done::APPROVED)
-        }
-        "reject-invoice" => {
-            let message = RejectInvoiceRequest { request_id, invoice_id: id, reason, person };
-            ask!(client, finance, PayableServiceClient::reject_invoice, message).await.map(|_| say::done::REJECTED)
-        }
         "waive" => {
             let message = WaiveCloseItemRequest { request_id, entity, period, item: field("check"), reason, person };
             ask!(client, finance, CloseServiceClient::waive_close_item, message).await.map(|_| say::done::WAIVED)
@@ -130,7 +103,7 @@ pub async fn act(client: &ServiceClient, request: &str, form: &Form) -> Result<F
         }
         _ => return Err(Reject::new(Reason::MissingField, "say what is to be done").field("do")),
     };
-    done.map(Flash::done)
+    done.map(Flash::done).map_err(plain)
 }
 
 #[cfg(test)]

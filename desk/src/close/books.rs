@@ -1,4 +1,4 @@
-//! Data for a month's page: the closing checklist, and the documents behind the selected check.
+//! Data for a month's page: the closing checklist, and the open bank lines.
 
 use std::collections::BTreeSet;
 
@@ -7,28 +7,15 @@ use kit::web::service_client::{ServiceClient, ask, soon};
 use stockmesh_proto::finance::v1::close_service_client::CloseServiceClient;
 use stockmesh_proto::finance::v1::journal_service_client::JournalServiceClient;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
-use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::settlement_service_client::SettlementServiceClient;
 use stockmesh_proto::finance::v1::{
-    CloseFaults, GetCloseStatusRequest, GetTrialBalanceRequest, InvoiceState, JournalState, ListChartRequest,
-    ListInvoicesRequest, ListJournalsRequest, ListOpenBankLinesRequest, ListPaymentsRequest, ManualJournal,
-    OpenBankLine, PaymentState, PeriodClose, SupplierInvoice, SupplierPayment,
+    CloseFaults, GetCloseStatusRequest, GetTrialBalanceRequest, ListChartRequest, ListOpenBankLinesRequest,
+    OpenBankLine, PeriodClose,
 };
 use stockmesh_types::Reject;
 
-/// Maximum documents per list.
+/// Maximum bank lines on the page.
 const MOST: i32 = 200;
-
-/// Documents that wait for a person, by the check that they fail.
-#[derive(Clone, Debug)]
-pub enum Documents {
-    Bank(Vec<OpenBankLine>),
-    Journals(Vec<ManualJournal>),
-    Payments(Vec<SupplierPayment>),
-    Invoices(Vec<SupplierInvoice>),
-    /// No documents: the check's details say everything.
-    None,
-}
 
 /// A month of a legal entity.
 #[derive(Clone, Debug)]
@@ -39,7 +26,8 @@ pub struct Month {
     pub faults: Vec<CloseFaults>,
     /// The selected check.
     pub check: String,
-    pub documents: Documents,
+    /// `None`: the selected check is not the bank's.
+    pub bank_lines: Option<Vec<OpenBankLine>>,
 }
 
 /// The selection in the URL; empty fields take their defaults.
@@ -80,32 +68,9 @@ async fn status(client: &ServiceClient, entity: &str, period: &str) -> Result<(P
     Ok((answer.close.unwrap_or_default(), answer.faults))
 }
 
-async fn documents(client: &ServiceClient, entity: &str, check: &str) -> Result<Documents, Reject> {
-    let entity = entity.to_owned();
-    Ok(match check {
-        "BANK" => {
-            let message = ListOpenBankLinesRequest { page_size: MOST, entity, ..ListOpenBankLinesRequest::default() };
-            Documents::Bank(ask!(client, finance, SettlementServiceClient::list_open_bank_lines, message).await?.lines)
-        }
-        "JOURNALS" => {
-            let state = JournalState::Pending.into();
-            let message = ListJournalsRequest { page_size: MOST, state, entity, ..ListJournalsRequest::default() };
-            Documents::Journals(ask!(client, finance, JournalServiceClient::list_journals, message).await?.journals)
-        }
-        "PAYMENTS" => {
-            let state = PaymentState::Pending.into();
-            let message = ListPaymentsRequest { page_size: MOST, state, ..ListPaymentsRequest::default() };
-            let mut payments = ask!(client, finance, PayableServiceClient::list_payments, message).await?.payments;
-            payments.retain(|payment| payment.entity == entity);
-            Documents::Payments(payments)
-        }
-        "INVOICES" => {
-            let state = InvoiceState::Blocked.into();
-            let message = ListInvoicesRequest { page_size: MOST, state, entity, ..ListInvoicesRequest::default() };
-            Documents::Invoices(ask!(client, finance, PayableServiceClient::list_invoices, message).await?.invoices)
-        }
-        _ => Documents::None,
-    })
+async fn bank_lines(client: &ServiceClient, entity: String) -> Result<Vec<OpenBankLine>, Reject> {
+    let message = ListOpenBankLinesRequest { page_size: MOST, entity, ..ListOpenBankLinesRequest::default() };
+    Ok(ask!(client, finance, SettlementServiceClient::list_open_bank_lines, message).await?.lines)
 }
 
 /// Legal entities that have books.
@@ -132,8 +97,8 @@ pub async fn look(client: &ServiceClient, query: &MonthQuery) -> Result<Option<M
         let first = workable.into_iter().find(|item| fails(item)).map(str::to_owned);
         let first = first.or_else(|| faults.first().map(|fault| fault.item.clone()));
         let check = if query.check.is_empty() { first.unwrap_or_default() } else { query.check.clone() };
-        let documents = documents(client, &entity, &check).await?;
-        Ok(Some(Month { entities, close, faults, check, documents }))
+        let bank_lines = if check == "BANK" { Some(bank_lines(client, entity).await?) } else { None };
+        Ok(Some(Month { entities, close, faults, check, bank_lines }))
     };
     soon(look).await
 }

@@ -5,11 +5,10 @@
 //! Must not know: posting rules.
 
 mod acts;
-mod approvals;
 mod bank;
 mod books;
-mod documents;
 mod entries;
+mod links;
 mod pages;
 mod texts;
 
@@ -18,7 +17,6 @@ use std::sync::Arc;
 use axum::Router;
 use kit::web::Icon;
 use kit::web::page::Destination;
-use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk};
 
 pub struct Close;
@@ -37,9 +35,5 @@ impl Capability for Close {
 
     fn destinations(&self) -> &'static [Destination] {
         &[Destination { path: "/books", title: "Close", icon: Icon::BOOKS, group: "Finance", method: SHOW, rank: 64 }]
-    }
-
-    fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
-        approvals::sources(client)
     }
 }

@@ -10,15 +10,16 @@ use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ServiceClient;
-use kit::web::{Editor, Field, Head, Reply, Tone, action, badge, card, post_form, row};
+use kit::web::{Editor, Field, Head, Reply, Tone, action, badge, card, card_with, more, post_form, row};
 use maud::{Markup, html};
 use stockmesh_proto::feed::v1::{CloseItem, CloseOutcome};
 use stockmesh_proto::finance::v1::{CloseFaults, PeriodState};
 use stockmesh_types::Reject;
 
 use super::acts::{CLOSE, act};
-use super::books::{Documents, Month, MonthQuery, account_codes, look};
-use super::{SHOW, bank, documents, entries, texts as say};
+use super::books::{Month, MonthQuery, account_codes, look};
+use super::{SHOW, bank, entries, links, texts as say};
+use crate::bookkeeping::without_command;
 
 /// Finance counts and sums only so many faults of a kind.
 const MOST_NAMED: u32 = 100;
@@ -125,15 +126,17 @@ impl MonthView<'_> {
         let faults = self.month.faults.iter().find(|fault| fault.item == item.item).map_or(0, |fault| fault.count);
         let details = html! {
             ul.rows { @for (n, detail) in (0..).zip(&item.details) {
+                @let detail = self.locale.with_site_names(without_command(detail));
                 (row(html! { @if n < faults { b { (detail) } } @else { (detail) } }, "", ""))
             } }
         };
         let content = html! {
-            @if matches!(self.month.documents, Documents::None) { (details) }
+            @if self.month.bank_lines.is_none() { (details) }
             @else if !item.details.is_empty() { (action(say::DETAILS, false, details)) }
             @if item.outcome() == CloseOutcome::Fail && self.client.may(CLOSE) { (self.reason_action("waive", say::WAIVE)) }
         };
-        card(say::item(&item.item), content)
+        let link = links::settling(&self.client, &item.item, &self.query.entity);
+        card_with(say::item(&item.item), link.map(|(href, text)| more(&href, text)).unwrap_or_default(), content)
     }
 
     fn chooser(&self) -> Markup {
@@ -169,13 +172,7 @@ async fn page(pages: &Pages, visitor: &Visitor, form: &Form, refusal: Option<&Re
         fieldset disabled[shown.as_of_ms.is_some()] { div.split.flip {
             div.stack { (view.checklist()) (view.closing()) }
             div.stack {
-                @match &month.documents {
-                    Documents::Bank(lines) => { (bank::lines(&view, lines, &accounts)) }
-                    Documents::Journals(found) => { (documents::journals(&view, found)) }
-                    Documents::Payments(found) => { (documents::payments(&view, found)) }
-                    Documents::Invoices(found) => { (documents::invoices(&view, found)) }
-                    Documents::None => {}
-                }
+                @if let Some(lines) = &month.bank_lines { (bank::lines(&view, lines, &accounts)) }
                 @if let Some(item) = close.items.iter().find(|item| item.item == month.check) { (view.check(item)) }
             }
         } }

@@ -40,12 +40,6 @@ pub const CREDIT: &str = "Credit";
 pub const TOTAL: &str = "Total";
 
 pub const NOTHING: &str = "Nothing waits here.";
-pub const YOURS: &str = "Somebody else approves it.";
-pub const INVOICE: &str = "Invoice";
-pub const DIFFERENCE: &str = "Difference";
-pub const AMOUNT: &str = "Amount";
-pub const REJECT: &str = "Reject";
-pub const WITHDRAW: &str = "Withdraw";
 pub const FROM_DESK: &str = "decided at the desk";
 
 /// Keys of the table of bank lines, and what they do.
@@ -65,10 +59,6 @@ kit::texts! {
     soft_closed_by(who: &str) = "Soft closed by {who}. {AFTER_SOFT}";
     reopen_requested(who: &str, why: &str) = "Requested by {who}: {why}";
     versions(number: u64) = "The trial balance is final{}.", if number > 1 { format!(", in version {number}") } else { String::new() };
-    approve(amount: &str) = "Approve {amount}";
-    submitted_by(who: &str) = "Submitted by {who}.";
-    invoice(number: &str, supplier: &str) = "Invoice {number} of {supplier}";
-    payment(supplier: &str) = "Payment to {supplier}";
     imported_by(who: &str) = "Imported by {who}: somebody else accepts it.";
     differs(amount: &str, is_more: bool) = "{amount} {}", if is_more { "more" } else { "less" };
     accept_clear(number: usize) = "Accept {number} clear matches";
@@ -92,7 +82,7 @@ const ITEMS: &[(&str, &str)] = &[
     ("INTERCOMPANY", "Intercompany"),
     ("GRNI", "Received, not invoiced"),
     ("CONSIGNMENT", "Suppliers' goods that were sold"),
-    ("INVOICES", "Invoices that differ"),
+    ("INVOICES", "Blocked bills"),
     ("PAYABLES", "Payables"),
     ("PAYMENTS", "Payments"),
     ("PAYOUTS", "Payouts"),
@@ -125,11 +115,23 @@ pub fn headline(month: &str, closed: bool, failing: usize, checks: usize) -> Str
 
 /// Confirmations, in the past tense.
 pub mod done {
-    pub const APPROVED: &str = "Approved and posted";
-    pub const REJECTED: &str = "Rejected";
     pub const WAIVED: &str = "Check waived";
     pub const SOFT_CLOSED: &str = "Month soft closed";
     pub const CLOSED: &str = "Month closed";
     pub const PROPOSED: &str = "Reopening requested: a second person approves it";
     pub const REOPENED: &str = "Month reopened";
+}
+
+/// Links from a check to its page.
+pub mod go {
+    pub const SUSPENSE: &str = "Settle suspense";
+    pub const ENTER_BILL: &str = "Enter bill";
+    pub const BLOCKED_BILLS: &str = "Review blocked bills";
+    pub const PAYABLES: &str = "Open payables";
+    pub const PAYMENTS: &str = "Review payments";
+    pub const PAYOUTS: &str = "Review payout differences";
+    pub const JOURNALS: &str = "Review journals and vouchers";
+    pub const STOCK_VALUE: &str = "Open stock value";
+    pub const REPORTS: &str = "Open reports";
+    pub const ENTRIES: &str = "Open journal";
 }

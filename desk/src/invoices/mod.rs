@@ -13,9 +13,11 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::routing::get;
+use kit::web::Search;
+use kit::web::request::Visitor;
 use kit::{Capability, Desk};
 
-pub(crate) use pages::of_order;
+pub(crate) use pages::{of_order, pdf_address};
 
 pub struct Invoices;
 
@@ -26,5 +28,9 @@ impl Capability for Invoices {
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         Router::new().route("/invoices/{entity}/{number}/pdf", get(pages::download)).with_state(Arc::clone(desk))
+    }
+
+    fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
+        pages::search(visitor, text)
     }
 }

@@ -1,13 +1,13 @@
-//! The download of a document, and the card that lists an order's documents.
+//! The download of a document, the card that lists an order's documents, and their search.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::Path;
 use futures::future::join_all;
 use kit::Desk;
-use kit::web::request::{Visitor, encoded};
+use kit::web::request::{Visitor, address, encoded};
 use kit::web::service_client::{ask, refusal, soon};
-use kit::web::{Cell, Reply, Table, Tone, attachment, card, notice};
+use kit::web::{Cell, Hit, MAX_HITS, Reply, Search, Table, Tone, attachment, card, notice};
 use maud::{Markup, html};
 use stockmesh_proto::coordinator::v1::GetItemRequest;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
@@ -20,6 +20,8 @@ use super::{pdf, texts as say};
 
 const GET: &str = "stockmesh.finance.v1.BillingService/GetBill";
 const LIST: &str = "stockmesh.finance.v1.BillingService/ListBills";
+/// The method behind the list of invoices, to which the search leads.
+const LIST_OPEN: &str = "stockmesh.finance.v1.ReceivableService/ListOpenReceivables";
 /// Most documents listed for an order: finance's largest page.
 const MOST: i32 = 1_000;
 /// Concurrent requests for items' names.
@@ -97,4 +99,26 @@ pub(crate) async fn of_order(visitor: &Visitor, order_id: &str) -> Markup {
             Cell::money(if is_credit(bill) { -bill.owed_minor } else { bill.owed_minor }, &bill.currency_code)
         });
     html! { @if !bills.is_empty() { (card(say::INVOICES, table.render(&visitor.locale, &bills))) } }
+}
+
+fn list_address(number: &str) -> String {
+    address("/receivables/invoices", &[("view", "all"), ("q", number)])
+}
+
+async fn hits(visitor: &Visitor, text: &str) -> Result<Vec<Hit>, Reject> {
+    let (client, page_size) = (visitor.client(), MAX_HITS as i32 + 1);
+    let message =
+        ListBillsRequest { page_size, number_contains: text.to_owned(), newest_first: true, ..Default::default() };
+    let found = soon(ask!(client, finance, BillingServiceClient::list_bills, message)).await?;
+    let hit = |bill: Bill| {
+        let name = if bill.customer_name.is_empty() { &bill.customer } else { &bill.customer_name };
+        let note = format!("{name}, {}", visitor.locale.money(bill.owed_minor, &bill.currency_code));
+        Hit { title: say::title(&bill), note, href: list_address(&bill.bill_id), key: bill.bill_id }
+    };
+    Ok(found.bills.into_iter().map(hit).collect())
+}
+
+pub(super) fn search<'a>(visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
+    let is_offered = !visitor.desk.config.finance.is_empty() && visitor.client().may(LIST_OPEN);
+    is_offered.then(|| Search { group: say::INVOICES, all: list_address(text), hits: Box::pin(hits(visitor, text)) })
 }

@@ -1,0 +1,194 @@
+//! Payables and receivables by name and age. Each amount links to the documents that add up to it.
+
+use kit::web::request::{Visitor, address};
+use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Table, export_menu};
+use maud::{Markup, html};
+use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
+use stockmesh_proto::finance::v1::receivable_service_client::ReceivableServiceClient;
+use stockmesh_proto::finance::v1::{
+    CustomerBalance, GetPayablesAgeingRequest, GetReceivablesAgeingRequest, SupplierBalance,
+};
+use stockmesh_types::BusinessDate;
+
+use super::finance::{admit, read, today};
+use super::lists::{self, CURRENCY, DueRange, ENTITY, SEARCH, Sums, admits, chosen, entity_column, sorted, summed};
+use super::{bills, customer, invoices, new_bill, texts as say};
+
+pub(super) const OWED: &str = "stockmesh.finance.v1.PayableService/GetPayablesAgeing";
+pub(super) const OWING: &str = "stockmesh.finance.v1.ReceivableService/GetReceivablesAgeing";
+
+const VIEWS: &[(&str, &str, &str)] = &[("all", say::ALL, ""), ("overdue", say::OVERDUE, "")];
+const FILTERS: &[(Field<'static>, &str)] = &[(SEARCH, ""), (ENTITY, ""), (CURRENCY, "")];
+const SUPPLIERS: List = List { views: VIEWS, filters: FILTERS, empty: say::NO_PAYABLES };
+const CUSTOMERS: List = List { views: VIEWS, filters: FILTERS, empty: say::NO_RECEIVABLES };
+const CUSTOMER: Field = Field::text("id", say::CUSTOMER_NUMBER);
+
+/// A column of ages, with its first and last due date in days after today.
+type Age = (&'static str, &'static str, Option<i64>, Option<i64>);
+
+const AGES: [Age; 5] = [
+    (say::NOT_DUE, "not_due", Some(0), None),
+    (say::DAYS_1_30, "days_1_30", Some(-30), Some(-1)),
+    (say::DAYS_31_60, "days_31_60", Some(-60), Some(-31)),
+    (say::DAYS_61_90, "days_61_90", Some(-90), Some(-61)),
+    (say::DAYS_OVER_90, "days_over_90", None, Some(-91)),
+];
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Side {
+    Suppliers,
+    Customers,
+}
+
+struct Debt {
+    entity: String,
+    currency: String,
+    /// Empty: the amount belongs to nobody, and has no list.
+    id: String,
+    name: String,
+    open_minor: i64,
+    by_age: [i64; 5],
+    blocked_minor: i64,
+}
+
+impl Debt {
+    fn of_supplier(one: SupplierBalance) -> Self {
+        Self {
+            entity: one.entity,
+            currency: one.currency_code,
+            name: one.supplier.clone(),
+            id: one.supplier,
+            open_minor: one.open_minor,
+            by_age: [
+                one.current_minor,
+                one.days_1_30_minor,
+                one.days_31_60_minor,
+                one.days_61_90_minor,
+                one.days_over_90_minor,
+            ],
+            blocked_minor: one.blocked_minor,
+        }
+    }
+
+    fn of_customer(one: CustomerBalance, nameless: &str) -> Self {
+        let name = [one.customer_name.as_str(), one.customer.as_str()].into_iter().find(|name| !name.is_empty());
+        Self {
+            name: name.unwrap_or(nameless).to_owned(),
+            entity: one.entity,
+            currency: one.currency_code,
+            id: one.customer,
+            open_minor: one.open_minor,
+            by_age: [
+                one.current_minor,
+                one.days_1_30_minor,
+                one.days_31_60_minor,
+                one.days_61_90_minor,
+                one.days_over_90_minor,
+            ],
+            blocked_minor: 0,
+        }
+    }
+
+    fn overdue_minor(&self) -> i64 {
+        self.by_age[1..].iter().sum()
+    }
+
+    fn documents(&self, path: &str, more: &[(&str, &str)]) -> String {
+        let own = [("entity", self.entity.as_str()), ("currency", self.currency.as_str()), ("name", self.id.as_str())];
+        address(path, &[&own[..], more].concat())
+    }
+
+    fn cell(&self, minor: i64, path: &str, more: &[(&str, &str)]) -> Cell {
+        let cell = Cell::money(minor, &self.currency);
+        match minor {
+            0 => cell.shown(html! { "–" }),
+            _ if self.id.is_empty() => cell,
+            _ => cell.link(self.documents(path, more)),
+        }
+    }
+}
+
+fn table(side: Side, today: BusinessDate, has_one_entity: bool) -> Table<'static, Debt> {
+    let (label, path) = match side {
+        Side::Suppliers => (say::SUPPLIER, bills::ADDRESS),
+        Side::Customers => (say::CUSTOMER, invoices::ADDRESS),
+    };
+    let mut table = Table::<Debt>::new()
+        .column(sorted(label, "name"), move |debt| {
+            let cell = Cell::text(&debt.name).note(if debt.id == debt.name { "" } else { debt.id.as_str() });
+            match side {
+                _ if debt.id.is_empty() => cell,
+                Side::Suppliers => cell.link(debt.documents(path, &[])),
+                Side::Customers => cell.link(customer::link(&debt.id, &debt.entity, &debt.currency)),
+            }
+        })
+        .column(Column::export_only("id"), |debt| Cell::text(&debt.id))
+        .column(entity_column(has_one_entity), |debt| Cell::text(&debt.entity))
+        .column(Column::export_only("currency"), |debt| Cell::text(&debt.currency))
+        .column(summed(say::OPEN, "open", has_one_entity), move |debt| debt.cell(debt.open_minor, path, &[]));
+    for (at, (label, name, from, to)) in AGES.into_iter().enumerate() {
+        let (column, due) = (summed(label, name, has_one_entity), DueRange::around(today, from, to));
+        table = table.column(if at == 0 { column } else { column.group(say::OVERDUE) }, move |debt| {
+            debt.cell(debt.by_age[at], path, &[("due_from", due.from.as_str()), ("due_to", due.to.as_str())])
+        });
+    }
+    if side == Side::Suppliers {
+        let blocked = move |debt: &Debt| debt.cell(debt.blocked_minor, path, &[("view", "blocked")]);
+        table = table.column(summed(say::BLOCKED, "blocked", has_one_entity), blocked);
+    }
+    table
+}
+
+async fn page(visitor: &Visitor, side: Side, mut debts: Vec<Debt>, action: Markup) -> Reply {
+    let (declared, title, tabs): (&'static List, _, _) = match side {
+        Side::Suppliers => (&SUPPLIERS, say::PAYABLES, lists::PAYABLE_TABS),
+        Side::Customers => (&CUSTOMERS, say::RECEIVABLES, lists::RECEIVABLE_TABS),
+    };
+    debts.retain(|debt| admits(visitor, &CURRENCY, &debt.currency));
+    let open = Sums::of(debts.iter().map(|debt| (&debt.entity, &debt.currency, debt.open_minor)));
+    let overdue = Sums::of(debts.iter().map(|debt| (&debt.entity, &debt.currency, debt.overdue_minor())));
+    let table = table(side, BusinessDate::parse(&today(visitor))?, open.has_one_entity());
+    let list = declared.open(visitor, table)?.sorted_by("-open")?;
+    if list.selection().view == "overdue" {
+        debts.retain(|debt| debt.overdue_minor() != 0);
+    }
+    let rows = list.matching(debts);
+    if list.is_export() {
+        return list.export_rows(&title.to_lowercase(), &rows).await;
+    }
+    let first_step = if side == Side::Suppliers {
+        action.clone()
+    } else {
+        html! { a.button href=(address(invoices::ADDRESS, &[("view", "all")])) { (say::ALL_INVOICES) } }
+    };
+    let card = list.card_of_rows(&rows, first_step)?;
+    let line = say::standing(&open.shown(&visitor.locale), &overdue.shown(&visitor.locale));
+    let head = Head::new(title).line(line).actions(html! { (action) (export_menu(visitor)) });
+    Ok(visitor.page(head, html! { (lists::top(visitor, tabs, false)) (card) }))
+}
+
+pub(super) async fn payables(visitor: Visitor) -> Reply {
+    admit(&visitor, OWED)?;
+    let client = visitor.client();
+    let message = GetPayablesAgeingRequest { entity: chosen(&visitor, &ENTITY), as_of_date: today(&visitor) };
+    let found = read!(client, PayableServiceClient::get_payables_ageing, message).await?;
+    let debts = found.suppliers.into_iter().map(Debt::of_supplier).collect();
+    page(&visitor, Side::Suppliers, debts, new_bill::button(&visitor)).await
+}
+
+pub(super) async fn receivables(visitor: Visitor) -> Reply {
+    admit(&visitor, OWING)?;
+    let client = visitor.client();
+    let message = GetReceivablesAgeingRequest {
+        entity: chosen(&visitor, &ENTITY),
+        as_of_date: today(&visitor),
+        only_to_remind: false,
+        without_unshipped: true,
+    };
+    let found = read!(client, ReceivableServiceClient::get_receivables_ageing, message).await?;
+    let mut debts: Vec<Debt> =
+        found.customers.into_iter().map(|one| Debt::of_customer(one, say::UNKNOWN_CUSTOMER)).collect();
+    debts.extend(found.unassigned.into_iter().map(|one| Debt::of_customer(one, say::NOT_ON_ANY_ORDER)));
+    let chooser = Editor::new(&visitor.locale).chooser(customer::ADDRESS, &[CUSTOMER]);
+    page(&visitor, Side::Customers, debts, chooser).await
+}
