@@ -5,6 +5,7 @@
 mod access;
 mod approvals;
 mod backfill;
+mod bookkeeping;
 mod call;
 mod contract;
 mod corrections;

@@ -1,0 +1,175 @@
+//! Tests the bookkeepers' pages: a bill from its receipt to its payment, a customer's payment, and a journal.
+
+use serde_json::Value;
+use stockmesh_proto::common::v1::{Order, PaymentTerms};
+use stockmesh_service::request::new_request_id;
+use stockmesh_service::web::forms::encoded;
+
+use crate::customers::ask;
+use crate::signed_in::sign_in;
+use crate::world::{World, eventually, shipment, web_order};
+
+const MUG: &str = "MUG-1";
+const CUSTOMER: &str = "?id=c-1&entity=retail&currency=GBP";
+
+struct Person<'a> {
+    world: &'a World,
+    cookie: String,
+}
+
+impl<'a> Person<'a> {
+    async fn new(world: &'a World, name: &str, role: &str) -> Self {
+        Self { world, cookie: sign_in(world, name, role).await }
+    }
+
+    async fn get(&self, path: &str) -> String {
+        ask(self.world, &format!("GET {path}"), &self.cookie, "").await
+    }
+
+    async fn post(&self, path: &str, body: &str) -> String {
+        let headers = format!("{}content-type: application/x-www-form-urlencoded\r\n", self.cookie);
+        ask(self.world, &format!("POST {path}"), &headers, body).await
+    }
+
+    /// Sends a form twice, and returns the page that the first answer leads to.
+    async fn send_twice(&self, path: &str, body: &str) -> String {
+        let (first, second) = (self.post(path, body).await, self.post(path, body).await);
+        assert!(second.starts_with("HTTP/1.1 30"), "{second}");
+        self.get(first.lines().find_map(|line| line.strip_prefix("location: ")).expect(&first)).await
+    }
+
+    async fn approve(&self, kind: &str, id: &str) -> String {
+        self.send_twice("/journal/decide", &format!("request={}&do=approve&kind={kind}&id={id}", new_request_id()))
+            .await
+    }
+
+    /// Finance's balance of an account, debits less credits.
+    async fn balance(&self, account: &str) -> i64 {
+        let headers = format!("{}content-type: application/json\r\n", self.cookie);
+        let answer = ask(self.world, "POST /v1/LedgerService/GetTrialBalance", &headers, "{}").await;
+        let answer: Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).expect(&answer);
+        let minor = |value: &Value| value.as_i64().or_else(|| value.as_str()?.parse().ok()).unwrap_or(0);
+        let rows = answer["balances"].as_array().unwrap().iter();
+        let rows = rows.filter(|row| row["account"].as_str().unwrap().starts_with(account));
+        rows.map(|row| minor(&row["debit_minor"]) - minor(&row["credit_minor"])).sum()
+    }
+}
+
+/// The names and values of a page's inputs.
+fn inputs(page: &str) -> Vec<(&str, &str)> {
+    let tags = page.split("<input ").skip(1).filter_map(|rest| rest.split('>').next());
+    tags.filter_map(|tag| Some((attribute(tag, " name=\"")?, attribute(tag, " value=\"")?))).collect()
+}
+
+fn attribute<'a>(tag: &'a str, start: &str) -> Option<&'a str> {
+    tag.split_once(start)?.1.split('"').next()
+}
+
+fn value<'a>(page: &'a str, name: &str) -> &'a str {
+    inputs(page).into_iter().find(|(known, _)| *known == name).expect(page).1
+}
+
+/// A page's form as it was filled in, followed by typed values, which count in their place.
+fn filled(page: &str, typed: &str) -> String {
+    let fields: Vec<String> =
+        inputs(page).iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect();
+    format!("{}&{typed}", fields.join("&"))
+}
+
+#[track_caller]
+fn assert_shows(page: &str, text: &str) {
+    assert!(page.contains(text), "{text}: {page}");
+}
+
+async fn enter_and_pay_a_bill(clerk: &Person<'_>, controller: &Person<'_>) {
+    let form = eventually("finance knows the receipt", || async {
+        let form = clerk.get("/payables/new?purchase_order=PO-1").await;
+        if form.contains("value=\"125.00\"") { Ok(form) } else { Err(form) }
+    })
+    .await;
+    let bill = |more: &str| {
+        filled(&form, &format!("supplier=acme&number=A-17&due={}&rate=20&authority=GB&{more}", value(&form, "date")))
+    };
+    assert_shows(&clerk.post("/payables/new", &bill("total=151&do=save")).await, "add up to £150.00");
+    assert_shows(&clerk.post("/payables/new", &bill("total=150&do=preview")).await, "would be posted at once");
+    assert_eq!(clerk.balance("Liabilities:AccountsPayable").await, 0);
+    assert_shows(&clerk.send_twice("/payables/new", &bill("total=150&do=save")).await, "Bill A-17 from acme");
+    assert_eq!(clerk.balance("Liabilities:AccountsPayable").await, -15_000);
+    assert_shows(&clerk.get("/payables").await, "Open: £150.00.");
+
+    let list = clerk.get("/payables/bills?view=soon").await;
+    let form = clerk.get(&format!("/payables/pay?key={}", value(&list, "key"))).await;
+    let stale = clerk.get(&format!("/payables/pay?key={}", value(&list, "key"))).await;
+    let payments = clerk.send_twice("/payables/pay", &filled(&form, "do=save")).await;
+    assert!(payments.contains("1 awaiting approval") && !payments.contains("Approve £150.00"), "{payments}");
+    assert_shows(&clerk.post("/payables/pay", &filled(&stale, "do=save")).await, "more than is left to pay");
+    let id = value(&payments, "id");
+    assert_shows(&clerk.approve("payment", id).await, "Not done");
+    assert_eq!(clerk.balance("Assets:Bank").await, 0);
+    assert_shows(&controller.get("/today").await, &format!("/payables/payments?id={id}"));
+    assert_shows(&controller.approve("payment", id).await, "Approved and posted");
+    assert_eq!(clerk.balance("Assets:Bank").await, -15_000);
+    assert_shows(&clerk.get("/payables").await, "Open: nothing.");
+}
+
+async fn record_a_customers_payment(clerk: &Person<'_>) {
+    eventually("the customer owes the order", || async {
+        let page = clerk.get("/receivables").await;
+        if page.contains("Open: £24.00.") { Ok(()) } else { Err(page) }
+    })
+    .await;
+    assert_eq!(clerk.balance("Assets:AccountsReceivable").await, 2_400);
+    let (path, before) = (format!("/receivables/payment{CUSTOMER}"), clerk.balance("Assets:Bank").await);
+    let form = clerk.get(&path).await;
+    let page = clerk.send_twice(&path, &filled(&form, "received=30&lines[0].part=10&do=save")).await;
+    assert_shows(&page, "£20.00 stays on the account");
+    assert_eq!(clerk.balance("Assets:Bank").await, before + 3_000);
+
+    let path = format!("{path}&apply=yes");
+    let form = clerk.get(&path).await;
+    assert_eq!(value(&form, "lines[0].part"), "14.00");
+    assert_shows(&clerk.send_twice(&path, &filled(&form, "do=save")).await, "£6.00");
+    assert_eq!(clerk.balance("Assets:AccountsReceivable").await, 0);
+    assert_eq!(clerk.balance("Liabilities:UnappliedCash").await, -600);
+}
+
+async fn post_a_journal(clerk: &Person<'_>, controller: &Person<'_>) {
+    let form = clerk.get("/journal/new").await;
+    let journal = |credit: &str| {
+        let lines = "lines[0].account=Expenses:Rent&lines[0].debit=1200&lines[1].account=Liabilities:Accruals";
+        filled(&form, &format!("reason=Rent&do=save&{lines}&lines[1].credit={credit}"))
+    };
+    assert_shows(&clerk.post("/journal/new", &journal("1100")).await, "differ by £100.00");
+    let page = clerk.send_twice("/journal/new", &journal("1200")).await;
+    assert_shows(&page, "1 awaiting approval");
+    assert_eq!(clerk.balance("Expenses:Rent").await, 0);
+    let page = controller.get("/journal/manual").await;
+    assert_shows(&controller.approve("journal", value(&page, "id")).await, "Approved and posted");
+    assert_eq!(clerk.balance("Expenses:Rent").await, 120_000);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_pages_book_each_form_once_and_show_the_figures_of_finance() {
+    let world = World::start_with_desk().await;
+    world.master_data(&[MUG]).await;
+    world.receive("dc-1", MUG, 50, 250).await;
+    world.wait_until_available(MUG, 50).await;
+    let order = Order { payment_terms: PaymentTerms::OnAccount.into(), ..web_order("TRADE-1", &[(MUG, 2)]) };
+    world.place(&order).await.unwrap();
+    for (node, task) in &world.work_of("TRADE-1", 2).await {
+        world.clients.ship_items(shipment(node, task, task.quantity)).await.unwrap();
+    }
+    let payables = Person::new(&world, "paul", "ap-clerk").await;
+    let receivables = Person::new(&world, "rita", "ar-clerk").await;
+    let controller = Person::new(&world, "carla", "controller").await;
+
+    enter_and_pay_a_bill(&payables, &controller).await;
+    record_a_customers_payment(&receivables).await;
+    post_a_journal(&payables, &controller).await;
+
+    for path in ["/receivables/invoices", "/journal/suspense", "/journal/payouts", "/books?check=INVOICES"] {
+        assert_shows(&receivables.get(path).await, "HTTP/1.1 200");
+    }
+    assert!(!receivables.get("/payables").await.contains("/payables/new"));
+    assert_shows(&receivables.get("/payables/new").await, "HTTP/1.1 403");
+}
