@@ -14,6 +14,7 @@ pub mod cli;
 mod close;
 mod connections;
 mod counts;
+mod customer_pages;
 mod customer_portal;
 pub mod customers;
 mod data_migration;
@@ -27,6 +28,7 @@ mod imports;
 mod invoices;
 mod mail;
 mod messages;
+mod new_order;
 mod order_list;
 mod order_pages;
 pub mod orders;
@@ -96,6 +98,8 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &invoices::Invoices,
     &order_pages::OrderPages,
     &bookkeeping::Bookkeeping,
+    &customer_pages::CustomerPages,
+    &new_order::NewOrder,
     &close::Close,
     &figures::Figures,
     &today::Today,

@@ -9,6 +9,7 @@ mod changes;
 mod erased;
 mod grpc;
 mod order;
+pub(crate) mod records;
 mod search;
 mod tables;
 mod take_over;
@@ -30,6 +31,7 @@ use tonic::service::RoutesBuilder;
 
 pub use changes::{Changes, changes, was_erased};
 pub(crate) use erased::erase_for_good;
+pub(crate) use order::place_on_hold;
 pub use order::{check_placement, place};
 pub use tables::{check_addressee, copy_recipient, forget_recipient, put, readdress, set_placed};
 
@@ -73,6 +75,7 @@ CREATE TABLE recipient (
 CREATE INDEX recipient_of ON recipient (reference);
 ",
     changes::MIGRATION,
+    "CREATE INDEX customer_by_age ON customer (created_ms, reference);",
 ];
 
 impl Capability for Customers {
@@ -146,6 +149,11 @@ fn with_aliases(connection: &Connection, customers: Vec<String>) -> Result<BTree
         references.insert(customer);
     }
     Ok(references)
+}
+
+/// The customer of an order that was placed through this desk. It is known before the order's first fact arrives.
+pub(crate) fn of_placed(connection: &Connection, order_id: &str) -> Result<Option<String>, StoreError> {
+    Ok(tables::noted(connection, order_id)?.and_then(|(named, _, is_placed)| is_placed.then_some(named)))
 }
 
 /// Name of a customer; empty: none is known.

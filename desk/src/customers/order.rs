@@ -5,8 +5,8 @@
 //! and places the same order again.
 
 use kit::Desk;
-use kit::keys::{Keys, hex, random};
-use kit::store::{Connection, Stop, audit, damaged};
+use kit::keys::Keys;
+use kit::store::{Connection, Stop, audit};
 use stockmesh_desk_core::customers::{check, email_of};
 use stockmesh_proto::common::v1::{HoldReason, Order, PartyRef};
 use stockmesh_proto::convert::{required, short_text};
@@ -24,6 +24,7 @@ use tonic::Status;
 
 use super::addresses::{after_order, while_placing};
 use super::changes::changed;
+use super::records::new_reference;
 use super::tables::{find, forget_recipient, get, noted, put, put_recipient, resolve, set_placed};
 
 /// Longest note of a hold, characters.
@@ -52,7 +53,7 @@ fn reference(connection: &Connection, keys: &Keys, given: &str, details: &Custom
     };
     match known {
         Some(known) => Ok(known),
-        None => Ok(format!("c-{}", hex(&random::<8>().map_err(|error| damaged(&error.to_string()))?))),
+        None => Ok(new_reference()?),
     }
 }
 
@@ -170,6 +171,16 @@ pub async fn place(
     credentials: &Credentials,
     request: PlaceOrderForCustomerRequest,
 ) -> Result<PlaceOrderForCustomerResponse, Status> {
+    place_on_hold(desk, credentials, request, &[]).await
+}
+
+/// Like [`place`], and the order begins with these holds.
+pub(crate) async fn place_on_hold(
+    desk: &std::sync::Arc<Desk>,
+    credentials: &Credentials,
+    request: PlaceOrderForCustomerRequest,
+    holds: &[HoldReason],
+) -> Result<PlaceOrderForCustomerResponse, Status> {
     let refused = |reject: Reject| to_status(&reject);
     let order = checked(&request).map_err(refused)?;
     let PlaceOrderForCustomerRequest {
@@ -192,12 +203,13 @@ pub async fn place(
         .map_err(refused)?;
 
     let order = Order { customer: Some(PartyRef { id: noted.named.clone() }), ..order };
+    let review = (!review_note.is_empty()).then_some(HoldReason::Review);
     let message = PlaceOrderRequest {
         order: Some(order),
         price_signature,
         compute_taxes,
         reservation_id,
-        holds: if review_note.is_empty() { Vec::new() } else { vec![HoldReason::Review.into()] },
+        holds: holds.iter().copied().chain(review).map(i32::from).collect(),
         ..PlaceOrderRequest::default()
     };
     let ask = |channel, request| async move { OrderServiceClient::new(channel).place_order(request).await };

@@ -44,6 +44,13 @@ pub struct Messages;
 /// Anyone who may call this method may see the page of templates.
 pub const SHOW: &str = "stockmesh.desk.v1.MessageService/SetMessageText";
 
+/// Whether customers of a channel get an order confirmation.
+pub(crate) fn confirms_orders(connection: &Connection, desk: &Desk, channel: &str) -> Result<bool, StoreError> {
+    let is_ours = Mail::of(desk)
+        .is_some_and(|mail| mail.settings.channels.is_empty() || mail.settings.channels.contains(channel));
+    Ok(is_ours && tables::texts(connection)?.iter().any(|text| text.kind == Kind::Ordered && text.is_on))
+}
+
 /// Whether a customer gets a pickup code by message. Otherwise the site's staff issue the code.
 ///
 /// # Errors

@@ -26,7 +26,7 @@ use tonic::service::RoutesBuilder;
 
 use crate::orders::order_of;
 
-pub use queries::{channels, customer_references, is_filling};
+pub use queries::{channels, customer_references, customer_totals, is_filling};
 pub use refresh::{dequeue_returns, queued_returns};
 
 pub struct OrderList;

@@ -194,7 +194,7 @@ pub(super) fn view_totals(
 }
 
 /// Totals are stored by the reference that orders name, and added up here, so a merge changes nothing that is stored.
-pub(super) fn customer_totals(
+pub fn customer_totals(
     connection: &Connection,
     customer: &str,
     today: BusinessDate,

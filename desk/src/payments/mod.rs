@@ -68,7 +68,7 @@ pub(crate) use gate::Disbursement;
 pub use look::{claims_of, money_of as stored_money};
 pub use online::pay_online;
 pub use outside::awaits_first_payment;
-pub use reuse::{expect_credit, has_card, take_over};
+pub use reuse::{expect_credit, follow, has_card, take_over};
 pub use trail::{Leg, To, Trail, trail};
 
 /// The method that adds a payment.

@@ -53,8 +53,10 @@ pub(crate) use grpc::waiting;
 pub use markdown::count_markdown;
 pub(crate) use pages::{currency, describe};
 pub use quote::public_key;
+pub(crate) use quote::quote as quote_prices;
 pub use settings::Settings;
 pub(crate) use texts::limit;
+pub(crate) use tables::markets;
 
 pub(crate) struct Prices;
 

@@ -107,6 +107,12 @@ pub fn list_of<'a>(connection: &Connection, items: impl IntoIterator<Item = &'a 
     Ok(list)
 }
 
+/// Channels and currencies that have prices. An empty channel stands for all.
+pub fn markets(connection: &Connection) -> Result<Vec<(String, String)>, StoreError> {
+    let sql = "SELECT DISTINCT channel, currency FROM price WHERE withdrawn = 0";
+    connection.all_with(sql, params![], |row| Ok((row.get("channel")?, row.get("currency")?)))
+}
+
 /// Approved prices of these items.
 pub fn approved_of<'a>(
     connection: &Connection,

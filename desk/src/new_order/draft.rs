@@ -1,0 +1,273 @@
+//! The order form's fields, and the order that they describe at today's list prices.
+
+use std::collections::BTreeSet;
+
+use kit::store::Connection;
+use kit::web::request::Visitor;
+use kit::web::{Editor, Entries, Field};
+use stockmesh_proto::common::v1::{
+    ChargeKind, DeliveryTerms, HoldReason, LinePrice, Order, OrderCharge, OrderLine, PartyRef, PaymentTerms, Place,
+    ShortagePolicy, StockKey,
+};
+use stockmesh_proto::convert::MAX_AMOUNT_MINOR;
+use stockmesh_proto::desk::v1::{
+    Customer, CustomerDetails, PlaceOrderForCustomerRequest, QuoteLine, QuotePricesRequest,
+};
+use stockmesh_types::{Reason, Reject};
+
+use super::texts as say;
+use crate::customer_pages::fields::{self, AddressFields};
+use crate::customer_pages::{PLACE, credit};
+use crate::customers::records;
+use crate::prices;
+
+/// The channel of orders whose customer has no price list of their own.
+pub const PHONE: &str = "phone";
+pub const LINES: &str = "lines";
+
+/// Identifies the form through all its submissions, refused ones included.
+pub const FORM_ID: Field = Field::hidden("form");
+/// Digest of the order that the page showed.
+pub const SHOWN: Field = Field::hidden("shown");
+pub const CUSTOMER: Field = Field::hidden("customer");
+/// Not empty: the customer comes with the order.
+pub const IS_NEW: Field = Field::hidden("new");
+
+pub const HOME: &str = "home";
+pub const OTHER: &str = "other";
+pub const PICKUP: &str = "pickup";
+pub const DELIVERY: Field =
+    Field::choice("delivery", say::DELIVERY, &[(HOME, say::TO_HOME), (OTHER, say::TO_OTHER), (PICKUP, say::PICKUP)])
+        .path("ship_to");
+pub const RECIPIENT: Field = Field::text("recipient", say::RECIPIENT).optional().hint(say::RECIPIENT_HINT);
+pub const SHIP_TO: AddressFields =
+    AddressFields::new(["to_street", "to_city", "to_region", "to_postal_code", "to_country"]);
+pub const SITE: Field = Field::site("site", say::SITE);
+pub const CHARGE: Field = Field::money("charge", say::CHARGE).optional().path("charges");
+
+pub const ITEM: Field = Field::hidden("item");
+pub const QUANTITY: Field = Field::number("quantity", say::QUANTITY, 1, 1_000_000_000);
+pub const PRICE: Field = Field::money("price", say::OTHER_PRICE).optional();
+
+pub const PREPAID: &str = "prepaid";
+pub const ACCOUNT: &str = "account";
+pub const PAYMENT: Field =
+    Field::choice("payment", say::PAYMENT, &[(PREPAID, say::BY_LINK), (ACCOUNT, say::ON_ACCOUNT)]);
+pub const CHANNEL: Field = Field::text("channel", say::PRICE_LIST);
+pub const CURRENCY: Field = Field::text("currency", say::CURRENCY);
+pub const UNTAXED: Field = Field::checkbox("untaxed", say::UNTAXED);
+pub const REFERENCE: Field =
+    Field::text("reference", say::REFERENCE).optional().max_length(100).hint(say::REFERENCE_HINT);
+
+/// The channels and currencies that an order may have.
+pub struct Markets {
+    pub channels: Vec<String>,
+    pub currencies: Vec<String>,
+    pub has_prices: bool,
+}
+
+impl Markets {
+    pub async fn load(visitor: &Visitor) -> Result<Self, Reject> {
+        let listed = visitor.desk.readers.read(|connection: &Connection| Ok(prices::markets(connection)?)).await?;
+        let has_prices = !listed.is_empty();
+        let (mut channels, mut currencies): (BTreeSet<String>, BTreeSet<String>) = listed.into_iter().unzip();
+        channels.remove("");
+        channels.insert(PHONE.to_owned());
+        if !has_prices {
+            currencies.insert(visitor.locale.currency().to_owned());
+        }
+        Ok(Self { channels: channels.into_iter().collect(), currencies: currencies.into_iter().collect(), has_prices })
+    }
+
+    pub fn channel(&self) -> Field<'_> {
+        Field::channel(CHANNEL.name, CHANNEL.label, &self.channels)
+    }
+}
+
+/// An item's list price at a line's quantity.
+#[derive(Clone, Copy, Debug)]
+pub struct Listed {
+    pub each_minor: i64,
+    pub has_taxes: bool,
+}
+
+/// A form, with the records that it refers to.
+pub struct Draft<'a> {
+    pub visitor: &'a Visitor,
+    pub editor: Editor,
+    pub markets: Markets,
+    /// `None`: the customer comes with the order.
+    pub known: Option<Customer>,
+    pub duplicates: Vec<Customer>,
+    /// By line; `None`: the item has no price.
+    pub listed: Vec<Option<Listed>>,
+}
+
+/// An order that is ready for a quote. It has no number yet.
+#[derive(Clone)]
+pub struct Entered {
+    pub request: PlaceOrderForCustomerRequest,
+    pub holds: Vec<HoldReason>,
+    pub is_at_list_prices: bool,
+}
+
+fn missing(message: &str, field: &str) -> Reject {
+    Reject::new(Reason::MissingField, message).field(field)
+}
+
+fn basket(editor: &Editor, lines: &[Entries]) -> QuotePricesRequest {
+    let line =
+        |line: &Entries| QuoteLine { item: line.get(&ITEM).to_owned(), quantity: line.number(&QUANTITY).unwrap_or(1) };
+    QuotePricesRequest {
+        channel: editor.get(&CHANNEL).to_owned(),
+        currency_code: editor.get(&CURRENCY).to_owned(),
+        lines: lines.iter().map(line).collect(),
+    }
+}
+
+impl<'a> Draft<'a> {
+    pub async fn load(visitor: &'a Visitor, editor: Editor, markets: Markets) -> Result<Self, Reject> {
+        let (desk, id) = (&visitor.desk, editor.get(&CUSTOMER).to_owned());
+        let (known, duplicates) = if editor.get(&IS_NEW).is_empty() {
+            (Some(records::get(desk, id).await?), Vec::new())
+        } else {
+            (None, records::duplicates(desk, &id, &fields::typed(&editor)).await?)
+        };
+        let mut listed = Vec::new();
+        // One by one, since a single item without a price fails a whole basket.
+        for line in editor.lines().chunks(1) {
+            let quoted = match prices::quote_prices(desk, basket(&editor, line)).await {
+                Ok(quote) => quote.lines.into_iter().next(),
+                Err(reject) if reject.reason == Reason::NoPrice => None,
+                Err(reject) if reject.reason == Reason::AmountTooLarge => {
+                    editor.refuse(line[0].blame(&QUANTITY, Reject::new(reject.reason, say::TOO_DEAR)));
+                    None
+                }
+                Err(reject) => return Err(reject),
+            };
+            listed.push(quoted.map(|quoted| Listed {
+                each_minor: quoted.each_minor,
+                has_taxes: quoted.price.is_some_and(|price| price.taxes_inside),
+            }));
+        }
+        Ok(Self { visitor, editor, markets, known, duplicates, listed })
+    }
+
+    pub fn currency(&self) -> &str {
+        self.editor.get(&CURRENCY)
+    }
+
+    pub fn is_on_account(&self) -> bool {
+        self.editor.get(&PAYMENT) == ACCOUNT
+    }
+
+    /// Whether amounts without a list price include tax. They follow the order's first list price.
+    pub fn has_taxes(&self) -> bool {
+        self.listed.iter().flatten().next().is_none_or(|listed| listed.has_taxes)
+    }
+
+    /// The quantity and the price of the line at a position.
+    pub fn price(&self, at: usize) -> Result<(i64, LinePrice), Reject> {
+        let (line, listed) = (&self.editor.lines()[at], self.listed[at]);
+        let quantity = line.number(&QUANTITY)?;
+        let each_minor = match listed {
+            _ if !line.get(&PRICE).is_empty() => line.money(&PRICE, self.currency())?,
+            Some(listed) => listed.each_minor,
+            None => return Err(line.blame(&PRICE, Reject::new(Reason::NoPrice, say::ENTER_PRICE))),
+        };
+        let sales_minor = each_minor.checked_mul(quantity).filter(|minor| *minor <= MAX_AMOUNT_MINOR);
+        let sales_minor =
+            sales_minor.ok_or_else(|| line.blame(&PRICE, Reject::new(Reason::AmountTooLarge, say::TOO_DEAR)))?;
+        let taxes_inside = listed.map_or_else(|| self.has_taxes(), |listed| listed.has_taxes);
+        Ok((quantity, LinePrice { sales_minor, taxes_inside, ..LinePrice::default() }))
+    }
+
+    fn charges(&self) -> Result<Vec<OrderCharge>, Reject> {
+        let is_free = self.editor.get(&CHARGE).is_empty() || self.editor.get(&DELIVERY) == PICKUP;
+        let sales_minor = if is_free { 0 } else { self.editor.money(&CHARGE, self.currency())? };
+        let price = Some(LinePrice { sales_minor, taxes_inside: self.has_taxes(), ..LinePrice::default() });
+        let charge = OrderCharge { charge: 1, kind: ChargeKind::Delivery.into(), price };
+        Ok(if sales_minor == 0 { Vec::new() } else { vec![charge] })
+    }
+
+    /// Sets the order's destination, and returns its recipient unless that is the customer.
+    async fn deliver(&self, order: &mut Order, customer: &CustomerDetails) -> Result<Option<CustomerDetails>, Reject> {
+        let editor = &self.editor;
+        let delivery = editor.text(&DELIVERY)?;
+        if delivery == PICKUP {
+            let pickup_node = editor.text(&SITE.among(&self.visitor.open_sites(PLACE)))?;
+            let nodes = credit::nodes(&self.visitor.client()).await?;
+            order.ship_to = nodes.into_iter().find(|node| node.node == pickup_node).and_then(|node| node.place);
+            order.delivery = Some(DeliveryTerms { pickup_node, ..DeliveryTerms::default() });
+            return Ok(None);
+        }
+        let recipient = if delivery == OTHER {
+            let address = SHIP_TO.read(editor)?.ok_or_else(|| missing(say::ENTER_ADDRESS, "to_street"))?;
+            let name = Some(editor.text(&RECIPIENT)?).filter(|name| !name.is_empty());
+            let name = name.unwrap_or_else(|| customer.name.clone());
+            Some(CustomerDetails { name, address: Some(address), ..customer.clone() })
+        } else {
+            None
+        };
+        let address = recipient.as_ref().unwrap_or(customer).address.clone();
+        let address = address.filter(|address| !address.country_code.is_empty());
+        let address = address.ok_or_else(|| missing(say::NO_ADDRESS, DELIVERY.name))?;
+        let (country_code, postal_code) = (address.country_code, address.postal_code);
+        order.ship_to = Some(Place { country_code, postal_code, ..Place::default() });
+        Ok(recipient)
+    }
+
+    /// Checks all entries.
+    pub async fn entered(&self) -> Result<Entered, Reject> {
+        let editor = &self.editor;
+        let details = match &self.known {
+            Some(known) => known.details.clone().unwrap_or_default(),
+            None => fields::read(editor)?,
+        };
+        editor.text(&PAYMENT)?;
+        editor.text(&REFERENCE)?;
+        let (terms, hold) = if self.is_on_account() {
+            (PaymentTerms::OnAccount, HoldReason::Credit)
+        } else {
+            (PaymentTerms::Prepaid, HoldReason::Payment)
+        };
+        let mut order = Order {
+            channel: editor.text(&self.markets.channel())?,
+            customer: Some(PartyRef { id: editor.get(&CUSTOMER).to_owned() }),
+            currency_code: editor.text(&CURRENCY)?,
+            shortage_policy: ShortagePolicy::Backorder.into(),
+            payment_terms: terms.into(),
+            charges: self.charges()?,
+            ..Order::default()
+        };
+        let recipient = self.deliver(&mut order, &details).await?;
+        if editor.lines().is_empty() {
+            return Err(missing(say::NO_LINES, LINES));
+        }
+        let (mut is_at_list_prices, mut is_marked_down) = (true, false);
+        for (at, (entries, line)) in editor.lines().iter().zip(1_u32..).enumerate() {
+            let (quantity, price) = self.price(at)?;
+            let listed_minor = self.listed[at].map(|listed| listed.each_minor.saturating_mul(quantity));
+            is_at_list_prices &= listed_minor == Some(price.sales_minor);
+            is_marked_down |= listed_minor.is_some_and(|minor| price.sales_minor < minor);
+            let stock_key = Some(StockKey { item: entries.get(&ITEM).to_owned(), ..StockKey::default() });
+            order.lines.push(OrderLine { line, stock_key, quantity, price: Some(price), ..OrderLine::default() });
+        }
+        let request = PlaceOrderForCustomerRequest {
+            order: Some(order),
+            // Details of a known customer would overwrite an edit that came meanwhile.
+            customer: self.known.is_none().then_some(details),
+            recipient,
+            compute_taxes: true,
+            ..PlaceOrderForCustomerRequest::default()
+        };
+        let holds = [hold].into_iter().chain(is_marked_down.then_some(HoldReason::Price)).collect();
+        Ok(Entered { request, holds, is_at_list_prices })
+    }
+
+    /// The desk's signature of the lines at list prices.
+    pub async fn signature(&self) -> Result<String, Reject> {
+        let basket = basket(&self.editor, self.editor.lines());
+        Ok(prices::quote_prices(&self.visitor.desk, basket).await?.price_signature)
+    }
+}
