@@ -28,7 +28,7 @@ use stockmesh_service::status::{explain, known_reason};
 use stockmesh_types::Reason;
 use tonic::Status;
 
-use crate::network::config::{GUARDED, INVOICING, MAILS};
+use crate::network::config::{GUARDED, INVOICING, MAILS, TAX_RATES};
 use crate::network::floor::{Counter, Floor, Printer, print_to_files};
 use crate::network::{Clients, Layout, Network, NetworkOptions, clients, kept_ports, patiently};
 
@@ -101,6 +101,9 @@ pub async fn up(dir: &Path, governed: bool) -> anyhow::Result<()> {
     if !dir.join("data").exists() {
         std::fs::write(dir.join(GUARDED), "")?;
         std::fs::write(dir.join(INVOICING), "")?;
+    }
+    if !dir.join(TAX_RATES).exists() {
+        std::fs::write(dir.join(TAX_RATES), "country,percent\nGB,20\n")?;
     }
     let floor = open_floor(dir, governed).await?;
     let pages = format!("http://{}/", floor.listen);

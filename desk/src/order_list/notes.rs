@@ -28,8 +28,10 @@ fn read(row: &Row<'_>, keys: &Keys) -> Result<OrderNote, StoreError> {
 /// The customer of an order; refuses an unknown order.
 fn customer(connection: &Connection, order_id: &str) -> Result<String, Stop> {
     let id = OrderId::new(order_id).map_err(|reject| reject.field("order_id"))?;
-    let known = customer_of(connection, order_id)?.or(crate::customers::of_placed(connection, order_id)?);
-    Ok(known.ok_or_else(|| unknown(&id))?)
+    if let Some(customer) = customer_of(connection, order_id)? {
+        return Ok(customer);
+    }
+    Ok(crate::customers::of_placed(connection, order_id)?.ok_or_else(|| unknown(&id))?)
 }
 
 pub(super) fn add(

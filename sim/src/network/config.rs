@@ -27,6 +27,9 @@ pub const GUARDED: &str = "money-guarded";
 /// Marker file, like [`GUARDED`]: finance issues invoices.
 pub const INVOICING: &str = "invoicing";
 
+/// File in a network's folder: if it exists, the replicas tax orders by it.
+pub const TAX_RATES: &str = "tax-rates.csv";
+
 /// Name of the desk's process.
 pub const DESK_PROCESS: &str = "desk";
 
@@ -95,7 +98,14 @@ struct CoordinatorConfig {
     replicas: Vec<ReplicaConfig>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     daily_refund_limits: Vec<DailyLimit>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    taxes: Option<TaxesConfig>,
     tls: Tls,
+}
+
+#[derive(Serialize)]
+struct TaxesConfig {
+    rates: PathBuf,
 }
 
 #[derive(Clone, Serialize)]
@@ -265,6 +275,7 @@ impl Plan {
                 desk: if has_desk { vec![DESK.to_owned()] } else { Vec::new() },
                 replicas: replicas.clone(),
                 daily_refund_limits: Vec::new(),
+                taxes: Some(dir.join(TAX_RATES)).filter(|rates| rates.exists()).map(|rates| TaxesConfig { rates }),
                 tls: tls(certificates.files_of(&name)),
             });
             let address = address.clone();

@@ -27,6 +27,7 @@ mod kills;
 mod messages;
 mod money_pages;
 mod moving;
+mod new_order;
 mod office;
 mod one_node;
 mod order_list;

@@ -61,7 +61,7 @@ impl World {
         Self::start_as(STORE_RESERVE, |options| options.relayed = true).await
     }
 
-    async fn start_as(reserve: i64, change: impl FnOnce(&mut NetworkOptions)) -> Self {
+    pub async fn start_as(reserve: i64, change: impl FnOnce(&mut NetworkOptions)) -> Self {
         let mut layout = Layout::european();
         layout.nodes.retain(|node| NODES.contains(&node.node.as_str()));
         for node in &mut layout.nodes {

@@ -1,0 +1,119 @@
+//! Tests order entry over HTTP: an order is placed as it was shown, once, and on hold until its money is safe.
+
+use stockmesh_proto::common::v1::HoldReason;
+use stockmesh_proto::desk::v1::price_service_client::PriceServiceClient;
+use stockmesh_proto::desk::v1::{ChangePricesRequest, Price, PriceStep};
+use stockmesh_proto::prices::order_total_minor;
+use stockmesh_service::request::new_request_id;
+use stockmesh_sim::network::config::TAX_RATES;
+
+use crate::customers::ask;
+use crate::signed_in::sign_in;
+use crate::world::{STORE_RESERVE, World, eventually};
+
+const MUG: &str = "MUG-1";
+const CALLER: &str = "new=yes&name=Jo+Example&email=jo%40example.com&street=2+Example+Road&city=Leeds&country=GB";
+
+async fn set_price(world: &World, each_minor: i64) {
+    let steps = vec![PriceStep { from_quantity: 1, each_minor }];
+    let prices = vec![Price { item: MUG.into(), currency_code: "GBP".into(), steps, ..Price::default() }];
+    let request =
+        &ChangePricesRequest { request_id: new_request_id(), reason: "test".into(), prices, ..Default::default() };
+    let change = |channel| async move { PriceServiceClient::new(channel).change_prices(request.clone()).await };
+    world.clients.desk().call(change).await.unwrap();
+}
+
+fn between<'a>(page: &'a str, start: &str, end: &str) -> &'a str {
+    page.split_once(start).and_then(|(_, rest)| rest.split_once(end)).unwrap_or_else(|| panic!("no {start}: {page}")).0
+}
+
+fn value<'a>(page: &'a str, name: &str) -> &'a str {
+    between(page, &format!("name=\"{name}\" value=\""), "\"")
+}
+
+/// The entries of a new form for two mugs.
+fn mugs(blank: &str, more: &str) -> String {
+    let (form, customer) = (value(blank, "form"), value(blank, "customer"));
+    format!(
+        "form={form}&customer={customer}&channel=phone&currency=GBP&delivery=home&lines[0].item={MUG}&lines[0].quantity=2&{more}"
+    )
+}
+
+async fn post(world: &World, cookie: &str, path: &str, body: &str) -> String {
+    ask(world, &format!("POST {path}"), &format!("{cookie}content-type: application/x-www-form-urlencoded\r\n"), body)
+        .await
+}
+
+async fn place(world: &World, cookie: &str, entries: &str, shown: &str) -> String {
+    post(world, cookie, "/new-order", &format!("{entries}&shown={}&do=save", value(shown, "shown"))).await
+}
+
+async fn holds(world: &World, order_id: &str) -> Vec<HoldReason> {
+    let mut holds: Vec<HoldReason> = world.order(order_id).await.holds.iter().map(|hold| hold.reason()).collect();
+    holds.sort_unstable();
+    holds
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_entered_order_is_placed_as_shown_once_and_on_hold() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join(TAX_RATES), "country,percent\nGB,20\n").unwrap();
+    let world =
+        World::start_as(STORE_RESERVE, |options| (options.desk, options.dir) = (true, Some(dir.path().to_owned())))
+            .await;
+    world.master_data(&[MUG]).await;
+    world.receive("dc-1", MUG, 50, 250).await;
+    world.wait_until_available(MUG, 50).await;
+    set_price(&world, 1_000).await;
+    let cookie = &sign_in(&world, "sam", "customer-service").await;
+
+    let blank = ask(&world, "GET /new-order?new=yes", cookie, "").await;
+    let entries = mugs(&blank, &format!("{CALLER}&payment=prepaid&reference=PO-77"));
+    let shown = post(&world, cookie, "/new-order", &entries).await;
+    assert!(shown.contains("24.00"), "{shown}");
+    set_price(&world, 1_100).await;
+    let shown = place(&world, cookie, &entries, &shown).await;
+    assert!(shown.contains("differs from what was last shown") && shown.contains("26.40"), "{shown}");
+    for _ in 0..2 {
+        let placed = place(&world, cookie, &entries, &shown).await;
+        assert!(placed.contains("location: /new-order/placed?id=TEL-1001&"), "{placed}");
+    }
+    assert_eq!(order_total_minor(&world.order("TEL-1001").await.order.unwrap()), 2_640);
+    assert_eq!(holds(&world, "TEL-1001").await, [HoldReason::Payment]);
+    let placed = ask(&world, "GET /new-order/placed?id=TEL-1001", cookie, "").await;
+    let link = format!("GET /my/{}", between(&placed, "/my/", "\""));
+    eventually("the customer's page offers to pay", || async {
+        let page = ask(&world, &link, "", "").await;
+        if page.contains("/pay\"") { Ok(()) } else { Err(page) }
+    })
+    .await;
+
+    // The same caller again: a warning. Then a markdown on account, without any credit.
+    let customer = value(&blank, "customer");
+    let again = ask(&world, "GET /new-order?new=yes", cookie, "").await;
+    let warned = post(&world, cookie, "/new-order", &mugs(&again, &format!("{CALLER}&payment=prepaid"))).await;
+    assert!(warned.contains(&format!("/new-order?customer={customer}")), "{warned}");
+    let blank = ask(&world, &format!("GET /new-order?customer={customer}"), cookie, "").await;
+    let entries = mugs(&blank, "payment=account&lines[0].price=0.01");
+    let shown = post(&world, cookie, "/new-order", &entries).await;
+    assert!(shown.contains("goes on credit hold"), "{shown}");
+    let placed = place(&world, cookie, &entries, &shown).await;
+    assert!(placed.contains("id=TEL-1002&"), "{placed}");
+    assert_eq!(holds(&world, "TEL-1002").await, [HoldReason::Credit, HoldReason::Price]);
+
+    let page = format!("/customers/{customer}");
+    eventually("the customer's page has both orders", || async {
+        let page = ask(&world, &format!("GET {page}"), cookie, "").await;
+        if page.contains("TEL-1001") && page.contains("TEL-1002") { Ok(()) } else { Err(page) }
+    })
+    .await;
+    post(&world, cookie, &format!("{page}/erase"), "").await;
+    let list = ask(&world, "GET /customers", cookie, "").await;
+    assert!(list.contains("Jo Example"), "open orders need the address: {list}");
+
+    let auditor = &sign_in(&world, "ada", "auditor").await;
+    for path in ["/new-order".to_owned(), format!("{page}/edit"), format!("{page}/merge"), format!("{page}/erase")] {
+        let refused = post(&world, auditor, &path, &entries).await;
+        assert!(refused.starts_with("HTTP/1.1 403"), "{path}: {refused}");
+    }
+}
