@@ -122,4 +122,14 @@ mod tests {
             assert!(names.insert(capability.name()), "{} is taken", capability.name());
         }
     }
+
+    #[test]
+    fn no_capability_since_the_last_release_replays_all_facts_at_the_first_start() {
+        let released = "alerts api customers decisions exchanges gift-cards messages moving orders outbox own_order \
+                        partners payments people prices shipping shops sites today webhooks";
+        for capability in CAPABILITIES.iter().filter(|capability| !capability.migrations().is_empty()) {
+            let is_released = released.split(' ').any(|name| name == capability.name());
+            assert!(is_released || capability.needs_history() || capability.fills_itself(), "{}", capability.name());
+        }
+    }
 }

@@ -75,8 +75,8 @@ pub trait Capability: Send + Sync {
         false
     }
 
-    /// Whether its migrations and jobs fill its tables from those of earlier capabilities. Its first start then skips the replay of all stored
-    /// facts, which keeps the desk from serving meanwhile.
+    /// Whether its tables need none of the stored facts: it uses none, or its migrations and jobs fill them. Its first start then skips the replay
+    /// of all stored facts, which keeps the desk from serving meanwhile.
     fn fills_itself(&self) -> bool {
         false
     }

@@ -41,6 +41,10 @@ impl Capability for Catalog {
         &[tables::MIGRATION]
     }
 
+    fn fills_itself(&self) -> bool {
+        true
+    }
+
     fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
         resources.insert(follow::Follower::default());
         Ok(())

@@ -48,6 +48,10 @@ impl Capability for Imports {
         history::MIGRATIONS
     }
 
+    fn fills_itself(&self) -> bool {
+        true
+    }
+
     fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
         resources.insert(drafts::Drafts::default());
         Ok(())

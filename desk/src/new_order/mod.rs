@@ -34,6 +34,10 @@ impl Capability for NewOrder {
         &[place::MIGRATION]
     }
 
+    fn fills_itself(&self) -> bool {
+        true
+    }
+
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         Router::new()
             .route(ADDRESS, get(pages::begin).post(pages::submit))

@@ -49,6 +49,10 @@ impl Capability for Retention {
         policy::MIGRATIONS
     }
 
+    fn fills_itself(&self) -> bool {
+        true
+    }
+
     fn recover(&self, connection: &Connection, _: &Config, _: &Keys) -> Result<(), StartError> {
         Ok(policy::wait_after_restore(connection, now_ms())?)
     }

@@ -57,6 +57,10 @@ impl Capability for Sales {
         tables::MIGRATIONS
     }
 
+    fn fills_itself(&self) -> bool {
+        true
+    }
+
     fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
         resources.insert(journal::JournalLink::default());
         Ok(())
