@@ -15,7 +15,7 @@ use stockmesh_service::access::owner_grants;
 use stockmesh_service::access::secret::{Costs, code_hash, hash, plain_code};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
-use stockmesh_types::{Principal, PrincipalKind, Reason, Reject, is_person, same_person};
+use stockmesh_types::{Principal, PrincipalKind, Reason, Reject, RoleGrant, is_person, same_person};
 
 use super::badges::{self, HashedPin};
 use super::revoked::{self, Revocation};
@@ -32,7 +32,11 @@ const HOUR_MS: i64 = 3_600_000;
 
 /// Whether somebody has all roles of an owner, by an account, a group of the identity provider or a certificate.
 pub fn is_owner(credentials: &Credentials) -> bool {
-    owner_grants().iter().all(|grant| credentials.roles.contains(grant))
+    covers_owner(&credentials.roles)
+}
+
+fn covers_owner(roles: &[RoleGrant]) -> bool {
+    owner_grants().iter().all(|grant| roles.contains(grant))
 }
 
 /// The caller who changes an account.
@@ -66,12 +70,19 @@ impl Manager {
     pub fn check(&self, connection: &Connection, before: Option<&AccountRow>, after: &AccountRow) -> Result<(), Stop> {
         let Some(by_owner) = self.is_owner else { return Ok(()) };
         let is_other_owner = |other: &AccountRow| other.name != after.name && other.state().is_active_owner();
+        let has_other_owner = tables::owners(connection)?.iter().any(is_other_owner);
+        // A person with all single roles passes `is_owner`, and could then take an owner's account over.
+        let has_all_roles = |account: &AccountRow| !account.system && covers_owner(&account.grants());
+        if has_other_owner && !by_owner && (has_all_roles(after) || before.is_some_and(has_all_roles)) {
+            let message = "only an owner may appoint an owner, or change an account that has all roles";
+            return Err(Reject::new(Reason::NotAllowed, message).into());
+        }
         let change = AccountChange {
             before: before.map_or_else(AccountState::default, AccountRow::state),
             after: after.state(),
             by_owner,
             is_own: self.is(after),
-            has_other_owner: tables::owners(connection)?.iter().any(is_other_owner),
+            has_other_owner,
         };
         Ok(change.check()?)
     }
@@ -449,4 +460,38 @@ pub async fn take_badge(desk: &Arc<Desk>, manager: &Manager, name: String) -> Re
         Ok(())
     });
     work.await
+}
+
+#[cfg(test)]
+mod tests {
+    use kit::store::Store;
+    use stockmesh_desk_core::accounts::AccountRole;
+
+    use super::*;
+    use crate::CAPABILITIES;
+
+    #[test]
+    fn an_operator_makes_no_owner_out_of_single_roles() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+        let person = |name: &str, roles: Vec<AccountRole>| AccountRow {
+            name: name.to_owned(),
+            system: false,
+            roles,
+            salt: Vec::new(),
+            secret: b"password".to_vec(),
+            closed: false,
+            created_ms: 0,
+        };
+        let all = person("max", owner_grants().into_iter().map(AccountRole::Grant).collect());
+        let fewer = person("max", all.roles[1..].to_vec());
+        let may = |by_owner: bool, before: Option<&AccountRow>, after: &AccountRow| {
+            let manager = Manager { by: Principal::insecure(), is_owner: Some(by_owner) };
+            manager.check(store.connection(), before, after).is_ok()
+        };
+        assert!(may(false, None, &all), "there is no owner yet");
+        tables::put(store.connection(), &person("olga", vec![AccountRole::Owner])).unwrap();
+        assert!(!may(false, None, &all) && !may(false, Some(&all), &fewer));
+        assert!(may(true, None, &all) && may(false, None, &fewer));
+    }
 }
