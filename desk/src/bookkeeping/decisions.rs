@@ -99,7 +99,7 @@ pub(super) fn cards(visitor: &Visitor, kind: &Decision, mut documents: Vec<Pendi
     html! { @for pending in documents { @let has_focus = pending.id == named; (card(visitor, kind, pending, has_focus)) } }
 }
 
-async fn approve(
+pub(crate) async fn approve(
     client: &ServiceClient,
     kind: &str,
     request_id: String,
@@ -135,7 +135,7 @@ async fn approve(
     Ok(say::APPROVED_AND_POSTED)
 }
 
-async fn reject(
+pub(crate) async fn reject(
     client: &ServiceClient,
     kind: &str,
     request_id: String,

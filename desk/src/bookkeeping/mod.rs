@@ -35,6 +35,7 @@ use kit::web::service_client::ServiceClient;
 use kit::web::{Counting, Icon, Search};
 use kit::{Capability, Desk};
 
+pub(crate) use decisions::{approve, reject};
 pub(crate) use finance::{plain, without_command};
 
 const PAYABLES: &str = "/payables";

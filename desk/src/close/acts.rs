@@ -14,7 +14,7 @@ use stockmesh_proto::finance::v1::{
 use stockmesh_types::{Reason, Reject};
 
 use super::texts as say;
-use crate::bookkeeping::plain;
+use crate::bookkeeping::{self, plain};
 
 /// Maximum bank lines accepted by one form.
 pub const MOST: usize = 200;
@@ -81,6 +81,13 @@ pub async fn act(client: &ServiceClient, request: &str, form: &Form) -> Result<F
     };
     let done = match form.get("do") {
         "bank" => return accept(client, request, form).await,
+        // No page sends these six any more, but release 0.2.0 offered them.
+        "approve-journal" => bookkeeping::approve(client, "journal", request_id, field("id"), String::new()).await,
+        "approve-payment" => bookkeeping::approve(client, "payment", request_id, field("id"), String::new()).await,
+        "release-invoice" => bookkeeping::approve(client, "bill", request_id, field("id"), reason).await,
+        "reject-journal" => bookkeeping::reject(client, "journal", request_id, field("id"), reason).await,
+        "reject-payment" => bookkeeping::reject(client, "payment", request_id, field("id"), reason).await,
+        "reject-invoice" => bookkeeping::reject(client, "bill", request_id, field("id"), reason).await,
         "waive" => {
             let message = WaiveCloseItemRequest { request_id, entity, period, item: field("check"), reason, person };
             ask!(client, finance, CloseServiceClient::waive_close_item, message).await.map(|_| say::done::WAIVED)

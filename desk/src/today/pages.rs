@@ -59,7 +59,7 @@ pub async fn load_board(pages: &Pages, visitor: &Visitor) -> Result<Cached<Board
 fn export_table<'a>(locale: &'a Locale, names: &'a Names) -> Table<'a, (&'a Open, &'a Subject)> {
     Table::<(&Open, &Subject)>::new()
         .column("until", |(open, _)| open.case.until_ms.map(Cell::time).unwrap_or_default())
-        .column("site", |(open, _)| Cell::site(&open.case.node))
+        .column("site", |(open, _)| Cell::text(&open.case.node))
         .column("case", move |(open, _)| Cell::text(say::title(locale, &open.case)))
         .column("about", |(_, subject)| Cell::text(&subject.text))
         .column("order", |(_, subject)| Cell::text(&subject.topic.order_id))

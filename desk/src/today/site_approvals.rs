@@ -98,7 +98,10 @@ async fn send(client: &ServiceClient, request: &str, form: &Form) -> Result<Flas
             let exception_id = form.get("exception").to_owned();
             if exception_id.is_empty() {
                 // A site of an earlier release can't check the figures, so its last report must do.
-                if form.number::<i64>("since") != Some(named(client, form).await?.1.time_ms) {
+                // Forms of release 0.2.0 have no `since`.
+                if let Some(since) = form.number::<i64>("since")
+                    && since != named(client, form).await?.1.time_ms
+                {
                     return Err(Reject::new(Reason::RevisionChanged, decisions::texts::RECOUNTED));
                 }
                 About::Count(review)

@@ -107,7 +107,8 @@ async fn enter_and_pay_a_bill(clerk: &Person<'_>, controller: &Person<'_>) {
     assert_shows(&clerk.approve("payment", id).await, "Not done");
     assert_eq!(clerk.balance("Assets:Bank").await, 0);
     assert_shows(&controller.get("/today").await, &format!("/payables/payments?id={id}"));
-    assert_shows(&controller.approve("payment", id).await, "Approved and posted");
+    let released_form = format!("request={}&do=approve-payment&id={id}", new_request_id());
+    assert_shows(&controller.send_twice("/books/act", &released_form).await, "Approved and posted");
     assert_eq!(clerk.balance("Assets:Bank").await, -15_000);
     assert_shows(&clerk.get("/payables").await, "Open: nothing.");
 }
