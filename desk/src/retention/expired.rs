@@ -9,6 +9,7 @@ use stockmesh_office_proto::v1::{RetentionPeriods, RetentionPreview};
 
 use super::policy::cutoff_ms;
 use crate::order_list::customer_references;
+use crate::returns::reviews;
 use crate::{orders, payments};
 
 /// Customers whose open business a preview checks.
@@ -48,6 +49,7 @@ pub struct OpenElsewhere {
 fn is_settled(connection: &Connection, order_id: &str, open: &OpenElsewhere) -> Result<bool, StoreError> {
     if open.orders.contains(order_id)
         || connection.exists(UNSETTLED, params![order_id])?
+        || reviews::of_order(connection, order_id)?.iter().any(reviews::is_open)
         || orders::is_open(connection, order_id)? != Some(false)
     {
         return Ok(false);

@@ -2,7 +2,10 @@
 
 use kit::keys::Keys;
 use kit::store::{Connection, Store, audit, lists, params};
-use stockmesh_office_proto::v1::{RetentionPeriods, RetentionPolicy, SetRetentionRequest};
+use prost::Message as _;
+use stockmesh_office_proto::v1::{
+    RetentionPeriods, RetentionPolicy, ReturnReview, ReturnReviewState, SetRetentionRequest,
+};
 use stockmesh_proto::desk::v1::CustomerDetails;
 use stockmesh_types::{Principal, Reason};
 
@@ -77,7 +80,7 @@ fn only_inactive_customers_without_open_business_are_erased_and_only_after_the_d
     let dir = tempfile::tempdir().unwrap();
     let (keys, list) = (Keys::open(&dir.path().join("key")).unwrap(), dir.path().join("erased.txt"));
     let mut shop = Shop::with(CAPABILITIES);
-    let all = ["debtor", "gone", "merged", "open", "recent", "refund", "returning"];
+    let all = ["debtor", "gone", "merged", "open", "recent", "refund", "returning", "reviewed"];
     for customer in all {
         customers::put(shop.connection(), &keys, customer, &CustomerDetails::default(), NOW_MS).unwrap();
         shop.place(customer, customer, "GBP", 1_000);
@@ -101,6 +104,10 @@ fn only_inactive_customers_without_open_business_are_erased_and_only_after_the_d
              ('n-3', 'anonymous', '', '', {NOW_MS}, x'', x'');"
     );
     connection.execute_batch(&rows).unwrap();
+    let review = ReturnReview { state: ReturnReviewState::Pending.into(), ..ReturnReview::default() }.encode_to_vec();
+    connection
+        .execute("INSERT INTO return_review VALUES ('v-1', 'reviewed', '', '', '', NULL, ?1)", params![review])
+        .unwrap();
     let open = OpenElsewhere {
         orders: ["refund".to_owned()].into(),
         customers: ["debtor".to_owned()].into(),
