@@ -48,6 +48,8 @@ pub struct NodeState {
     cells: BTreeMap<StockKey, Cell>,
     /// Stock keys with sellable units in no bin.
     loose: BTreeSet<StockKey>,
+    /// Stock keys with quarantined or damaged units.
+    blocked: BTreeSet<StockKey>,
     /// Allocations with units left to ship.
     allocations: BTreeMap<AllocationId, Allocation>,
     /// The same allocations, by number.
@@ -92,6 +94,7 @@ impl NodeState {
             codes: BTreeMap::new(),
             cells: BTreeMap::new(),
             loose: BTreeSet::new(),
+            blocked: BTreeSet::new(),
             allocations: BTreeMap::new(),
             open: BTreeMap::new(),
             outbound: Outbound::new(),
@@ -119,6 +122,11 @@ impl NodeState {
             }
             Change::Cell(key, cell) => {
                 self.note_loose(&key, cell.on_hand);
+                if cell.quarantined > 0 || cell.damaged > 0 {
+                    self.blocked.insert(key.clone());
+                } else {
+                    self.blocked.remove(&key);
+                }
                 self.cells.insert(key, cell);
             }
             Change::Allocation(id, allocation) => {
@@ -360,6 +368,11 @@ impl NodeState {
     /// Every cell.
     pub fn cells(&self) -> impl Iterator<Item = (&StockKey, &Cell)> {
         self.cells.iter()
+    }
+
+    /// Cells with quarantined or damaged units, by stock key. Visits no other cell.
+    pub fn blocked_cells(&self) -> impl Iterator<Item = (&StockKey, &Cell)> {
+        self.blocked.iter().filter_map(|key| self.cells.get_key_value(key))
     }
 
     /// Every allocation with units left to ship.

@@ -31,7 +31,7 @@ pub(super) fn reported_lost(exceptions: &[NodeException]) -> BTreeSet<StockKey> 
 pub(super) fn list(view: &View<'_>, exceptions: &[NodeException], limit: usize) -> Vec<HeldGoods> {
     let mut rows: Vec<HeldGoods> = exceptions.iter().filter_map(|open| in_receiving(view.state, open)).collect();
     let lost = reported_lost(exceptions);
-    for (key, cell) in view.state.cells() {
+    for (key, cell) in view.state.blocked_cells() {
         if rows.len() >= limit {
             break;
         }

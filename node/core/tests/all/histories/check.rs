@@ -29,6 +29,8 @@ pub fn same(state: &NodeState, book: &Notebook) {
         assert_eq!(is, book.shelf(key), "{key}");
         assert_eq!(cell.open, book.open(key), "open work of {key}");
     }
+    let blocked = state.cells().filter(|(_, cell)| cell.quarantined > 0 || cell.damaged > 0);
+    assert!(state.blocked_cells().eq(blocked), "the index of quarantined and damaged stock");
     let page = state.holdings(None, usize::MAX, &HoldingFilter::default());
     let mut held = BTreeMap::new();
     for holding in page.entries.iter().filter(|holding| !holding.lot.is_empty() || !holding.bin.is_empty()) {
