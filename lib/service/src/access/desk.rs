@@ -193,7 +193,10 @@ mod tests {
         let tokens = TokenCheck::open(&toml::from_str(settings).unwrap()).unwrap();
         let dana = credentials(PrincipalKind::User, "dana", &["customer-service"]);
         let shop = credentials(PrincipalKind::System, "shop", &["order-router"]);
+        let retention = credentials(PrincipalKind::System, "retention", &["auditor"]);
         for (path, who, token, refused) in [
+            ("stockmesh.finance.v1.ReceivableService/ListOpenReceivables", &retention, "", None),
+            ("stockmesh.coordinator.v1.RefundService/ListPendingRefunds", &retention, "", None),
             (ORDER, &dana, "", Some(Reason::TokenMissing)),
             (ORDER, &dana, "a.b.c", Some(Reason::TokenUnchecked)),
             (ORDER, &shop, "", None),
@@ -204,7 +207,7 @@ mod tests {
             carry_token(&mut request, token).unwrap();
             let mut headers = request.into_parts().0.into_headers();
             let desk = Arc::new(credentials(PrincipalKind::Desk, "main", &[]));
-            let asked = asked_for(&mut headers, path, desk, Some(&tokens));
+            let asked = asked_for(&mut headers, path, desk, Some(&tokens)).and_then(|asked| judge(path, &asked));
             assert_eq!(asked.err().map(|reject| reject.reason), refused, "{path} {who:?} {token}");
             assert!(headers.is_empty(), "nobody reads the token a second time");
         }
