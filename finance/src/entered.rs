@@ -79,6 +79,7 @@ impl<'a> Named<'a> {
             | Document::VoucherRejected(_)
             | Document::CutOffAccrued(_)
             | Document::CustomerTermsApproved(_)
+            | Document::CustomerTermsRejected(_)
             | Document::DunningNoticeSent(_)
             | Document::CustomerDetailsSet(_)
             | Document::CustomerDetailsErased(_)

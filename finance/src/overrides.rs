@@ -389,6 +389,7 @@ fn said(reader: &Reader, document: Document, (seq, time_ms): (u64, i64)) -> Resu
         | Document::PayoutReceived(_)
         | Document::BankStatementReceived(_)
         | Document::CustomerTermsProposed(_)
+        | Document::CustomerTermsRejected(_)
         | Document::DunningNoticeSent(_)
         | Document::CustomerDetailsSet(_)
         | Document::CustomerDetailsErased(_)

@@ -7,6 +7,7 @@ use stockmesh_proto::coordinator::v1::order_hold_service_server::OrderHoldServic
 use stockmesh_proto::coordinator::v1::{
     ApproveCreditRequest, ApproveCreditResponse, ApprovePricesRequest, ApprovePricesResponse, HoldOrderRequest,
     HoldOrderResponse, LiftHoldRequest, LiftHoldResponse, ListHeldOrdersRequest, ListHeldOrdersResponse,
+    ListUnreleasedUnitsRequest, ListUnreleasedUnitsResponse,
 };
 use stockmesh_proto::raft::v1::{HoldOrder, LiftHold, command};
 use stockmesh_service::access::Site;
@@ -18,6 +19,7 @@ use super::logged::{filter, logged_by, next, page_of};
 use super::{Asked, service};
 
 const LIST: &str = "held-orders";
+const UNRELEASED: &str = "unreleased-units";
 
 /// Finance lifts holds for credit.
 const JUDGES: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Finance];
@@ -187,6 +189,19 @@ impl OrderHoldService for OrderHolds {
         self.linearize().await?;
         let page = self.handle.state().read().list_held_orders(after, limit, reason);
         Ok(Response::new(ListHeldOrdersResponse { orders: page.items, next_page_token: next(LIST, page.next) }))
+    }
+
+    async fn list_unreleased_units(
+        &self,
+        request: Request<ListUnreleasedUnitsRequest>,
+    ) -> Result<Response<ListUnreleasedUnitsResponse>, Status> {
+        self.asked(&request, HOLDERS)?;
+        let request = request.into_inner();
+        let (limit, after) = page_of!(UNRELEASED, request);
+        self.linearize().await?;
+        let page = self.handle.state().read().list_unreleased_units(after, limit);
+        let next_page_token = next(UNRELEASED, page.next);
+        Ok(Response::new(ListUnreleasedUnitsResponse { units: page.items, next_page_token }))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use clap::Subcommand;
 use serde_json::{Value, json};
+use stockmesh_proto::feed::v1::CustomerTerms;
 use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::receivable_service_client::ReceivableServiceClient;
 use stockmesh_service::output::{OutputFormat, Table, print};
@@ -84,6 +85,22 @@ pub(super) enum ReceivablesCommand {
     Approve {
         #[command(flatten)]
         who: Who,
+        /// Approve only if these days are proposed
+        #[arg(long, value_name = "DAYS", requires = "credit_limit")]
+        payment_days: Option<u32>,
+        /// Approve only if this limit is proposed, in major units
+        #[arg(long, value_name = "AMOUNT", requires = "payment_days")]
+        credit_limit: Option<String>,
+        #[command(flatten)]
+        once: Once,
+    },
+    /// Reject proposed terms; the present ones stay
+    Reject {
+        #[command(flatten)]
+        who: Who,
+        /// Reason
+        #[arg(long)]
+        reason: String,
         #[command(flatten)]
         once: Once,
     },
@@ -166,15 +183,32 @@ pub(super) async fn call(cluster: &Cluster, command: ReceivablesCommand, output:
                 &[],
             );
         }
-        ReceivablesCommand::Approve { who: Who { customer, entity, currency }, once } => {
+        ReceivablesCommand::Approve { who: Who { customer, entity, currency }, payment_days, credit_limit, once } => {
+            let limit = credit_limit.map(|limit| minor(&limit, &currency, "--credit-limit")).transpose()?;
+            let seen = payment_days
+                .zip(limit)
+                .map(|(payment_days, credit_limit_minor)| CustomerTerms { payment_days, credit_limit_minor });
             let (request_id, person) = (once.id(), once.person);
-            let request =
-                wire::ApproveCustomerTermsRequest { request_id, entity, customer, currency_code: currency, person };
+            let request = wire::ApproveCustomerTermsRequest {
+                request_id,
+                entity,
+                customer,
+                currency_code: currency,
+                person,
+                seen,
+            };
             balances(
                 output,
                 ask!(cluster, ReceivableServiceClient, approve_customer_terms, request)?.balance.as_slice(),
                 &[],
             );
+        }
+        ReceivablesCommand::Reject { who: Who { customer, entity, currency: currency_code }, reason, once } => {
+            let (request_id, person, seen) = (once.id(), once.person, None);
+            let request =
+                wire::RejectCustomerTermsRequest { request_id, entity, customer, currency_code, person, seen, reason };
+            let answer = ask!(cluster, ReceivableServiceClient, reject_customer_terms, request)?;
+            balances(output, answer.balance.as_slice(), &[]);
         }
         ReceivablesCommand::Remind { who: Who { customer, entity, currency }, level, date, once } => {
             let (request_id, person) = (once.id(), once.person);
@@ -208,6 +242,8 @@ fn balance_json(one: &wire::CustomerBalance) -> Value {
         "on_order_minor": one.on_order_minor, "available_minor": one.available_minor, "dunning_level": one.dunning_level,
         "noticed_level": one.noticed_level, "noticed_date": one.noticed_date,
         "terms_proposed_by": one.terms_proposed_by,
+        "proposed_payment_days": one.proposed_terms.map(|terms| terms.payment_days),
+        "proposed_credit_limit_minor": one.proposed_terms.map(|terms| terms.credit_limit_minor),
     })
 }
 
@@ -254,7 +290,15 @@ fn balances(output: OutputFormat, customers: &[wire::CustomerBalance], unassigne
         note(output, &format!("{} {} of {} belong to no order", amount, one.currency_code, one.entity));
     }
     for one in customers.iter().filter(|one| !one.terms_proposed_by.is_empty()) {
-        note(output, &format!("{} proposed other terms for {}: approve them", one.terms_proposed_by, one.customer));
+        let figures = one.proposed_terms.map_or_else(String::new, |terms| {
+            format!(
+                " ({} days, limit {})",
+                terms.payment_days,
+                decimal_of(terms.credit_limit_minor, &one.currency_code)
+            )
+        });
+        let (by, customer) = (&one.terms_proposed_by, &one.customer);
+        note(output, &format!("{by} proposed other terms for {customer}{figures}: approve or reject them"));
     }
 }
 

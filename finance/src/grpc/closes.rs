@@ -17,9 +17,9 @@ use stockmesh_proto::finance::v1::close_service_server::CloseService;
 use stockmesh_proto::finance::v1::{
     AccrueCutOffRequest, AccrueCutOffResponse, CloseFaults, CloseVersion, GetCloseStatusRequest,
     GetCloseStatusResponse, GetCloseVersionRequest, GetCloseVersionResponse, HardClosePeriodRequest,
-    HardClosePeriodResponse, PeriodClose, PeriodState, ProposeReopenRequest, ProposeReopenResponse,
-    ReopenPeriodRequest, ReopenPeriodResponse, SoftClosePeriodRequest, SoftClosePeriodResponse, WaiveCloseItemRequest,
-    WaiveCloseItemResponse,
+    HardClosePeriodResponse, ListPendingClosesRequest, ListPendingClosesResponse, PeriodClose, PeriodState,
+    ProposeReopenRequest, ProposeReopenResponse, ReopenPeriodRequest, ReopenPeriodResponse, SoftClosePeriodRequest,
+    SoftClosePeriodResponse, WaiveCloseItemRequest, WaiveCloseItemResponse,
 };
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{LegalEntity, LogTime, Reason, Reject};
@@ -28,7 +28,7 @@ use tonic::{Request, Response, Status};
 use super::desk::Desk;
 use super::readers::{month, refused};
 use crate::checklist::{Checklist, checklist};
-use crate::store::Reader;
+use crate::store::{Among, Reader, StoreError};
 
 /// The service of closes.
 #[derive(Clone)]
@@ -110,12 +110,43 @@ fn named(entity: &str, period: &str) -> Result<(LegalEntity, Period), Status> {
 
 fn wire_status(entity: String, period: String, found: Checklist) -> PeriodClose {
     let Checklist { state, close, draft, faults: _ } = found;
+    PeriodClose { items: draft.items, ..wire_close(entity, period, state, close) }
+}
+
+fn all_closes(reader: &Reader) -> Result<Vec<Close>, StoreError> {
+    let mut closes = Vec::new();
+    for row in reader.office_list("close", &(0, String::new()), usize::MAX, &Among::All)?.rows {
+        if let OfficeRecord::Close(close) = row.record {
+            closes.push(close);
+        }
+    }
+    Ok(closes)
+}
+
+/// Closes that wait for a second person. A period behind a later hard close can be neither closed nor reopened, and is left out.
+fn pending(closes: &[Close]) -> Vec<PeriodClose> {
+    let waits = |close: &&Close| {
+        let is_begun = match close.state {
+            CloseState::Open => false,
+            CloseState::Soft => true,
+            CloseState::Hard => !close.reopen_by.is_empty(),
+        };
+        let mut later = closes.iter().filter(|other| other.entity == close.entity && other.period > close.period);
+        is_begun && !later.any(|other| other.state == CloseState::Hard)
+    };
+    let wire = |close: &Close| {
+        wire_close(close.entity.to_string(), close.period.to_string(), close.state, Some(close.clone()))
+    };
+    closes.iter().filter(waits).map(wire).collect()
+}
+
+fn wire_close(entity: String, period: String, state: CloseState, close: Option<Close>) -> PeriodClose {
     let state = match state {
         CloseState::Open => PeriodState::Open,
         CloseState::Soft => PeriodState::Soft,
         CloseState::Hard => PeriodState::Hard,
     };
-    let mut wire = PeriodClose { entity, period, state: state.into(), items: draft.items, ..PeriodClose::default() };
+    let mut wire = PeriodClose { entity, period, state: state.into(), ..PeriodClose::default() };
     if let Some(Close { soft_by, still_posting, versions, reopen_by, reopen_reason, .. }) = close {
         wire.soft_closed_by = soft_by;
         wire.still_posting = still_posting;
@@ -197,6 +228,14 @@ impl CloseService for Closes {
         Ok(Response::new(self.faults(&entity, &period).await?))
     }
 
+    async fn list_pending_closes(
+        &self,
+        request: Request<ListPendingClosesRequest>,
+    ) -> Result<Response<ListPendingClosesResponse>, Status> {
+        self.desk.readers.allow(&request)?;
+        Ok(Response::new(ListPendingClosesResponse { closes: pending(&self.desk.readers.read(all_closes).await?) }))
+    }
+
     async fn soft_close_period(
         &self,
         request: Request<SoftClosePeriodRequest>,
@@ -271,5 +310,37 @@ impl CloseService for Closes {
         self.desk.readers.allow(&request)?;
         let GetCloseVersionRequest { entity, period, version } = request.into_inner();
         Ok(Response::new(GetCloseVersionResponse { version: self.version(&entity, &period, version).await? }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn soft_closes_and_requests_to_reopen_are_pending_until_a_later_month_is_closed() {
+        let close = |entity: &str, period: &str, state, reopen_by: &str| Close {
+            seq: 1,
+            entity: LegalEntity::new(entity).unwrap(),
+            period: Period::parse(period).unwrap(),
+            state,
+            soft_by: "ann".to_owned(),
+            still_posting: Vec::new(),
+            waivers: Vec::new(),
+            accruals: Vec::new(),
+            versions: 0,
+            reopen_by: reopen_by.to_owned(),
+            reopen_reason: String::new(),
+        };
+        let found = pending(&[
+            close("uk", "2026-01", CloseState::Hard, "bob"),
+            close("uk", "2026-02", CloseState::Hard, ""),
+            close("uk", "2026-03", CloseState::Soft, ""),
+            close("uk", "2026-04", CloseState::Open, ""),
+            close("de", "2026-01", CloseState::Hard, "bob"),
+        ]);
+        let found: Vec<_> =
+            found.iter().map(|one| (&*one.entity, &*one.period, one.state(), &*one.reopen_proposed_by)).collect();
+        assert_eq!(found, [("uk", "2026-03", PeriodState::Soft, ""), ("de", "2026-01", PeriodState::Hard, "bob")]);
     }
 }

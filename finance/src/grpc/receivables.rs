@@ -6,13 +6,15 @@ use stockmesh_finance_core::accounts::{Role, chart_line};
 use stockmesh_finance_core::records::OfficeRecord;
 use stockmesh_finance_core::settings::Receivables as Terms;
 use stockmesh_proto::feed::v1::office_fact::Document;
-use stockmesh_proto::feed::v1::{CustomerTermsApproved, CustomerTermsProposed, DunningNoticeSent};
+use stockmesh_proto::feed::v1::{
+    self as feed, CustomerTermsApproved, CustomerTermsProposed, CustomerTermsRejected, DunningNoticeSent,
+};
 use stockmesh_proto::finance::v1::receivable_service_server::ReceivableService;
 use stockmesh_proto::finance::v1::{
     ApproveCustomerTermsRequest, ApproveCustomerTermsResponse, CheckCreditRequest, CheckCreditResponse,
     CustomerBalance, GetReceivablesAgeingRequest, GetReceivablesAgeingResponse, ListOpenReceivablesRequest,
     ListOpenReceivablesResponse, OpenBill, OpenReceivable, ProposeCustomerTermsRequest, ProposeCustomerTermsResponse,
-    RecordDunningNoticeRequest, RecordDunningNoticeResponse,
+    RecordDunningNoticeRequest, RecordDunningNoticeResponse, RejectCustomerTermsRequest, RejectCustomerTermsResponse,
 };
 use stockmesh_service::page::{decode_token, encode_token, page_size};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, PartyId, Reason, Reject};
@@ -44,6 +46,7 @@ fn wire(
     let known = balance.customer.as_ref();
     let [days_1_30_minor, days_31_60_minor, days_61_90_minor, days_over_90_minor] = balance.overdue_minor;
     let notice = known.and_then(|known| known.notice).filter(|_| noticed_level > 0);
+    let proposed = known.and_then(|known| known.proposed.as_ref());
     CustomerBalance {
         entity,
         customer,
@@ -62,10 +65,12 @@ fn wire(
         dunning_level: level,
         noticed_level,
         noticed_date: notice.map(|notice| notice.date.to_string()).unwrap_or_default(),
-        terms_proposed_by: known
-            .and_then(|known| known.proposed.as_ref())
-            .map(|one| one.by.clone())
-            .unwrap_or_default(),
+        terms_proposed_by: proposed.map(|one| one.by.clone()).unwrap_or_default(),
+        proposed_terms: proposed.map(|one| feed::CustomerTerms {
+            payment_days: one.terms.payment_days,
+            credit_limit_minor: one.terms.credit_limit_minor,
+        }),
+        proposal_reason: proposed.map(|one| one.reason.clone()).unwrap_or_default(),
         customer_name: String::new(),
     }
 }
@@ -308,16 +313,36 @@ impl ReceivableService for Receivables {
         request: Request<ApproveCustomerTermsRequest>,
     ) -> Result<Response<ApproveCustomerTermsResponse>, Status> {
         let author = self.desk.author(&request, &request.get_ref().person)?;
-        let ApproveCustomerTermsRequest { request_id, entity, customer, currency_code, person: _ } =
+        let ApproveCustomerTermsRequest { request_id, entity, customer, currency_code, person: _, seen } =
             request.into_inner();
         let fact = CustomerTermsApproved {
             entity: entity.clone(),
             customer: customer.clone(),
             currency_code: currency_code.clone(),
+            seen,
         };
         self.desk.hand_in(request_id, author, Document::CustomerTermsApproved(fact)).await?;
         let balance = Some(self.customer(&entity, &customer, &currency_code, 0).await?.0);
         Ok(Response::new(ApproveCustomerTermsResponse { balance }))
+    }
+
+    async fn reject_customer_terms(
+        &self,
+        request: Request<RejectCustomerTermsRequest>,
+    ) -> Result<Response<RejectCustomerTermsResponse>, Status> {
+        let author = self.desk.author(&request, &request.get_ref().person)?;
+        let RejectCustomerTermsRequest { request_id, entity, customer, currency_code, person: _, seen, reason } =
+            request.into_inner();
+        let fact = CustomerTermsRejected {
+            entity: entity.clone(),
+            customer: customer.clone(),
+            currency_code: currency_code.clone(),
+            seen,
+            reason,
+        };
+        self.desk.hand_in(request_id, author, Document::CustomerTermsRejected(fact)).await?;
+        let balance = Some(self.customer(&entity, &customer, &currency_code, 0).await?.0);
+        Ok(Response::new(RejectCustomerTermsResponse { balance }))
     }
 
     async fn record_dunning_notice(

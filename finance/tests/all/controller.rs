@@ -107,6 +107,14 @@ fn a_controller_finds_what_they_expect() {
     done(&[&["receivables", "terms"], &of("new")[..], &terms[..]].concat());
     refused(&check, 1, "the limit is 0");
     refused(&[&["receivables", "approve"], &of("new")[..], &["--person", "ann"]].concat(), 1, "SAME_PERSON");
+    let approve = |limit: &'static str| {
+        let seen = ["--payment-days", "14", "--credit-limit", limit, "--person", "bob"];
+        [&["receivables", "approve"], &of("new")[..], &seen[..]].concat()
+    };
+    refused(&approve("50"), 1, "REVISION_CHANGED");
+    done(&[&["receivables", "reject"], &of("new")[..], &["--reason", "too early", "--person", "bob"]].concat());
+    refused(&approve("500"), 1, "NOT_PROPOSED");
+    done(&[&["receivables", "terms"], &of("new")[..], &terms[..]].concat());
     done(&[&["receivables", "approve"], &of("new")[..], &["--person", "bob"]].concat());
     assert!(done(&check).contains("allowed"));
     done(&[&["receivables", "remind"], &of("acme")[..], &["--level", "3", "--person", "ann"]].concat());

@@ -35,5 +35,5 @@ names! { OF_FINANCE, of_finance, Document:
     VoucherRecorded VoucherApproved VoucherRejected ExchangeRatesReceived CurrencyExchanged CurrenciesRevalued
     CutOffAccrued CustomerTermsProposed CustomerTermsApproved DunningNoticeSent CustomerDetailsSet
     NumbersContinued SuspenseResolutionProposed SuspenseResolutionApproved SuspenseResolutionRejected
-    StoredValuesCorrected PayoutWithdrawn CustomerDetailsErased
+    StoredValuesCorrected PayoutWithdrawn CustomerDetailsErased CustomerTermsRejected
 }

@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_proto::common::v1::Order;
+use stockmesh_proto::coordinator::v1::UnreleasedUnits;
 use stockmesh_proto::raft::v1::{AddedPromise, MoveOrder, ReleaseWork};
 use stockmesh_types::{Quantity, Reason, Reject};
 
@@ -16,6 +17,7 @@ use crate::State;
 use crate::answer::Answer;
 use crate::apply::{Delivery, Stop, Tx};
 use crate::network_data::Planned;
+use crate::page::{Page, page};
 use crate::records::{AllocationRecord, LineRecord, NONE};
 use crate::validate::MAX_CELLS;
 
@@ -54,6 +56,31 @@ impl State {
     pub(crate) fn due_releases(&self, now_ms: i64) -> impl Iterator<Item = (u32, u32)> {
         let due = self.network.releases().iter().take_while(move |((release_ms, ..), ())| *release_ms <= now_ms);
         self.holds.let_go().chain(due.map(|((_, order, node), ())| (*order, *node)))
+    }
+
+    /// Unreleased units of up to `limit` orders, from position `after` on. Visits only orders that are on hold or await their release.
+    #[must_use]
+    pub fn list_unreleased_units(&self, after: u64, limit: usize) -> Page<UnreleasedUnits> {
+        let from = u32::try_from(after).unwrap_or(u32::MAX);
+        // One more order than the page takes tells that another page follows.
+        let wanted = limit.saturating_add(1);
+        let mut orders: BTreeSet<u32> = self.holds.orders_from(from).take(wanted).collect();
+        for (order, _) in self.due_releases(i64::MAX).filter(|(order, _)| *order >= from) {
+            orders.insert(order);
+            if orders.len() > wanted {
+                orders.pop_last();
+            }
+        }
+        let Page { items, next } = page(limit, orders.into_iter().map(|order| (u64::from(order) + 1, Some(order))));
+        let units = items.into_iter().flat_map(|order| self.orders.awaiting_release(order)).map(|index| {
+            let allocation = self.orders.allocation(index);
+            UnreleasedUnits {
+                stock_key: self.keys.get(self.orders.line(allocation.line).key).map(|key| (&key.key).into()),
+                node: self.nodes[allocation.node].id.to_string(),
+                units: allocation.open(),
+            }
+        });
+        Page { items: units.collect(), next }
     }
 
     /// When a node gets work that leaves by this cut-off; 0: at once.

@@ -222,3 +222,28 @@ fn held_orders_are_listed_in_pages() {
     }
     assert_eq!(listed, ["O1", "O3", "O5"]);
 }
+
+#[test]
+fn units_are_listed_as_unreleased_until_their_node_is_told() {
+    let mut world = stocked();
+    for units in 1..=3 {
+        let held = order(&format!("O{units}"), wire::ShortagePolicy::Backorder, &[("A", units)]);
+        place_held(&mut world, &held, &[HoldReason::Payment]);
+    }
+    world.place(&order("AT-NODE", wire::ShortagePolicy::Backorder, &[("A", 4)])).unwrap();
+    hold(&mut world, "AT-NODE", HoldReason::Fraud).unwrap();
+    let listed = |world: &World| {
+        let (mut listed, mut after) = (Vec::new(), Some(0));
+        while let Some(from) = after {
+            let page = world.state.list_unreleased_units(from, 2);
+            listed.extend(page.items.into_iter().map(|one| format!("{} at {}", one.units, one.node)));
+            after = page.next;
+        }
+        listed
+    };
+    assert_eq!(listed(&world), ["1 at n0", "2 at n0", "3 at n0"]);
+    lift(&mut world, "O2", HoldReason::Payment).unwrap();
+    assert_eq!(listed(&world), ["1 at n0", "2 at n0", "3 at n0"], "the release is a step of its own");
+    world.settle();
+    assert_eq!(listed(&world), ["1 at n0", "3 at n0"]);
+}

@@ -136,7 +136,7 @@ impl Treasury {
             }
             21..23 => {
                 let (entity, customer) = one_of(random, &self.proposed)?.clone();
-                let approved = CustomerTermsApproved { entity, customer, currency_code: "GBP".to_owned() };
+                let approved = CustomerTermsApproved { entity, customer, currency_code: "GBP".to_owned(), seen: None };
                 (second, Document::CustomerTermsApproved(approved))
             }
             _ => {

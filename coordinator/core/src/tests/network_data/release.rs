@@ -50,6 +50,8 @@ fn a_node_hears_of_its_work_before_the_carrier_comes_and_not_earlier() {
     world.settle();
     assert!(told(&world, "n0").is_empty());
     assert_eq!(world.cell("A", "n0").free, 47, "promised all the same");
+    let unreleased: Vec<i64> = world.state.list_unreleased_units(0, 10).items.iter().map(|one| one.units).collect();
+    assert_eq!(unreleased, [3, 1]);
     // Work that no node was told of is cancelled without asking.
     assert_eq!(cancel(&mut world, "o", &[(1, 1)]), (1, 0));
     assert_eq!(world.cell("A", "n0").free, 48);

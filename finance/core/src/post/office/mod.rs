@@ -97,6 +97,7 @@ pub(super) fn office_fact<R: Records>(
         Document::CutOffAccrued(document) => accruals::cut_off_accrued(books, &handed, document)?,
         Document::CustomerTermsProposed(document) => receivables::terms_proposed(books, &handed, document)?,
         Document::CustomerTermsApproved(document) => receivables::terms_approved(books, &handed, document)?,
+        Document::CustomerTermsRejected(document) => receivables::terms_rejected(books, &handed, document)?,
         Document::DunningNoticeSent(document) => receivables::dunning_notice(books, &handed, document)?,
         Document::CustomerDetailsSet(document) => receivables::customer_details(books, document)?,
         Document::CustomerDetailsErased(document) => receivables::details_erased(books, document)?,

@@ -1,11 +1,11 @@
-//! Customers who buy on account. One person proposes their terms, and another approves them. Reminders are recorded.
+//! Customers who buy on account. One person proposes their terms, and another approves or rejects them. Reminders are recorded.
 //!
 //! A proposal that changes nothing is also stored with its request, so that a late repeat cannot undo later terms.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, specified};
 use stockmesh_proto::feed::v1::{
-    CustomerDetails, CustomerDetailsErased, CustomerDetailsSet, CustomerTermsApproved, CustomerTermsProposed,
-    DunningNoticeSent, ErasedBill, ErasedCustomer, UntaxedReason,
+    CustomerDetails, CustomerDetailsErased, CustomerDetailsSet, CustomerTerms, CustomerTermsApproved,
+    CustomerTermsProposed, CustomerTermsRejected, DunningNoticeSent, ErasedBill, ErasedCustomer, UntaxedReason,
 };
 use stockmesh_types::{BusinessDate, LegalEntity, PartyId, Reason, Reject};
 
@@ -39,20 +39,45 @@ pub(super) fn terms_proposed<B: Customers>(
     Ok(Offered::Taken)
 }
 
+/// Takes a customer's proposal for a decision. Refuses if it differs from the terms that the person saw.
+fn take_proposal(customer: &mut Customer, seen: Option<CustomerTerms>) -> Result<ProposedTerms, Reject> {
+    let Some(proposed) = customer.proposed.take() else {
+        let message = format!("nobody proposed other terms for customer {}", customer.customer);
+        return Err(Reject::new(Reason::NotProposed, message).field("customer"));
+    };
+    let Terms { payment_days, credit_limit_minor } = proposed.terms;
+    if seen.is_some_and(|seen| seen != CustomerTerms { payment_days, credit_limit_minor }) {
+        let message =
+            format!("{} has proposed other terms for customer {}: review them", proposed.by, customer.customer);
+        return Err(Reject::new(Reason::RevisionChanged, message).field("seen"));
+    }
+    Ok(proposed)
+}
+
 pub(super) fn terms_approved<B: Customers>(
     books: &mut B,
     handed: &Handed<'_>,
     fact: &CustomerTermsApproved,
 ) -> Posted<Offered, B> {
-    let CustomerTermsApproved { entity, customer, currency_code } = fact;
+    let CustomerTermsApproved { entity, customer, currency_code, seen } = fact;
     let mut customer = known_customer(books, handed, entity, customer, currency_code)?;
-    let Some(ProposedTerms { terms, by, reason: _ }) = customer.proposed.take() else {
-        let message = format!("nobody proposed other terms for customer {}", customer.customer);
-        return Err(Reject::new(Reason::NotProposed, message).field("customer").into());
-    };
+    let ProposedTerms { terms, by, reason: _ } = take_proposal(&mut customer, *seen)?;
     handed.author.check_second(&by, &format!("the terms of customer {}", customer.customer))?;
     customer.terms = Some(terms);
     customer.approved_by.clone_from(&handed.author.name);
+    books.put_customer(customer);
+    Ok(Offered::Taken)
+}
+
+pub(super) fn terms_rejected<B: Customers>(
+    books: &mut B,
+    handed: &Handed<'_>,
+    fact: &CustomerTermsRejected,
+) -> Posted<Offered, B> {
+    let CustomerTermsRejected { entity, customer, currency_code, seen, reason: why } = fact;
+    let mut customer = known_customer(books, handed, entity, customer, currency_code)?;
+    reason(why, "reason")?;
+    take_proposal(&mut customer, *seen)?;
     books.put_customer(customer);
     Ok(Offered::Taken)
 }
