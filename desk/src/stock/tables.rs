@@ -133,7 +133,7 @@ CREATE TABLE stock_minimum (
     PRIMARY KEY (item, node)
 ) STRICT, WITHOUT ROWID;
 
--- Units in open carts at the last sample.
+-- Units in open carts and unreleased orders at the last sample.
 CREATE TABLE stock_reserved (
     item TEXT NOT NULL,
     node TEXT NOT NULL,

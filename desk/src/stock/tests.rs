@@ -13,7 +13,7 @@ use stockmesh_office_proto::v1::{
 use stockmesh_proto::common::v1::{AllocationId, Principal as WirePrincipal, StockKey};
 use stockmesh_proto::coordinator::v1::{
     Allocation, Node, NodeStanding, OrderLineStatus, OrderStatus, PurchaseOrder, PurchaseOrderLine, PurchaseOrderState,
-    Reservation, ReservationLine, ReservedUnits, Transfer, TransferLine, TransferState,
+    Reservation, ReservationLine, ReservedUnits, Transfer, TransferLine, TransferState, UnreleasedUnits,
 };
 use stockmesh_proto::feed::v1::{self as feed, EntryBody};
 use stockmesh_service::access::Site;
@@ -117,7 +117,7 @@ impl Tables {
     fn sample_cart(&self, day: i64, units: i64) -> usize {
         let held = vec![ReservedUnits { node: "dc".into(), units }];
         let lines = vec![ReservationLine { stock_key: key("MUG"), held, ..Default::default() }];
-        let changes = reserved::changes(&self.0, &[Reservation { lines, ..Default::default() }], day - 1).unwrap();
+        let changes = reserved::changes(&self.0, &[Reservation { lines, ..Default::default() }], &[], day - 1).unwrap();
         changes.iter().for_each(|change| reserved::put(&self.0, change).unwrap());
         changes.len()
     }
@@ -441,4 +441,22 @@ fn a_page_of_a_large_catalog_reads_little() {
             assert_eq!(page.unwrap().items.len(), 3, "{view:?} {sort:?}");
         }
     }
+}
+
+#[test]
+fn an_order_that_no_site_has_yet_is_not_available_before_or_after_its_release() {
+    let tables = Tables::new();
+    tables.apply("dc", 1, receipt(key("MUG"), 10));
+    let sample = |orders: &[UnreleasedUnits]| {
+        for change in reserved::changes(&tables.0, &[], orders, 0).unwrap() {
+            reserved::put(&tables.0, &change).unwrap();
+        }
+        let units = tables.position("MUG", "").quantities.unwrap();
+        (units.reserved, units.allocated, units.available)
+    };
+    let held = |units| UnreleasedUnits { stock_key: key("MUG"), node: "dc".into(), units };
+    assert_eq!(sample(&[held(3), held(2)]), (5, 0, 5));
+    tables.apply("dc", 1, accepted(1, "WEB-1", 3));
+    assert_eq!(sample(&[held(2)]), (2, 3, 5));
+    assert_eq!(sample(&[]), (0, 3, 7), "the other order was cancelled");
 }

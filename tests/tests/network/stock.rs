@@ -2,7 +2,8 @@
 
 use kit::store::Store;
 use serde_json::{Value, json};
-use stockmesh_proto::coordinator::v1::{CreateReservationRequest, Reservation, ReservationLine};
+use stockmesh_proto::common::v1::HoldReason;
+use stockmesh_proto::coordinator::v1::{CreateReservationRequest, PlaceOrderRequest, Reservation, ReservationLine};
 use stockmesh_service::request::new_request_id;
 use stockmesh_sim::network::DESK;
 use stockmesh_sim::network::clients::reservations;
@@ -151,6 +152,11 @@ async fn stock_with_carts_incoming_goods_and_minimums_is_the_same_after_a_backfi
     let at_own_site: Value = rows(&movements, "movements").iter().map(movement).collect();
     assert_eq!(at_own_site, json!([["store-1", "Sold in store", 2], ["store-1", "Received", 5]]));
     restock_by_pages(&world, &manager).await;
+
+    // An order on hold is at no site, and its units are not available.
+    let (order, holds) = (Some(web_order("WEB-2", &[(ITEM, 2)])), vec![HoldReason::Review.into()]);
+    world.clients.place_order(PlaceOrderRequest { order, holds, ..Default::default() }).await.unwrap();
+    wait_for(&world, &manager, &json!([[40, 8, 6, 26, 24, null], [3, 0, 0, 3, 5, 8]])).await;
     let errors = world.log_lines(&["ERROR"]);
     assert!(errors.is_empty(), "{errors:#?}");
 }

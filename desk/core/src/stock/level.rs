@@ -60,7 +60,7 @@ pub struct Units {
     pub in_disposition: Quantity,
     /// Claimed by orders and transfers that the site has accepted and not shipped.
     pub allocated: Quantity,
-    /// Claimed by carts.
+    /// Claimed by carts, and by orders that the site has not been told of.
     pub reserved: Quantity,
 }
 
