@@ -4,15 +4,17 @@ use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::{ServiceClient, ask};
-use kit::web::{Change, Head, KeyFigure, Reply, Table, Tone, card_with, facts, figures, more, notice, post_form};
+use kit::web::{
+    Change, Editor, Head, KeyFigure, Reply, Table, Tone, card_with, facts, figures, more, notice, post_form,
+};
 use maud::{Markup, html};
-use stockmesh_proto::feed::v1::CustomerDetails;
+use stockmesh_proto::feed::v1::{CustomerDetails, CustomerTerms};
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::finance::v1::receivable_service_client::ReceivableServiceClient;
 use stockmesh_proto::finance::v1::{
     ApproveCustomerTermsRequest, CheckCreditRequest, CustomerBalance, GetCustomerDetailsRequest,
-    ListJournalEntriesRequest, ListOpenReceivablesRequest, OpenReceivable,
+    ListJournalEntriesRequest, ListOpenReceivablesRequest, OpenReceivable, RejectCustomerTermsRequest,
 };
 use stockmesh_types::{Reason, Reject};
 
@@ -20,7 +22,7 @@ use super::chart::Chart;
 use super::finance::{Gathered, admit, gather, plain, read, today};
 use super::invoices::{self, Invoice};
 use super::lists::{CURRENCY, ENTITY, OPEN_PAGES, chosen};
-use super::{customer_forms, customer_payment, texts as say};
+use super::{customer_forms, customer_payment, decisions, texts as say};
 
 pub(super) const ADDRESS: &str = "/receivables/customer";
 pub(super) const APPROVE_TERMS: &str = "stockmesh.finance.v1.ReceivableService/ApproveCustomerTerms";
@@ -131,17 +133,28 @@ fn terms(locale: &Locale, balance: &CustomerBalance) -> String {
     say::terms(balance.payment_days, &locale.money(balance.credit_limit_minor, &balance.currency_code))
 }
 
-fn proposal(visitor: &Visitor, account: &Account, by: &str) -> Markup {
-    let client = visitor.client();
+/// The forms carry the figures that they show, so finance refuses a decision on terms that were replaced meanwhile.
+fn proposal(visitor: &Visitor, account: &Account, balance: &CustomerBalance, proposed: CustomerTerms) -> Markup {
+    let (client, locale, by) = (visitor.client(), &visitor.locale, &balance.terms_proposed_by);
     let is_own = !client.is_second_to_named(by);
+    let (days, limit) = (proposed.payment_days.to_string(), proposed.credit_limit_minor.to_string());
+    let form = |does: &str, content: Markup| {
+        post_form(&account.page(ADDRESS), &[("do", does), ("seen_days", &days), ("seen_limit", &limit)], content)
+    };
+    let new_terms = say::terms(proposed.payment_days, &locale.money(proposed.credit_limit_minor, &account.currency));
+    let reject = html! { div.row {
+        (Editor::new(locale).field(&decisions::REASON))
+        button { @if is_own { (say::WITHDRAW) } @else { (say::REJECT) } }
+    } };
     html! { (Change {
         title: say::NEW_TERMS,
         by: html! { (say::submitted_by(by)) @if is_own { " " (say::YOURS) } },
-        differences: html! { p.body { (say::terms_unseen(by)) } },
-        reason: "",
+        differences: html! { p.body { del { (terms(locale, balance)) } br; ins { (new_terms) } } },
+        reason: &balance.proposal_reason,
         actions: html! {
-            @if !is_own && client.may(APPROVE_TERMS) {
-                (post_form(&account.page(ADDRESS), &[], html! { button { (say::APPROVE_TERMS) } }))
+            @if client.may(APPROVE_TERMS) {
+                (form("reject", reject))
+                @if !is_own { (form("approve", html! { button { (say::APPROVE_TERMS) } })) }
             }
         },
     }) }
@@ -229,7 +242,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
             }
         });
     let content = html! {
-        @if !balance.terms_proposed_by.is_empty() { (proposal(&visitor, &account, &balance.terms_proposed_by)) }
+        @if let Some(proposed) = balance.proposed_terms { (proposal(&visitor, &account, &balance, proposed)) }
         @if unapplied.is_err() { (notice(Tone::Care, say::UNAPPLIED_MISSING)) }
         div.card { (figures(key_figures)) }
         div.split {
@@ -240,22 +253,30 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     Ok(visitor.page(head, content))
 }
 
-pub(super) async fn approve_terms(visitor: Visitor, form: Form) -> Reply {
+pub(super) async fn decide_terms(visitor: Visitor, form: Form) -> Reply {
     admit(&visitor, APPROVE_TERMS)?;
     let (client, account) = (visitor.client(), Account::of(&visitor).await?);
     let back = account.page(ADDRESS);
     let Account { customer, entity, currency: currency_code } = account;
-    let message = ApproveCustomerTermsRequest {
-        request_id: form.request()?,
-        entity,
-        customer,
-        currency_code,
-        person: client.person(),
+    let (request_id, person) = (form.request()?, client.person());
+    let seen = form.number("seen_days").zip(form.number("seen_limit"));
+    let seen = seen.map(|(payment_days, credit_limit_minor)| CustomerTerms { payment_days, credit_limit_minor });
+    let done = match form.get("do") {
+        "approve" if seen.is_some() => {
+            let message = ApproveCustomerTermsRequest { request_id, entity, customer, currency_code, person, seen };
+            ask!(client, finance, ReceivableServiceClient::approve_customer_terms, message).await.map(|answer| Flash {
+                rest: terms(&visitor.locale, &answer.balance.unwrap_or_default()),
+                ..Flash::done(say::TERMS_APPROVED)
+            })
+        }
+        "reject" if seen.is_some() => {
+            let reason = form.get("reason").trim().to_owned();
+            let message =
+                RejectCustomerTermsRequest { request_id, entity, customer, currency_code, person, seen, reason };
+            let answer = ask!(client, finance, ReceivableServiceClient::reject_customer_terms, message).await;
+            answer.map(|_| Flash::done(say::REJECTED))
+        }
+        _ => Err(Reject::new(Reason::InvalidValue, say::NO_DECISION)),
     };
-    let answer = ask!(client, finance, ReceivableServiceClient::approve_customer_terms, message).await.map_err(plain);
-    let done = answer.map(|answer| Flash {
-        rest: terms(&visitor.locale, &answer.balance.unwrap_or_default()),
-        ..Flash::done(say::TERMS_APPROVED)
-    });
-    Ok(visitor.finish(&back, done))
+    Ok(visitor.finish(&back, done.map_err(plain)))
 }

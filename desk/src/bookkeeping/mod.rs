@@ -58,7 +58,7 @@ impl Capability for Bookkeeping {
             .route(payments::ADDRESS, get(payments::list))
             .route(RECEIVABLES, get(ageing::receivables))
             .route(invoices::ADDRESS, get(invoices::list))
-            .route(customer::ADDRESS, get(customer::show).post(customer::approve_terms))
+            .route(customer::ADDRESS, get(customer::show).post(customer::decide_terms))
             .route(customer_forms::DETAILS, get(customer_forms::show_details).post(customer_forms::submit_details))
             .route(customer_forms::TERMS, get(customer_forms::show_terms).post(customer_forms::submit_terms))
             .route(customer_payment::ADDRESS, get(customer_payment::show).post(customer_payment::submit))

@@ -260,6 +260,5 @@ kit::texts! {
     submitted_by(who: &str) = "Submitted by {who}.";
     terms(days: u32, limit: &str) = "{days} days to pay, and a credit limit of {limit}.";
     terms_of(customer: &str) = "New terms for customer {customer}";
-    terms_unseen(who: &str) = "The proposed days and limit show only once they are approved. Ask {who} for them first, and check them afterwards.";
     unbalanced(difference: &str) = "Debits and credits differ by {difference}.";
 }

@@ -5,6 +5,7 @@
 //! Must not know: posting rules.
 
 mod acts;
+mod approvals;
 mod bank;
 mod books;
 mod entries;
@@ -17,6 +18,7 @@ use std::sync::Arc;
 use axum::Router;
 use kit::web::Icon;
 use kit::web::page::Destination;
+use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk};
 
 pub struct Close;
@@ -31,6 +33,10 @@ impl Capability for Close {
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         pages::routes(desk)
+    }
+
+    fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
+        approvals::sources(client)
     }
 
     fn destinations(&self) -> &'static [Destination] {

@@ -59,6 +59,8 @@ kit::texts! {
     soft_closed_by(who: &str) = "Soft closed by {who}. {AFTER_SOFT}";
     reopen_requested(who: &str, why: &str) = "Requested by {who}: {why}";
     versions(number: u64) = "The trial balance is final{}.", if number > 1 { format!(", in version {number}") } else { String::new() };
+    hard_close_of(month: &str, entity: &str) = "Hard close of {month} for {entity}";
+    reopening_of(month: &str, entity: &str) = "Reopening of {month} for {entity}";
     imported_by(who: &str) = "Imported by {who}: somebody else accepts it.";
     differs(amount: &str, is_more: bool) = "{amount} {}", if is_more { "more" } else { "less" };
     accept_clear(number: usize) = "Accept {number} clear matches";

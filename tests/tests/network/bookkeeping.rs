@@ -1,4 +1,4 @@
-//! Tests the bookkeepers' pages: a bill from its receipt to its payment, a customer's payment, and a journal.
+//! Tests the bookkeepers' pages: a bill from its receipt to its payment, a customer's payment and terms, a journal, and a close.
 
 use serde_json::Value;
 use stockmesh_proto::common::v1::{Order, PaymentTerms};
@@ -149,6 +149,36 @@ async fn post_a_journal(clerk: &Person<'_>, controller: &Person<'_>) {
     assert_eq!(clerk.balance("Expenses:Rent").await, 120_000);
 }
 
+async fn decide_terms(clerk: &Person<'_>, controller: &Person<'_>) {
+    let (customer, form) = (format!("/receivables/customer{CUSTOMER}"), format!("/receivables/terms{CUSTOMER}"));
+    let proposal = |limit: u32| format!("request={}&payment_days=45&limit={limit}&reason=Growth", new_request_id());
+    let decision = |page: &str, does: &str| {
+        let (days, limit) = (value(page, "seen_days"), value(page, "seen_limit"));
+        format!("request={}&do={does}&seen_days={days}&seen_limit={limit}&reason=Risk", new_request_id())
+    };
+    clerk.send_twice(&form, &proposal(500)).await;
+    let first = controller.get(&customer).await;
+    assert_shows(&first, "<ins>45 days to pay, and a credit limit of £500.00.</ins>");
+    clerk.send_twice(&form, &proposal(900)).await;
+    let second = controller.send_twice(&customer, &decision(&first, "approve")).await;
+    assert_shows(&second, "has proposed other terms");
+    assert_shows(&second, "<ins>45 days to pay, and a credit limit of £900.00.</ins>");
+    let rejected = controller.send_twice(&customer, &decision(&second, "reject")).await;
+    assert!(!rejected.contains("£900.00") && !rejected.contains("seen_days"), "{rejected}");
+    clerk.send_twice(&form, &proposal(500)).await;
+    assert_shows(&controller.send_twice(&customer, &decision(&first, "approve")).await, "Terms approved");
+}
+
+/// A soft close waits on Today for another controller.
+async fn await_a_hard_close(first: &Person<'_>, second: &Person<'_>) {
+    assert!(!second.get("/today").await.contains("Hard close of"));
+    let close = format!("request={}&do=close-softly&entity=retail&period=2020-01", new_request_id());
+    assert_shows(&first.send_twice("/books/act", &close).await, "Month soft closed");
+    let today = second.get("/today").await;
+    assert_shows(&today, "Hard close of January 2020 for retail");
+    assert_shows(&today, "/books?entity=retail&amp;period=2020-01");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn the_pages_book_each_form_once_and_show_the_figures_of_finance() {
     let world = World::start_with_desk().await;
@@ -167,6 +197,8 @@ async fn the_pages_book_each_form_once_and_show_the_figures_of_finance() {
     enter_and_pay_a_bill(&payables, &controller).await;
     record_a_customers_payment(&receivables).await;
     post_a_journal(&payables, &controller).await;
+    decide_terms(&receivables, &controller).await;
+    await_a_hard_close(&controller, &Person::new(&world, "colin", "controller").await).await;
 
     for path in ["/receivables/invoices", "/journal/suspense", "/journal/payouts", "/books?check=INVOICES"] {
         assert_shows(&receivables.get(path).await, "HTTP/1.1 200");
