@@ -16,7 +16,7 @@ pub const RULES: Rules = Rules {
     kind: Kind { name: "price_change", read: SHOW, decide: "stockmesh.desk.v1.PriceService/DecidePriceChange" },
     field: "change_id",
     not_pending: Reason::PriceChangeDecided,
-    rejects_alone: false,
+    rejects_alone: true,
     requested: "prices.proposed",
     approved: "prices.approved",
     rejected: "prices.rejected",

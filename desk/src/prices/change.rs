@@ -12,7 +12,7 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_types::{BusinessDate, Principal, Reason, Reject, RequestId};
 
 use super::approval::{RULES, request_of};
-use super::{Settings, catalog, holds, tables, today};
+use super::{Settings, catalog, holds, tables, texts, today};
 
 /// Maximum differences in a response.
 pub const SHOWN: usize = 200;
@@ -206,7 +206,14 @@ fn read_again(connection: &Connection, kept: &[u8], today: BusinessDate) -> Resu
     }
 }
 
-/// Approves or rejects a pending change, as the second person.
+/// An item among a waiting change's listed differences whose price has changed since the request.
+pub(super) fn outdated_item(connection: &Connection, change: &PriceChange) -> Result<Option<String>, StoreError> {
+    let prices = change.differences.iter().filter_map(|one| one.after.as_ref().or(one.before.as_ref()));
+    let prices = prices.map(|price| (price.item.as_str(), price.channel.as_str(), price.currency_code.as_str()));
+    Ok(tables::changed_since(connection, RULES.kind.name, &change.change_id, prices)?.map(str::to_owned))
+}
+
+/// Approves a pending change as the second person, or rejects it. Its requester may reject it too.
 pub(super) fn decide(
     connection: &Connection,
     change_id: &str,
@@ -226,8 +233,13 @@ pub(super) fn decide(
         return Ok(change);
     }
     approvals::check(connection, &RULES, change_id, Decision::Approve, by)?;
-    // The list may have changed meanwhile.
-    let (changed, _) = look(connection, &read_again(connection, &known.request, today)?)?;
+    let wanted = read_again(connection, &known.request, today)?;
+    let prices = wanted.prices.iter().chain(&wanted.withdrawn);
+    let prices = prices.map(|price| (price.item.as_str(), price.channel.as_str(), price.currency.code()));
+    if let Some(item) = tables::changed_since(connection, RULES.kind.name, change_id, prices)? {
+        return Err(Reject::new(Reason::PriceChangeOutdated, texts::outdated(item)).field("change_id").into());
+    }
+    let (changed, _) = look(connection, &wanted)?;
     approvals::decide(connection, &RULES, change_id, Decision::Approve, by)?;
     tables::put(connection, known.number, &changed)?;
     tables::approve(connection, &changed)?;

@@ -244,6 +244,35 @@ pub fn version(connection: &Connection) -> Result<u64, StoreError> {
     connection.one("SELECT coalesce(max(history), 0) FROM price", params![])
 }
 
+/// The first of these prices, each as item, channel and currency, that was changed after a waiting change was requested; returns its item.
+///
+/// A price for every channel counts for each channel. Earlier releases kept no version of the list, so there the order of the requests decides.
+pub fn changed_since<'a>(
+    connection: &Connection,
+    kind: &str,
+    change_id: &str,
+    prices: impl IntoIterator<Item = (&'a str, &'a str, &'a str)>,
+) -> Result<Option<&'a str>, StoreError> {
+    let sql = "SELECT base_version, number FROM approval JOIN price_change ON change_id = subject \
+               WHERE kind = ?1 AND subject = ?2";
+    let requested: Option<(i64, i64)> = connection
+        .optional_with(sql, params![kind, change_id], |row| Ok((row.get("base_version")?, row.get("number")?)))?;
+    let Some((version, number)) = requested else { return Ok(None) };
+    let after_change = if version == 0 { number } else { 0 };
+    let sql = "SELECT difference FROM price_history INDEXED BY price_history_by_item \
+               WHERE item = ?1 AND number > ?2 AND change > ?3";
+    for (item, channel, currency) in prices {
+        let newer: Vec<wire::PriceDifference> =
+            connection.all_with(sql, params![item, version, after_change], |row| row.message("difference"))?;
+        let mut newer = newer.iter().filter_map(|one| one.after.as_ref().or(one.before.as_ref()));
+        if newer.any(|price| price.currency_code == currency && (price.channel.is_empty() || price.channel == channel))
+        {
+            return Ok(Some(item));
+        }
+    }
+    Ok(None)
+}
+
 /// Prices that a change changed.
 pub fn differences(
     connection: &Connection,

@@ -11,7 +11,7 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Backoff, BusinessDate, FeedId, NodeId, Principal, Reason};
 use tempfile::TempDir;
 
-use super::change::{decide, take};
+use super::change::{decide, outdated_item, take};
 use super::holds::{Told, checks, finish, note_of};
 use super::{sites, tables};
 use crate::CAPABILITIES;
@@ -194,6 +194,23 @@ fn a_change_that_an_earlier_release_left_waiting_gets_its_approval_at_the_start(
     assert_eq!(refused(decide(&waiting, true, "ann")), Reason::SamePerson);
     decide(&waiting, true, "ben").unwrap();
     assert_eq!((shop.price_on("2026-12-15"), pending().len()), (Some(450), 0));
+}
+
+#[test]
+fn a_waiting_change_never_overwrites_a_newer_price_and_its_requester_can_withdraw_it() {
+    let shop = with_mug();
+    let half = Shop::request(vec![price("MUG", "", 540)]);
+    let waiting = shop.change(&half, "ann", "2026-12-02").unwrap();
+    let outdated = || outdated_item(shop.connection(), &waiting).unwrap();
+    let decided = |approve, by| decide(shop.connection(), &half.request_id, approve, &person(by), day("2026-12-04"));
+    assert!(!waits(&shop, price("TEA", "", 300), "2026-12-03"));
+    assert!(!waits(&shop, price("MUG", "store", 1_100), "2026-12-03"));
+    assert_eq!(outdated(), None, "another item, and a channel's own price");
+    assert!(!waits(&shop, price("MUG", "", 1_000), "2026-12-03"));
+    assert_eq!(outdated().as_deref(), Some("MUG"));
+    assert_eq!(refused(decided(true, "ben")), Reason::PriceChangeOutdated);
+    assert_eq!(decided(false, "ann").unwrap().state(), wire::PriceChangeState::Rejected);
+    assert_eq!(shop.price_on("2026-12-04"), Some(1_000));
 }
 
 /// A mug of 10.80, from the first of December.

@@ -27,6 +27,7 @@ pub const AFTER: &str = "After";
 pub const APPROVE: &str = "Approve change";
 pub const REJECT: &str = "Reject";
 pub const REJECTED: &str = "Change rejected";
+pub const WITHDRAW_CHANGE: &str = "Withdraw change";
 pub const YOURS: &str = "You asked for it: another person decides.";
 
 pub const IN_FORCE: &str = "Prices today";
@@ -74,6 +75,7 @@ texts! {
     percent(ppm: u32) = "{}.{:04}", ppm / 10_000, ppm % 10_000;
     rate(ppm: u32) = "{}%", f64::from(ppm) / 10_000.0;
     last_approved(price: &str) = "last approved: {price}";
+    outdated(item: &str) = "The price of {item} has changed since this request. Reject the change, and ask for it anew.";
     more(number: usize) = "and {number} more";
     awaits_approval(number: u32) = "Change of {} awaiting approval", prices(number);
     waits(number: u32) = "The change of {} awaits a second person's approval", prices(number);

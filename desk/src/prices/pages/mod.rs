@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex};
 use axum::Router;
 use axum::routing::{get, post};
 use kit::Desk;
+use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
@@ -108,6 +109,11 @@ async fn waiting(visitor: &Visitor, item: &str) -> Result<Markup, Reject> {
     let mut changes = grpc::waiting(&visitor.desk, WAITING).await?;
     let has_item = |one: &PriceDifference| one.before.iter().chain(&one.after).any(|price| price.item == item);
     changes.retain(|change| item.is_empty() || change.differences.iter().any(has_item));
+    let read = move |connection: &Connection| {
+        let outdated: Result<Vec<_>, _> = changes.iter().map(|one| change::outdated_item(connection, one)).collect();
+        Ok((changes, outdated?))
+    };
+    let (changes, outdated) = visitor.desk.readers.read(read).await?;
     let client = visitor.client();
     let is_own = |change: &PriceChange| Principal::parse(&change.by).is_some_and(|first| !client.is_second_to(&first));
     let main = changes.iter().position(|change| !is_own(change));
@@ -116,13 +122,19 @@ async fn waiting(visitor: &Visitor, item: &str) -> Result<Markup, Reject> {
             (Change {
                 title: &say::awaits_approval(change.differing),
                 by: html! { (person(&change.by)) ", " (visitor.locale.since(change.time_ms, now_ms())) },
-                differences: differences(&visitor.locale, change),
+                differences: html! {
+                    @if let Some(changed) = &outdated[at] { p.body { b { (say::outdated(changed)) } } }
+                    (differences(&visitor.locale, change))
+                },
                 reason: &change.reason,
                 actions: html! {
-                    @if is_own(change) { span.quiet { (say::YOURS) } } @else if client.may(CHANGE) {
+                    @if is_own(change) { span.quiet { (say::YOURS) } }
+                    @if client.may(CHANGE) {
                         (post_form("/prices/act", &[("change", &change.change_id), ("item", item)], html! {
-                            button name="do" value="reject" { (say::REJECT) }
-                            button.main[main == Some(at)] name="do" value="approve" { (say::APPROVE) }
+                            button name="do" value="reject" { @if is_own(change) { (say::WITHDRAW_CHANGE) } @else { (say::REJECT) } }
+                            @if !is_own(change) && outdated[at].is_none() {
+                                button.main[main == Some(at)] name="do" value="approve" { (say::APPROVE) }
+                            }
                         }))
                     }
                 },
