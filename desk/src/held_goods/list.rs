@@ -139,6 +139,14 @@ pub async fn show(visitor: Visitor) -> Reply {
     };
     let request = ListHeldGoodsRequest { item: item.to_owned(), condition: condition.into(), ..Default::default() };
     let (rows, gaps) = load(&visitor, request).await?;
+    // A decision on a receipt does not know its item.
+    for status in &mut sent {
+        let node = status.decision.as_ref().map_or("", |decision| decision.node.as_str());
+        let row = rows.iter().find(|row| row.node == node && row.subject == status.subject);
+        if let Some(row) = row.filter(|row| !row.goods.exception_id.is_empty()) {
+            status.summary = format!("{} ({})", status.summary, row.item);
+        }
+    }
     let rows = list.matching(rows);
     if list.is_export() {
         return list.export_rows("held-goods", &rows).await;

@@ -46,6 +46,7 @@ pub fn reason(goods: &HeldGoods) -> (Tone, &'static str) {
     match goods.stock.as_ref().map(|stock| stock.condition()) {
         _ if goods.expired => (Tone::Stop, "Expired"),
         _ if goods.arrived_damaged => (Tone::Care, "Arrived damaged"),
+        _ if goods.inbound_id.starts_with("transfer/") => (Tone::Care, "More than was sent"),
         _ if !goods.exception_id.is_empty() => (Tone::Care, "More than ordered"),
         Some(Condition::Damaged) => (Tone::Neutral, "Damaged"),
         _ => (Tone::Care, "Quarantined"),

@@ -161,7 +161,10 @@ fn states_card(visitor: &Visitor, stock: &StockRow) -> Markup {
         .column(say::SITE, |row| Cell::site(&row.0))
         .column(say::STATE, |row| Cell::text(&row.1))
         .column(say::UNITS, |row| Cell::number(row.2));
-    html! { @if !rows.is_empty() { (card(say::OTHER_STATES, table.render(&visitor.locale, &rows))) } }
+    let decide = html! {
+        @if visitor.client().may(held_goods::LIST) { (more(&address("/held-goods", &[("item", stock.item.as_str())]), say::HELD_GOODS)) }
+    };
+    html! { @if !rows.is_empty() { (card_with(say::OTHER_STATES, decide, table.render(&visitor.locale, &rows))) } }
 }
 
 /// Units on hand at the end of each day of a period. Days to come are not known.

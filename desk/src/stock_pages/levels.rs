@@ -1,11 +1,12 @@
 //! The list of items with their stock, at one site or over all.
 
+use kit::store::Connection;
 use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
 use kit::web::texts::names;
 use kit::web::{
     Batch, Cell, Column, Field, Head, KnownSite, List, Reply, Selection, Table, Tone, card, export_menu, hidden,
-    link_row, site_menu,
+    link_row, notice, site_menu,
 };
 use maud::{Markup, html};
 use stockmesh_office_proto::v1::{
@@ -17,7 +18,7 @@ use super::parts::{SITE, StockRow, active_sites, gaps_notice, item_cell, page_si
 use super::{incoming, item, minimums, new_transfer, texts as say};
 use crate::catalog;
 use crate::decisions::kinds::REQUEST_COUNT;
-use crate::stock::{LIST_LEVELS, SET_MINIMUMS, list_levels};
+use crate::stock::{self, LIST_LEVELS, SET_MINIMUMS, list_levels};
 
 pub const ADDRESS: &str = "/stock";
 pub const NEW_COUNT: &str = "/counts/new";
@@ -137,6 +138,32 @@ async fn catalogue_hits(visitor: &Visitor, text: &str) -> Result<Markup, Reject>
     Ok(html! { @if !hits.is_empty() { (card(say::IN_THE_CATALOGUE, rows)) } })
 }
 
+/// Links to the sites that are short of items, which the figures over all sites hide.
+async fn short_sites(visitor: &Visitor) -> Result<Markup, Reject> {
+    let sites = active_sites(visitor);
+    let read = move |connection: &Connection| {
+        let mut short = Vec::new();
+        for site in sites {
+            let counts = stock::counts(connection, &site)?;
+            short.push((counts.low + counts.out_of_stock, site));
+        }
+        Ok(short)
+    };
+    let mut short: Vec<(i64, String)> = visitor.desk.readers.read(read).await?;
+    short.retain(|(items, _)| *items > 0);
+    short.sort_by_key(|(items, _)| std::cmp::Reverse(*items));
+    let links = html! {
+        (say::SHORT_AT_SITES)
+        @for (at, (items, site)) in short.iter().take(MAX_SITE_COLUMNS).enumerate() {
+            @if at > 0 { ", " }
+            a href=(address(ADDRESS, &[("view", "short"), ("site", site.as_str())])) { (say::short_at(&visitor.locale.site(site), *items)) }
+        }
+        @if short.len() > MAX_SITE_COLUMNS { (say::more_sites(short.len() - MAX_SITE_COLUMNS)) }
+        "."
+    };
+    Ok(html! { @if !short.is_empty() { (notice(Tone::Care, links)) } })
+}
+
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(LIST_LEVELS)?;
     let (locale, site) = (&visitor.locale, visitor.query.get("site").trim());
@@ -154,6 +181,11 @@ pub async fn show(visitor: Visitor) -> Reply {
     let batch = batch(answer);
     let others = if batch.rows.is_empty() {
         catalogue_hits(&visitor, visitor.query.get("q").trim()).await?
+    } else {
+        html! {}
+    };
+    let at_sites = if site.is_empty() {
+        short_sites(&visitor).await?
     } else {
         html! {}
     };
@@ -186,5 +218,5 @@ pub async fn show(visitor: Visitor) -> Reply {
             }
         });
     let first_step = html! { a.button href=(incoming::ADDRESS) { (say::SEE_INCOMING) } };
-    Ok(visitor.page(head, html! { (gaps) (list.card(&batch, first_step)) (others) }))
+    Ok(visitor.page(head, html! { (gaps) (at_sites) (list.card(&batch, first_step)) (others) }))
 }

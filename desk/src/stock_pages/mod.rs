@@ -25,8 +25,10 @@ use kit::web::{Counting, Icon, Waiting};
 use kit::{Capability, Desk};
 use stockmesh_types::Reject;
 
+pub use self::parts::coming_date;
 pub use self::search::{PurchaseOrderSearch, TransferSearch};
 use self::texts as say;
+pub use self::transfer::{Act as TransferAct, carry_out as change_transfer, link as transfer_link};
 use crate::sales::today;
 use crate::stock::{self, ALL_SITES, LIST_LEVELS, SET_MINIMUMS};
 

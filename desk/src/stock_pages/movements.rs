@@ -31,12 +31,21 @@ fn change(movement: &StockMovement) -> i64 {
 
 /// The states that a movement concerns, unless it only adds or takes sellable units.
 fn states(movement: &StockMovement) -> String {
-    let words = |state: &str| state.replace('_', " ");
+    let words = |state: &str| match state {
+        "in_receiving" => say::IN_RECEIVING.to_lowercase(),
+        "in_disposition" => say::IN_DISPOSITION.to_lowercase(),
+        other => other.replace('_', " "),
+    };
     match (movement.from_state.as_str(), movement.to_state.as_str()) {
         ("", "sellable") | ("sellable", "") => String::new(),
         ("", state) | (state, "") => words(state),
         (from, to) => say::state_change(movement.quantity, &words(from), &words(to)),
     }
+}
+
+/// A site numbers a document that nobody named with its request id, which tells a person nothing.
+fn is_generated(reference: &str) -> bool {
+    reference.split('-').map(str::len).eq([8, 4, 4, 4, 12])
 }
 
 #[rustfmt::skip]
@@ -48,7 +57,7 @@ fn table(visitor: &Visitor) -> Table<'_, MovementRow> {
         .column(Column::new(say::MOVEMENT, "movement"), |row| Cell::text(&row.movement.label).note(states(&row.movement)))
         .column(Column::new(say::REFERENCE, "reference"), |row| {
             let cell = Cell::text(&row.movement.reference).note(row.movement.stock_key.as_ref().map(variant).unwrap_or_default());
-            if let Some(href) = &row.href { cell.link(href) } else { cell }
+            if let Some(href) = &row.href { cell.link(href) } else if is_generated(&row.movement.reference) { cell.shown(html! {}) } else { cell }
         })
         .column(Column::new(say::BY, "by").class("quiet wide-only"), move |row| {
             let person = row.movement.person.as_str();

@@ -11,7 +11,7 @@ use stockmesh_proto::coordinator::v1::{CreateTransferRequest, Transfer, Transfer
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{MAX_QUANTITY, Reason, Reject};
 
-use super::parts::{ItemFacts, active_sites, item_cell};
+use super::parts::{ItemFacts, active_sites, coming_date, item_cell};
 use super::texts as say;
 use super::transfer::{self, EXPECTED};
 use crate::catalog;
@@ -73,7 +73,7 @@ fn read(visitor: &Visitor, editor: &Editor) -> Result<Transfer, Reject> {
     let mut transfer = Transfer {
         source_node: editor.text(&SOURCE.among(&active_sites(visitor)))?,
         destination_node: editor.text(&DESTINATION.among(&visitor.open_sites(CREATE)))?,
-        expected_date: editor.text(&EXPECTED)?,
+        expected_date: coming_date(editor, &EXPECTED, &today(&visitor.desk).to_string())?,
         transfer_id: editor.text(&NUMBER)?,
         ..Default::default()
     };
@@ -95,7 +95,10 @@ fn read(visitor: &Visitor, editor: &Editor) -> Result<Transfer, Reject> {
 async fn save(visitor: &Visitor, editor: &Editor, request_id: String) -> Result<(), Reject> {
     let (client, request) =
         (visitor.client(), CreateTransferRequest { request_id, transfer: Some(read(visitor, editor)?) });
-    ask!(client, coordinator, TransferServiceClient::create_transfer, request).await.map(drop)
+    ask!(client, coordinator, TransferServiceClient::create_transfer, request)
+        .await
+        .map(drop)
+        .map_err(transfer::reworded)
 }
 
 async fn render(visitor: &Visitor, editor: &Editor) -> Reply {

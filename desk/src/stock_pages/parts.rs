@@ -6,12 +6,12 @@ use kit::Desk;
 use kit::store::Connection;
 use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
-use kit::web::{Cell, Column, Field, Selection, Table, Tone, badge, notice};
+use kit::web::{Cell, Column, Editor, Field, Selection, Table, Tone, badge, notice};
 use maud::{Markup, html};
 use stockmesh_desk_core::stock::Level;
 use stockmesh_office_proto::v1::{StockGaps, StockPosition, StockQuantities, StockStatus};
 use stockmesh_proto::common::v1::{Grade, StockKey};
-use stockmesh_types::Reject;
+use stockmesh_types::{Reason, Reject};
 
 use super::{incoming, item, texts as say};
 use crate::{catalog, stock};
@@ -94,6 +94,15 @@ pub fn is_past(date: &str, today: &str) -> bool {
     !date.is_empty() && date < today
 }
 
+/// The value of a date field, unless that day is over: the goods would be late at once.
+pub fn coming_date(editor: &Editor, field: &Field<'_>, today: &str) -> Result<String, Reject> {
+    let date = editor.text(field)?;
+    if is_past(&date, today) {
+        return Err(editor.blame(field, Reject::new(Reason::InvalidValue, say::DATE_IS_OVER)));
+    }
+    Ok(date)
+}
+
 pub fn units(position: &StockPosition) -> StockQuantities {
     position.quantities.unwrap_or_default()
 }
@@ -145,9 +154,12 @@ pub fn stock_columns<'a>(table: Table<'a, StockRow>, locale: &'a Locale, group: 
         .column(Column::export_only("next_due"), |row| Cell::day(&row.position.next_due_date))
         .column(Column::export_only("sold_in_28_days"), |row| Cell::number(row.position.sold))
         .column(Column::new(say::COVER, "cover").sort("cover"), |row| {
-            row.position.cover_days.map(|days| Cell::number(days).shown(html! { (say::days(days)) })).unwrap_or_default()
+            row.position.cover_days.map(|days| Cell::number(days).shown(html! { (say::cover_days(days)) })).unwrap_or_default()
         })
-        .column(Column::new(say::STATUS, "status"), |row| status_cell(status(&row.position)))
+        .column(Column::new(say::STATUS, "status"), |row| match status(&row.position) {
+            (Tone::Fine, text) => Cell::text(text),
+            other => status_cell(other),
+        })
 }
 
 pub fn status_cell((tone, text): (Tone, &str)) -> Cell {

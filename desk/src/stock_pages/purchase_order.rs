@@ -14,6 +14,7 @@ use crate::sales::today;
 
 pub const ADDRESS: &str = "/incoming/purchase-order";
 const GET: &str = "stockmesh.coordinator.v1.SupplyService/GetPurchaseOrder";
+const AMEND: &str = "stockmesh.coordinator.v1.SupplyService/AmendPurchaseOrder";
 
 pub fn link(id: &str) -> String {
     address(ADDRESS, &[("id", id)])
@@ -73,9 +74,14 @@ pub async fn show(visitor: Visitor) -> Reply {
         (say::BY, &principal_text(order.created_by.as_ref())),
         (say::CLOSED, &html! { @if !is_open { (locale.time(order.closed_time_ms)) } }),
     ]);
+    let is_overdue = is_open && order.late;
     let head = Head::new(&order.purchase_order_id)
-        .badges(html! { (badge(tone, state)) @if order.late { " " (badge(Tone::Stop, say::LATE)) } })
+        .badges(html! { (badge(tone, state)) @if is_overdue { " " (badge(Tone::Stop, say::LATE)) } })
         .line(say::order_line(&order.supplier, &site, &progress(&total)));
     let lines = card(say::ITEMS, table.render_with_totals(locale, &order.lines, &[total]));
-    Ok(visitor.page(head, html! { div.split { (lines) (card(say::DETAILS, details)) } }))
+    let content = html! {
+        @if is_overdue && client.may_at(AMEND, &order.node) { (notice(Tone::Care, html! { a href="/today" { (say::LATE_ON_TODAY) } })) }
+        div.split { (lines) (card(say::DETAILS, details)) }
+    };
+    Ok(visitor.page(head, content))
 }

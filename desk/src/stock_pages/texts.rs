@@ -129,30 +129,37 @@ pub const AWAITS_PLANNER: &str = "A planner has yet to release this transfer. No
 pub const BEHIND: &str = "The latest movements may be missing: the figures are still catching up with the sites.";
 pub const CANCEL_DRAFT: &str = "The request ends, and nothing ships.";
 pub const CHART_BASIS: &str = "Units at the end of each day";
-pub const FILTER_INCOMING: &str = "Filter by item, number or supplier";
-pub const FILTER_ITEMS: &str = "Filter by name, SKU or barcode";
+pub const DATE_IS_OVER: &str = "this day is over: choose today or a later one";
+pub const FILTER_INCOMING: &str = "Item, number or supplier";
+pub const FILTER_ITEMS: &str = "Name, SKU or barcode";
 pub const INCOMING_STALE: &str =
     "Recent changes may be missing: purchase orders and transfers have not been read in the last minutes.";
+pub const LATE_ON_TODAY: &str = "Change the expected date or close the rest on Today";
 pub const LOW_MEANS: &str = ": under the minimum or, without one, under 7 days of sales.";
 pub const MINIMUMS_EFFECT: &str = "Replaces these items' minimums at this site. Up to 200 items.";
 pub const MINIMUMS_HINT: &str = "A site is low when less than its minimum is available. Empty: less than 7 days of sales. 0: never low or out of stock.";
 pub const MINIMUM_HINT: &str = "Low when less is available. 0: never low or out of stock.";
 pub const NEVER_STOCKED: &str = "No site has had this item yet, and none expects it.";
+pub const NOT_REQUESTED: &str = "this transfer was released or cancelled already";
 pub const NO_INCOMING: &str = "Nothing is on order or in transfer.";
 pub const NO_MOVEMENTS: &str = "This item has not moved yet.";
 pub const NO_STOCK: &str = "There is no stock yet. Items appear here once they are ordered or received.";
 pub const NO_TRANSFERS: &str = "There are no transfers yet. A transfer moves stock from one site to another.";
 pub const NUMBER_HINT: &str = "Letters, digits, dots, dashes and underscores.";
+pub const NUMBER_TAKEN: &str = "another transfer has this number";
 pub const ORDER_DOWN: &str = "The purchase order can't be read just now.";
 pub const OWN_MOVEMENTS: &str = "Latest movements at your sites";
 pub const OWN_SITES_ONLY: &str = "You see your own sites only.";
 pub const PICK: &str = "Add an item by name, SKU or barcode";
 pub const RELEASE_EFFECT: &str = "Releasing sets the stock aside, and sends the work to the source. Units that the source keeps for its own counter, or that orders wait for, are not free.";
+pub const RELEASE_FEWER: &str = "the transfer's page can release what is free, and cancel the rest";
 pub const RELEASE_PARTLY: &str = "Release what is free, cancel the rest";
 pub const REQUEST_EFFECT: &str =
     "No stock is set aside until a planner releases the transfer. Up to 200 items, which both sites must carry.";
 pub const SEE_OPEN_LINES: &str = "See its open lines as last known";
 pub const SHOW_AVAILABLE: &str = "Show stock at these sites";
+pub const SHORT_AT_SITES: &str = "Low or out of stock at single sites: ";
+pub const STATE_CHANGED: &str = "this transfer has changed meanwhile, and no longer allows this";
 pub const TELL_CARRIER: &str = "Tell the carrier to turn round.";
 pub const TRANSFER_STALE: &str = "This is the transfer as last known: it can't be read or changed just now.";
 
@@ -164,12 +171,19 @@ fn counted(number: usize, one: &str, many: &str) -> String {
     count(i64::try_from(number).unwrap_or(i64::MAX), one, many)
 }
 
+/// Beyond a year, 28 days of sales say nothing about the exact number.
+pub fn cover_days(number: i64) -> String {
+    if number > 365 { "Over a year".to_owned() } else { count(number, "day", "days") }
+}
+
 texts! {
     stock_at(site: &str) = "Stock at {site}";
     items_out(number: i64) = "{} out of stock", count(number, "item is", "items are");
     items_low(number: i64) = "{} low", count(number, "is", "are");
-    days(number: i64) = "{}", count(number, "day", "days");
-    cover(number: i64) = "{} of cover", days(number);
+    short_at(site: &str, number: i64) = "{} at {site}", count(number, "item", "items");
+    more_sites(number: usize) = ", and more at {}", counted(number, "other site", "other sites");
+    units_cancelled(number: i64) = "{number} cancelled";
+    cover(number: i64) = "{} of cover", cover_days(number);
     loading(percent: u32) = "These figures are incomplete: earlier stock and sales are still being read ({percent}%).";
     partial(sites: &str) = "The earliest movements of {sites} are missing, so the figures may differ from the stock there.";
     no_item(item: &str) = "There is no item {item}.";

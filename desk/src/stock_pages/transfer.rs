@@ -3,7 +3,7 @@
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
-use kit::web::service_client::{ask, is_down, soon};
+use kit::web::service_client::{ServiceClient, ask, is_down, soon};
 use kit::web::{Cell, Column, Editor, Field, Head, Reply, Table, Tone, action, badge, card, facts, notice, post_form};
 use maud::{Markup, html};
 use stockmesh_proto::convert::principal_text;
@@ -14,7 +14,7 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_types::{Reason, Reject};
 
-use super::parts::{ItemFacts, is_past, item_of};
+use super::parts::{ItemFacts, coming_date, is_past, item_of};
 use super::texts as say;
 use crate::sales::today;
 use crate::stock::{refresh_transfer, stored_transfer};
@@ -96,10 +96,35 @@ pub enum Act {
     ChangeDate(String),
 }
 
-/// Asks the coordinator in the visitor's name, and brings the desk's copy up to date.
-pub async fn carry_out(visitor: &Visitor, act: Act, request_id: String, transfer_id: String) -> Result<Flash, Reject> {
-    let (client, id) = (visitor.client(), transfer_id.clone());
-    let flash = match act {
+/// Rewords the coordinator's refusals that speak of its API.
+pub fn reworded(reject: Reject) -> Reject {
+    let message = match reject.reason {
+        Reason::TransferNotDraft => say::NOT_REQUESTED.to_owned(),
+        Reason::TransferEnded if reject.message.contains("TRANSFER_STATE_") => say::STATE_CHANGED.to_owned(),
+        Reason::InsufficientRights => {
+            reject.message.replace("allow a partial release, or lower it", say::RELEASE_FEWER)
+        }
+        Reason::DocumentIdReused => say::NUMBER_TAKEN.to_owned(),
+        _ => return reject,
+    };
+    Reject { message, ..reject }
+}
+
+/// Asks the coordinator in the person's name, and brings the desk's copy up to date.
+pub async fn carry_out(
+    client: &ServiceClient,
+    act: Act,
+    request_id: String,
+    transfer_id: String,
+) -> Result<Flash, Reject> {
+    let flash = send(client, act, request_id, transfer_id.clone()).await.map_err(reworded)?;
+    // The change is made. If this fails, the next sample brings it.
+    let _ = soon(refresh_transfer(&client.desk, &transfer_id)).await;
+    Ok(flash)
+}
+
+async fn send(client: &ServiceClient, act: Act, request_id: String, transfer_id: String) -> Result<Flash, Reject> {
+    Ok(match act {
         Act::Release { allow_partial } => {
             let request = ReleaseTransferRequest { request_id, transfer_id, allow_partial };
             let answer = ask!(client, coordinator, TransferServiceClient::release_transfer, request).await?;
@@ -125,10 +150,7 @@ pub async fn carry_out(visitor: &Visitor, act: Act, request_id: String, transfer
             ask!(client, coordinator, TransferServiceClient::change_transfer_date, request).await?;
             Flash::done(say::DATE_CHANGED)
         }
-    };
-    // The change is made. If this fails, the next sample brings it.
-    let _ = soon(refresh_transfer(&visitor.desk, &id)).await;
-    Ok(flash)
+    })
 }
 
 pub async fn show(visitor: Visitor) -> Reply {
@@ -144,12 +166,15 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
         "release-available" => Ok(Act::Release { allow_partial: true }),
         "cancel" => Ok(Act::Cancel),
         "call-back" => Ok(Act::CallBack),
-        "date" => Editor::submitted(&visitor.locale, &form).text(&EXPECTED).map(Act::ChangeDate),
+        "date" => {
+            let editor = Editor::submitted(&visitor.locale, &form);
+            coming_date(&editor, &EXPECTED, &today(&visitor.desk).to_string()).map(Act::ChangeDate)
+        }
         _ => Err(Reject::new(Reason::MissingField, say::NO_ACTION).field("do")),
     };
     let request_id = form.request()?;
     let outcome = match act {
-        Ok(act) => carry_out(&visitor, act, request_id, id.to_owned()).await,
+        Ok(act) => carry_out(&visitor.client(), act, request_id, id.to_owned()).await,
         Err(reject) => Err(reject),
     };
     match outcome {
@@ -281,5 +306,14 @@ mod tests {
         assert!(late(TransferState::ReadyToShip, "2026-12-13") && late(TransferState::PartiallyReceived, "2026-12-13"));
         assert!(!late(TransferState::Draft, "2026-12-13") && !late(TransferState::Received, "2026-12-13"));
         assert!(!late(TransferState::InTransit, "2026-12-14") && !late(TransferState::InTransit, ""));
+    }
+
+    #[test]
+    fn a_refusal_names_no_state_of_the_api() {
+        for reason in [Reason::TransferNotDraft, Reason::TransferEnded] {
+            let reject =
+                reworded(Reject::new(reason, "transfer T1 is in state TRANSFER_STATE_RECEIVED").field("transfer_id"));
+            assert!(!reject.message.contains("TRANSFER_STATE") && reject.field == "transfer_id", "{reject:?}");
+        }
     }
 }

@@ -44,7 +44,11 @@ fn table(visitor: &Visitor) -> Table<'_, Transfer> {
         .column(Column::new(say::TO, "to"), |row| Cell::site(&row.destination_node))
         .column(Column::new(say::CREATED, "created").sort("created").class("wide-only"), |row| Cell::time(row.created_time_ms).note(principal_text(row.created_by.as_ref())))
         .column(Column::new(say::EXPECTED, "expected").sort("expected"), move |row| due_cell(locale, &row.expected_date, is_late(row, &today)))
-        .column(Column::new(say::UNITS, "requested"), |row| Cell::number(total(row).quantity))
+        .column(Column::new(say::UNITS, "requested"), |row| {
+            let total = total(row);
+            let is_cut = total.cancelled > 0 && total.cancelled < total.quantity;
+            Cell::number(total.quantity).note(if is_cut { say::units_cancelled(total.cancelled) } else { String::new() })
+        })
         .column(Column::export_only("cancelled"), |row| Cell::number(total(row).cancelled))
         .column(Column::new(say::SHIPPED, "shipped"), |row| Cell::number(total(row).shipped))
         .column(Column::new(say::RECEIVED, "received"), |row| Cell::number(total(row).received))
@@ -114,7 +118,7 @@ pub async fn show(visitor: Visitor) -> Reply {
 }
 
 async fn act_on(visitor: &Visitor, act: Act, request_id: String, transfer_id: String) -> Result<(), Reject> {
-    transfer::carry_out(visitor, act, request_id, transfer_id).await.map(drop)
+    transfer::carry_out(&visitor.client(), act, request_id, transfer_id).await.map(drop)
 }
 
 pub async fn submit(visitor: Visitor, form: Form) -> Reply {
