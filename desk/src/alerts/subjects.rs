@@ -12,7 +12,7 @@ use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_desk_core::cases::{Document, Topic};
 use stockmesh_proto::coordinator::v1::supply_service_client::SupplyServiceClient;
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
-use stockmesh_proto::coordinator::v1::{GetPurchaseOrderRequest, GetTransferRequest, PurchaseOrder};
+use stockmesh_proto::coordinator::v1::{GetPurchaseOrderRequest, GetTransferRequest, PurchaseOrder, TransferLine};
 use stockmesh_types::Reject;
 use tokio::time::{Instant, timeout_at};
 
@@ -68,6 +68,28 @@ impl Reference {
     }
 }
 
+/// Phrases of the sites' and the coordinator's descriptions, and their words for people. Some are dropped because they don't stay true.
+const PHRASES: [(&str, &str); 4] = [
+    ("are more than was expected", "more than expected arrived"),
+    ("expected units came", "expected units arrived"),
+    (", and have not arrived", ""),
+    (": somebody else must look", ""),
+];
+
+/// An exception's description without the id of its receipt, and with its date as the office writes it.
+pub fn plainly(locale: &Locale, description: &str) -> String {
+    let held = description.strip_suffix("; they wait in receiving").and_then(|held| held.split_once(": "));
+    let mut text = held.map_or(description, |(_, units)| units).to_owned();
+    for (phrase, words) in PHRASES {
+        text = text.replace(phrase, words);
+    }
+    if let Some((units, date)) = text.split_once(" were expected by ") {
+        let verb = if units == "1 units" { "was" } else { "were" };
+        text = format!("{units} {verb} expected by {}", locale.day(date));
+    }
+    if text.starts_with("1 units ") { text.replacen("units", "unit", 1) } else { text }
+}
+
 /// A purchase order or a transfer.
 #[derive(Clone, Debug, Default)]
 struct Delivery {
@@ -96,7 +118,11 @@ async fn delivery(client: &ServiceClient, document: &str) -> Option<Delivery> {
             let message = GetTransferRequest { transfer_id: id.to_owned() };
             let transfer =
                 ask!(client, coordinator, TransferServiceClient::get_transfer, message).await.ok()?.transfer?;
-            let items = transfer.lines.into_iter().filter_map(|line| Some(line.stock_key?.item)).collect();
+            let is_due = |line: &TransferLine| {
+                line.cancelled + line.received + line.damaged + line.short + line.elsewhere < line.quantity
+            };
+            let items =
+                transfer.lines.into_iter().filter(is_due).filter_map(|line| Some(line.stock_key?.item)).collect();
             Some(Delivery { source: transfer.source_node, destination: transfer.destination_node, items })
         }
         _ => None,
@@ -206,5 +232,22 @@ mod tests {
         let texts: Vec<&str> = found.iter().map(|reference| reference.text.as_str()).collect();
         assert_eq!(texts, ["Purchase order PO-1 from Potters", "Blue mug (MUG)", "B", "C", "and 2 more"]);
         assert_eq!(found[0].href, "/incoming/purchase-order?id=PO-1");
+    }
+
+    #[test]
+    fn a_description_shows_no_receipt_id_and_no_iso_date() {
+        let locale = Locale::default();
+        let late = format!("1 unit was expected by {}", locale.day("2026-12-28"));
+        for (raised, shown) in [
+            (
+                "receipt r-1: 5 units are more than was expected; they wait in receiving",
+                "5 units more than expected arrived",
+            ),
+            ("receipt r-1: 1 units arrived damaged; they wait in receiving", "1 unit arrived damaged"),
+            ("1 units were expected by 2026-12-28, and have not arrived", late.as_str()),
+            ("receipt r-1: its number is taken", "receipt r-1: its number is taken"),
+        ] {
+            assert_eq!(plainly(&locale, raised), shown);
+        }
     }
 }

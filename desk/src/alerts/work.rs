@@ -21,7 +21,7 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Principal, PrincipalKind, Reject, Role, RoleGrant};
 
 use super::gather::gather;
-use super::subjects::Names;
+use super::subjects::{Names, plainly};
 use super::tables::{self, AlertRow, ExceptionFilter};
 use crate::mail::{Draft, Mail, html};
 
@@ -88,7 +88,7 @@ fn describe(locale: &Locale, names: &Names, url: &str, raised: &Raised) -> Descr
     let first = references.first().filter(|_| !url.is_empty());
     Description {
         site: locale.site(node),
-        text: locale.with_site_names(&raised.text),
+        text: locale.with_site_names(&plainly(locale, &raised.text)),
         address: first.map(|first| format!("{url}{}", first.href)).unwrap_or_default(),
         records: references.into_iter().map(|reference| reference.text).collect(),
     }

@@ -13,13 +13,13 @@ use kit::web::service_client::{ServiceClient, ask, soon};
 use stockmesh_desk_core::about::Of;
 use stockmesh_desk_core::cases::{Case, Cause, Document, Exception, Subject, Topic, cases, urgency};
 use stockmesh_desk_core::story::Words;
-use stockmesh_office_proto::v1::Approval;
+use stockmesh_office_proto::v1::{Approval, SiteProfile, SiteStatus};
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::coordinator::v1::exception_service_client::ExceptionServiceClient;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    ListExceptionsRequest, ListHeldOrdersRequest, ListNodesRequest, NodeStanding, OrderStatus,
+    ListExceptionsRequest, ListHeldOrdersRequest, ListNodesRequest, Node, NodeStanding, OrderStatus,
 };
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::MAX_PAGE_SIZE;
@@ -28,7 +28,7 @@ use tokio::time::Instant;
 
 use super::due::{Departure, departures, orders_at};
 use super::resolutions::{Way, propose};
-use super::transfers;
+use super::{late, transfers};
 use crate::alerts::subjects::Names;
 use crate::files::order::waits_for_day;
 use crate::orders::order_of;
@@ -211,19 +211,32 @@ pub async fn exceptions(client: &ServiceClient) -> Result<(Vec<Exception>, bool)
     Ok((client.desk.readers.read(read).await?, !found.next_page_token.is_empty() || found.forgotten > 0))
 }
 
-async fn sites(client: &ServiceClient) -> Result<Vec<stockmesh_proto::coordinator::v1::Node>, Reject> {
+async fn sites(client: &ServiceClient) -> Result<Vec<Node>, Reject> {
     let message = ListNodesRequest { page_size: most(), page_token: String::new() };
     Ok(ask!(client, coordinator, NetworkServiceClient::list_nodes, message).await?.nodes)
 }
 
-/// Whether a case is this person's: it names their role, or they may apply its proposal for customers right away.
+/// Adds the sites that have no case, but take no orders or have stopped calling the desk. The coordinator raises a case only later.
+fn add_silent(silent: &mut Vec<Silent>, nodes: &[Node], profiles: &[SiteProfile]) {
+    for node in nodes {
+        let offline = profiles.iter().find(|site| site.node == node.node && site.status() == SiteStatus::Offline);
+        if let Some(known) = silent.iter_mut().find(|site| site.node == node.node) {
+            known.standing = node.standing();
+        } else if offline.is_some() || node.standing() != NodeStanding::Unspecified {
+            let since_ms = offline.map_or(0, |site| site.contact_time_ms);
+            silent.push(Silent { node: node.node.clone(), since_ms, standing: node.standing(), text: String::new() });
+        }
+    }
+}
+
+/// Whether a case is this person's: it names their role, they may postpone its transfer, or they may apply its proposal for customers right away.
 fn is_theirs(client: &ServiceClient, case: &Case, way: &Way, is_allowed: bool) -> bool {
     let owner = Role::named(&case.owner);
     let of_role = client.credentials().roles.iter().any(|grant| {
         let at = grant.node.as_ref().is_none_or(|node| case.node.is_empty() || node.as_str() == case.node);
         Some(grant.role) == owner && at
     });
-    of_role || (is_allowed && !matches!(way, Way::Settle | Way::Wait(_)))
+    of_role || late::may_postpone_transfer(client, case) || (is_allowed && !matches!(way, Way::Settle | Way::Wait(_)))
 }
 
 /// Makes a silent site's orders the subjects of its case, since the orders are waiting, not the site.
@@ -269,7 +282,7 @@ pub async fn waiting(visitor: &Visitor) -> Result<Waiting, Reject> {
 /// The coordinator refuses, or does not answer. Figures that finance does not supply are left out.
 pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
     let network = soon(async { tokio::try_join!(held(client), exceptions(client), sites(client)) });
-    let (network, approvals) = tokio::join!(network, approvals(client));
+    let (network, approvals, profiles) = tokio::join!(network, approvals(client), crate::sites::list(&client.desk));
     let (held, (raised, has_more), nodes) = network?;
     let unreachable = raised.iter().filter(|one| one.is(ExceptionCode::NodeUnreachable));
     let mut silent: Vec<Silent> = unreachable
@@ -286,13 +299,7 @@ pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
     for case in cases.iter_mut().filter(|case| case.is(ExceptionCode::NodeUnreachable)) {
         with_orders(case, own.at_sites.get(&case.node).map(Vec::as_slice).unwrap_or_default());
     }
-    let unusable = nodes.iter().filter(|node| node.standing() != NodeStanding::Unspecified);
-    silent.extend(unusable.map(|node| Silent {
-        node: node.node.clone(),
-        since_ms: 0,
-        standing: node.standing(),
-        text: String::new(),
-    }));
+    add_silent(&mut silent, &nodes, &profiles?);
     cases.sort_by_key(urgency);
     let until = Instant::now() + PATIENCE;
     let proposed = cases.into_iter().enumerate().map(|(n, mut case)| async move {
@@ -337,5 +344,24 @@ mod tests {
             hide_not_due(&mut orders, BusinessDate::parse(today).unwrap());
             assert_eq!(cases(&orders, &[]).len(), expected, "{today}");
         }
+    }
+
+    #[test]
+    fn a_site_that_has_stopped_calling_is_offline_before_it_has_a_case_and_counts_once() {
+        let node =
+            |id: &str, standing: NodeStanding| Node { node: id.into(), standing: standing.into(), ..Node::default() };
+        let profile = |id: &str, status: SiteStatus| SiteProfile {
+            node: id.into(),
+            status: status.into(),
+            contact_time_ms: 7,
+            ..SiteProfile::default()
+        };
+        let usual = NodeStanding::Unspecified;
+        let nodes = [node("lost", NodeStanding::Lost), node("quiet", usual), node("fine", usual)];
+        let profiles = [profile("quiet", SiteStatus::Offline), profile("fine", SiteStatus::Online)];
+        let mut silent = vec![Silent { node: "lost".into(), since_ms: 3, standing: usual, text: String::new() }];
+        add_silent(&mut silent, &nodes, &profiles);
+        let found: Vec<_> = silent.iter().map(|site| (site.node.as_str(), site.since_ms, site.standing)).collect();
+        assert_eq!(found, [("lost", 3, NodeStanding::Lost), ("quiet", 7, usual)]);
     }
 }

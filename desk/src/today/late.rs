@@ -5,22 +5,26 @@ use kit::web::request::{Form, Visitor};
 use kit::web::service_client::{ServiceClient, ask, soon};
 use kit::web::{Editor, Field, card, hidden, post_form};
 use maud::{Markup, html};
-use stockmesh_desk_core::cases::{Document, Exception, postponement};
+use stockmesh_desk_core::cases::{Case, Document, Exception, Subject, postponement};
 use stockmesh_proto::coordinator::v1::supply_service_client::SupplyServiceClient;
-use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
-use stockmesh_proto::coordinator::v1::{
-    AmendPurchaseOrderRequest, ChangeTransferDateRequest, ClosePurchaseOrderRequest,
-};
+use stockmesh_proto::coordinator::v1::{AmendPurchaseOrderRequest, ClosePurchaseOrderRequest};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{ExceptionCode, LogTime, Reason, Reject};
 
 use super::texts as say;
 use crate::alerts::subjects::purchase_order;
+use crate::stock_pages::{TransferAct, change_transfer, coming_date};
 
 const AMEND: &str = "stockmesh.coordinator.v1.SupplyService/AmendPurchaseOrder";
 const CHANGE_TRANSFER: &str = "stockmesh.coordinator.v1.TransferService/ChangeTransferDate";
 
 const DATE: Field = Field::date("expected_date", say::NEW_DATE).hint(say::NEW_DATE_HINT);
+
+/// A late delivery's owner is the buyer, but only a planner can give a transfer a new date.
+pub fn may_postpone_transfer(client: &ServiceClient, case: &Case) -> bool {
+    let is_transfer = |subject: &Subject| matches!(Document::of(&subject.topic.document), Document::Transfer(_));
+    case.is(ExceptionCode::LateReceipt) && client.may(CHANGE_TRANSFER) && case.subjects.iter().any(is_transfer)
+}
 
 /// Empty: it is no late delivery, or the visitor may not change it.
 pub async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor, here: &str) -> Result<Markup, Reject> {
@@ -46,15 +50,6 @@ pub async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor, her
     })
 }
 
-/// ISO dates sort as texts.
-fn new_date(editor: &Editor, today: &str) -> Result<String, Reject> {
-    let date = editor.text(&DATE)?;
-    if date.as_str() < today {
-        return Err(editor.blame(&DATE, Reject::new(Reason::InvalidValue, say::DATE_IS_OVER)));
-    }
-    Ok(date)
-}
-
 pub async fn decide(
     client: &ServiceClient,
     exception: &Exception,
@@ -69,7 +64,7 @@ pub async fn decide(
             Ok(Flash::done(say::rest_closed(id)))
         }
         (Document::PurchaseOrder(id), "date") => {
-            let date = new_date(editor, &today)?;
+            let date = coming_date(editor, &DATE, &today)?;
             let amendment = postponement(&purchase_order(client, id).await?, &today, &date);
             // The revision that the page showed, so that nobody's change is lost.
             let revision = form.number("revision").filter(|revision: &u64| *revision > 0).unwrap_or(amendment.revision);
@@ -78,11 +73,8 @@ pub async fn decide(
             Ok(Flash::done(say::DATE_CHANGED))
         }
         (Document::Transfer(id), "date") => {
-            let expected_date = new_date(editor, &today)?;
-            let message = ChangeTransferDateRequest { request_id, transfer_id: id.to_owned(), expected_date };
-            ask!(client, coordinator, TransferServiceClient::change_transfer_date, message).await?;
-            // The list of transfers catches up by itself otherwise.
-            let _ = soon(crate::stock::refresh_transfer(&client.desk, id)).await;
+            let act = TransferAct::ChangeDate(coming_date(editor, &DATE, &today)?);
+            change_transfer(client, act, request_id, id.to_owned()).await?;
             Ok(Flash::done(say::DATE_CHANGED))
         }
         _ => Err(Reject::new(Reason::MissingField, say::NO_ACTION)),

@@ -146,7 +146,7 @@ fn sidebar(visitor: &Visitor, board: &Board, now: i64) -> Markup {
         } } @if board.lacks_approvals { footer { (badge(Tone::Care, say::INCOMPLETE)) small { (say::LACKS_APPROVALS) } } } }))
         (card(&say::offline(silent.len(), *nodes), html! { ul.rows { @for site in silent {
             @let age = html! { @if site.since_ms > 0 { (badge(Tone::Care, &length(now - site.since_ms))) } };
-            (row(locale.site(&site.node), html! { (locale.with_site_names(&site.text)) " " (say::standing(site.standing)) }, age))
+            (row(links(visitor, &[Reference::site(locale, &site.node)]), html! { (locale.with_site_names(&site.text)) " " (say::standing(site.standing)) }, age))
         } } }))
         @if !short.is_empty() { (card(say::BACKORDERS, html! {
             ul.rows { @for item in short { (row(links(visitor, &[names.item(&item.item)]), "", say::waiting(item.units, item.orders))) } }

@@ -16,6 +16,7 @@ use stockmesh_types::{ExceptionCode, Role};
 pub use super::advice::advice;
 use super::board::Open;
 use super::resolutions::Way;
+use crate::alerts::subjects::plainly;
 use crate::orders::texts::units as units_of;
 
 pub const COORDINATOR: &str = "The coordinator";
@@ -71,7 +72,6 @@ pub const NEW_DATE: &str = "New expected date";
 pub const NEW_DATE_HINT: &str = "For the overdue goods. Goods that are not due yet keep their date.";
 pub const CHANGE_DATE: &str = "Change the expected date";
 pub const DATE_CHANGED: &str = "Expected date changed";
-pub const DATE_IS_OVER: &str = "this day is over: choose today or a later one";
 pub const CLOSE_REST: &str = "Close the rest";
 
 pub const YOU_ASKED: &str = "You asked: somebody else decides.";
@@ -83,6 +83,7 @@ pub const REJECT: &str = "Reject";
 pub const REFUND_REJECTED: &str = "Refund rejected";
 
 pub const TRANSFER: &str = "Transfer";
+pub const NUMBER: &str = "Number";
 pub const ITEMS: &str = "Items";
 pub const REQUESTED: &str = "Requested";
 pub const UNITS: &str = "Units";
@@ -199,7 +200,7 @@ pub fn close_rest_effect(missing: i64, claimed: i64) -> String {
 /// The details of a subject. A hold's note is a person's own text, and stays as it is.
 pub fn description(locale: &Locale, subject: &Subject) -> String {
     let is_hold = subject.exception == 0 && subject.topic.document.is_empty();
-    if is_hold { subject.text.clone() } else { locale.with_site_names(&for_people(&subject.text)) }
+    if is_hold { subject.text.clone() } else { locale.with_site_names(&for_people(&plainly(locale, &subject.text))) }
 }
 
 /// Name of the problem.

@@ -9,14 +9,13 @@ use stockmesh_desk_core::cases::nth_request;
 use stockmesh_office_proto::v1::Approval;
 use stockmesh_proto::convert::principal_text;
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
-use stockmesh_proto::coordinator::v1::{
-    CancelTransferRequest, ListTransfersRequest, ReleaseTransferRequest, Transfer, TransferState,
-};
+use stockmesh_proto::coordinator::v1::{ListTransfersRequest, Transfer, TransferState};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
 use super::acts::{MOST, run};
 use super::{SHOW, texts as say};
+use crate::stock_pages::{TransferAct, change_transfer, transfer_link};
 
 /// Address of the page.
 pub const ADDRESS: &str = "/today/transfers";
@@ -73,7 +72,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let (client, locale) = (visitor.client(), &visitor.locale);
     let drafts = if client.may(KIND.decide) { soon(drafts(&client)).await? } else { Vec::new() };
     if drafts.is_empty() {
-        return Ok(visitor.page(Head::new(say::GONE), html! {}));
+        return Ok(visitor.page(Head::new(say::GONE), html! { p { a href="/today" { (say::BACK) } } }));
     }
     let items: Vec<String> = drafts.iter().flat_map(goods).map(|(_, item)| item.to_owned()).collect();
     let names = visitor.desk.readers.read(move |connection| Ok(crate::catalog::names(connection, items)?)).await?;
@@ -86,6 +85,7 @@ pub async fn show(visitor: Visitor) -> Reply {
                 &say::from_to(locale, &draft.source_node, &draft.destination_node),
             )
         })
+        .column(say::NUMBER, |draft| Cell::text(&draft.transfer_id).link(transfer_link(&draft.transfer_id)))
         .column(Column::page_only(say::ITEMS).class("full"), |draft| Cell::text(say::goods(&goods(draft), &names)))
         .column(say::REQUESTED, |draft| {
             Cell::markup(locale.brief(draft.created_time_ms, now_ms())).note(principal_text(draft.created_by.as_ref()))
@@ -103,12 +103,8 @@ pub async fn show(visitor: Visitor) -> Reply {
 }
 
 async fn one(client: &ServiceClient, releases: bool, request_id: String, transfer_id: String) -> Result<(), Reject> {
-    if releases {
-        let message = ReleaseTransferRequest { request_id, transfer_id, allow_partial: false };
-        return ask!(client, coordinator, TransferServiceClient::release_transfer, message).await.map(drop);
-    }
-    let message = CancelTransferRequest { request_id, transfer_id };
-    ask!(client, coordinator, TransferServiceClient::cancel_transfer, message).await.map(drop)
+    let act = if releases { TransferAct::Release { allow_partial: false } } else { TransferAct::Cancel };
+    change_transfer(client, act, request_id, transfer_id).await.map(drop)
 }
 
 /// Releases or cancels the ticked transfers.
