@@ -5,11 +5,11 @@
 use stockmesh_desk_core::data_migration::{Kind as MoveTable, fields_of};
 use stockmesh_formats::kept::Kept;
 use stockmesh_formats::{Content, Unread};
-use stockmesh_sheets::fields::{ITEM, RECEIPTS};
+use stockmesh_sheets::fields::{ITEM, RECEIPTS, UNITS};
 use stockmesh_tables::{Choices, Columns, Faults, Field, Opened, Schema};
 use stockmesh_types::Currency;
 
-use super::columns::has;
+use super::columns::{self, has};
 use super::kinds::{KINDS, Kind, Reader};
 use super::texts as say;
 
@@ -46,20 +46,32 @@ fn score(opened: &Opened, fields: &[Field]) -> usize {
     if fits { fields.iter().filter(|field| has(opened, **field)).count() } else { 0 }
 }
 
+/// Whether a site is named in the row of headings. In any other row it is a value, as in most kinds of table.
+fn has_site_column(file: &[u8], sites: &[String]) -> bool {
+    let Some(table) = columns::table(file, &[ITEM], &Choices { is_lenient: true, ..Choices::default() }) else {
+        return false;
+    };
+    let headings = table.heading();
+    sites.iter().any(|site| headings.iter().any(|heading| UNITS.is_qualified_by(heading, site)))
+}
+
 /// The reader of a table, or the name of a table that can't be imported here.
-fn of_table(opened: &Opened, sites: &[String]) -> Option<Result<Reader, &'static str>> {
+fn of_table(file: &[u8], opened: &Opened, sites: &[String]) -> Option<Result<Reader, &'static str>> {
     // Shopify's products also have prices and stock.
     if has_all(opened, &["handle|url handle", "title"]) {
         return Some(Ok(Reader::Migration(MoveTable::Items)));
     }
-    let is_site_column = |site: &String| has_all(opened, &[&format!("{site}|qty {site}|{site} qty|{site} stock")]);
-    if has(opened, ITEM) && sites.iter().any(is_site_column) {
+    if has(opened, ITEM) && has_site_column(file, sites) {
         return Some(Ok(Reader::Migration(MoveTable::Stock)));
     }
     let ours = KINDS.iter().map(|kind| (score(opened, &kind.fields()), Ok(kind.reader)));
     let others = elsewhere().map(|(name, fields)| (score(opened, fields), Err(name)));
-    // One known heading proves nothing. Of equal scores, the first wins.
-    ours.chain(others).filter(|(score, _)| *score > 1).rev().max_by_key(|(score, _)| *score).map(|(_, found)| found)
+    // One known heading proves nothing. Of equal scores, prices win, since price lists often name their items; then the first.
+    ours.chain(others)
+        .filter(|(score, _)| *score > 1)
+        .rev()
+        .max_by_key(|(score, found)| (*score, *found == Ok(Reader::Prices)))
+        .map(|(_, found)| found)
 }
 
 /// The kind of a file, or why there is none. `sites` are their names and ids.
@@ -67,7 +79,7 @@ pub fn kind(file: &[u8], currency: Option<Currency>, sites: &[String]) -> Result
     let reader = match stockmesh_formats::read(file.to_vec(), &Kept::default(), currency) {
         Ok(understood) => of_content(&understood.content),
         Err(unread) => {
-            let found = Opened::read(file.to_vec()).map(|opened| of_table(&opened, sites));
+            let found = Opened::read(file.to_vec()).map(|opened| of_table(file, &opened, sites));
             match (found, unread) {
                 (Ok(Some(Ok(reader))), Unread::Unknown(_)) => reader,
                 // A known format with faults must not pass for a bank's own table.

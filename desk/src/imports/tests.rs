@@ -18,13 +18,16 @@ fn recognised(text: &str) -> Result<&'static str, String> {
 #[test]
 fn each_sample_is_recognised_as_its_own_kind() {
     for kind in KINDS.iter().filter(|kind| !kind.sample.is_empty()) {
-        assert_eq!(recognised(&kind.sample.replace("{site}", "York")), Ok(kind.code));
+        for site in ["Leeds", "York"] {
+            assert_eq!(recognised(&kind.sample.replace("{site}", site)), Ok(kind.code), "at {site}");
+        }
     }
 }
 
 #[test]
 fn tables_are_recognised_under_titles_and_with_a_column_for_each_site() {
     assert_eq!(recognised("Preisliste\n\nArtikelnummer;VK\nMUG-1;9,95\n"), Ok("prices"));
+    assert_eq!(recognised("item,description,price\nTOWEL,Tea towel,7.50\n"), Ok("prices"));
     assert_eq!(recognised("SKU,Leeds,Unit cost\nMUG-1,12,2.00\n"), Ok("stock"));
 }
 
@@ -96,4 +99,6 @@ fn only_the_previewed_plan_is_booked_and_only_once() {
 fn advice_names_the_options_of_the_page() {
     let advice = texts::for_page("say which legal entity owes it: --entity, or in the file of --kept");
     assert_eq!(advice, "say which legal entity owes it: “Legal entity”");
+    let advice = texts::for_page("column D/C marks debits: name it with --column \"sign=D/C\"\nline 3: no date");
+    assert_eq!(advice, "column D/C marks debits: name it under “Columns”, as “Sign”\nline 3: no date");
 }

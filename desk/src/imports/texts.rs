@@ -129,12 +129,20 @@ pub fn field(name: &str) -> String {
 }
 
 /// The readers' advice for commands and settings files, and the page's way to do the same. Longer phrases come first.
-const ADVICE: [(&str, &str); 24] = [
+const ADVICE: &[(&str, &str)] = &[
     (", or in the file of --kept", ""),
     ("under [items] in the file of --kept", "under “Items without a SKU”"),
     ("(--kept)", "(in the options)"),
     ("--dates day-first or --dates month-first", "choose it in the options"),
     ("say in the settings which is first: dates = \"day first\"", "choose in the options which is first"),
+    ("--dates month-first says otherwise", "the options can say otherwise"),
+    ("with --currency USD", "under “Currency”"),
+    ("with --currency", "under “Currency”"),
+    (": --accept-tests places it anyway", ": ask the sender for the real order"),
+    ("`bank match` shows the documents that they may be", "match them under Close"),
+    ("with `invoices receive`", "under Payables"),
+    ("weight_grams: ", ""),
+    ("--on-account", "“Payment method on account”"),
     ("--entity", "“Legal entity”"),
     ("--bank", "“Bank account”"),
     ("--opening", "“Opening balance”"),
@@ -156,10 +164,18 @@ const ADVICE: [(&str, &str); 24] = [
     (": the settings can name what takes the place of blanks", ""),
 ];
 
+/// Rewords a closing `with --column sign=D/C`.
+fn with_column_advice(line: &str) -> String {
+    let Some((cause, option)) = line.split_once("with --column ") else { return line.to_owned() };
+    let name = option.trim_start_matches('"').split('=').next().unwrap_or_default();
+    format!("{cause}under “Columns”, as “{}”", field(name))
+}
+
 /// Rewords a reader's message for the page.
 pub fn for_page(message: &str) -> String {
     let kept = [", or the settings under [", ", or keep it: ["]
         .iter()
         .fold(message, |text, rest| text.split(rest).next().unwrap_or(text));
-    ADVICE.iter().fold(kept.to_owned(), |text, (advice, ours)| text.replace(advice, ours))
+    let lines: Vec<String> = kept.split('\n').map(with_column_advice).collect();
+    ADVICE.iter().fold(lines.join("\n"), |text, (advice, ours)| text.replace(advice, ours))
 }
