@@ -1,7 +1,6 @@
 //! The page of a supplier's bill: its blocks, lines, payments and entries.
 
 use kit::store::Connection;
-use kit::web::problem::for_people;
 use kit::web::request::{Visitor, address};
 use kit::web::{Cell, Head, Reply, Table, Tone, amounts, badge, card, facts, notice};
 use maud::{Markup, html};
@@ -12,10 +11,10 @@ use stockmesh_proto::finance::v1::{InvoiceBlock, InvoiceState, ListPaymentsReque
 use super::bills::{self, Bill, status_cell};
 use super::chart::in_words;
 use super::decisions::{self, Pending};
-use super::finance::{admit, gather, without_command};
+use super::finance::{admit, gather};
 use super::lists::{OPEN_PAGES, entry_address, entry_cell};
 use super::payments::{self, Payment};
-use super::{pay, texts as say};
+use super::{finding, full_day, pay, texts as say};
 use crate::catalog::names;
 
 pub(super) const ADDRESS: &str = "/payables/bill";
@@ -29,7 +28,7 @@ pub(super) fn link(id: &str) -> String {
 pub(super) fn blocks(visitor: &Visitor, bill: &Bill) -> Markup {
     Table::<InvoiceBlock>::new()
         .column(say::DIFFERENCE, |block| {
-            Cell::text(visitor.locale.with_site_names(&for_people(without_command(&block.detail))))
+            Cell::text(finding(&visitor.locale, &block.detail, &bill.document.currency_code))
         })
         .column(say::AMOUNT, |block| Cell::money(block.amount_minor, &bill.document.currency_code))
         .render(&visitor.locale, &bill.record.blocks)
@@ -131,7 +130,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     let open = locale.money(bill.owed_minor(), &document.currency_code);
     let head = Head::new(bill.title())
         .badges(badge(tone, status))
-        .line(say::dated(&locale.day(&document.invoice_date), &locale.day(&document.due_date), &open))
+        .line(say::dated(&full_day(locale, &document.invoice_date), &full_day(locale, &document.due_date), &open))
         .actions(html! {
             @if bill.record.open_minor > 0 && client.may(pay::METHOD) {
                 a.button.main href=(address(pay::ADDRESS, &[("key", &document.invoice_id)])) { (say::PAY_BILL) }

@@ -21,6 +21,7 @@ pub(super) const CURRENCY: Field = lists::CURRENCY;
 pub(super) const BANK: Field =
     Field::text("bank", say::BANK_ACCOUNT).datalist("banks").max_length(64).hint(say::BANK_HINT);
 
+const ALL_BANKS: &str = "Assets:Bank";
 const BANKS: &str = "Assets:Bank:";
 /// Name of the bank while the books have none.
 const FIRST_BANK: &str = "Main";
@@ -60,12 +61,17 @@ impl Chart {
         }
         let balances = trial.unwrap_or_default().balances;
         found.currency = balances.iter().max_by_key(|one| one.debit_minor).map(|one| one.currency_code.clone());
+        // Statements and payments use a named account, so a posting to their parent would never be reconciled.
+        let is_parent_used = balances.iter().any(|balance| balance.account == ALL_BANKS);
         for balance in balances {
             found.entities.insert(balance.entity);
             found.banks.extend(balance.account.strip_prefix(BANKS).map(str::to_owned));
             if found.may_add(&balance.account) {
                 found.accounts.insert(balance.account);
             }
+        }
+        if !is_parent_used && found.accounts.remove(ALL_BANKS) && found.banks.is_empty() {
+            found.accounts.insert(format!("{BANKS}{FIRST_BANK}"));
         }
         found
     }

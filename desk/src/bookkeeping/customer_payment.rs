@@ -1,6 +1,9 @@
 //! The form that records a customer's payment and spreads it over their orders. With `apply=yes` it spreads their unapplied money instead.
 
+use std::sync::Arc;
+
 use axum::response::Response;
+use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ask;
@@ -13,9 +16,10 @@ use stockmesh_types::{Reason, Reject};
 
 use super::chart::{BANK, Chart};
 use super::customer::{self, Account};
-use super::finance::{admit, document_id, plain, today};
+use super::finance::{admit, document_id, plain, read_date, today};
 use super::pay::{MAX_LINES, typed, with_line};
 use super::texts as say;
+use crate::customers;
 
 pub(super) const ADDRESS: &str = "/receivables/payment";
 pub(super) const METHOD: &str = "stockmesh.finance.v1.VoucherService/RecordCustomerPayment";
@@ -95,6 +99,20 @@ pub(super) async fn submit(visitor: Visitor, form: Form) -> Reply {
     Ok(render(&visitor, &account, &editor, &orders, &chart))
 }
 
+/// Whether the desk or the books know a customer. Finance takes money for any number, and no list would show that of a mistyped one.
+async fn is_known(visitor: &Visitor, account: &Account) -> Result<bool, Reject> {
+    let (client, desk, id) = (visitor.client(), Arc::clone(&visitor.desk), account.customer.clone());
+    let record = visitor
+        .desk
+        .readers
+        .read(move |connection: &Connection| Ok(customers::details(connection, &desk.keys, &id)?))
+        .await?;
+    Ok(record.is_some()
+        || !account.open_orders(visitor).await?.rows.is_empty()
+        || account.details(&client).await?.is_some()
+        || account.unapplied_minor(&client).await? != 0)
+}
+
 async fn save(visitor: &Visitor, account: &Account, editor: &Editor, request_id: String) -> Result<Flash, Reject> {
     let (client, is_applying) = (visitor.client(), is_applying(visitor));
     let money = |minor| visitor.locale.money(minor, &account.currency);
@@ -120,12 +138,15 @@ async fn save(visitor: &Visitor, account: &Account, editor: &Editor, request_id:
     if lines.is_empty() {
         return Err(editor.blame(&RECEIVED, Reject::new(Reason::MissingField, say::NO_AMOUNT)));
     }
+    if applied == 0 && !is_known(visitor, account).await? {
+        return Err(Reject::new(Reason::InvalidValue, say::UNKNOWN_CUSTOMER));
+    }
     let done = if is_applying { say::UNAPPLIED_MONEY_APPLIED } else { say::PAYMENT_RECORDED };
     let voucher = VoucherRecorded {
         voucher_id: document_id("RCPT", &request_id),
         entity: account.entity.clone(),
         currency_code: account.currency.clone(),
-        date: editor.text(&DATE)?,
+        date: read_date(visitor, editor, &DATE)?,
         bank: if is_applying { String::new() } else { editor.text(&BANK)? },
         reason: Some(editor.text(&REFERENCE)?).filter(|text| !text.is_empty()).unwrap_or_else(|| done.to_owned()),
         lines,

@@ -3,10 +3,10 @@
 //! Must not know: any page.
 
 use kit::web::request::Visitor;
-use kit::web::{Head, Refusal};
+use kit::web::{Editor, Field, Head, Refusal};
 use maud::html;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::Reject;
+use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use super::texts as say;
 
@@ -14,6 +14,8 @@ use super::texts as say;
 pub(super) const PAGE_SIZE: i32 = 1_000;
 /// Characters at the end of a request id that are random.
 const RANDOM_TAIL: usize = 12;
+/// A document that is dated further ahead has a mistyped year.
+const MAX_DAYS_AHEAD: i64 = 366;
 
 /// The first rows of one of finance's lists.
 pub(super) struct Gathered<R> {
@@ -69,6 +71,20 @@ pub(super) fn today(visitor: &Visitor) -> String {
     visitor.locale.date(now_ms())
 }
 
+/// Reads the date of a document. Finance would post to any future month, where nobody looks.
+pub(super) fn read_date(visitor: &Visitor, editor: &Editor, field: &Field<'_>) -> Result<String, Reject> {
+    let date = editor.text(field)?;
+    if is_far_ahead(&date, &today(visitor)) {
+        return Err(editor.blame(field, Reject::new(Reason::InvalidValue, say::FAR_AHEAD)));
+    }
+    Ok(date)
+}
+
+fn is_far_ahead(date: &str, today: &str) -> bool {
+    let days = |text: &str| BusinessDate::parse(text).ok().map(BusinessDate::days);
+    days(date).zip(days(today)).is_some_and(|(date, today)| date - today > MAX_DAYS_AHEAD)
+}
+
 /// The id of the document that a request creates. A form that is sent twice names the same document, which finance books once.
 pub(super) fn document_id(prefix: &str, request_id: &str) -> String {
     let tail = request_id.get(request_id.len().saturating_sub(RANDOM_TAIL)..).unwrap_or(request_id);
@@ -76,7 +92,7 @@ pub(super) fn document_id(prefix: &str, request_id: &str) -> String {
 }
 
 /// A text of finance without its closing advice to run a command.
-pub(crate) fn without_command(text: &str) -> &str {
+pub(super) fn without_command(text: &str) -> &str {
     text.split_once("`stockmesh-").map_or(text, |(cause, _)| cause.trim_end_matches([':', ';', ' ']))
 }
 
@@ -89,9 +105,13 @@ pub(crate) fn plain(reject: Reject) -> Reject {
 
 #[cfg(test)]
 mod tests {
-    use stockmesh_types::Reason;
-
     use super::*;
+
+    #[test]
+    fn a_document_is_dated_at_most_a_year_ahead() {
+        let dates = ["", "2020-01-01", "2027-12-31", "2062-01-01"];
+        assert_eq!(dates.map(|date| is_far_ahead(date, "2026-12-31")), [false, false, false, true]);
+    }
 
     #[test]
     fn a_refusal_names_no_command_and_finds_its_line() {

@@ -95,7 +95,7 @@ fn cards(visitor: &Visitor, journals: &[Journal], vouchers: &[(VoucherRecorded, 
         let document = &journal.document;
         Pending {
             id: &document.journal_id,
-            title: say::dated_in(say::JOURNAL, &locale.day(&document.date), &document.entity),
+            title: say::dated_in(say::JOURNAL, &super::full_day(locale, &document.date), &document.entity),
             amount: locale.money(journal.debits_minor(), &document.currency_code),
             by: &journal.record.prepared_by,
             reason: &document.reason,
@@ -108,7 +108,7 @@ fn cards(visitor: &Visitor, journals: &[Journal], vouchers: &[(VoucherRecorded, 
     });
     let vouchers = vouchers.iter().map(|(document, record)| Pending {
         id: &document.voucher_id,
-        title: say::dated_in(say::VOUCHER, &locale.day(&document.date), &document.entity),
+        title: say::dated_in(say::VOUCHER, &super::full_day(locale, &document.date), &document.entity),
         amount: locale.money(voucher_minor(document), &document.currency_code),
         by: &record.recorded_by,
         reason: &document.reason,

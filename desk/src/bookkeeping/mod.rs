@@ -24,6 +24,7 @@ mod payments;
 mod payouts;
 mod suspense;
 mod texts;
+mod wording;
 
 use std::sync::Arc;
 
@@ -36,7 +37,8 @@ use kit::web::{Counting, Icon, Search};
 use kit::{Capability, Desk};
 
 pub(crate) use decisions::{approve, reject};
-pub(crate) use finance::{plain, without_command};
+pub(crate) use finance::plain;
+pub(crate) use wording::{finding, full_day, with_money};
 
 const PAYABLES: &str = "/payables";
 const RECEIVABLES: &str = "/receivables";

@@ -12,11 +12,11 @@ use stockmesh_proto::common::v1::StockKey;
 use stockmesh_proto::feed::v1::{SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax};
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::{GrniItem, InvoiceState, ListGrniRequest, ReceiveInvoiceRequest};
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{PartyId, Reason, Reject};
 
 use super::bills::Bill;
 use super::chart::{CURRENCY, Chart, ENTITY, in_words, read_currency};
-use super::finance::{admit, document_id, gather, plain, today};
+use super::finance::{admit, document_id, gather, plain, read_date, today};
 use super::lists::OPEN_PAGES;
 use super::pay::{typed, with_line};
 use super::{bill, texts as say};
@@ -29,7 +29,7 @@ const MAX_OFFERED: usize = 5;
 const MILLION: i128 = 1_000_000;
 
 const ORDER: Field = Field::text("purchase_order", say::PURCHASE_ORDER);
-const SUPPLIER: Field = Field::text("supplier", say::SUPPLIER).max_length(64);
+const SUPPLIER: Field = Field::text("supplier", say::SUPPLIER).max_length(64).hint(say::SUPPLIER_HINT);
 const NUMBER: Field = Field::text("number", say::BILL_NUMBER).max_length(40).path("invoice_number");
 const DATE: Field = Field::date("date", say::BILL_DATE).path("invoice_date");
 const DUE: Field = Field::date("due", say::DUE_DATE).path("due_date");
@@ -121,14 +121,20 @@ fn read_bill(visitor: &Visitor, editor: &Editor, request_id: &str) -> Result<Sup
         invoice_id: document_id("BILL", request_id),
         supplier: editor.text(&SUPPLIER)?,
         invoice_number: editor.text(&NUMBER)?,
-        invoice_date: editor.text(&DATE)?,
+        invoice_date: read_date(visitor, editor, &DATE)?,
         due_date: editor.text(&DUE)?,
-        posting_date: editor.text(&POSTED)?,
+        posting_date: read_date(visitor, editor, &POSTED)?,
         entity: editor.text(&ENTITY)?,
         currency_code: read_currency(editor)?,
         credit_note: editor.is_ticked(&CREDIT),
         ..Default::default()
     };
+    if PartyId::new(&bill.supplier).is_err() {
+        return Err(editor.blame(&SUPPLIER, Reject::new(Reason::InvalidValue, say::SUPPLIER_SPELLING)));
+    }
+    if bill.due_date < bill.invoice_date {
+        return Err(editor.blame(&DUE, Reject::new(Reason::InvalidValue, say::DUE_TOO_EARLY)));
+    }
     let (usual_rate, mut rated) = (read_rate(editor, &RATE)?, Vec::new());
     for entries in editor.lines() {
         let line = read_line(editor, entries, &bill.currency_code)?;

@@ -13,7 +13,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::chart::{CURRENCY, Chart, ENTITY, in_words, read_currency};
 use super::decisions::REASON;
-use super::finance::{admit, document_id, plain, today};
+use super::finance::{admit, document_id, plain, read_date, today};
 use super::{journals, texts as say};
 
 pub(super) const ADDRESS: &str = "/journal/new";
@@ -45,7 +45,7 @@ async fn save(visitor: &Visitor, editor: &Editor, request_id: String) -> Result<
     let mut journal = JournalPrepared {
         journal_id: document_id("JNL", &request_id),
         reason: editor.text(&REASON)?,
-        date: editor.text(&DATE)?,
+        date: read_date(visitor, editor, &DATE)?,
         entity: editor.text(&ENTITY)?,
         currency_code: read_currency(editor)?,
         ..Default::default()

@@ -17,7 +17,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::bills::{self, Bill};
 use super::chart::{BANK, Chart};
-use super::finance::{admit, document_id, plain, today};
+use super::finance::{admit, document_id, plain, read_date, today};
 use super::lists::Sums;
 use super::{payments, texts as say};
 
@@ -98,7 +98,7 @@ struct Group {
 }
 
 async fn save(visitor: &Visitor, editor: &Editor, bills: &[Bill], request: &str) -> Result<Flash, Reject> {
-    let (client, date, bank) = (visitor.client(), editor.text(&DATE)?, editor.text(&BANK)?);
+    let (client, date, bank) = (visitor.client(), read_date(visitor, editor, &DATE)?, editor.text(&BANK)?);
     let mut groups: BTreeMap<[String; 3], Group> = BTreeMap::new();
     for (at, (line, bill)) in editor.lines().iter().zip(bills).enumerate() {
         let document = &bill.document;

@@ -78,7 +78,7 @@ async fn cards(visitor: &Visitor, payments: &[Payment]) -> Result<Markup, Reject
         open.into_iter().filter_map(|bill| bill.invoice).map(|bill| (bill.invoice_id, bill.invoice_number)).collect();
     let documents = payments.iter().map(|Payment { document, record }| Pending {
         id: &document.payment_id,
-        title: say::payment_from(&record.supplier, &document.bank, &locale.day(&document.date)),
+        title: say::payment_from(&record.supplier, &document.bank, &super::full_day(locale, &document.date)),
         amount: locale.money(record.total_minor, &record.currency_code),
         by: &record.prepared_by,
         reason: "",

@@ -1,7 +1,6 @@
 //! Lines of providers' payouts that match no order: their list, and the form that posts one to an account or withdraws its payout.
 
 use kit::web::flash::Flash;
-use kit::web::problem::for_people;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::{ServiceClient, ask};
 use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Table, action, card, export_menu, facts, post_form};
@@ -15,9 +14,9 @@ use stockmesh_types::Reject;
 
 use super::chart::{Chart, in_words};
 use super::decisions::REASON;
-use super::finance::{Gathered, admit, gather, plain, read, without_command};
+use super::finance::{Gathered, admit, gather, plain, read};
 use super::lists::{self, ENTITY, OPEN_PAGES, SEARCH, Sums, admits, sorted, summed};
-use super::texts as say;
+use super::{finding, full_day, texts as say};
 
 pub(super) const ADDRESS: &str = "/journal/payouts";
 pub(super) const LINE: &str = "/journal/payouts/settle";
@@ -58,7 +57,7 @@ impl Difference {
                 .get((exception.line as usize).wrapping_sub(1))
                 .map(|line| line.order_id.clone())
                 .unwrap_or_default(),
-            detail: for_people(without_command(&exception.detail)),
+            detail: exception.detail.clone(),
             minor: exception.amount_minor,
             by: record.received_by.clone(),
             time_ms: record.received_time_ms,
@@ -89,7 +88,9 @@ pub(super) async fn list(visitor: Visitor) -> Reply {
         .column(lists::entity_column(has_one_entity), |one| Cell::text(&one.entity))
         .column(sorted(say::DATE, "date"), |one| Cell::day(&one.date))
         .column(sorted(say::ORDER, "order"), |one| Cell::text(&one.order))
-        .column(Column::new(say::DIFFERENCE, "difference").class("full"), |one| Cell::text(&one.detail))
+        .column(Column::new(say::DIFFERENCE, "difference").class("full"), |one| {
+            Cell::text(finding(&visitor.locale, &one.detail, &one.currency))
+        })
         .column(Column::export_only("currency"), |one| Cell::text(&one.currency))
         .column(summed(say::AMOUNT, "amount", has_one_entity), |one| Cell::money(one.minor, &one.currency))
         .column(Column::page_only(""), |one| match (client.may(METHOD), client.is_second_to_named(&one.by)) {
@@ -128,7 +129,7 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     let editor = Editor::retry(locale, refused.filter(|_| withdrawn.is_none()));
     let settle = html! {
         (card(say::DIFFERENCE, html! {
-            (facts(&[(say::AMOUNT, &locale.money(one.minor, &one.currency)), (say::ORDER, &one.order), (say::DATE, &locale.day(&one.date)), (say::ENTERED_BY, &one.by)]))
+            (facts(&[(say::AMOUNT, &locale.money(one.minor, &one.currency)), (say::ORDER, &one.order), (say::DATE, &full_day(locale, &one.date)), (say::ENTERED_BY, &one.by)]))
             div.body { div.fields { (editor.field(&Field::choice(ACCOUNT.name, ACCOUNT.label, &options))) (editor.field(&REASON)) } }
         }))
         (editor.savebar(say::PAYOUT_NOTE, say::SETTLE))
@@ -141,7 +142,7 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     };
     let withdraw =
         action(say::WITHDRAW_PAYOUT, withdrawn.is_some(), post_form(&one.link(), &[("do", "withdraw")], withdraw));
-    let head = Head::new(say::payout_line(&one.payout, one.line)).line(&one.detail);
+    let head = Head::new(say::payout_line(&one.payout, one.line)).line(finding(locale, &one.detail, &one.currency));
     Ok(visitor.page(head, html! { (editor.form(&one.link(), settle)) (card(say::WRONG_PAYOUT, withdraw)) }))
 }
 

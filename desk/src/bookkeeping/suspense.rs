@@ -3,7 +3,6 @@
 use axum::response::Response;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
-use kit::web::problem::for_people;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::{ServiceClient, ask};
 use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Table, card, export_menu, facts};
@@ -18,7 +17,7 @@ use stockmesh_proto::finance::v1::{
 use stockmesh_types::Reject;
 
 use super::decisions::{self, MAX_PENDING, Pending, REASON};
-use super::finance::{Gathered, admit, document_id, gather, plain, without_command};
+use super::finance::{Gathered, admit, document_id, gather, plain};
 use super::lists::{self, OPEN_PAGES, SEARCH, sorted};
 use super::texts as say;
 
@@ -68,7 +67,7 @@ fn named(visitor: &Visitor) -> SuspenseResolutionProposed {
 }
 
 fn described(locale: &Locale, item: &SuspenseItem) -> String {
-    locale.with_site_names(&for_people(without_command(&item.description)))
+    super::finding(locale, &item.description, "")
 }
 
 fn description_of(locale: &Locale, items: &[SuspenseItem], wanted: &SuspenseResolutionProposed) -> Option<String> {

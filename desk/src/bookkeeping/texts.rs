@@ -110,6 +110,8 @@ pub(super) const NO_AMOUNT: &str = "Enter an amount above zero.";
 pub(super) const NO_AUTHORITY: &str = "A bill with tax needs its tax authority.";
 pub(super) const NO_BILLS: &str = "No bill is open.";
 pub(super) const NO_BILL_LINES: &str = "Add an expense account, or start from a purchase order.";
+pub(super) const DUE_TOO_EARLY: &str = "The due date is before the bill date.";
+pub(super) const FAR_AHEAD: &str = "This date is more than a year ahead. Check its year.";
 pub(super) const NO_CUSTOMER: &str = "The address names no customer.";
 pub(super) const NO_DECISION: &str = "This form names no decision.";
 pub(super) const NO_DETAILS: &str = "None yet. Without them, this customer's invoices are not valid tax documents.";
@@ -198,6 +200,11 @@ pub(super) const STATUS: &str = "Status";
 pub(super) const STILL_BLOCKED: &str = "Released, but not posted yet";
 pub(super) const STREET_AND_NUMBER: &str = "Street and number";
 pub(super) const SUPPLIER: &str = "Supplier";
+pub(super) const SUPPLIER_HINT: &str = "Their code, as on purchase orders and earlier bills.";
+pub(super) const SUPPLIER_SPELLING: &str =
+    "A supplier's code has letters, digits and . _ - /, and no spaces: write it like acme-lettings.";
+pub(super) const UNKNOWN_CUSTOMER: &str =
+    "No customer has this number. Check it under Customers, or enter this account's billing details first.";
 pub(super) const SUPPLIERS: &str = "Suppliers";
 pub(super) const SUSPENSE: &str = "Suspense";
 pub(super) const SUSPENSE_NOTE: &str = "Clearing books returned goods as found and a paid refund as an allowance; anything else is never posted. Large or unknown amounts wait for a controller.";

@@ -8,6 +8,7 @@ use stockmesh_proto::finance::v1::{BankLineCandidate, OpenBankLine};
 use super::acts::{BANK, written};
 use super::pages::MonthView;
 use super::texts as say;
+use crate::bookkeeping::full_day;
 
 /// Id of the list of accounts that fields offer.
 const ACCOUNTS: &str = "accounts";
@@ -26,7 +27,7 @@ fn candidate(view: &MonthView<'_>, line: &OpenBankLine, one: &BankLineCandidate)
     html! {
         (one.document_id) ", " (money(one.amount_minor)) " "
         @if difference != 0 { (badge(Tone::Care, &say::differs(&money(difference.abs()), difference > 0))) " " }
-        small { (one.party) " " (one.kind) " of " (view.locale.day(&one.date)) ": " (one.reasons.join(", ")) "." }
+        small { (one.party) " " (one.kind) " of " (full_day(view.locale, &one.date)) ": " (one.reasons.join(", ")) "." }
     }
 }
 
@@ -82,7 +83,7 @@ pub fn lines(view: &MonthView<'_>, lines: &[OpenBankLine], accounts: &[String]) 
     let table = Table::<OpenBankLine>::new()
         .column(say::STATEMENT, |line| {
             let reference = if line.reference == text(line) { "" } else { &line.reference };
-            Cell::text(text(line)).note(format!("{} {reference}", view.locale.day(&line.date)))
+            Cell::text(text(line)).note(format!("{} {reference}", full_day(view.locale, &line.date)))
         })
         .column(say::BANK, |line| Cell::money(line.amount_minor, &line.currency_code))
         .column(say::BOOKS, |line| {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::service_client::{ServiceClient, ask, soon};
 use kit::web::{Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, export_menu};
@@ -34,14 +35,14 @@ pub fn side(minor: i64, currency: &str) -> Cell {
 }
 
 #[rustfmt::skip]
-fn table() -> Table<'static, (JournalEntry, Posting)> {
+fn table(locale: &Locale) -> Table<'_, (JournalEntry, Posting)> {
     Table::<(JournalEntry, Posting)>::new()
         .column(Column::new(say::ENTRY, "entry"), |(entry, _)| Cell::text(entry.number.to_string()))
         .column(Column::new(say::DATE, "date"), |(entry, _)| Cell::day(&entry.posting_date))
         .column(Column::export_only("entity"), |(entry, _)| Cell::text(&entry.entity))
-        .column(Column::new(say::DESCRIPTION, "description").class("full"), |(entry, _)| Cell::text(&entry.description).note(&entry.rule))
+        .column(Column::new(say::DESCRIPTION, "description").class("full"), move |(entry, _)| Cell::text(&entry.description).shown(html! { (locale.with_site_names(&entry.description)) }))
         .column(Column::export_only("rule"), |(entry, _)| Cell::text(&entry.rule))
-        .column(Column::new(say::ACCOUNT, "account").class("full"), |(_, posting)| Cell::text(&posting.account).note(&posting.node))
+        .column(Column::new(say::ACCOUNT, "account").class("full"), move |(_, posting)| Cell::text(&posting.account).note(locale.site(&posting.node)))
         .column(Column::export_only("node"), |(_, posting)| Cell::text(&posting.node))
         .column(Column::export_only("order"), |(_, posting)| Cell::text(&posting.order_id))
         .column(Column::export_only("currency"), |(entry, _)| Cell::text(&entry.currency_code))
@@ -73,7 +74,7 @@ async fn load(client: &ServiceClient, selection: Selection) -> Result<Batch<(Jou
 /// Journal entries, one posting per row.
 pub async fn list(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
-    let (client, list) = (visitor.client(), LIST.open(&visitor, table())?);
+    let (client, list) = (visitor.client(), LIST.open(&visitor, table(&visitor.locale))?);
     if list.is_export() {
         return list.export("entries", |selection| load(&client, selection)).await;
     }

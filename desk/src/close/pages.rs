@@ -19,7 +19,7 @@ use stockmesh_types::Reject;
 use super::acts::{CLOSE, act};
 use super::books::{Month, MonthQuery, account_codes, look};
 use super::{SHOW, bank, entries, links, texts as say};
-use crate::bookkeeping::without_command;
+use crate::bookkeeping::finding;
 
 /// Finance counts and sums only so many faults of a kind.
 const MOST_NAMED: u32 = 100;
@@ -126,7 +126,7 @@ impl MonthView<'_> {
         let faults = self.month.faults.iter().find(|fault| fault.item == item.item).map_or(0, |fault| fault.count);
         let details = html! {
             ul.rows { @for (n, detail) in (0..).zip(&item.details) {
-                @let detail = self.locale.with_site_names(without_command(detail));
+                @let detail = finding(self.locale, detail, "");
                 (row(html! { @if n < faults { b { (detail) } } @else { (detail) } }, "", ""))
             } }
         };

@@ -69,9 +69,9 @@ kit::texts! {
 
 pub fn bank_lines(number: usize) -> String {
     match number {
-        0 => "No bank line waits for you".to_owned(),
-        1 => "1 bank line waits for you".to_owned(),
-        number => format!("{number} bank lines wait for you"),
+        0 => "No bank line waits for a match".to_owned(),
+        1 => "1 bank line waits for a match".to_owned(),
+        number => format!("{number} bank lines wait for a match"),
     }
 }
 

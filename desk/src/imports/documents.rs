@@ -21,6 +21,7 @@ use super::kinds::{
 use super::outcome::{Outcome, State};
 use super::{recognise, texts as say};
 use crate::api::Link;
+use crate::bookkeeping::with_money;
 use crate::files::import::{self, Fate as OrderFate};
 
 fn bank_mapping(job: &Job<'_>) -> Option<Mapping> {
@@ -85,6 +86,7 @@ async fn orders(
             OrderFate::Unpaid => (State::Skipped, say::UNPAID.to_owned()),
             OrderFate::Wrong(why) => (State::Skipped, say::for_page(&why)),
         };
+        let why = with_money(&job.visitor.locale, &why, row.order.currency.code());
         let total = job.visitor.locale.money(row.order.total_minor, row.order.currency.code());
         outcome.add_document(state, format!("{} · {total}", row.order.id), why);
     }
@@ -142,6 +144,7 @@ async fn finance(
             Fate::There => (State::There, found.notes.join("; ")),
             Fate::Wrong(why) => (State::Skipped, say::for_page(&why)),
         };
+        let why = with_money(&job.visitor.locale, &why, found.currency.code());
         let amount = job.visitor.locale.money(found.amount_minor, found.currency.code());
         let parts: Vec<String> =
             [found.id, found.of, found.date, amount].into_iter().filter(|part| !part.is_empty()).collect();

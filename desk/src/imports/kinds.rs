@@ -180,7 +180,7 @@ pub static KINDS: [Kind; 11] = [
         options: &[CURRENCY, DATES, SITE_NAMES],
         effect: "Opens purchase orders, with a row for each line. An order with a bad row is skipped whole.",
         unit: "row",
-        list: None,
+        list: Some(("/incoming?view=purchase-orders", "stockmesh.office.v1.StockLevelService/ListIncomingStock")),
         sample: "PO number,Supplier,Site,Delivery date,SKU,Quantity,Unit cost\r\n\
                  PO-17,acme,{site},2030-06-15,MUG-1,240,2.00\r\nPO-17,acme,{site},2030-06-15,TEA-1,120,3.10\r\n",
     },
@@ -204,7 +204,7 @@ pub static KINDS: [Kind; 11] = [
         options: &[CHANNEL, CURRENCY, DATES, PREFIX, ON_ACCOUNT, ITEM_NAMES, PICKUPS],
         effect: "Places the open orders of a Shopify export or an X12 850 file, with their customers.",
         unit: "order",
-        list: None,
+        list: Some(("/orders", "stockmesh.office.v1.OrderListService/ListOrders")),
         sample: "",
     },
     Kind {
@@ -215,7 +215,7 @@ pub static KINDS: [Kind; 11] = [
         options: &[ENTITY, BANK, CURRENCY, DATES, OPENING, CONFIRMED],
         effect: "Books statements from CAMT.053, MT940, OFX or a bank's table. A booked statement can't be withdrawn.",
         unit: "statement",
-        list: None,
+        list: Some(("/books?check=BANK", crate::close::SHOW)),
         sample: "Date,Amount,Balance,Description\r\n2026-03-14,-25.00,975.00,Account fee\r\n2026-03-16,120.00,1095.00,Invoice 118\r\n",
     },
     Kind {
@@ -226,7 +226,7 @@ pub static KINDS: [Kind; 11] = [
         options: &[ENTITY, BANK, CURRENCY, DATES, PREFIX, POSTING_DATE, CONFIRMED],
         effect: "Books payouts of Shopify Payments, Stripe, PayPal, Adyen or Amazon.",
         unit: "payout",
-        list: None,
+        list: Some(("/journal/payouts", "stockmesh.finance.v1.SettlementService/ListPayouts")),
         sample: "",
     },
     Kind {
@@ -237,7 +237,7 @@ pub static KINDS: [Kind; 11] = [
         options: &[SUPPLIER, ENTITY, ACCOUNT, POSTING_DATE, ITEM_NAMES, CLAIM],
         effect: "Books an invoice or credit note in UBL, CII or Factur-X. Lines that match no receipt need a second person.",
         unit: "invoice",
-        list: None,
+        list: Some(("/payables/bills?view=all", "stockmesh.finance.v1.PayableService/ListInvoices")),
         sample: "",
     },
 ];

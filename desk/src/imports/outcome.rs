@@ -31,6 +31,8 @@ pub struct Outcome {
     counts: [u64; 3],
     shown: [usize; 3],
     pub rows: Vec<Row>,
+    /// Some rows are only counted.
+    pub is_cut: bool,
     pub notes: Vec<String>,
     /// The mapping that the reader used; `None`: it could not read the table.
     pub mapping: Option<Mapping>,
@@ -58,6 +60,7 @@ impl Outcome {
     pub fn add(&mut self, count: u64, row: Row) {
         let at = row.state as usize;
         self.counts[at] += count;
+        self.is_cut |= count > 0 && self.shown[at] == SHOWN[at];
         if count > 0 && self.shown[at] < SHOWN[at] {
             self.shown[at] += 1;
             self.rows.push(row);

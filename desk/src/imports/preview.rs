@@ -110,7 +110,7 @@ fn rows_card(visitor: &Visitor, draft: &Draft) -> Markup {
     let content = html! {
         @if outcome.rows.is_empty() { p.empty { (say::NO_ROWS) } } @else {
             (table.render(&visitor.locale, &outcome.rows))
-            footer { small { (say::FIRST_ROWS) } }
+            @if outcome.is_cut { footer { small { (say::FIRST_ROWS) } } }
         }
     };
     html! {

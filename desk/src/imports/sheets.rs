@@ -22,6 +22,7 @@ use super::kinds::{CHANNEL, COUNTRY, DEFAULT_SITE, MAKE_SKUS, REASON, TAX_INCLUD
 use super::outcome::{Outcome, State};
 use super::texts as say;
 use crate::api::Link;
+use crate::bookkeeping::full_day;
 use crate::data_migration::book::book;
 use crate::data_migration::rehearse::{KEPT, Rehearsed, rehearse};
 use crate::sales::imports::{self as sales_imports, Booking};
@@ -312,11 +313,11 @@ pub async fn sales(job: &Job<'_>, outcome: &mut Outcome) -> Result<(), Failure> 
         .totals
         .iter()
         .filter_map(|total| Some(locale.money(total.imported.as_ref()?.net_minor, &total.currency_code)));
-    let days = say::sales_between(&locale.day(&preview.from_date), &locale.day(&preview.to_date));
+    let days = say::sales_between(&full_day(locale, &preview.from_date), &full_day(locale, &preview.to_date));
     outcome.add_many(State::New, taken, days, say::net_sales(&net.collect::<Vec<_>>().join(", ")));
     outcome.add_many(State::There, preview.duplicate_rows, say::EARLIER_SALES.to_owned(), "");
     for overlap in &preview.overlaps {
-        let what = say::sales_from(&locale.site(&overlap.node), &locale.day(&overlap.from_date));
+        let what = say::sales_from(&locale.site(&overlap.node), &full_day(locale, &overlap.from_date));
         outcome.add_many(State::There, overlap.rows, what, say::IN_THE_BOOKS);
     }
     Ok(())

@@ -15,6 +15,7 @@ use stockmesh_types::Reject;
 use super::accounts::account_name;
 use super::journal::{self, ADDRESS};
 use super::{GET_ORDER, item_address, item_name, item_names, texts as say};
+use crate::bookkeeping::full_day;
 
 const GET_SITE: &str = "stockmesh.office.v1.SiteDirectoryService/GetSite";
 
@@ -88,13 +89,13 @@ pub async fn show(visitor: &Visitor) -> Reply {
         .column(say::CREDIT, |posting| amount(-posting.amount_minor, currency))
         .render(locale, &entry.postings);
     let details = facts(&[
-        (say::POSTED, &locale.day(&entry.posting_date)),
-        (say::HAPPENED, &locale.day(&entry.effective_date)),
+        (say::POSTED, &full_day(locale, &entry.posting_date)),
+        (say::HAPPENED, &full_day(locale, &entry.effective_date)),
         (say::ENTITY, &entry.entity),
         (say::CURRENCY, &entry.currency_code),
     ]);
     let main = html! {
-        @if !entry.late_for.is_empty() { (notice(Tone::Info, say::posted_late(&locale.day(&entry.late_for)))) }
+        @if !entry.late_for.is_empty() { (notice(Tone::Info, say::posted_late(&full_day(locale, &entry.late_for)))) }
         (card(say::POSTINGS, html! { div.list { (postings) } }))
         div.narrow { (card(say::DETAILS, details)) }
     };

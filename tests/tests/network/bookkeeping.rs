@@ -121,6 +121,9 @@ async fn record_a_customers_payment(clerk: &Person<'_>) {
     .await;
     assert_eq!(clerk.balance("Assets:AccountsReceivable").await, 2_400);
     let (path, before) = (format!("/receivables/payment{CUSTOMER}"), clerk.balance("Assets:Bank").await);
+    let mistyped = path.replace("c-1", "c-11");
+    let body = filled(&clerk.get(&mistyped).await, "received=30&do=save");
+    assert_shows(&clerk.post(&mistyped, &body).await, "No customer has this number");
     let form = clerk.get(&path).await;
     let page = clerk.send_twice(&path, &filled(&form, "received=30&lines[0].part=10&do=save")).await;
     assert_shows(&page, "£20.00 stays on the account");
