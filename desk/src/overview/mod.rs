@@ -114,7 +114,8 @@ async fn show(visitor: Visitor) -> Reply {
         if_allowed(visitor, (SHOW, say::APPROVALS), work::approvals(visitor, site)),
     );
 
-    let compared = summary.as_ref().and_then(|summary| Some((summary.now.net_minor, summary.last_year?.net_minor)));
+    let comparable = summary.as_ref().filter(|summary| summary.late_start().is_none());
+    let compared = comparable.and_then(|summary| Some((summary.now.net_minor, summary.last_year?.net_minor)));
     let title = match compared {
         Some((now, before)) if before > 0 => say::headline(now, before),
         _ => say::OVERVIEW.to_owned(),

@@ -67,6 +67,10 @@ pub fn gross_profit(amount: &str) -> String {
     format!("{amount} gross profit")
 }
 
+pub fn without_cost(net: &str) -> String {
+    format!("{net} net sales, cost not known")
+}
+
 pub fn margin_on(margin: &str, net: &str) -> String {
     format!("{margin} on {net} net sales")
 }

@@ -80,6 +80,8 @@ fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize) -> Tabl
     let reads_books = visitor.client().may(journal::SHOW);
     let group = if summary.now.has_history { say::BOOKS } else { "" };
     let sum = |label: &'static str, name: &'static str| Column::new(label, name).total().group(group);
+    // Imported history needs the room of these columns; exports keep them.
+    let detail = |label: &'static str, name: &'static str| if summary.now.has_history { Column::export_only(name) } else { sum(label, name) };
     let key = if by == SalesBy::Day { Column::new(label, name).sort("day") } else { Column::new(label, name) };
     let mut table = Table::<Line>::new().column(key, move |line| key_cell(visitor, scope, by, line));
     table = if by == SalesBy::Item {
@@ -93,9 +95,9 @@ fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize) -> Tabl
         .column(Column::export_only("currency"), move |_| Cell::text(currency))
         .column(Column::export_only("gross_sales"), move |line| money(line.booked().sales_minor))
         .column(Column::export_only("discounts"), move |line| money(line.booked().returns_minor - line.booked().deductions_minor))
-        .column(sum(say::RETURNS, "returns"), move |line| money(-line.booked().returns_minor))
+        .column(detail(say::RETURNS, "returns"), move |line| money(-line.booked().returns_minor))
         .column(sum(say::NET_SALES, "net").sort("net"), move |line| money(line.booked().net_minor))
-        .column(sum(say::COST, "cost"), move |line| money(-line.booked().cost_minor))
+        .column(detail(say::COST, "cost"), move |line| money(-line.booked().cost_minor))
         .column(sum(say::MARGIN, "margin").sort("margin"), move |line| {
             let cell = money(line.booked().margin_minor);
             if reads_books && line.booked() != SalesFigures::default() { cell.link(entries(scope, by, &line.row.key)) } else { cell }
@@ -105,10 +107,12 @@ fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize) -> Tabl
         });
     if summary.now.has_history {
         let imported = |label: &'static str, name: &'static str| Column::new(label, name).total().group(say::HISTORY);
+        let has_costs = summary.now.costed_minor != summary.now.net_minor - summary.now.imported_minor;
+        let margin = if has_costs { imported(say::IMPORTED_MARGIN, "imported_margin") } else { Column::export_only("imported_margin") };
         table = table
             .column(imported(say::IMPORTED_UNITS, "imported_units"), |line| Cell::number(line.imported().units_sold))
             .column(imported(say::IMPORTED_SALES, "imported_net"), move |line| money(line.imported().net_minor))
-            .column(imported(say::IMPORTED_MARGIN, "imported_margin"), move |line| money(line.imported().margin_minor))
+            .column(margin, move |line| money(line.imported().margin_minor))
             .column(Column::new(say::ALL_SALES, "all_net").total(), move |line| money(Combined::of(&line.row).net_minor));
     }
     if summary.last_year.is_some() {

@@ -11,15 +11,19 @@ use maud::{Markup, html};
 use stockmesh_desk_core::sales::days_after;
 use stockmesh_office_proto::v1::{ListSalesResponse, SalesBy, SalesProgress};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::Reject;
+use stockmesh_types::{BusinessDate, Reject};
 
 use super::choices::{BooksChoice, books};
 use super::sales_scope::{ALL_ROWS, Combined, SalesScope};
 use super::texts as say;
+use crate::bookkeeping::full_day;
 use crate::sales::today;
 
 /// A shorter period is charted with the days before it.
 const MIN_CHART_DAYS: i64 = 7;
+
+/// After more days without a sale, last year's period counts as incomplete.
+const MAX_QUIET_DAYS: i64 = 7;
 
 type Days = BTreeMap<String, Combined>;
 
@@ -114,11 +118,19 @@ impl SalesSummary {
         self.choice.menu(visitor)
     }
 
+    /// The first day of last year's sales, if more than a week of that period lies before it.
+    pub fn late_start(&self) -> Option<&str> {
+        let day = self.days_last_year.keys().next().filter(|_| self.last_year.is_some())?;
+        let missing = BusinessDate::parse(day).ok()?.days() - self.scope.period.last_year().first.days();
+        (missing > MAX_QUIET_DAYS).then_some(day.as_str())
+    }
+
     /// The period and the age of the figures, for the line below a title.
     pub fn line(&self, visitor: &Visitor) -> Markup {
         let (locale, period, updated_ms) = (&visitor.locale, self.scope.period, self.progress.updated_time_ms);
         html! {
             (say::sales_period(&locale.period(period), period.last == today(&visitor.desk), self.last_year.is_some()))
+            @if let Some(day) = self.late_start() { " " (say::last_year_begins(&full_day(locale, day))) }
             @if updated_ms > 0 { " " (say::UPDATED) " " (locale.since(updated_ms, now_ms())) "." }
         }
     }

@@ -42,7 +42,7 @@ pub const ALL_SALES: &str = "All net sales";
 pub const LAST_YEAR: &str = "Last year";
 pub const CHANGE: &str = "Change";
 pub const NOT_KNOWN: &str = "–";
-pub const NO_COMPARISON: &str = "Nothing to compare with";
+pub const NO_COMPARISON: &str = "No comparison";
 pub const NET_BASIS: &str = "Per day, after discounts and refunds, excl. tax";
 pub const MARGIN_BASIS: &str = "Per day, as a share of net sales";
 pub const ORDERS_BASIS: &str = "Per day, shipped or sold at a till";
@@ -188,6 +188,10 @@ pub fn books(books: &Books) -> String {
 pub fn sales_period(days: &str, ends_today: bool, has_last_year: bool) -> String {
     let so_far = if ends_today { " so far" } else { "" };
     format!("{days}{so_far}{}.", if has_last_year { ", against the same weekdays last year" } else { "" })
+}
+
+pub fn last_year_begins(day: &str) -> String {
+    format!("Last year's sales only begin on {day}.")
 }
 
 pub fn sales_loading(read: u64, total: u64) -> String {
