@@ -35,7 +35,11 @@ pub async fn check(client: &ServiceClient, message: CheckCreditRequest) -> Resul
 pub fn render(balance: &CustomerBalance, locale: &Locale) -> Markup {
     let money = |minor| locale.money(minor, &balance.currency_code);
     let unless_zero = |minor| if minor == 0 { String::new() } else { money(minor) };
-    let limit = if balance.has_limit { money(balance.credit_limit_minor) } else { say::NO_OWN_LIMIT.to_owned() };
+    let limit = if balance.has_limit {
+        money(balance.credit_limit_minor)
+    } else {
+        say::default_limit(&money(balance.available_minor + balance.open_minor + balance.on_order_minor))
+    };
     let overdue =
         [balance.days_1_30_minor, balance.days_31_60_minor, balance.days_61_90_minor, balance.days_over_90_minor];
     facts(&[

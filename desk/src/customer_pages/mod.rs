@@ -37,10 +37,6 @@ pub fn customer_address(id: &str) -> String {
     format!("/customers/{}", encoded(id))
 }
 
-pub fn order_address(id: &str) -> String {
-    format!("/orders/{}", encoded(id))
-}
-
 impl Capability for CustomerPages {
     fn name(&self) -> &'static str {
         "customer_pages"

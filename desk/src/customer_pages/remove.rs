@@ -8,8 +8,9 @@ use maud::{Markup, html};
 use stockmesh_proto::desk::v1::{Customer, MergeCustomersRequest};
 use stockmesh_types::{Reason, Reject};
 
-use super::{ERASE, MERGE, customer_address, fields, find, order_address, texts as say};
+use super::{ERASE, MERGE, customer_address, fields, find, texts as say};
 use crate::customers::records;
+use crate::orders::forms::order_address;
 
 const QUERY: Field = Field::text("q", say::SEARCH).optional();
 

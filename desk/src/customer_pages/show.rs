@@ -11,18 +11,15 @@ use stockmesh_office_proto::v1::{ListOrdersRequest, ListReturnsRequest, ListedOr
 use stockmesh_proto::finance::v1::{CheckCreditRequest, CustomerBalance};
 use stockmesh_types::{Reason, Reject};
 
-use super::{ERASE, MERGE, PLACE, SET, credit, customer_address, fields, order_address, texts as say};
+use super::{ERASE, MERGE, PLACE, SET, credit, customer_address, fields, texts as say};
 use crate::customers::records;
-use crate::{order_list, returns};
+use crate::orders::forms::order_address;
+use crate::{order_list, order_pages, returns};
 
 const GET: &str = "stockmesh.desk.v1.CustomerService/GetCustomer";
 const RECEIVABLES: &str = "stockmesh.finance.v1.ReceivableService/ListOpenReceivables";
 /// Orders, and returns, on the page.
 const ROWS: i32 = 10;
-
-fn state_cell((tone, word): (Tone, &str)) -> Cell {
-    Cell::text(word).shown(badge(tone, word))
-}
 
 fn orders_card(visitor: &Visitor, id: &str, orders: &[ListedOrder]) -> Markup {
     if orders.is_empty() {
@@ -31,7 +28,7 @@ fn orders_card(visitor: &Visitor, id: &str, orders: &[ListedOrder]) -> Markup {
     let table = Table::<ListedOrder>::new()
         .column(say::ORDER, |order| Cell::text(&order.order_id).link(order_address(&order.order_id)))
         .column(say::DATE, |order| Cell::time(order.placed_time_ms))
-        .column(say::STATUS, |order| state_cell(say::order_state(order.state())))
+        .column(say::STATUS, order_pages::status_cell)
         .column(say::TOTAL, |order| Cell::money(order.total_minor, &order.currency_code));
     let all = more(&address("/orders", &[("view", "all"), ("customer", id)]), say::ALL_ORDERS);
     card_with(say::ORDERS, all, table.render(&visitor.locale, orders))
@@ -46,7 +43,10 @@ fn returns_card(visitor: &Visitor, id: &str, returns: &[ListedReturn]) -> Markup
             Cell::text(&one.number).link(address("/returns/return", &[("id", one.return_id.as_str())]))
         })
         .column(say::DATE, |one| Cell::time(one.opened_time_ms))
-        .column(say::STATUS, |one| state_cell(say::return_state(one.state())))
+        .column(say::STATUS, |one| {
+            let (tone, word) = returns::texts::state(one.state());
+            Cell::text(word).shown(badge(tone, word))
+        })
         .column(say::REFUNDED, |one| {
             one.refunded.as_ref().map_or_else(|| Cell::text(""), |sum| Cell::money(sum.minor, &sum.currency_code))
         });

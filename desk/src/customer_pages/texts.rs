@@ -1,8 +1,6 @@
 //! Texts of the customers' pages.
 
-use kit::web::Tone;
 use kit::web::locale::Locale;
-use stockmesh_office_proto::v1::{ListedReturnState, OrderListState};
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::desk::v1::{Customer, CustomerDetails};
 
@@ -49,7 +47,6 @@ pub const NO_RETURNS: &str = "No returns";
 pub const ON_ACCOUNT: &str = "On account";
 pub const TERMS: &str = "Payment terms";
 pub const LIMIT: &str = "Credit limit";
-pub const NO_OWN_LIMIT: &str = "The default";
 pub const OPEN: &str = "Open invoices";
 pub const OVERDUE: &str = "Of which overdue";
 pub const ON_ORDER: &str = "Ordered, not shipped";
@@ -110,6 +107,7 @@ pub const NO_DETAILS: &str = "No details are stored for this customer: they were
 kit::texts! {
     edit(name: &str) = "Edit {name}";
     erase(name: &str) = "Erase {name}?";
+    default_limit(amount: &str) = "{amount} (default)";
     days(days: u32) = "{days} days";
 }
 
@@ -137,28 +135,4 @@ pub fn address(details: &CustomerDetails, locale: &Locale) -> String {
 /// Amounts of several currencies, side by side.
 pub fn amounts(amounts: &[Money], locale: &Locale) -> String {
     joined(amounts.iter().map(|amount| locale.money(amount.minor, &amount.currency_code)), " · ")
-}
-
-pub fn order_state(state: OrderListState) -> (Tone, &'static str) {
-    match state {
-        OrderListState::Unspecified | OrderListState::ToShip => (Tone::Info, "To ship"),
-        OrderListState::PartlyShipped => (Tone::Info, "Partly shipped"),
-        OrderListState::ReadyForPickup => (Tone::Info, "Ready for pickup"),
-        OrderListState::WaitingForStock => (Tone::Care, "Waiting for stock"),
-        OrderListState::OnHold => (Tone::Care, "On hold"),
-        OrderListState::Shipped => (Tone::Fine, "Shipped"),
-        OrderListState::PickedUp => (Tone::Fine, "Picked up"),
-        OrderListState::Cancelled => (Tone::Neutral, "Cancelled"),
-    }
-}
-
-pub fn return_state(state: ListedReturnState) -> (Tone, &'static str) {
-    match state {
-        ListedReturnState::Unspecified | ListedReturnState::Expected => (Tone::Info, "Expected"),
-        ListedReturnState::ToInspect => (Tone::Care, "To inspect"),
-        ListedReturnState::ToRefund => (Tone::Care, "To refund"),
-        ListedReturnState::Done => (Tone::Fine, "Done"),
-        ListedReturnState::Expired => (Tone::Neutral, "Expired"),
-        ListedReturnState::Cancelled => (Tone::Neutral, "Cancelled"),
-    }
 }

@@ -128,11 +128,16 @@ fn basket(editor: &Editor, lines: &[Entries]) -> QuotePricesRequest {
 impl<'a> Draft<'a> {
     pub async fn load(visitor: &'a Visitor, editor: Editor, markets: Markets) -> Result<Self, Reject> {
         let (desk, id) = (&visitor.desk, editor.get(&CUSTOMER).to_owned());
-        let (known, duplicates) = if editor.get(&IS_NEW).is_empty() {
-            (Some(records::get(desk, id).await?), Vec::new())
-        } else {
-            (None, records::duplicates(desk, &id, &fields::typed(&editor)).await?)
+        let is_new = !editor.get(&IS_NEW).is_empty();
+        // Typed details never replace stored ones: not everybody who takes orders may edit customers.
+        let known = match records::get(desk, id.clone()).await {
+            Err(reject) if is_new && reject.reason == Reason::UnknownCustomer => None,
+            // An earlier submission of this form stored them.
+            Ok(stored) if is_new && stored.details == fields::read(&editor).ok() => None,
+            stored => Some(stored?),
         };
+        let duplicates =
+            if known.is_some() { Vec::new() } else { records::duplicates(desk, &id, &fields::typed(&editor)).await? };
         let mut listed = Vec::new();
         // One by one, since a single item without a price fails a whole basket.
         for line in editor.lines().chunks(1) {
@@ -226,6 +231,11 @@ impl<'a> Draft<'a> {
         };
         editor.text(&PAYMENT)?;
         editor.text(&REFERENCE)?;
+        let currency_code = editor.text(&CURRENCY)?;
+        // In a currency without a price list, no price would count as a markdown.
+        if !self.markets.currencies.contains(&currency_code) {
+            return Err(Reject::new(Reason::InvalidValue, say::NO_SUCH_CURRENCY).field(CURRENCY.name));
+        }
         let (terms, hold) = if self.is_on_account() {
             (PaymentTerms::OnAccount, HoldReason::Credit)
         } else {
@@ -234,7 +244,7 @@ impl<'a> Draft<'a> {
         let mut order = Order {
             channel: editor.text(&self.markets.channel())?,
             customer: Some(PartyRef { id: editor.get(&CUSTOMER).to_owned() }),
-            currency_code: editor.text(&CURRENCY)?,
+            currency_code,
             shortage_policy: ShortagePolicy::Backorder.into(),
             payment_terms: terms.into(),
             charges: self.charges()?,

@@ -6,10 +6,10 @@ use axum::response::Response;
 use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
-use kit::web::{Editor, Field, Head, Reply, card, card_with, facts, link_row, more};
+use kit::web::{Editor, Field, Head, Reply, Tone, card, card_with, facts, link_row, more, notice};
 use maud::html;
 use stockmesh_office_proto::v1::ListOrdersRequest;
-use stockmesh_proto::common::v1::PaymentTerms;
+use stockmesh_proto::common::v1::{HoldReason, PaymentTerms};
 use stockmesh_proto::prices::order_total_minor;
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject, RequestId};
@@ -17,15 +17,16 @@ use stockmesh_types::{Reason, Reject, RequestId};
 use super::draft::{
     self, CHANNEL, CURRENCY, CUSTOMER, DELIVERY, Draft, FORM_ID, IS_NEW, ITEM, LINES, Markets, PAYMENT,
 };
-use super::place::{self, PREFIX, Submission, lacks_links};
+use super::place::{self, PREFIX, Submission};
 use super::quote::Quote;
 use super::{ADDRESS, PLACED, texts as say, view};
-use crate::customer_pages::{self, PLACE, customer_address, order_address, texts as customer_texts};
+use crate::customer_pages::{self, PLACE, customer_address, texts as customer_texts};
 use crate::customers::{self, records};
-use crate::{customer_portal, order_list};
+use crate::order_list;
+use crate::order_pages::{MAKE_LINK, payment_link};
+use crate::orders::forms::order_address;
 
 const QUERY: Field = Field::text("q", customer_texts::SEARCH);
-const MAKE_LINK: &str = "stockmesh.desk.v1.PaymentService/MakePaymentLink";
 /// Latest orders of a customer that are searched for their price list.
 const LATEST: i32 = 20;
 
@@ -158,15 +159,21 @@ pub async fn placed(visitor: Visitor) -> Reply {
         return Err(Reject::new(Reason::UnknownOrder, say::NOT_ENTERED).into());
     }
     let status = place::status(&visitor.client(), order_id).await?;
+    let warnings = html! {
+        @if status.holds.iter().any(|hold| hold.reason() == HoldReason::Price) { (notice(Tone::Care, say::PRICES_WAIT)) }
+        @if status.lines.iter().any(|line| line.backordered > 0) { (notice(Tone::Care, say::SOME_WAIT)) }
+    };
     let order = status.order.unwrap_or_default();
     let customer_id = order.customer.clone().unwrap_or_default().id;
-    let (desk, id, customer) = (Arc::clone(&visitor.desk), order_id.to_owned(), customer_id.clone());
-    let read = move |connection: &Connection| {
-        Ok((customer_portal::link(connection, &desk, &id)?, customers::details(connection, &desk.keys, &customer)?))
-    };
-    let (link, details) = visitor.desk.readers.read(read).await?;
+    let (desk, customer) = (Arc::clone(&visitor.desk), customer_id.clone());
+    let read = move |connection: &Connection| Ok(customers::details(connection, &desk.keys, &customer)?);
+    let details = visitor.desk.readers.read(read).await?;
     let (details, is_prepaid) = (details.unwrap_or_default(), order.payment_terms() == PaymentTerms::Prepaid);
-    let link = link.filter(|_| is_prepaid && lacks_links(&visitor.desk).is_none());
+    let link = if is_prepaid {
+        payment_link(&visitor, order_id).await?
+    } else {
+        html! {}
+    };
     let link_delivery = view::link_delivery(&visitor, &order.channel, !details.email.is_empty()).await?;
     let day = status.sourcing.map(|sourcing| sourcing.delivery_date).filter(|day| !day.is_empty());
     let summary = facts(&[
@@ -180,15 +187,14 @@ pub async fn placed(visitor: Visitor) -> Reply {
     let payment = html! {
         div.body {
             @if is_prepaid { p { (say::PAY_FIRST) " " (link_delivery) } } @else { p { (say::ON_ACCOUNT) ". " (say::CREDIT_UNKNOWN) } }
-            @if let Some(link) = &link {
-                div.field { label for="link" { (say::LINK) } input id="link" type="text" readonly value=(link); }
-            }
+            (link)
         }
     };
     let actions = html! {
         a.button href=(ADDRESS) { (customer_texts::NEW_ORDER) }
         a.button.main href=(order_address(order_id)) { (say::OPEN_ORDER) }
     };
-    let content = html! { div.narrow.stack { (card(customer_texts::ORDER, summary)) (card(say::PAYMENT, payment)) } };
+    let content =
+        html! { div.narrow.stack { (warnings) (card(customer_texts::ORDER, summary)) (card(say::PAYMENT, payment)) } };
     Ok(visitor.page(Head::new(say::order(order_id)).actions(actions), content))
 }

@@ -28,6 +28,7 @@ pub const PLUS_TAX: &str = "plus tax";
 pub const ADD_ITEM: &str = "Add an item by name, SKU or barcode";
 pub const NO_LINES: &str = "Add at least one item.";
 pub const ENTER_PRICE: &str = "This item has no list price. Enter its price here, or add one under Prices.";
+pub const NO_SUCH_CURRENCY: &str = "The price list has no prices in this currency.";
 pub const TOO_DEAR: &str = "This amount is too large.";
 pub const NO_PRICES: &str = "There is no price list yet. Enter each item's price by hand, or add prices under Prices.";
 
@@ -74,7 +75,8 @@ pub const SEND_AGAIN: &str =
 pub const PLACED: &str = "Order placed";
 pub const PLACED_BEFORE: &str = "This form had placed its order already. Nothing was added or changed.";
 pub const OPEN_ORDER: &str = "Open order";
-pub const LINK: &str = "Payment link";
+pub const PRICES_WAIT: &str = "The order is on hold until a second person approves its prices.";
+pub const SOME_WAIT: &str = "Some items wait for stock, and follow when it arrives.";
 pub const PROMISED: &str = "Promised for";
 pub const NOT_ENTERED: &str = "No order of this number was entered here.";
 

@@ -11,7 +11,7 @@ use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::convert::{principal, principal_text};
 use stockmesh_types::{Principal, Reason, Reject};
 
-use super::actions::{Action, Subject};
+use super::actions::{Action, Subject, refund_id};
 use super::view::OrderView;
 use super::{GET, amend, return_form, texts as say};
 use crate::orders::forms::{Forms, Route, UNITS};
@@ -44,12 +44,22 @@ pub async fn preview(State(stories): State<Stories>, visitor: Visitor, Path(id):
     }
 }
 
+/// Refuses a refund that was previewed before another one: two people may be answering the same complaint. A repeat passes.
+fn check_refunds_seen(subject: &Subject<'_>, seen: Option<usize>, request: &str) -> Result<(), Reject> {
+    let ids = subject.refund_ids();
+    if seen.is_some_and(|seen| ids.len() > seen) && !ids.contains(&refund_id(request).as_str()) {
+        return Err(Reject::new(Reason::RevisionChanged, say::REFUNDED_MEANWHILE));
+    }
+    Ok(())
+}
+
 pub async fn submit(State(stories): State<Stories>, visitor: Visitor, Path(id): Path<String>, form: Form) -> Reply {
     visitor.may(GET)?;
     let view = OrderView::load(&stories, &visitor, &id).await?;
     let (subject, forms) = (view.subject(&visitor.locale)?, Forms::new(&visitor, &id));
     let (request, action) = (form.request()?, Action::read(&form, &subject)?);
-    if let Err(reject) = check_lines_seen(&subject.standing.status, form.number("lines").unwrap_or(0)) {
+    let seen = check_lines_seen(&subject.standing.status, form.number("lines").unwrap_or(0));
+    if let Err(reject) = seen.and_then(|()| check_refunds_seen(&subject, form.number("refunds"), &request)) {
         return Ok(forms.finish(Err(reject)));
     }
     Ok(match action.carry_out(&visitor.client(), &view.story.order_id, &request, &subject).await {
@@ -65,9 +75,12 @@ pub async fn submit(State(stories): State<Stories>, visitor: Visitor, Path(id): 
 /// All actions that the visitor may take; empty if there are none.
 pub fn all(visitor: &Visitor, view: &OrderView, subject: &Subject<'_>) -> Markup {
     let (forms, address) = (Forms::new(visitor, &view.story.order_id), ROUTE.address(&view.story.order_id));
+    // An unpaid order waits for its money: shipping it anyway is never the suggested step.
+    let is_risky = |ready: &Action| *ready == Action::Release(HoldReason::Payment) && subject.unpaid_minor() > 0;
     html! {
         @for (at, (title, ready)) in without_input(subject, &visitor.client()).iter().enumerate() {
-            (action(title, at == 0, ready.preview(subject).form(&address, &ready.fields(subject), at == 0)))
+            @let is_next = at == 0 && !is_risky(ready);
+            (action(title, is_next, ready.preview(subject).form(&address, &ready.fields(subject), is_next)))
         }
         (with_input(&forms, view, subject))
         (return_form::form(&forms, view, subject))
@@ -102,7 +115,7 @@ fn without_input(subject: &Subject<'_>, client: &ServiceClient) -> Vec<(String, 
         actions.push((say::reject_waiver(&amount), Action::RejectWaiver(waiver.payment_id.clone())));
     }
     for leg in subject.trail.legs.iter().filter(|leg| leg.is_by_hand()) {
-        let title = say::back::waits(&subject.money(leg.command.amount_minor));
+        let title = say::back::pay(&subject.money(leg.command.amount_minor));
         actions.push((title, Action::Confirm(leg.command.number)));
     }
     if subject.is_overpaid {

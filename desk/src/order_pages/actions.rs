@@ -112,6 +112,17 @@ impl Subject<'_> {
         minor.min(money.captured_minor - price_minor).max(0)
     }
 
+    /// The warning that belongs to a release while the customer has not paid.
+    pub fn unpaid_warning(&self) -> Option<String> {
+        Some(self.unpaid_minor()).filter(|minor| *minor > 0).map(|minor| say::ships_unpaid(&self.money(minor)))
+    }
+
+    /// Ids of the order's refunds, granted or waiting.
+    pub fn refund_ids(&self) -> Vec<&str> {
+        let granted = self.standing.refunds.refunds.iter().map(|refund| refund.refund_id.as_str());
+        granted.chain(self.pending.iter().map(|refund| refund.refund_id.as_str())).collect()
+    }
+
     /// A part of a refund of this order, by the number of its command.
     fn leg(&self, number: u64) -> Option<&Leg> {
         self.trail.legs.iter().find(|leg| leg.command.number == number)
@@ -136,6 +147,10 @@ pub fn missing(field: &str, message: &str) -> Reject {
     Reject::new(Reason::MissingField, message).field(field)
 }
 
+pub fn refund_id(request: &str) -> String {
+    format!("desk-{request}")
+}
+
 impl Action {
     /// Reads an action from a form, or from the address of its preview.
     ///
@@ -144,7 +159,8 @@ impl Action {
     pub fn read(form: &Form, subject: &Subject<'_>) -> Result<Self, Reject> {
         let line = form.number("line").unwrap_or(0);
         let reason = HoldReason::try_from(form.number::<i32>("reason").unwrap_or(0)).unwrap_or(HoldReason::Unspecified);
-        let amount = || match subject.locale.read_money(form.get("amount"), &subject.standing.refunds.currency_code)? {
+        let typed = Some(form.get("amount").trim()).filter(|text| !text.is_empty()).unwrap_or("0");
+        let amount = || match subject.locale.read_money(typed, &subject.standing.refunds.currency_code)? {
             0 => Err(missing("amount", "enter an amount above 0")),
             minor => Ok(minor),
         };
@@ -223,6 +239,9 @@ impl Action {
             Self::Approve(refund) => ("approve", vec![field("refund", refund)]),
             Self::Reject(refund) => ("reject", vec![field("refund", refund)]),
         };
+        if matches!(self, Self::Allow { .. } | Self::RefundCharge { .. }) {
+            fields.push(field("refunds", &subject.refund_ids().len()));
+        }
         fields.push(field("do", &name));
         fields
     }
@@ -378,7 +397,8 @@ impl Action {
                 let last = standing.status.holds.iter().all(|hold| hold.reason() == *reason);
                 let sites = standing.cancel(&[]).freed;
                 let sites = kit::web::texts::names(sites.keys().map(String::as_str));
-                Preview { effects: say::release_effects(last, &sites), button: say::RELEASE.to_owned() }
+                let unpaid = subject.unpaid_warning().filter(|_| last || *reason == HoldReason::Payment);
+                Preview { effects: say::release_effects(last, &sites, unpaid), button: say::RELEASE.to_owned() }
             }
             Self::Approve(refund) | Self::Reject(refund) => {
                 let Some(waits) = pending.iter().find(|one| one.refund_id == *refund) else {
@@ -408,7 +428,7 @@ impl Action {
         let (request_id, order_id) = (request.to_owned(), order_id.to_owned());
         let new = RequestRefundRequest {
             request_id: request_id.clone(),
-            refund_id: format!("desk-{request}"),
+            refund_id: refund_id(request),
             order_id: order_id.clone(),
             ..RequestRefundRequest::default()
         };

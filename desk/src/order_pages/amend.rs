@@ -71,6 +71,9 @@ impl Change {
                 if item.is_empty() {
                     return Err(missing("item", "enter the item to add"));
                 }
+                if text("price").is_empty() {
+                    return Err(missing("amount", "enter the total price"));
+                }
                 let seen_minor = locale.read_money(form.get("price"), &order.currency_code)?;
                 // The form has the number, so that a repeat asks for the same line.
                 let line = form.number("line").unwrap_or_else(|| next_line(order));

@@ -42,7 +42,12 @@ impl Verb {
     fn actions(self, reasons: impl Iterator<Item = HoldReason>) -> Vec<Action> {
         match self {
             Self::Hold => reasons.take(1).map(|reason| Action::Hold { reason, note: String::new() }).collect(),
-            Self::Release => reasons.take(REQUESTS_PER_ORDER).map(Action::Release).collect(),
+            Self::Release => {
+                let mut reasons: Vec<HoldReason> = reasons.take(REQUESTS_PER_ORDER).collect();
+                // Prices first: their approval is refused to the order's author, and the other holds must then stay.
+                reasons.sort_by_key(|reason| *reason != HoldReason::Price);
+                reasons.into_iter().map(Action::Release).collect()
+            }
             Self::Cancel => vec![Action::Cancel(Vec::new())],
         }
     }
@@ -72,8 +77,10 @@ fn effects(verb: Verb, client: &ServiceClient, order_id: &str, subject: &Subject
         Verb::Release if others.is_empty() => vec![words::releases(&names(&own)), words::GOES_TO_SITES.to_owned()],
         Verb::Release => vec![words::releases(&names(&own)), words::stays_held(&names(&others))],
     };
+    let unpaid = subject.unpaid_warning().filter(|_| verb == Verb::Release && !own.is_empty());
     html! {
         (sentences.join(" "))
+        @if let Some(warning) = unpaid { " " b { (warning) } }
         (hidden(&[(&format!("lines.{order_id}"), &status.lines.len().to_string())]))
         @if verb == Verb::Release {
             @for reason in own { (hidden(&[(&format!("hold.{order_id}"), &i32::from(reason).to_string())])) }
@@ -95,7 +102,7 @@ async fn confirm(stories: &Stories, visitor: &Visitor, form: &Form, verb: Verb, 
     };
     let reasons = say::HOLDS.map(|(reason, label)| (i32::from(reason).to_string(), label));
     let reasons: Vec<(&str, &str)> = reasons.iter().map(|(value, label)| (value.as_str(), *label)).collect();
-    let button = words::bulk_button(label, keys.len());
+    let button = words::bulk_button(label, views.iter().flatten().count());
     let list: Vec<(String, String)> = pairs(form.get("list")).collect();
     let list: Vec<(&str, &str)> = list.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
     let content = html! {

@@ -1,6 +1,9 @@
-//! Cards of an order's page with their own data: its lines, its notes, and its payment exceptions.
+//! Cards of an order's page with their own data: its lines, its payment link, its notes, and its payment exceptions.
+
+use std::sync::Arc;
 
 use axum::extract::Path;
+use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Cell, Editor, Field, Head, Reply, Table, Tone, card, history, notice, post_form};
@@ -14,12 +17,14 @@ use super::texts as say;
 use crate::order_list::methods::{add_note, list_notes};
 use crate::orders::forms::order_address;
 use crate::orders::texts::{ITEM, QUANTITY, back, title};
-use crate::payments;
+use crate::payments::provider::Gateway;
 use crate::stock::LIST_LEVELS;
+use crate::{customer_portal, payments};
 
 const LIST_NOTES: &str = "stockmesh.office.v1.OrderListService/ListOrderNotes";
 const ADD_NOTE: &str = "stockmesh.office.v1.OrderListService/AddOrderNote";
 const CLOSE_PROBLEM: &str = "stockmesh.desk.v1.PaymentService/ClosePaymentProblem";
+pub const MAKE_LINK: &str = "stockmesh.desk.v1.PaymentService/MakePaymentLink";
 const NOTE: Field = Field::area("text", say::NEW_NOTE, 2).max_length(2_000).hint(say::NEW_NOTE_HINT);
 
 /// A line or a charge, as it was ordered.
@@ -69,6 +74,21 @@ pub fn lines(visitor: &Visitor, story: &OrderStory, order: Option<&Order>) -> Ma
         .column(say::TAX, |row| money(row.tax_minor))
         .column(say::TOTAL, |row| money(Some(row.total_minor)));
     card(say::ITEMS, table.render_with_totals(&visitor.locale, &rows, &totals))
+}
+
+/// The link at which the customer pays, to copy; empty if there is none, or the visitor may not pass it on.
+pub async fn payment_link(visitor: &Visitor, order_id: &str) -> Result<Markup, Reject> {
+    if !visitor.client().may(MAKE_LINK) || visitor.desk.get::<Gateway>().provider().is_none() {
+        return Ok(html! {});
+    }
+    let (desk, id) = (Arc::clone(&visitor.desk), order_id.to_owned());
+    let read = move |connection: &Connection| Ok(customer_portal::link(connection, &desk, &id)?);
+    let link = visitor.desk.readers.read(read).await?;
+    Ok(html! {
+        @if let Some(link) = &link {
+            div.field { label for="payment-link" { (say::PAYMENT_LINK) } input id="payment-link" type="text" readonly value=(link); }
+        }
+    })
 }
 
 fn note_form(order_id: &str, editor: &Editor) -> Markup {

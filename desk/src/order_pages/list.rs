@@ -60,6 +60,10 @@ pub fn status(state: &str) -> Markup {
     badge(tone, say::state(state))
 }
 
+pub fn status_cell(order: &ListedOrder) -> Cell {
+    Cell::text(say::state(state(order))).shown(status(state(order)))
+}
+
 /// The state of a listed order, in the words of a story.
 fn state(order: &ListedOrder) -> &'static str {
     match order.state() {
@@ -105,7 +109,7 @@ fn table(locale: &Locale, sees_orders: bool) -> Table<'_, ListedOrder> {
         .column(Column::new(say::DATE, "placed").sort("placed"), |order| Cell::time(order.placed_time_ms))
         .column(Column::new(STATUS, "status"), |order| {
             let holds: Vec<&str> = order.holds().map(say::hold).collect();
-            Cell::text(say::state(state(order))).shown(status(state(order))).note(holds.join(", "))
+            status_cell(order).note(holds.join(", "))
         })
         .column(Column::new(words::DUE, "due").sort("due"), due)
         .column(Column::new(words::CHANNEL, "channel").class("wide-only"), move |order| {

@@ -34,6 +34,9 @@ use tonic::service::RoutesBuilder;
 use crate::orders::LiveOrder;
 use crate::stories::Stories;
 
+pub use cards::{MAKE_LINK, payment_link};
+pub use list::status_cell;
+
 /// Anyone who may call this method may search orders, and has them in the navigation.
 pub const FIND: &str = "stockmesh.desk.v1.OrderStoryService/FindOrders";
 /// Anyone who may call this method may see a single order.

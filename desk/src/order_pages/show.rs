@@ -45,6 +45,13 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
     } else {
         html! {}
     };
+    // An order that awaits its first payment is paid in the shop that took it.
+    let is_payable = !view.awaits_payment && subject.as_ref().is_some_and(|subject| subject.unpaid_minor() > 0);
+    let link = if is_payable {
+        cards::payment_link(&visitor, &story.order_id).await?
+    } else {
+        html! {}
+    };
     let order = subject.as_ref().and_then(|subject| subject.standing.status.order.as_ref());
     let is_fresh = view.live.as_ref().is_ok_and(|live| live.as_of_ms.is_none());
     let actions = html! {
@@ -70,6 +77,7 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
                 (cards::lines(&visitor, story, order))
                 (parcels(locale, story))
                 @if let Some(subject) = &subject { (money::cards(subject, story, view.money.as_ref())) }
+                @if !link.0.is_empty() { (card(say::AWAITING_PAYMENT, html! { div.body { (link) } })) }
                 (invoices)
                 (returned)
                 (exchanges::list(&story.order_id, &view.exchanges, locale))
@@ -112,14 +120,16 @@ fn customer(visitor: &Visitor, view: &OrderView) -> Markup {
 
 /// The order's exceptions and holds. A refund that waits for a person is only summarised, because its form has the details.
 fn warnings(visitor: &Visitor, view: &OrderView, subject: Option<&Subject<'_>>) -> Markup {
-    let holds = view.story.holds.iter().filter(|_| view.story.state != "cancelled");
-    let mut texts: Vec<String> = view.story.exceptions.iter().chain(holds).cloned().collect();
+    let holds = view.story.holds.iter().filter(|_| view.story.state != "cancelled").map(|hold| say::on_hold(hold));
+    let mut texts: Vec<String> = view.story.exceptions.iter().cloned().chain(holds).collect();
     let mut short = BTreeSet::new();
     if let Some(subject) = subject {
+        let mut owed_minor = 0;
         for leg in view.trail.legs.iter().filter(|leg| leg.command.step == Step::ByHand) {
-            texts.push(say::back::waits(&subject.money(leg.command.amount_minor)));
+            owed_minor += leg.command.amount_minor;
             short.insert(format!("command {}", leg.command.number));
         }
+        texts.extend((owed_minor > 0).then(|| say::back::waits(&subject.money(owed_minor))));
     }
     let problems = view.money.iter().flat_map(|money| &money.problems);
     let shown = problems.filter(|problem| !short.contains(&problem.about) || problem.description.contains(PAID_ONLY));
@@ -129,11 +139,17 @@ fn warnings(visitor: &Visitor, view: &OrderView, subject: Option<&Subject<'_>>) 
     }
 }
 
-/// The text for the customer. The story's summary names days of dispatch, which an order that is held for its payment won't keep.
+/// The text for the customer. The story's summary names days of dispatch, which a held order won't keep.
 fn summary<'a>(story: &'a OrderStory, subject: Option<&Subject<'_>>) -> &'a str {
-    let holds = subject.map(|subject| subject.standing.status.holds.as_slice()).unwrap_or_default();
-    let is_unpaid = story.state == "held" && holds.iter().any(|hold| hold.reason() == HoldReason::Payment);
-    if is_unpaid && story.lines.iter().all(|line| line.left == 0) { say::AWAITS_PAYMENT } else { &story.summary }
+    let is_held = story.state == "held" && story.lines.iter().all(|line| line.left == 0);
+    match subject.filter(|_| is_held).map(|subject| subject.standing) {
+        Some(standing) if standing.status.holds.iter().any(|hold| hold.reason() == HoldReason::Payment) => {
+            say::AWAITS_PAYMENT
+        }
+        // A hold does not stop work that a site already has.
+        Some(standing) if standing.cancel(&[]).asked.is_empty() => say::AWAITS_CHECK,
+        _ => &story.summary,
+    }
 }
 
 fn goods(units: &[StoryUnits]) -> Cell {
@@ -162,9 +178,12 @@ fn parcels(locale: &Locale, story: &OrderStory) -> Markup {
 }
 
 fn tracking(parcel: &StoryParcel) -> Cell {
+    if parcel.tracking.is_empty() {
+        let is_posted = parcel.state != BACKORDERED && !parcel.fetched_by_customer;
+        return Cell::markup(html! { @if is_posted { small { (say::NO_TRACKING) } } });
+    }
     let number = html! {
-        @if parcel.tracking.is_empty() { @if parcel.state != BACKORDERED { small { (say::NO_TRACKING) } } }
-        @else if parcel.tracking_url.starts_with("https://") {
+        @if parcel.tracking_url.starts_with("https://") {
             span { a href=(parcel.tracking_url) rel="noreferrer" { (parcel.tracking) } }
         } @else { (parcel.tracking) }
     };

@@ -101,6 +101,28 @@ async fn an_entered_order_is_placed_as_shown_once_and_on_hold() {
     assert!(placed.contains("id=TEL-1002&"), "{placed}");
     assert_eq!(holds(&world, "TEL-1002").await, [HoldReason::Credit, HoldReason::Price]);
 
+    // No way round the price list, or round the right to edit customers.
+    let blank = ask(&world, &format!("GET /new-order?customer={customer}"), cookie, "").await;
+    let in_euros = mugs(&blank, "payment=prepaid&lines[0].price=0.01").replace("currency=GBP", "currency=EUR");
+    let refused = post(&world, cookie, "/new-order", &in_euros).await;
+    assert!(refused.contains("no prices in this currency"), "{refused}");
+    let renamed = mugs(&blank, &format!("{CALLER}&payment=prepaid&lines[0].price=0.01")).replace("Jo+", "Max+");
+    let shown = post(&world, cookie, "/new-order", &renamed).await;
+    assert!(place(&world, cookie, &renamed, &shown).await.contains("id=TEL-1003&"));
+    let placed = ask(&world, "GET /new-order/placed?id=TEL-1003", cookie, "").await;
+    assert!(placed.contains("Jo Example") && placed.contains("approves its prices"), "{placed}");
+
+    // A release says what is unpaid, and one that is refused releases nothing.
+    eventually("the order's page has the link and the warning", || async {
+        let page = ask(&world, "GET /orders/TEL-1003", cookie, "").await;
+        if page.contains("/my/") && page.contains("is not paid yet") { Ok(()) } else { Err(page) }
+    })
+    .await;
+    let [payment, price] = [HoldReason::Payment, HoldReason::Price].map(i32::from);
+    let release = format!("do=release&sure=1&key=TEL-1003&hold.TEL-1003={payment}&hold.TEL-1003={price}");
+    post(&world, cookie, "/orders", &format!("request={}&{release}", new_request_id())).await;
+    assert_eq!(holds(&world, "TEL-1003").await, [HoldReason::Payment, HoldReason::Price]);
+
     let page = format!("/customers/{customer}");
     eventually("the customer's page has both orders", || async {
         let page = ask(&world, &format!("GET {page}"), cookie, "").await;

@@ -66,6 +66,8 @@ async fn a_high_return_risk_holds_refunds_and_returns_back_until_a_second_person
         has(&post(world, dana, &format!("/orders/{id}/do"), &allow(&new_request_id(), "6.00")).await, "£6.00 granted");
     }
     shows(world, dana, "/orders/W-1", "High, 60 of 100").await;
+    let stale = format!("{}&refunds=0", allow(&new_request_id(), "6.00"));
+    has(&post(world, dana, "/orders/W-2/do", &stale).await, "got another refund meanwhile");
 
     let request = new_request_id();
     has(&post(world, dana, "/orders/W-1/do", &allow(&request, "1.23")).await, "awaits approval by a second person");

@@ -54,8 +54,10 @@ pub fn costs(terms: Terms, by_terms: bool, amount: &str) -> String {
         Terms::Prepaid | Terms::OnShipment if by_terms => {
             format!("{amount} more is due. Collect it where the order was paid: this desk has no payments of it.")
         }
-        Terms::Prepaid => format!("{amount} more is due at once. Add a payment of it."),
-        Terms::OnShipment => format!("{amount} more is due when it ships. Add a payment of it."),
+        Terms::Prepaid => format!("{amount} more is due at once. Record it on the order, or send the payment link."),
+        Terms::OnShipment => {
+            format!("{amount} more is due when it ships. Record it on the order, or send the payment link.")
+        }
         Terms::OnAccount => format!("{amount} more is invoiced."),
     }
 }

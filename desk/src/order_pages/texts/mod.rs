@@ -28,7 +28,10 @@ pub const ITEMS: &str = "Items";
 pub const SITE: &str = "Site";
 pub const HISTORY: &str = "History";
 pub const SAY: &str = "Say to the customer";
-pub const AWAITS_PAYMENT: &str = "We have your order, and are waiting for your payment. It ships once it is paid.";
+pub const AWAITS_PAYMENT: &str = "We have your order, and are waiting for your payment. We prepare it once it is paid.";
+pub const AWAITS_CHECK: &str = "We have your order, and are checking it. We prepare it as soon as that is done.";
+pub const PAYMENT_LINK: &str = "Payment link";
+pub const AWAITING_PAYMENT: &str = "Awaiting payment";
 pub const COORDINATOR: &str = "The coordinator";
 pub const NO_AMOUNTS: &str = "Amounts are not known now: the coordinator does not answer.";
 
@@ -194,7 +197,8 @@ pub mod back {
         outside(amount: &str) = "Pay {amount} back first, the way the customer paid. No payment of this order is recorded here.";
         order(order: &str) = "Payment of order {order}";
         granted_for(order: &str) = "for order {order}";
-        waits(amount: &str) = "{amount} has not reached the customer";
+        waits(amount: &str) = "{amount} is still to be paid back to the customer";
+        pay(amount: &str) = "Pay back {amount}";
         will_wait(order: &str) = "{} The part that they paid waits for them.", not_back(order);
         not_back(order: &str) = "The goods of order {order} have not come back.";
         pay_now(amount: &str) = "Refund {amount} anyway";
@@ -231,6 +235,7 @@ pub const GOES_ON: &str = "The order is released once nothing is due.";
 pub const WAIVE: &str = "Waive amount due";
 pub const SECOND_DECIDES: &str = "It needs approval by a second person.";
 pub const WAIVED_MEANWHILE: &str = "somebody else has approved this waiver meanwhile";
+pub const REFUNDED_MEANWHILE: &str = "this order got another refund meanwhile: check whether yours is still due";
 pub const NOTHING_TO_REFUND: &str = "Nothing is left to refund";
 pub const NOT_WAIVED: &str = "Nothing is waived";
 pub const HOLD: &str = "Hold order";
@@ -257,6 +262,8 @@ kit::texts! {
     waive(amount: &str) = "Waive {amount}";
     reject_waiver(amount: &str) = "Reject waiver of {amount}";
     wants_waived(amount: &str, who: &str) = "{who} asks to waive {amount}";
+    ships_unpaid(amount: &str) = "{amount} is not paid yet. Once released, the goods go out without that payment.";
+    on_hold(reason: &str) = "On hold: {reason}";
     release(reason: HoldReason) = "{RELEASE}: {}", hold(reason).to_lowercase();
 }
 
@@ -275,7 +282,7 @@ pub fn cancel_stock(effect: &Cancelling) -> impl Iterator<Item = String> {
 
 pub fn cancel_money(terms: Terms, amount: &str) -> String {
     match terms {
-        Terms::Prepaid => format!("{amount} is owed to the customer then. Refund it in the next step."),
+        Terms::Prepaid => format!("{amount} is owed to the customer then. Refund it afterwards, on the order's page."),
         Terms::OnShipment => format!("{amount} will not be charged."),
         Terms::OnAccount => format!("{amount} will not be invoiced."),
     }
@@ -307,13 +314,13 @@ pub fn hold_effects(at_sites: i64) -> Vec<String> {
     [Some(held), released, Some(MONEY_STAYS.to_owned())].into_iter().flatten().collect()
 }
 
-pub fn release_effects(last: bool, sites: &str) -> Vec<String> {
+pub fn release_effects(last: bool, sites: &str, unpaid: Option<String>) -> Vec<String> {
     let stock = match (last, sites.is_empty()) {
         (false, _) => "It stays on hold for another reason.".to_owned(),
         (true, true) => "It is released as soon as there is stock.".to_owned(),
         (true, false) => format!("{sites} gets the work at once."),
     };
-    vec![stock, MONEY_STAYS.to_owned()]
+    vec![stock, unpaid.unwrap_or_else(|| MONEY_STAYS.to_owned())]
 }
 
 /// Confirmations, in the past tense.
