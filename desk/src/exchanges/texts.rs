@@ -20,7 +20,7 @@ pub const REPLACES: &str = "Replaces";
 
 kit::texts! {
     dearer(amount: &str) = "for {amount} more";
-    arranged(new_order: &str) = "Arranged, as order {new_order}";
+    arranged(new_order: &str) = "Replacement order {new_order} created";
 }
 
 /// Where the new goods come from, and when they arrive. `day`: the delivery day; may be empty.

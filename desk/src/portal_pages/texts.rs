@@ -59,8 +59,8 @@ pub fn parcel(state: &str, is_pickup: bool) -> (Tone, &'static str) {
         ("delivered", _) => (Tone::Fine, "Delivered"),
         ("fetched", _) => (Tone::Fine, "Picked up"),
         ("ready", _) => (Tone::Fine, "Ready for pickup"),
-        (_, true) => (Tone::Info, "Being prepared"),
-        _ => (Tone::Info, "Being packed"),
+        (_, true) => (Tone::Info, "Not ready yet"),
+        _ => (Tone::Info, "Not shipped yet"),
     }
 }
 

@@ -219,12 +219,12 @@ pub(super) fn exception(raised: &ExceptionRaised) -> String {
 
 fn hold_text(reason: i32) -> &'static str {
     match HoldReason::try_from(reason).unwrap_or(HoldReason::Unspecified) {
-        HoldReason::Payment => "the payment is not certain",
-        HoldReason::Fraud => "it is checked for fraud",
-        HoldReason::Credit => "the customer's credit is looked at",
-        HoldReason::Address => "the address is in doubt",
-        HoldReason::Price => "its prices are looked at",
-        HoldReason::Review | HoldReason::Unspecified => "somebody wants to look at it",
+        HoldReason::Payment => "awaiting payment",
+        HoldReason::Fraud => "suspected fraud",
+        HoldReason::Credit => "credit check",
+        HoldReason::Address => "address check",
+        HoldReason::Price => "prices need approval",
+        HoldReason::Review | HoldReason::Unspecified => "manual review",
     }
 }
 
