@@ -560,7 +560,7 @@ impl Reader {
             open.push(month);
         }
         let this = Period::of(today);
-        Ok(open.iter().find(|month| **month < this).or(open.first()).copied().unwrap_or(this))
+        Ok(open.iter().find(|month| **month < this).or(open.last()).copied().unwrap_or(this))
     }
 
     /// Balances of an entity's accounts at the end of a period: account, currency, debits less credits.
