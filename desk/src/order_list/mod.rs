@@ -85,6 +85,14 @@ CREATE TABLE order_total (
     PRIMARY KEY (list_view, subject, after_day, currency_code)
 ) STRICT, WITHOUT ROWID;
 
+-- Units that wait for stock.
+CREATE TABLE order_backorder (
+    order_id TEXT NOT NULL,
+    item TEXT NOT NULL,
+    units INTEGER NOT NULL,
+    PRIMARY KEY (order_id, item)
+) STRICT, WITHOUT ROWID;
+
 -- Notes on orders. They come from no fact.
 CREATE TABLE order_note (
     note_id TEXT PRIMARY KEY,
@@ -131,7 +139,7 @@ impl Capability for OrderList {
 
     fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
         let sql = "DELETE FROM order_queue; DELETE FROM order_return_queue; DELETE FROM order_row; \
-                   DELETE FROM order_view; DELETE FROM order_total;";
+                   DELETE FROM order_view; DELETE FROM order_total; DELETE FROM order_backorder;";
         connection.execute_batch(sql)
     }
 

@@ -10,7 +10,7 @@ use kit::Desk;
 use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Connection, StoreError, columns, params};
 use prost::Message;
-use stockmesh_desk_core::order_list::{has_returns, listed_order};
+use stockmesh_desk_core::order_list::{backorders, has_returns, listed_order};
 use stockmesh_office_proto::v1::{ListedOrder, OrderListView};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::BusinessDate;
@@ -32,6 +32,8 @@ pub(super) struct BuiltRow {
     fact: i64,
     /// `None`: it is not placed yet.
     order: Option<ListedOrder>,
+    /// Units that wait for stock, by item.
+    waiting: BTreeMap<String, i64>,
     has_returns: bool,
     rest_ms: usize,
 }
@@ -58,19 +60,25 @@ pub(super) fn build(connection: &Connection, now_ms: i64) -> Result<Vec<BuiltRow
         let order_id: String = row.get("order_id")?;
         let facts = facts(connection, &order_id)?;
         let (order, has_returns, rest_ms) = (listed_order(&facts), has_returns(&facts), facts.len() * REST_MS_PER_FACT);
-        Ok(BuiltRow { order_id, fact: row.get("fact")?, order, has_returns, rest_ms })
+        let is_waiting = order.as_ref().is_some_and(|order| order.views.contains(&i32::from(OrderListView::Waiting)));
+        let waiting = if is_waiting { backorders(&facts) } else { BTreeMap::new() };
+        Ok(BuiltRow { order_id, fact: row.get("fact")?, order, waiting, has_returns, rest_ms })
     })
 }
 
 pub(super) fn store(connection: &Connection, rows: &[BuiltRow], now_ms: i64) -> Result<(), StoreError> {
     let mut changes = TotalChanges::default();
-    for BuiltRow { order_id, fact, order, has_returns, rest_ms } in rows {
+    for BuiltRow { order_id, fact, order, waiting, has_returns, rest_ms } in rows {
         connection.execute("DELETE FROM order_queue WHERE order_id = ?1 AND fact = ?2", params![order_id, fact])?;
         if *has_returns {
             let sql = "INSERT INTO order_return_queue (order_id) VALUES (?1) ON CONFLICT DO NOTHING";
             connection.execute(sql, params![order_id])?;
         }
         let Some(order) = order else { continue };
+        connection.execute("DELETE FROM order_backorder WHERE order_id = ?1", params![order_id])?;
+        for (item, units) in waiting {
+            connection.insert("order_backorder", columns! { order_id, item, units })?;
+        }
         let sql = "SELECT body FROM order_row WHERE order_id = ?1";
         let old = connection.optional_with(sql, params![order_id], |row| row.message::<ListedOrder>("body"))?;
         let due_day = order.due.as_ref().and_then(|due| day_of(&due.date)).unwrap_or(NO_DUE_DAY);

@@ -12,7 +12,7 @@ use stockmesh_proto::common::v1::{LinePrice, Order, OrderLine, PartyRef, StockKe
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
-    EntryBody, OrderPlaced, OrderPromised, PromisedPart, PromisedUnits, ShipmentDispatched, ShipmentLine,
+    EntryBody, OrderPlaced, OrderPromised, PromisedPart, PromisedUnits, ShipmentDispatched, ShipmentLine, WaitingUnits,
 };
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{BusinessDate, FeedId, LogTime, Principal, Reason};
@@ -313,4 +313,19 @@ fn notes_are_encrypted_survive_a_rebuild_and_are_erased_with_their_customer() {
     lists::append(&list, &["c-2".to_owned()], 20).unwrap();
     notes::erase_again(shop.connection(), &list).unwrap();
     assert_eq!(of("B").iter().map(|note| note.time_ms).collect::<Vec<_>>(), [30], "the other came after the erasure");
+}
+
+#[test]
+fn an_item_is_backordered_until_its_units_are_promised() {
+    let mut shop = Shop::with(CAPABILITIES);
+    let backordered = |shop: &mut Shop| -> Vec<i64> {
+        shop.refresh();
+        shop.connection().all("SELECT units FROM order_backorder WHERE item = 'MUG'", params![]).unwrap()
+    };
+    shop.place("A", "c-1", "GBP", 300);
+    let waits = vec![WaitingUnits { line: 1, quantity: 1 }];
+    shop.tell(COORDINATOR, Fact::OrderPromised(OrderPromised { order_id: "A".to_owned(), parts: Vec::new(), waits }));
+    assert_eq!(backordered(&mut shop), [1]);
+    shop.promise("A", "leeds", "2026-12-11");
+    assert!(backordered(&mut shop).is_empty());
 }

@@ -6,14 +6,14 @@ use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_desk_core::stock::{Level, Status, Units};
 use stockmesh_office_proto::v1::StockItemCounts;
 use stockmesh_proto::common::v1 as wire;
-use stockmesh_types::StockKey;
+use stockmesh_types::{Quantity, StockKey};
 
 use super::tables::UNKNOWN;
 
 /// The site of an item's total.
 pub const ALL_SITES: &str = "";
 
-from_row! { |row| Level { units: row.read()?, incoming, sold, minimum, is_lost, available, need } }
+from_row! { |row| Level { units: row.read()?, incoming, sold, backordered, minimum, is_lost, available, need } }
 from_row! { StockItemCounts { items, low, out_of_stock, incoming } }
 
 pub fn get(connection: &Connection, item: &str, node: &str) -> Result<Option<Level>, StoreError> {
@@ -51,19 +51,25 @@ pub fn update(
     put(connection, item, ALL_SITES, total, total.unwrap_or_default().replacing(&before, &after))
 }
 
+/// Changes an item's total, because a backorder belongs to no site.
+pub fn set_backordered(connection: &Connection, item: &str, backordered: Quantity) -> Result<(), StoreError> {
+    let total = get(connection, item, ALL_SITES)?;
+    put(connection, item, ALL_SITES, total, Level { backordered, ..total.unwrap_or_default() })
+}
+
 /// A level's share of the counts: items, low, out of stock, incoming.
 fn counted(level: Level) -> [i64; 4] {
     [true, level.status() == Status::Low, level.status() == Status::Out, level.incoming > 0].map(i64::from)
 }
 
 fn put(connection: &Connection, item: &str, node: &str, before: Option<Level>, level: Level) -> Result<(), StoreError> {
-    let Level { units, incoming, sold, minimum, is_lost, available, need } = level;
+    let Level { units, incoming, sold, backordered, minimum, is_lost, available, need } = level;
     let Units { sellable, damaged, quarantined, return_pending, in_receiving, in_disposition, allocated, reserved } =
         units;
     let (on_hand, cover, status) = (units.on_hand(), level.cover_days().unwrap_or(UNKNOWN), level.status().word());
     let row = columns! {
         node, item, sellable, damaged, quarantined, return_pending, in_receiving, in_disposition, allocated, reserved,
-        incoming, sold, minimum, is_lost, on_hand, available, need, cover, status
+        incoming, sold, backordered, minimum, is_lost, on_hand, available, need, cover, status
     };
     connection.upsert("stock_level", &["node", "item"], row)?;
     let (old, new) = (before.map_or([0; 4], counted), counted(level));

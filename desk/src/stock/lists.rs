@@ -110,6 +110,7 @@ fn position(connection: &Connection, row: &LevelRow) -> Result<StockPosition, St
         incoming: level.incoming,
         next_due_date: due_day.map(|day| BusinessDate::from_days(day).to_string()).unwrap_or_default(),
         sold: level.sold,
+        backordered: level.backordered,
         cover_days: level.cover_days(),
         minimum: level.minimum,
         status: status.into(),

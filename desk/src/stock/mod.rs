@@ -4,13 +4,15 @@
 //!   nodes' facts ── facts, allocations ─────────────────────┐
 //!   coordinator, sampled ── reserved, incoming, transfers, ─┼─▶ levels: a row for each item and site, one for the item's total, and counts
 //!                           sites                           │
+//!   table `order_backorder` ── backorders ──────────────────┤
 //!   table `sales_rate` ── rates;  people ── minimums ───────┘
 //! ```
 //!
-//! Every change goes through `levels::update`, so totals and counts always agree with the sites' rows. The rules are in `stockmesh_desk_core::stock`.
+//! Every change goes through `levels`, so totals and counts always agree with the sites' rows. The rules are in `stockmesh_desk_core::stock`.
 //! Must not know: pages, promise rights, the value of stock.
 
 mod allocations;
+mod backorders;
 mod coordinator;
 mod documents;
 mod facts;
@@ -101,6 +103,7 @@ impl Capability for Stock {
         let shared = || Arc::clone(desk);
         vec![
             Task::periodic("sales rates of stock", OFTEN, shared(), |desk| Box::pin(rates::copy(desk))),
+            Task::periodic("backordered stock", OFTEN, shared(), |desk| Box::pin(backorders::copy(desk))),
             Task::periodic("reserved stock", OFTEN, shared(), |desk| Box::pin(reserved::sample(desk))),
             Task::periodic("incoming stock", OFTEN, shared(), |desk| Box::pin(incoming::sample(desk))),
             Task::periodic("past transfers", SELDOM, shared(), |desk| Box::pin(transfers::read_history(desk))),

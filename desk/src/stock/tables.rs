@@ -29,13 +29,16 @@ CREATE TABLE stock_level (
     need INTEGER NOT NULL,             -- 28ths of a unit
     cover INTEGER NOT NULL,            -- days; the largest integer: not known
     status TEXT NOT NULL,              -- out, low, fine, inactive
+    backordered INTEGER NOT NULL DEFAULT 0, -- only in a total
     PRIMARY KEY (node, item)
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX stock_level_item ON stock_level (item, node);
 CREATE INDEX stock_level_available ON stock_level (node, available, item);
+CREATE INDEX stock_level_on_hand ON stock_level (node, on_hand, item);
 CREATE INDEX stock_level_cover ON stock_level (node, cover, item);
 CREATE INDEX stock_level_short ON stock_level (node, status, cover, item) WHERE status = 'out' OR status = 'low';
 CREATE INDEX stock_level_incoming ON stock_level (node, item) WHERE incoming > 0;
+CREATE INDEX stock_level_backordered ON stock_level (item, backordered) WHERE backordered > 0;
 
 -- Numbers of rows of stock_level.
 CREATE TABLE stock_item_count (

@@ -26,6 +26,7 @@ use super::*;
 const OTHERS: &str = "
     CREATE TABLE catalog_item (item TEXT PRIMARY KEY, name TEXT NOT NULL);
     INSERT INTO catalog_item VALUES ('MUG', 'Stoneware mug'), ('TEA', 'Green tea');
+    CREATE TABLE order_backorder (order_id TEXT, item TEXT, units INTEGER);
     CREATE TABLE sales_rate (item TEXT, node TEXT, units INTEGER, changed INTEGER, PRIMARY KEY (item, node));";
 const ALONE: Capabilities = &[&Stock];
 const DAY_MS: i64 = 86_400_000;
@@ -431,10 +432,10 @@ fn figures_say_that_they_are_incomplete_during_a_backfill() {
 #[test]
 fn a_page_of_a_large_catalog_reads_little() {
     let rows = "INSERT INTO stock_level SELECT '', 'I-' || n, n, 0, 0, 0, 0, 0, 0, 0, n / 49995, 1, NULL, 0, n, n, 7, n, \
-                CASE WHEN n > 49995 THEN 'low' ELSE 'fine' END FROM series;";
+                CASE WHEN n > 49995 THEN 'low' ELSE 'fine' END, 0 FROM series;";
     let file = History::of(ALONE, &format!("{OTHERS} {rows}"));
     for view in [StockView::Unspecified, StockView::Low, StockView::LowOrOut, StockView::Incoming] {
-        for sort in [StockSort::Unspecified, StockSort::Available, StockSort::Cover] {
+        for sort in [StockSort::Unspecified, StockSort::Available, StockSort::Cover, StockSort::OnHand] {
             let request =
                 ListStockLevelsRequest { view: view.into(), sort: sort.into(), page_size: 3, ..Default::default() };
             let page: Result<_, Stop> = file.little(|connection| Ok(lists::levels(connection, &request)));
@@ -459,4 +460,23 @@ fn an_order_that_no_site_has_yet_is_not_available_before_or_after_its_release() 
     tables.apply("dc", 1, accepted(1, "WEB-1", 3));
     assert_eq!(sample(&[held(2)]), (2, 3, 5));
     assert_eq!(sample(&[]), (0, 3, 7), "the other order was cancelled");
+}
+
+#[test]
+fn an_item_that_was_never_stocked_is_out_of_stock_while_orders_wait_for_it() {
+    let tables = Tables::new();
+    let copy_after = |sql: &str| {
+        tables.0.execute_batch(sql).unwrap();
+        for item in backorders::changed(&tables.0).unwrap() {
+            backorders::put(&tables.0, &item).unwrap();
+        }
+        assert!(backorders::changed(&tables.0).unwrap().is_empty());
+        let total = tables.position("MUG", ALL_SITES);
+        (total.backordered, total.status(), counts(&tables.0, ALL_SITES).unwrap().out_of_stock)
+    };
+    let orders = "INSERT INTO order_backorder VALUES ('A', 'MUG', 1), ('B', 'MUG', 2)";
+    assert_eq!(copy_after(orders), (3, StockStatus::OutOfStock, 1));
+    tables.sample_orders(&[purchase_order(0)]);
+    assert_eq!(tables.position("MUG", ALL_SITES).backordered, 3, "a change at a site keeps them");
+    assert_eq!(copy_after("DELETE FROM order_backorder"), (0, StockStatus::Inactive, 0));
 }

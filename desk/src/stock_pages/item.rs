@@ -251,7 +251,10 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     let (tone, text) = status(&stock.position);
     let head = Head::new(title(&stock))
         .badges(badge(tone, text))
-        .line(say::item_line(&stock.item, &visitor.locale.number(units(&stock.position).available)))
+        .line(html! {
+            (say::item_line(&stock.item, &visitor.locale.number(units(&stock.position).available)))
+            @if stock.position.backordered > 0 { " " (say::backordered(stock.position.backordered)) }
+        })
         .actions(html! { (site_menu(visitor, &active_sites(visitor))) (period_picker(visitor, "30d")) (related(visitor, &stock.item, site)) });
     let by_site =
         card(say::STOCK_BY_SITE, html! { (sites_table(visitor, &stock)) (minimums_form(visitor, &stock, refused)) });

@@ -120,6 +120,7 @@ pub const TRANSFER: &str = "Transfer";
 pub const TRANSFERS: &str = "Transfers";
 pub const TRANSFER_CALLED_BACK: &str = "Transfer called back";
 pub const TRANSFER_CANCELLED: &str = "Transfer cancelled";
+pub const UNSHIPPED_CANCELLED: &str = "Unshipped units cancelled";
 pub const TRANSFER_REQUESTED: &str = "Transfer requested";
 pub const UNITS: &str = "Units";
 pub const WAITING_FOR_RELEASE: &str = "Waiting for release";
@@ -188,6 +189,7 @@ texts! {
     partial(sites: &str) = "The earliest movements of {sites} are missing, so the figures may differ from the stock there.";
     no_item(item: &str) = "There is no item {item}.";
     item_line(item: &str, available: &str) = "SKU {item}. {available} available over all sites.";
+    backordered(number: i64) = "Customers wait for {}.", units(number);
     not_sellable(number: i64) = "{number} not sellable";
     sellable(traits: &str) = "Sellable: {traits}";
     owned_by(owner: &str) = "Owned by {owner}";
@@ -208,6 +210,7 @@ texts! {
     in_transit(number: i64) = "{} in transit", count(number, "is", "are");
     released(number: usize) = "{} released", counted(number, "transfer", "transfers");
     cancelled(number: usize) = "{} cancelled", counted(number, "transfer", "transfers");
+    cancelled_partly(whole: usize, partly: usize) = "{}. For {} released meanwhile, only units that have not left are cancelled", cancelled(whole), counted(partly, "transfer", "transfers");
     left_out(number: i64) = "Cancelled, because not free at the source: {}.", units(number);
     asked_back(number: i64) = "The source was asked to keep {}. Units that have left meanwhile stay in transit.", units(number);
     cancel_effect(site: &str, number: i64) = "{site} is asked to keep {}. Units that have left stay in transit.", units(number);

@@ -135,7 +135,10 @@ async fn send(client: &ServiceClient, act: Act, request_id: String, transfer_id:
         }
         Act::Cancel => {
             let request = CancelTransferRequest { request_id, transfer_id };
-            match ask!(client, coordinator, TransferServiceClient::cancel_transfer, request).await?.requested {
+            let answer = ask!(client, coordinator, TransferServiceClient::cancel_transfer, request).await?;
+            let has_shipped = total(&answer.transfer.unwrap_or_default()).shipped > 0;
+            match answer.requested {
+                0 if has_shipped => Flash::done(say::UNSHIPPED_CANCELLED),
                 0 => Flash::done(say::TRANSFER_CANCELLED),
                 asked => Flash::done(say::CANCELLATION_SENT).with(say::asked_back(asked)),
             }

@@ -1,5 +1,7 @@
 //! The list of transfers, where planners also release or cancel several at once.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
+
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, export_menu};
 use maud::html;
@@ -117,8 +119,19 @@ pub async fn show(visitor: Visitor) -> Reply {
     Ok(visitor.page(head, list.card(&batch, new)))
 }
 
-async fn act_on(visitor: &Visitor, act: Act, request_id: String, transfer_id: String) -> Result<(), Reject> {
-    transfer::carry_out(&visitor.client(), act, request_id, transfer_id).await.map(drop)
+/// `partly` counts the transfers that were released since the list was shown, and so are not cancelled outright.
+async fn act_on(
+    visitor: &Visitor,
+    act: Act,
+    request_id: String,
+    id: String,
+    partly: &AtomicUsize,
+) -> Result<(), Reject> {
+    let flash = transfer::carry_out(&visitor.client(), act, request_id, id).await?;
+    if [say::CANCELLATION_SENT, say::UNSHIPPED_CANCELLED].contains(&flash.text.as_str()) {
+        partly.fetch_add(1, Ordering::Relaxed);
+    }
+    Ok(())
 }
 
 pub async fn submit(visitor: Visitor, form: Form) -> Reply {
@@ -128,8 +141,17 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
         "cancel" => (Act::Cancel, say::cancelled),
         _ => return Err(Reject::new(Reason::MissingField, say::NO_ACTION).field("do").into()),
     };
-    let request = form.request()?;
+    let (request, partly) = (form.request()?, AtomicUsize::new(0));
+    let report = |all: usize| match partly.load(Ordering::Relaxed) {
+        0 => done(all),
+        some => say::cancelled_partly(all - some, some),
+    };
     Ok(visitor
-        .finish_bulk(&form, ADDRESS, |n, id| act_on(&visitor, act.clone(), nth_request(&request, n), id), done)
+        .finish_bulk(
+            &form,
+            ADDRESS,
+            |n, id| act_on(&visitor, act.clone(), nth_request(&request, n), id, &partly),
+            report,
+        )
         .await)
 }

@@ -87,6 +87,16 @@ pub fn listed_order(facts: &[Told]) -> Option<ListedOrder> {
     Some(row)
 }
 
+/// Units of an order that wait for stock, by item.
+#[must_use]
+pub fn backorders(facts: &[Told]) -> BTreeMap<String, i64> {
+    let mut units: BTreeMap<String, i64> = BTreeMap::new();
+    for line in plain_story(facts).into_iter().flat_map(|story| story.lines).filter(|line| line.waiting > 0) {
+        *units.entry(line.item).or_default() += line.waiting;
+    }
+    units
+}
+
 /// Whether an order in this state has units that are neither shipped nor cancelled.
 #[must_use]
 pub fn is_open(state: OrderListState) -> bool {

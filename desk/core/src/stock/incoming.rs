@@ -26,7 +26,7 @@ pub struct IncomingLine {
     pub due: Option<BusinessDate>,
     /// Base units still to arrive.
     pub quantity: Quantity,
-    /// Base units of the whole line.
+    /// Base units of the whole line, less the cancelled ones.
     pub ordered: Quantity,
     /// Purchase cost of the units still to arrive, without tax; 0 for a transfer.
     pub cost_minor: i64,
@@ -82,7 +82,7 @@ pub fn transfer_lines(transfer: &Transfer) -> Vec<IncomingLine> {
             origin: origin.clone(),
             due: BusinessDate::parse(&transfer.expected_date).ok(),
             quantity: sent - line.received - line.damaged - line.short - line.elsewhere,
-            ordered: line.quantity,
+            ordered: line.quantity - line.cancelled,
             cost_minor: 0,
             currency_code: String::new(),
         }

@@ -117,7 +117,7 @@ impl SubAssign for Units {
 /// Whether there is enough of an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
-    /// Nothing is available, although the item sells, is claimed or has a minimum.
+    /// Nothing is available, although the item sells, is claimed, is backordered or has a minimum.
     Out,
     /// Less is available than the minimum or, without one, than a week's sales.
     Low,
@@ -149,6 +149,8 @@ pub struct Level {
     pub incoming: Quantity,
     /// Units sold in the last 28 days.
     pub sold: Quantity,
+    /// Units for which orders wait. Only a total has them, because a backorder belongs to no site.
+    pub backordered: Quantity,
     /// Set by a person; 0: the item is not needed here. A total has none.
     pub minimum: Option<Quantity>,
     /// The site was declared lost: its units stay on record, and none is available.
@@ -185,13 +187,14 @@ impl Level {
         self
     }
 
-    /// Compares the available units with the need.
+    /// Compares the available units with the need and the backorders.
     #[must_use]
     pub fn status(&self) -> Status {
-        match (self.available > 0, self.need > 0) {
+        let need = self.need.saturating_add(self.backordered.saturating_mul(SALES_DAYS));
+        match (self.available > 0, need > 0) {
             (false, true) => Status::Out,
             (false, false) => Status::Inactive,
-            (true, _) if self.available * SALES_DAYS < self.need => Status::Low,
+            (true, _) if self.available * SALES_DAYS < need => Status::Low,
             (true, _) => Status::Fine,
         }
     }

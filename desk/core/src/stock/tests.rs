@@ -177,6 +177,8 @@ fn stock_is_low_below_its_minimum_or_a_weeks_sales_and_out_only_if_it_is_needed(
         ("oversold", level(-2, 0, 2, None), Status::Out, Some(0)),
         ("the first order took it all", level(3, 3, 0, None), Status::Out, Some(0)),
         ("a minimum asks for it", level(0, 0, 0, Some(1)), Status::Out, Some(0)),
+        ("an order waits", Level { backordered: 1, ..level(0, 0, 0, None) }, Status::Out, Some(0)),
+        ("orders wait for more", Level { backordered: 3, ..level(2, 0, 0, None) }, Status::Low, None),
         ("long dead", level(0, 0, 0, None), Status::Inactive, None),
         ("discontinued", level(0, 0, 56, Some(0)), Status::Inactive, None),
         ("a lost site", Level { is_lost: true, ..level(9, 1, 56, Some(5)) }.derived(), Status::Inactive, None),
@@ -236,4 +238,11 @@ fn a_transfer_is_incoming_from_its_release_and_after_a_call_back_only_as_far_as_
     assert!(incoming(TransferState::Draft, "").is_empty());
     assert_eq!(incoming(TransferState::PartiallyReceived, ""), [("dc-1".to_owned(), 14)]);
     assert_eq!(incoming(TransferState::PartiallyReceived, "store-1"), [("store-1".to_owned(), 6)]);
+}
+
+#[test]
+fn cancelled_units_of_a_transfer_do_not_count_as_ordered() {
+    let lines = vec![TransferLine { quantity: 10, cancelled: 6, ..Default::default() }];
+    let open = transfer_lines(&Transfer { state: TransferState::ReadyToShip.into(), lines, ..Default::default() });
+    assert_eq!((open[0].quantity, open[0].ordered), (4, 4));
 }
