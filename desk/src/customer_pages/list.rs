@@ -12,8 +12,10 @@ use maud::html;
 use stockmesh_office_proto::v1::customer_list_service_server::CustomerListService;
 use stockmesh_office_proto::v1::{CustomerOrderTotals, ListCustomersRequest, ListCustomersResponse, ListedCustomer};
 use stockmesh_proto::desk::v1::{Customer, CustomerDetails};
+use stockmesh_service::access::judge;
 use stockmesh_service::page::page_size;
-use stockmesh_types::Reject;
+use stockmesh_service::principal::Credentials;
+use stockmesh_types::{Reason, Reject};
 use tonic::Request;
 
 use super::{FIND, SET, customer_address, texts as say};
@@ -99,12 +101,21 @@ fn table(locale: &Locale) -> Table<'_, Row> {
         })
 }
 
+/// Customers belong to no site, so a role at one site does not take them all away in a file.
+fn may_export(mut credentials: Credentials) -> bool {
+    credentials.roles.retain(|grant| grant.node.is_none());
+    judge(BROWSE, &credentials).is_ok()
+}
+
 pub(super) async fn show(visitor: Visitor) -> Reply {
     visitor.may(FIND)?;
     let (client, desk) = (visitor.client(), &visitor.desk);
     let list = LIST.open(&visitor, table(&visitor.locale))?;
+    let can_export = may_export(visitor.credentials.clone());
     if list.is_export() {
-        visitor.may(BROWSE)?;
+        if !can_export {
+            return Err(Reject::new(Reason::NotAllowed, say::NO_EXPORT).into());
+        }
         return list.export("customers", |selection| load(desk, selection)).await;
     }
     let is_search = !list.selection().get(&QUERY).is_empty();
@@ -115,7 +126,28 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     };
     let is_incomplete = desk.readers.read(|connection| Ok(is_filling(connection)?)).await?;
     let new = html! { @if client.may(SET) { a.button.main href="/customers/new" { (say::NEW_CUSTOMER) } } };
-    let actions = html! { @if client.may(BROWSE) { (export_menu(&visitor)) } (new) };
+    let actions = html! { @if can_export { (export_menu(&visitor)) } (new) };
     let content = html! { @if is_incomplete { (notice(Tone::Care, say::INCOMPLETE)) } (list.card(&batch, new)) };
     Ok(visitor.page(Head::new(say::CUSTOMERS).line(line).actions(actions), content))
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_service::Caller;
+    use stockmesh_service::access::add_descriptors;
+    use stockmesh_types::{Principal, PrincipalKind, RoleGrant};
+
+    use super::*;
+
+    #[test]
+    fn only_a_role_that_holds_everywhere_exports_customers() {
+        add_descriptors(stockmesh_office_proto::FILE_DESCRIPTOR_SET);
+        let exports = |roles: &[&str]| {
+            let principals = vec![Principal { kind: PrincipalKind::User, id: "ann".into() }];
+            let roles = roles.iter().map(|role| RoleGrant::parse(role).unwrap()).collect();
+            may_export(Credentials { caller: Arc::new(Caller { principals }), roles })
+        };
+        assert!(exports(&["store-manager"]) && exports(&["customer-service"]) && exports(&["auditor"]));
+        assert!(!exports(&["store-manager@store-1"]) && !exports(&["store-manager@store-1", "associate"]));
+    }
 }

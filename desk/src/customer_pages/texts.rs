@@ -10,6 +10,7 @@ pub const NEW_CUSTOMER: &str = "New customer";
 pub const NEW_ORDER: &str = "New order";
 pub const SEARCH: &str = "Name, e-mail address or phone number";
 pub const NO_CUSTOMERS: &str = "No customers to show";
+pub const NO_EXPORT: &str = "only customer service, auditors and store managers of all sites export customers";
 pub const NEWEST_FIRST: &str = "The newest customers come first.";
 pub const SEARCH_FIRST: &str = "Search by name, e-mail address or phone number.";
 pub const BEST_FIRST: &str = "Best matches first, 100 at most.";
