@@ -12,7 +12,7 @@ use stockmesh_service::access::judge;
 use stockmesh_service::clock;
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_service::principal::Credentials;
-use stockmesh_types::Reject;
+use stockmesh_types::{Reject, same_person};
 
 use super::{check_reports, counts_at, kinds, may, tables, texts, visible_sites};
 
@@ -55,6 +55,12 @@ pub fn list(
 /// Whether the site has yet to answer. A page offers no further decision on the subject meanwhile.
 pub fn is_pending(status: &DecisionStatus) -> bool {
     status.decision.as_ref().is_some_and(|decision| decision.state() == DecisionState::Sent)
+}
+
+/// Whether somebody else sent the decision, and it was not carried out.
+pub fn is_failure_of_another(status: &DecisionStatus, person: &str) -> bool {
+    let failed = status.decision.as_ref().filter(|decision| tables::has_failed(decision));
+    failed.and_then(|decision| decision.by.as_ref()).is_some_and(|by| !same_person(&by.id, person))
 }
 
 /// The visitor's view of the decisions on a subject. An empty `node` stands for all sites.

@@ -100,7 +100,28 @@ pub fn answer(connection: &Connection, node: &str, outcome: &DecisionOutcome, no
     let listed_ms = if outcome.done && outcome.message.is_empty() { LISTED_DONE_MS } else { LISTED_UNREAD_MS };
     let sql = "UPDATE site_decision SET outcome = ?3, answered_ms = ?4, listed_until_ms = ?5 \
                WHERE decision_id = ?1 AND node = ?2 AND outcome IS NULL";
-    connection.execute(sql, params![outcome.decision_id, node, outcome.encode_to_vec(), now_ms, now_ms + listed_ms])
+    connection.execute(sql, params![outcome.decision_id, node, outcome.encode_to_vec(), now_ms, now_ms + listed_ms])?;
+    if outcome.done { unlist_failed_requests(connection, node, &outcome.decision_id, now_ms) } else { Ok(()) }
+}
+
+pub fn has_failed(decision: &Decision) -> bool {
+    matches!(decision.state(), DecisionState::Refused | DecisionState::Unanswered)
+}
+
+/// Lets a count request that was carried out replace its sender's earlier failures at the site. Each has a subject of its own, so [`add`] can't.
+fn unlist_failed_requests(connection: &Connection, node: &str, done_id: &str, now_ms: i64) -> Result<(), StoreError> {
+    let (sites, mut requests) = ([node.to_owned()], Vec::new());
+    each_listed(connection, Some(sites.as_slice()), &kinds::Subject::NewCount("").to_string(), now_ms, |request| {
+        requests.push(request);
+        true
+    })?;
+    let mut earlier = requests.iter().skip_while(|request| request.decision_id != done_id);
+    let Some(done) = earlier.next().filter(|request| request.state() == DecisionState::Done) else { return Ok(()) };
+    for failed in earlier.filter(|request| request.by == done.by && has_failed(request)) {
+        let sql = "UPDATE site_decision SET listed_until_ms = 0 WHERE decision_id = ?1";
+        connection.execute(sql, params![failed.decision_id])?;
+    }
+    Ok(())
 }
 
 /// Passes the listed decisions to `visit`, the latest first, until it returns false. An empty subject, or a kind without an id, is a prefix.

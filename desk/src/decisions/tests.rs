@@ -181,6 +181,33 @@ fn people_see_the_statuses_of_their_own_kinds_and_sites() {
 }
 
 #[test]
+fn a_refused_count_request_is_for_its_sender_until_their_next_one_succeeds() {
+    let connection = desk();
+    let request = |decision_id: &str, name: &str, refusal: Option<Reason>| {
+        let about = Some(About::CountRequest(CountRequest { all: true, ..CountRequest::default() }));
+        let made = Decision {
+            decision_id: decision_id.into(),
+            node: CURRENT.into(),
+            decision: Some(SiteDecision { about }),
+            by: Some((&Principal { kind: PrincipalKind::User, id: name.into() }).into()),
+            ..Decision::default()
+        };
+        tables::add(&connection, &made, LASTS_MS).unwrap();
+        answer(&connection, decision_id, refusal);
+    };
+    let shown_to = |name: &str| {
+        let all = statuses::list(&connection, &person("auditor"), &ListDecisionStatusesRequest::default(), 1).unwrap();
+        all.iter().filter(|status| !statuses::is_failure_of_another(status, name)).count()
+    };
+    request("d-1", "ann", Some(Reason::UnknownBin));
+    assert_eq!((shown_to("ann"), shown_to("bob")), (1, 0));
+    request("d-2", "bob", None);
+    assert_eq!((shown_to("ann"), shown_to("bob")), (2, 1));
+    request("d-3", "ann", None);
+    assert_eq!((shown_to("ann"), shown_to("bob")), (2, 2), "only the two successes");
+}
+
+#[test]
 fn held_goods_are_those_of_the_last_report() {
     let connection = desk();
     let goods = |item: &str, quantity: i64| HeldGoods { stock: Some(damaged(item, quantity)), ..HeldGoods::default() };

@@ -167,8 +167,10 @@ async fn save(visitor: Visitor, form: Form) -> Reply {
     let outcome = submit(&visitor, policy, &editor, form.get("reviewed")).await;
     let is_call_off = form.get("do") == "call-off";
     match outcome {
+        Ok(None) if is_call_off => Ok(visitor.finish(ADDRESS, Ok(Flash::done(say::CALLED_OFF)))),
         Ok(None) => {
-            Ok(visitor.finish(ADDRESS, Ok(Flash::done(if is_call_off { say::CALLED_OFF } else { say::SAVED }))))
+            let is_same = methods::get(&visitor.desk).await?.version == policy.version;
+            Ok(visitor.finish(ADDRESS, Ok(Flash::done(if is_same { say::UNCHANGED } else { say::SAVED }))))
         }
         Ok(reviewed) => page(&visitor, &policy, &editor, reviewed),
         Err(reject) if is_call_off => Ok(visitor.finish(ADDRESS, Err(reject))),

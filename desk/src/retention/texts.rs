@@ -33,6 +33,7 @@ pub const REVIEW_EFFECT: &str =
 pub const SAVE_EFFECT: &str = "Erasing starts in 24 hours, and can't be undone. Until then you can call it off.";
 pub const WOULD_ERASE: &str = "The first run would erase";
 pub const SAVED: &str = "Periods saved";
+pub const UNCHANGED: &str = "No period was changed";
 pub const PENDING: &str = "Erasing is about to start";
 pub const STARTS: &str = "Starts";
 pub const CALL_OFF: &str = "Call off";

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use maud::{Markup, html};
+use stockmesh_service::clock;
 use stockmesh_types::{BusinessDate, Currency, Money, Reason, Reject};
 
 use super::{Period, SiteDirectory, texts};
@@ -57,11 +58,16 @@ const LOCALES: &[Terms] = &[
 /// The default locale.
 pub const USUAL: &str = LOCALES[0].tag;
 
+/// Days around today in which a day of another year is clear without its year.
+const NEAR_DAYS: i64 = 90;
+
 /// A locale, a time zone and the names of sites. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Locale {
     terms: &'static Terms,
     zone: TimeZone,
+    /// The clock. The default locale has none, and takes every day for a near one.
+    now: Option<fn() -> i64>,
     pub(super) sites: SiteDirectory,
 }
 
@@ -90,7 +96,7 @@ fn grouped(digits: &str, group: char) -> String {
 
 impl Default for Locale {
     fn default() -> Self {
-        Self { terms: &LOCALES[0], zone: TimeZone::UTC, sites: SiteDirectory::default() }
+        Self { terms: &LOCALES[0], zone: TimeZone::UTC, now: None, sites: SiteDirectory::default() }
     }
 }
 
@@ -101,7 +107,8 @@ impl Locale {
         let (zone, tag) =
             config.pages.as_ref().map_or(("UTC", USUAL), |pages| (pages.time_zone.as_str(), pages.locale.as_str()));
         let terms = LOCALES.iter().find(|known| known.tag == tag).unwrap_or(&LOCALES[0]);
-        Self { terms, zone: TimeZone::get(zone).unwrap_or(TimeZone::UTC), sites: SiteDirectory::default() }
+        let zone = TimeZone::get(zone).unwrap_or(TimeZone::UTC);
+        Self { terms, zone, now: Some(clock::now_ms), sites: SiteDirectory::default() }
     }
 
     pub(crate) fn with_sites(self, sites: &SiteDirectory) -> Self {
@@ -240,11 +247,14 @@ impl Locale {
         self.at(time_ms, self.clock_form())
     }
 
-    /// A day, YYYY-MM-DD, as people say it: `Fri 11 Dec`. Other text stays as it is.
+    /// A day, YYYY-MM-DD, as people say it: `Fri 11 Dec`, with its year if that is another one and the day is not near. Other text stays as it is.
     #[must_use]
     pub fn day(&self, date: &str) -> String {
-        let read = date.parse::<Date>();
-        read.map_or_else(|_| date.to_owned(), |day| day.strftime(&format!("%a {}", self.day_form())).to_string())
+        let Ok(day) = date.parse::<Date>() else { return date.to_owned() };
+        let today = self.now.and_then(|now| self.date(now()).parse::<Date>().ok()).unwrap_or(day);
+        let is_near = day.year() == today.year() || day.duration_since(today).as_hours().abs() <= NEAR_DAYS * 24;
+        let year = if is_near { "" } else { " %Y" };
+        day.strftime(&format!("%a {}{year}", self.day_form())).to_string()
     }
 
     /// A day without its weekday: `11 Dec`.
@@ -388,6 +398,14 @@ mod tests {
     fn percentages_are_rounded_half_away_from_zero() {
         let shares = [(2, 3), (-1, 2_000), (-1, 3_000), (1, -4), (1, 0)].map(|(part, whole)| percent(part, whole));
         assert_eq!(shares, ["66.7%", "−0.1%", "0.0%", "−25.0%", "–"]);
+    }
+
+    #[test]
+    fn a_day_of_another_year_has_its_year_unless_it_is_near() {
+        // 2026-12-11.
+        let british = Locale { now: Some(|| 1_797_008_400_000), ..locale("en-GB") };
+        let days = ["2020-01-01", "2026-01-01", "2027-01-01", "2027-12-01"].map(|date| british.day(date));
+        assert_eq!(days, ["Wed 1 Jan 2020", "Thu 1 Jan", "Fri 1 Jan", "Wed 1 Dec 2027"]);
     }
 
     #[test]

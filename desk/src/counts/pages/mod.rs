@@ -129,7 +129,8 @@ async fn list(visitor: Visitor) -> Reply {
     let site = visitor.query.get(SITE.name).trim();
     let batch = load(&visitor, list.selection()).await?;
     let open = open_counts(&visitor, site).await?;
-    let requests = statuses::load(&visitor, site, Subject::NewCount("").to_string()).await?;
+    let mut requests = statuses::load(&visitor, site, Subject::NewCount("").to_string()).await?;
+    requests.retain(|request| !statuses::is_failure_of_another(request, visitor.name()));
     let in_review = open.counts.iter().filter(|count| count.state() == CountState::InReview).count();
     let number = |count: usize| i64::try_from(count).unwrap_or(i64::MAX);
     let list = list.counts(&[("open", number(open.counts.len())), ("review", number(in_review))]);
