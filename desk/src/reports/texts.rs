@@ -163,7 +163,7 @@ pub const INDEX: [(&str, [Report; 3]); 3] = [
 pub const ACCOUNT_NAMES: [(&str, &str); 14] = [
     ("Assets:Accruals", "Accrued income"),
     ("Assets:InTransit", "Goods in transit"),
-    ("Assets:PspClearing", "Due from payment providers"),
+    ("Assets:PspClearing", "Due from customers and payment providers"),
     ("Assets:VatOnDeposits", "VAT on deposits"),
     ("Expenses:Interest", "Interest paid"),
     ("Expenses:It", "IT"),
