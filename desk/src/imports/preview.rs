@@ -160,10 +160,12 @@ fn preview_page(visitor: &Visitor, draft: &Draft, editor: &Editor, form: Option<
         } }
     };
     let is_ready = outcome.problem.is_empty() && outcome.count(State::New) > 0;
+    let problem =
+        if outcome.columns.is_empty() { say::for_fixed_columns(&outcome.problem) } else { outcome.problem.clone() };
     let content = html! {
         // Enter presses a form's first button.
         button.unseen name="do" value="preview" tabindex="-1" { (say::UPDATE) }
-        (list_card(visitor, say::PROBLEMS, outcome.problem.lines().take(MAX_PROBLEMS)))
+        (list_card(visitor, say::PROBLEMS, problem.lines().take(MAX_PROBLEMS)))
         (card_with(say::OPTIONS, steps(&say::STEPS, 1), options))
         @if let Some(kind) = kind.filter(|_| !outcome.columns.is_empty()) { (columns_card(kind, &outcome.columns, form)) }
         @if outcome.problem.is_empty() { (rows_card(visitor, draft)) }

@@ -57,9 +57,10 @@ fn has_site_column(file: &[u8], sites: &[String]) -> bool {
 
 /// The reader of a table, or the name of a table that can't be imported here.
 fn of_table(file: &[u8], opened: &Opened, sites: &[String]) -> Option<Result<Reader, &'static str>> {
-    // Shopify's products also have prices and stock.
+    // Shopify's products also have prices and stock. Only its inventory has locations, or the country of origin as `COO`.
     if has_all(opened, &["handle|url handle", "title"]) {
-        return Some(Ok(Reader::Migration(MoveTable::Items)));
+        let is_inventory = has_all(opened, &["sku", "location"]) || has_all(opened, &["sku", "coo"]);
+        return Some(Ok(Reader::Migration(if is_inventory { MoveTable::Stock } else { MoveTable::Items })));
     }
     if has(opened, ITEM) && has_site_column(file, sites) {
         return Some(Ok(Reader::Migration(MoveTable::Stock)));

@@ -32,6 +32,13 @@ fn tables_are_recognised_under_titles_and_with_a_column_for_each_site() {
 }
 
 #[test]
+fn the_inventory_of_shopify_is_stock_and_its_products_are_items() {
+    assert_eq!(recognised("Handle,Title,SKU,Location,On hand (current)\nmug,Mug,MUG-1,Shop,12\n"), Ok("stock"));
+    assert_eq!(recognised("Handle,Title,SKU,HS Code,COO,Shop\nmug,Mug,MUG-1,,,12\n"), Ok("stock"));
+    assert_eq!(recognised("Handle,Title,Variant SKU,Variant Inventory Qty\nmug,Mug,MUG-1,12\n"), Ok("items"));
+}
+
+#[test]
 fn tables_of_other_importers_are_named_and_not_taken_for_ours() {
     assert!(recognised("currency,rate\nUSD,1.08\n").unwrap_err().contains("exchange rates"));
     assert!(recognised("Card number,Remaining\nGC-1,25.00\n").unwrap_err().contains("gift cards"));
@@ -101,4 +108,6 @@ fn advice_names_the_options_of_the_page() {
     assert_eq!(advice, "say which legal entity owes it: “Legal entity”");
     let advice = texts::for_page("column D/C marks debits: name it with --column \"sign=D/C\"\nline 3: no date");
     assert_eq!(advice, "column D/C marks debits: name it under “Columns”, as “Sign”\nline 3: no date");
+    let advice = texts::for_fixed_columns("column Lineitem sku is missing: this line must name it");
+    assert_eq!(advice, "column Lineitem sku is missing: export the file again with all its columns");
 }

@@ -179,3 +179,8 @@ pub fn for_page(message: &str) -> String {
     let lines: Vec<String> = kept.split('\n').map(with_column_advice).collect();
     ADVICE.iter().fold(lines.join("\n"), |text, (advice, ours)| text.replace(advice, ours))
 }
+
+/// Like [`for_page`], for a file whose columns can't be chosen.
+pub fn for_fixed_columns(message: &str) -> String {
+    for_page(message).replace("choose it under “Columns”", "export the file again with all its columns")
+}

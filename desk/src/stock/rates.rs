@@ -9,6 +9,7 @@ use stockmesh_types::{NodeId, Quantity};
 
 use super::levels;
 use super::tables::{cursor, set_cursor};
+use crate::catalog;
 
 const CURSOR: &str = "rates";
 /// Rates in one transaction.
@@ -44,8 +45,32 @@ pub fn changed(connection: &Connection) -> Result<Vec<SalesRate>, StoreError> {
 pub fn put(connection: &Connection, rates: &[SalesRate]) -> Result<(), StoreError> {
     // A total is the sum of its sites, so sales without a site count nowhere.
     for rate in rates.iter().filter(|rate| NodeId::check(&rate.node).is_ok()) {
-        levels::update(connection, &rate.item, &rate.node, |level| level.sold = rate.units.max(0))?;
+        // Imported history may name SKUs that are no items. A level proves an item that the catalogue's copy still lacks.
+        let has_level = levels::get(connection, &rate.item, levels::ALL_SITES)?.is_some();
+        if has_level || !catalog::names(connection, [&rate.item])?.is_empty() {
+            levels::update(connection, &rate.item, &rate.node, |level| level.sold = rate.units.max(0))?;
+        }
     }
     let Some(last) = rates.last() else { return Ok(()) };
     set_cursor(connection, CURSOR, &to_json(&(last.changed, &last.item, &last.node))?)
+}
+
+#[cfg(test)]
+mod tests {
+    use kit::store::Store;
+
+    use super::*;
+    use crate::CAPABILITIES;
+
+    #[test]
+    fn sales_of_a_sku_that_is_no_item_make_nothing_out_of_stock() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+        let connection = store.connection();
+        connection.execute_batch("INSERT INTO catalog_item (item, name) VALUES ('MUG', 'Mug')").unwrap();
+        let rate = |item: &str| SalesRate { item: item.to_owned(), node: "dc".to_owned(), units: 28, changed: 1 };
+        put(connection, &[rate("MUG"), rate("OLD")]).unwrap();
+        assert_eq!(levels::counts(connection, "dc").unwrap().out_of_stock, 1);
+        assert!(levels::get(connection, "OLD", "dc").unwrap().is_none());
+    }
 }
