@@ -159,6 +159,7 @@ impl Exception {
             topic: Topic::new(&raised.document_kind, &raised.document_id, raised.stock_key.as_ref()),
             units: raised.quantity,
             text: raised.description.clone(),
+            currency_code: String::new(),
             since_ms: raised.raised_time_ms,
         };
         let (code, node) = (u32::try_from(raised.code).unwrap_or(0), raised.node.clone());
@@ -213,6 +214,8 @@ pub struct Subject {
     pub units: i64,
     /// Human-readable details.
     pub text: String,
+    /// Currency of an order on hold; empty: not known.
+    pub currency_code: String,
     /// Since when, milliseconds since 1970-01-01T00:00:00Z.
     pub since_ms: i64,
 }
@@ -317,6 +320,7 @@ pub fn cases(held: &[OrderStatus], exceptions: &[Exception]) -> Vec<Case> {
                 topic: Topic::new("order", &order_id, None),
                 lines: order.lines.len(),
                 text: hold.note.clone(),
+                currency_code: order.order.as_ref().map(|order| order.currency_code.clone()).unwrap_or_default(),
                 since_ms: hold.since_time_ms,
                 ..Subject::default()
             };

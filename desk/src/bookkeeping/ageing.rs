@@ -1,14 +1,16 @@
 //! Payables and receivables by name and age. Each amount links to the documents that add up to it.
 
+use std::collections::BTreeMap;
+
 use kit::web::request::{Visitor, address};
-use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Table, export_menu};
+use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, card, export_menu, notice};
 use maud::{Markup, html};
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::receivable_service_client::ReceivableServiceClient;
 use stockmesh_proto::finance::v1::{
     CustomerBalance, GetPayablesAgeingRequest, GetReceivablesAgeingRequest, SupplierBalance,
 };
-use stockmesh_types::BusinessDate;
+use stockmesh_types::{BusinessDate, Reject};
 
 use super::finance::{admit, read, today};
 use super::lists::{self, CURRENCY, DueRange, ENTITY, SEARCH, Sums, admits, chosen, entity_column, sorted, summed};
@@ -119,6 +121,10 @@ fn table(side: Side, today: BusinessDate, has_one_entity: bool) -> Table<'static
             match side {
                 _ if debt.id.is_empty() => cell,
                 Side::Suppliers => cell.link(debt.documents(path, &[])),
+                // Finance takes a customer's name from their billing details.
+                Side::Customers if debt.id == debt.name => {
+                    cell.note(say::LACKS_DETAILS).link(customer::link(&debt.id, &debt.entity, &debt.currency))
+                }
                 Side::Customers => cell.link(customer::link(&debt.id, &debt.entity, &debt.currency)),
             }
         })
@@ -139,7 +145,7 @@ fn table(side: Side, today: BusinessDate, has_one_entity: bool) -> Table<'static
     table
 }
 
-async fn page(visitor: &Visitor, side: Side, mut debts: Vec<Debt>, action: Markup) -> Reply {
+async fn page(visitor: &Visitor, side: Side, mut debts: Vec<Debt>, action: Markup, below: Markup) -> Reply {
     let (declared, title, tabs): (&'static List, _, _) = match side {
         Side::Suppliers => (&SUPPLIERS, say::PAYABLES, lists::PAYABLE_TABS),
         Side::Customers => (&CUSTOMERS, say::RECEIVABLES, lists::RECEIVABLE_TABS),
@@ -164,7 +170,7 @@ async fn page(visitor: &Visitor, side: Side, mut debts: Vec<Debt>, action: Marku
     let card = list.card_of_rows(&rows, first_step)?;
     let line = say::standing(&open.shown(&visitor.locale), &overdue.shown(&visitor.locale));
     let head = Head::new(title).line(line).actions(html! { (action) (export_menu(visitor)) });
-    Ok(visitor.page(head, html! { (lists::top(visitor, tabs, false)) (card) }))
+    Ok(visitor.page(head, html! { (lists::top(visitor, tabs, false)) (card) (below) }))
 }
 
 pub(super) async fn payables(visitor: Visitor) -> Reply {
@@ -173,7 +179,18 @@ pub(super) async fn payables(visitor: Visitor) -> Reply {
     let message = GetPayablesAgeingRequest { entity: chosen(&visitor, &ENTITY), as_of_date: today(&visitor) };
     let found = read!(client, PayableServiceClient::get_payables_ageing, message).await?;
     let debts = found.suppliers.into_iter().map(Debt::of_supplier).collect();
-    page(&visitor, Side::Suppliers, debts, new_bill::button(&visitor)).await
+    page(&visitor, Side::Suppliers, debts, new_bill::button(&visitor), html! {}).await
+}
+
+/// Customers with money that pays no order. It is no debt, so the list by age lacks it.
+fn unapplied_card(visitor: &Visitor, sums: Result<BTreeMap<[String; 3], i64>, Reject>) -> Markup {
+    let Ok(sums) = sums else { return notice(Tone::Care, say::UNAPPLIED_MISSING) };
+    let rows: Vec<_> = sums.into_iter().filter(|([_, _, currency], _)| admits(visitor, &CURRENCY, currency)).collect();
+    let table = Table::<([String; 3], i64)>::new()
+        .column(say::CUSTOMER, |([id, entity, currency], _)| Cell::text(id).link(customer::link(id, entity, currency)))
+        .column(ENTITY.label, |([_, entity, _], _)| Cell::text(entity))
+        .column(say::AMOUNT, |([_, _, currency], minor)| Cell::money(*minor, currency));
+    html! { @if !rows.is_empty() { (card(say::UNAPPLIED_MONEY, table.render(&visitor.locale, &rows))) } }
 }
 
 pub(super) async fn receivables(visitor: Visitor) -> Reply {
@@ -185,10 +202,15 @@ pub(super) async fn receivables(visitor: Visitor) -> Reply {
         only_to_remind: false,
         without_unshipped: true,
     };
-    let found = read!(client, ReceivableServiceClient::get_receivables_ageing, message).await?;
+    let entity = chosen(&visitor, &ENTITY);
+    let (found, unapplied) = tokio::join!(
+        read!(client, ReceivableServiceClient::get_receivables_ageing, message),
+        customer::unapplied(&client, &entity, "")
+    );
+    let (found, below) = (found?, unapplied_card(&visitor, unapplied));
     let mut debts: Vec<Debt> =
         found.customers.into_iter().map(|one| Debt::of_customer(one, say::UNKNOWN_CUSTOMER)).collect();
     debts.extend(found.unassigned.into_iter().map(|one| Debt::of_customer(one, say::NOT_ON_ANY_ORDER)));
     let chooser = Editor::new(&visitor.locale).chooser(customer::ADDRESS, &[CUSTOMER]);
-    page(&visitor, Side::Customers, debts, chooser).await
+    page(&visitor, Side::Customers, debts, chooser, below).await
 }

@@ -1,5 +1,7 @@
 //! A customer's account with one legal entity in one currency: open invoices, unapplied money, terms and billing details.
 
+use std::collections::BTreeMap;
+
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
@@ -107,26 +109,41 @@ impl Account {
 
     /// Money that the customer paid, and that pays no order yet.
     pub async fn unapplied_minor(&self, client: &ServiceClient) -> Result<i64, Reject> {
-        // These postings have the customer in place of an order.
-        let message = ListJournalEntriesRequest {
-            entity: self.entity.clone(),
-            order_id: self.customer.clone(),
-            account: UNAPPLIED.to_owned(),
-            only_matching_postings: true,
-            ..Default::default()
-        };
-        let found = match gather!(client, LedgerServiceClient::list_journal_entries, message, entries, OPEN_PAGES).await
-        {
-            Err(reject) if reject.reason == Reason::UnknownOrder => return Ok(0),
-            found => found?,
-        };
-        if found.is_cut {
-            return Err(Reject::new(Reason::TooManyLines, say::UNAPPLIED_MISSING));
-        }
-        let entries = found.rows.iter().filter(|entry| entry.currency_code == self.currency);
-        let postings = entries.flat_map(|entry| &entry.postings).filter(|posting| posting.order_id == self.customer);
-        Ok(-postings.map(|posting| posting.amount_minor).sum::<i64>())
+        let mut sums = unapplied(client, &self.entity, &self.customer).await?;
+        Ok(sums.remove(&[self.customer.clone(), self.entity.clone(), self.currency.clone()]).unwrap_or(0))
     }
+}
+
+/// Unapplied money by customer, legal entity and currency, minor units. An empty filter admits all.
+pub(super) async fn unapplied(
+    client: &ServiceClient,
+    entity: &str,
+    customer: &str,
+) -> Result<BTreeMap<[String; 3], i64>, Reject> {
+    // These postings have the customer in place of an order.
+    let message = ListJournalEntriesRequest {
+        entity: entity.to_owned(),
+        order_id: customer.to_owned(),
+        account: UNAPPLIED.to_owned(),
+        only_matching_postings: true,
+        ..Default::default()
+    };
+    let found = match gather!(client, LedgerServiceClient::list_journal_entries, message, entries, OPEN_PAGES).await {
+        Err(reject) if reject.reason == Reason::UnknownOrder => return Ok(BTreeMap::new()),
+        found => found?,
+    };
+    if found.is_cut {
+        return Err(Reject::new(Reason::TooManyLines, say::UNAPPLIED_MISSING));
+    }
+    let mut sums = BTreeMap::<[String; 3], i64>::new();
+    for entry in found.rows {
+        for posting in entry.postings {
+            let key = [posting.order_id, entry.entity.clone(), entry.currency_code.clone()];
+            *sums.entry(key).or_default() -= posting.amount_minor;
+        }
+    }
+    sums.retain(|[customer, ..], minor| !customer.is_empty() && *minor != 0);
+    Ok(sums)
 }
 
 fn terms(locale: &Locale, balance: &CustomerBalance) -> String {

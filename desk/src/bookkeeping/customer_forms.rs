@@ -20,9 +20,9 @@ use super::finance::{admit, plain};
 use super::pay::typed;
 use super::texts as say;
 
-pub(super) const DETAILS: &str = "/receivables/details";
+pub(crate) const DETAILS: &str = "/receivables/details";
 pub(super) const TERMS: &str = "/receivables/terms";
-pub(super) const SET_DETAILS: &str = "stockmesh.finance.v1.BillingService/SetCustomerDetails";
+pub(crate) const SET_DETAILS: &str = "stockmesh.finance.v1.BillingService/SetCustomerDetails";
 pub(super) const PROPOSE_TERMS: &str = "stockmesh.finance.v1.ReceivableService/ProposeCustomerTerms";
 
 const NAME: Field = Field::text("name", say::LEGAL_NAME);

@@ -36,6 +36,7 @@ use kit::web::service_client::ServiceClient;
 use kit::web::{Counting, Icon, Search};
 use kit::{Capability, Desk};
 
+pub(crate) use customer_forms::{DETAILS, SET_DETAILS};
 pub(crate) use decisions::{approve, reject};
 pub(crate) use finance::plain;
 pub(crate) use wording::{finding, full_day, with_money};

@@ -26,6 +26,31 @@ pub(super) const METHOD: &str = "stockmesh.finance.v1.SettlementService/ResolveP
 const LIST: List = List { views: &[], filters: &[(SEARCH, ""), (ENTITY, "")], empty: say::NO_DIFFERENCES };
 const ACCOUNT: Field = Field::text("account", say::ACCOUNT);
 
+/// Accounts that the form offers, with their sub-accounts.
+const OFFERED: [&str; 16] = [
+    "Assets:CardClearing",
+    "Assets:Disputes",
+    "Assets:ExchangeClearing",
+    "Assets:OtherReceivables",
+    "Assets:PayoutReserve",
+    "Assets:PspClearing",
+    "Expenses:BankCharges",
+    "Expenses:ChargebackLoss",
+    "Expenses:Interest",
+    "Expenses:Other",
+    "Expenses:PaymentFees",
+    "Income:ExchangeDifferences",
+    "Income:Interest",
+    "Income:Other",
+    "Liabilities:Loans",
+    "Liabilities:OtherPayables",
+];
+
+fn is_offered(account: &str) -> bool {
+    let mut rests = OFFERED.iter().filter_map(|offered| account.strip_prefix(*offered));
+    rests.any(|rest| rest.is_empty() || rest.starts_with(':'))
+}
+
 /// An open line of a payout.
 pub(super) struct Difference {
     pub payout: String,
@@ -121,7 +146,8 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     else {
         return Ok(visitor.finish(ADDRESS, Ok(Flash::done(say::NO_LONGER_OPEN))));
     };
-    let accounts = Chart::load(visitor).await.accounts;
+    let mut accounts = Chart::load(visitor).await.accounts;
+    accounts.retain(|account| is_offered(account));
     let labels: Vec<String> = accounts.iter().map(|account| in_words(locale, account)).collect();
     let mut options = vec![("", say::CHOOSE_AN_ACCOUNT)];
     options.extend(accounts.iter().zip(&labels).map(|(account, label)| (account.as_str(), label.as_str())));
@@ -177,5 +203,16 @@ pub(super) async fn submit(visitor: Visitor, form: Form) -> Reply {
     match save(&visitor, &form).await.map_err(plain) {
         Ok(done) => Ok(visitor.finish(ADDRESS, Ok(Flash::done(done)))),
         Err(reject) => render(&visitor, Some((&form, &reject))).await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_difference_is_offered_fees_and_never_equity() {
+        let accounts = ["Expenses:PaymentFees:stripe", "Income:Other", "Equity:Dividends", "Expenses:Salaries"];
+        assert_eq!(accounts.map(is_offered), [true, true, false, false]);
     }
 }

@@ -114,6 +114,7 @@ pub(super) const DUE_TOO_EARLY: &str = "The due date is before the bill date.";
 pub(super) const FAR_AHEAD: &str = "This date is more than a year ahead. Check its year.";
 pub(super) const NO_CUSTOMER: &str = "The address names no customer.";
 pub(super) const NO_DECISION: &str = "This form names no decision.";
+pub(super) const LACKS_DETAILS: &str = "No billing details";
 pub(super) const NO_DETAILS: &str = "None yet. Without them, this customer's invoices are not valid tax documents.";
 pub(super) const NO_DIFFERENCES: &str = "Every payout agrees with its orders.";
 pub(super) const NO_FINANCE: &str = "No finance is configured for this desk";

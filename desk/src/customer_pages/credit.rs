@@ -1,16 +1,21 @@
 //! A customer's terms and credit, as finance has them.
 
-use kit::web::facts;
 use kit::web::locale::Locale;
+use kit::web::request::address;
 use kit::web::service_client::{ServiceClient, ask, soon};
-use maud::Markup;
+use kit::web::{Tone, facts, notice};
+use maud::{Markup, html};
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::coordinator::v1::{ListNodesRequest, Node};
+use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
 use stockmesh_proto::finance::v1::receivable_service_client::ReceivableServiceClient;
-use stockmesh_proto::finance::v1::{CheckCreditRequest, CheckCreditResponse, CustomerBalance};
+use stockmesh_proto::finance::v1::{
+    CheckCreditRequest, CheckCreditResponse, CustomerBalance, GetCustomerDetailsRequest,
+};
 use stockmesh_types::Reject;
 
 use super::texts as say;
+use crate::bookkeeping::{DETAILS, SET_DETAILS};
 
 pub const CHECK: &str = "stockmesh.finance.v1.ReceivableService/CheckCredit";
 
@@ -30,6 +35,20 @@ pub async fn nodes(client: &ServiceClient) -> Result<Vec<Node>, Reject> {
 
 pub async fn check(client: &ServiceClient, message: CheckCreditRequest) -> Result<CheckCreditResponse, Reject> {
     soon(ask!(client, finance, ReceivableServiceClient::check_credit, message)).await
+}
+
+/// A warning for an order on account, unless finance confirms that it has the customer's billing details.
+pub async fn billing_notice(client: &ServiceClient, customer: &str) -> Markup {
+    let message = GetCustomerDetailsRequest { customer: customer.to_owned() };
+    let text = match soon(ask!(client, finance, BillingServiceClient::get_customer_details, message)).await {
+        Ok(found) if found.details.is_some() => return html! {},
+        Ok(_) => say::NO_BILLING,
+        Err(_) => say::BILLING_UNKNOWN,
+    };
+    // A new tab keeps the form that shows the warning.
+    let form = address(DETAILS, &[("id", customer)]);
+    let link = html! { @if client.may(SET_DETAILS) { " " a href=(form) target="_blank" { (say::ADD_BILLING) } } };
+    notice(Tone::Care, html! { (text) (link) })
 }
 
 pub fn render(balance: &CustomerBalance, locale: &Locale) -> Markup {

@@ -32,7 +32,7 @@ pub const INCOMPLETE_ADDRESS: &str = "An address needs a street, a city and a co
 
 pub const ORDERS: &str = "Orders";
 pub const ORDER: &str = "Order";
-pub const SPENT: &str = "Spent, less refunds";
+pub const SPENT: &str = "Ordered, less refunds";
 pub const LAST_ORDER: &str = "Last order";
 pub const DATE: &str = "Date";
 pub const STATUS: &str = "Status";
@@ -53,6 +53,9 @@ pub const OVERDUE: &str = "Of which overdue";
 pub const ON_ORDER: &str = "Ordered, not shipped";
 pub const CREDIT_LEFT: &str = "Credit left";
 pub const INVOICES: &str = "Invoices and terms";
+pub const NO_BILLING: &str = "This customer has no billing details, so their invoice won't be a valid tax document. An AR clerk enters them under Receivables, before the order ships.";
+pub const BILLING_UNKNOWN: &str = "A valid invoice needs the customer's billing details. For a new account, an AR clerk enters them under Receivables, before the order ships.";
+pub const ADD_BILLING: &str = "Add billing details";
 pub const NO_BOOKS: &str = "Terms and credit can't be shown right now.";
 
 pub const EDIT: &str = "Edit";

@@ -206,6 +206,11 @@ pub async fn form(draft: &Draft<'_>, quote: &Result<Quote, Reject>) -> Result<Ma
     let goods = Goods::load(draft).await?;
     let details = draft.known.as_ref().and_then(|known| known.details.clone()).unwrap_or_else(|| fields::typed(editor));
     let link_delivery = link_delivery(visitor, editor.get(&CHANNEL), !details.email.is_empty()).await?;
+    let billing = if draft.is_on_account() {
+        credit::billing_notice(&visitor.client(), editor.get(&CUSTOMER)).await
+    } else {
+        html! {}
+    };
     let (totals, shown, consequence) = match quote {
         Ok(quote) => {
             let total = visitor.locale.money(quote.answer.owed_minor, draft.currency());
@@ -224,6 +229,7 @@ pub async fn form(draft: &Draft<'_>, quote: &Result<Quote, Reject>) -> Result<Ma
             div.stack {
                 (card_with(say::TOTALS, update_button(say::UPDATE), totals))
                 (terms_card(draft, quote.as_ref().ok(), link_delivery))
+                (billing)
             }
         }
         (editor.savebar(&consequence, say::PLACE))

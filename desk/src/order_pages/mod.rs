@@ -6,6 +6,7 @@
 mod action_forms;
 mod actions;
 mod amend;
+mod amounts;
 mod bulk;
 mod cards;
 mod list;
@@ -34,6 +35,7 @@ use tonic::service::RoutesBuilder;
 use crate::orders::LiveOrder;
 use crate::stories::Stories;
 
+pub use amounts::with_money;
 pub use cards::{MAKE_LINK, payment_link};
 pub use list::status_cell;
 

@@ -16,7 +16,7 @@ use stockmesh_types::Terms;
 
 use super::actions::Subject;
 use super::view::OrderView;
-use super::{GET, action_forms, cards, list, money, review_page, texts as say};
+use super::{GET, action_forms, cards, list, money, review_page, texts as say, with_money};
 use crate::orders::texts::{ACTIONS, STATUS, title};
 use crate::payments::PAID_ONLY;
 use crate::stories::Stories;
@@ -62,7 +62,12 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
         let note = html! {
             (locale.brief(event.time_ms, now_ms())) @if let Some(person) = event.by.strip_prefix("user/") { " · " (person) }
         };
-        (html! { (locale.with_site_names(&event.text)) }, note)
+        let text = if event.r#type == "order.placed" {
+            say::ordered_through(&locale.channel(&story.channel))
+        } else {
+            locale.with_site_names(&with_money(locale, &event.text, &story.currency_code))
+        };
+        (html! { (text) }, note)
     });
     let content = html! {
         @match &view.live {
@@ -120,7 +125,12 @@ fn customer(visitor: &Visitor, view: &OrderView) -> Markup {
 
 /// The order's exceptions and holds. A refund that waits for a person is only summarised, because its form has the details.
 fn warnings(visitor: &Visitor, view: &OrderView, subject: Option<&Subject<'_>>) -> Markup {
-    let holds = view.story.holds.iter().filter(|_| view.story.state != "cancelled").map(|hold| say::on_hold(hold));
+    let holds = view
+        .story
+        .holds
+        .iter()
+        .filter(|_| view.story.state != "cancelled")
+        .map(|hold| say::on_hold(&with_money(&visitor.locale, hold, &view.story.currency_code)));
     let mut texts: Vec<String> = view.story.exceptions.iter().cloned().chain(holds).collect();
     let mut short = BTreeSet::new();
     if let Some(subject) = subject {

@@ -12,7 +12,7 @@ use super::acts::{ADDRESS, MOST, act, way_fields, written};
 use super::exception_page::{address_of, links};
 use super::pages::{Pages, back, has_exception_pages, load_board};
 use super::resolutions::Way;
-use super::{SHOW, texts as say};
+use super::{SHOW, held_orders, texts as say};
 use crate::alerts::subjects::Reference;
 
 const RESOLUTION: Field = Field::text("words", say::RESOLUTION).optional().hint(say::NO_NAMES).path("resolution");
@@ -24,6 +24,7 @@ async fn page(pages: &Pages, visitor: &Visitor, form: &Form, refusal: Option<&Re
     let Some(open) = shown.content.open.iter().find(|open| open.case.key() == form.get("key")) else {
         return Ok(visitor.page(Head::new(say::GONE), way_back));
     };
+    let orders = held_orders::cards(visitor, &open.case).await?;
     let (subjects, editor) = (&open.case.subjects, Editor::retry(locale, refusal.map(|reject| (form, reject))));
     let say::Proposal { what, why, button } = say::proposal(locale, open);
     let may_settle = open.way != Way::Settle
@@ -70,6 +71,7 @@ async fn page(pages: &Pages, visitor: &Visitor, form: &Form, refusal: Option<&Re
     let main = html! {
         (shown.strip(locale, say::COORDINATOR))
         fieldset.stack disabled[shown.as_of_ms.is_some()] { (editor.form(ADDRESS, content)) }
+        (orders)
         (way_back)
     };
     let site =

@@ -2,7 +2,7 @@
 //!
 //! Exceptions, holds and approvals stay at the services that raised them, and are fetched for each view. Only the work that sites still
 //! have to ship is kept here, from facts.
-//! Must not know: customers; which capabilities have approvals or problems.
+//! Must not know: customers' names and addresses; which capabilities have approvals or problems.
 
 mod acts;
 mod advice;
@@ -11,6 +11,7 @@ mod board;
 mod case_page;
 mod due;
 mod exception_page;
+mod held_orders;
 mod late;
 mod pages;
 mod refunds;

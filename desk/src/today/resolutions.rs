@@ -76,7 +76,7 @@ impl Way {
 }
 
 /// The orders' current state, as far as the coordinator answers in time.
-async fn orders(client: &ServiceClient, ids: BTreeSet<String>) -> Vec<OrderStatus> {
+pub async fn orders(client: &ServiceClient, ids: BTreeSet<String>) -> Vec<OrderStatus> {
     let ask_one = |order_id: String| async move {
         let answer = ask!(client, coordinator, OrderServiceClient::get_order, GetOrderRequest { order_id }).await;
         answer.ok().and_then(|answer| answer.status)

@@ -17,9 +17,12 @@ pub use super::advice::advice;
 use super::board::Open;
 use super::resolutions::Way;
 use crate::alerts::subjects::plainly;
+use crate::order_pages::with_money;
 use crate::orders::texts::units as units_of;
 
 pub const COORDINATOR: &str = "The coordinator";
+pub const ORDER_TOTAL: &str = "As ordered, with charges and tax";
+pub const FIRST_ORDERS: &str = "Only the oldest orders are shown in full. Decide on them to see the next.";
 pub const CASES: &str = "Cases";
 pub const BY_CUT_OFF: &str = "By cut-off";
 pub const NO_CUT_OFF: &str = "No cut-off";
@@ -197,10 +200,14 @@ pub fn close_rest_effect(missing: i64, claimed: i64) -> String {
     format!("The site stops expecting the {} that have not arrived.{orders}", units_of(missing))
 }
 
-/// The details of a subject. A hold's note is a person's own text, and stays as it is.
+/// The details of a subject. A hold's note is a person's own text, so only its amounts are reworded.
 pub fn description(locale: &Locale, subject: &Subject) -> String {
     let is_hold = subject.exception == 0 && subject.topic.document.is_empty();
-    if is_hold { subject.text.clone() } else { locale.with_site_names(&for_people(&plainly(locale, &subject.text))) }
+    if is_hold {
+        with_money(locale, &subject.text, &subject.currency_code)
+    } else {
+        locale.with_site_names(&for_people(&plainly(locale, &subject.text)))
+    }
 }
 
 /// Name of the problem.

@@ -97,9 +97,22 @@ async fn an_entered_order_is_placed_as_shown_once_and_on_hold() {
     let entries = mugs(&blank, "payment=account&lines[0].price=0.01");
     let shown = post(&world, cookie, "/new-order", &entries).await;
     assert!(shown.contains("goes on credit hold"), "{shown}");
+    assert!(shown.contains("billing details"), "{shown}");
     let placed = place(&world, cookie, &entries, &shown).await;
     assert!(placed.contains("id=TEL-1002&"), "{placed}");
     assert_eq!(holds(&world, "TEL-1002").await, [HoldReason::Credit, HoldReason::Price]);
+
+    // A controller may not open the order, so their case has its lines.
+    let controller = &sign_in(&world, "cleo", "controller").await;
+    eventually("the case of the credit hold shows the order", || async {
+        let today = ask(&world, "GET /today?whose=all", controller, "").await;
+        let start = format!("key=held-{}.", i32::from(HoldReason::Credit));
+        let Some(link) = today.split('"').find(|link| link.contains(&start)) else { return Err(today.clone()) };
+        let page = ask(&world, &format!("GET {}", link.replace("&amp;", "&")), controller, "").await;
+        let is_complete = page.contains(MUG) && page.contains("Credit limit") && !page.contains("/orders/TEL-1002");
+        if is_complete { Ok(()) } else { Err(page) }
+    })
+    .await;
 
     // No way round the price list, or round the right to edit customers.
     let blank = ask(&world, &format!("GET /new-order?customer={customer}"), cookie, "").await;

@@ -16,6 +16,11 @@ const UNITS: [&str; 4] = ["_minor", "_ms", "_ppm", "_code"];
 const TERMS: [(&str, &str); 5] =
     [("node", "site"), ("nodes", "sites"), ("node's", "site's"), ("ranged", "stocked"), ("stock_key", "item")];
 
+/// First words of the methods that refusals name in brackets.
+const VERBS: [&str; 5] = ["Approve", "Cancel", "Get", "List", "Set"];
+/// Roles that no person is given.
+const SYSTEM_ROLES: [&str; 2] = ["order-router", "point-of-sale"];
+
 /// A refusal's message as sentences for people. [`Locale::with_site_names`] then names its sites.
 #[must_use]
 pub fn for_people(message: &str) -> String {
@@ -32,13 +37,23 @@ fn is_method(word: &str) -> bool {
     word.trim_start_matches('/').starts_with("stockmesh.") && word.contains("Service/")
 }
 
+/// Whether a word is a method's name in brackets: `(ApproveCredit)`.
+fn is_method_hint(word: &str) -> bool {
+    let name = word.strip_prefix('(').and_then(|word| word.strip_suffix(')')).unwrap_or_default();
+    let mut objects = VERBS.iter().filter_map(|verb| name.strip_prefix(*verb));
+    objects.any(|object| object.starts_with(char::is_uppercase) && object.chars().all(char::is_alphabetic))
+}
+
 /// Rewords the refusal of [`judge`](stockmesh_service::access::judge).
 fn lacks_role(message: &str) -> Option<String> {
     let (name, rest) = message.strip_prefix("user/")?.split_once(" has ")?;
     let (held, rest) = rest.split_once("; ")?;
     let (_, needed) = rest.split_once(" takes ").filter(|(method, _)| is_method(method))?;
     let held: Vec<String> = held.split(", ").map(role_name).collect();
-    let needed: Vec<String> = needed.split(" or ").map(role_name).collect();
+    let is_for_people = |role: &str| !SYSTEM_ROLES.contains(&role);
+    let has_people = needed.split(" or ").any(is_for_people);
+    let needed: Vec<String> =
+        needed.split(" or ").filter(|role| !has_people || is_for_people(role)).map(role_name).collect();
     let needed = match needed.as_slice() {
         [first @ .., last] if !first.is_empty() => format!("one of the roles {} or {last}", first.join(", ")),
         [role] if Role::named(role).is_some() => format!("the role {role}"),
@@ -61,8 +76,14 @@ fn punctuated(word: &str) -> (&str, &str) {
 fn in_trade_words(message: &str) -> String {
     let message = message.replace("a stock key", "an item").replace("stock key", "item");
     let words: Vec<&str> = message.split(' ').collect();
-    let (mut plain, mut at) = (Vec::new(), 0);
+    let (mut plain, mut at) = (Vec::<String>::new(), 0);
     while at < words.len() {
+        let (bare, end) = punctuated(words[at]);
+        if let Some(last) = plain.last_mut().filter(|_| is_method_hint(bare)) {
+            last.push_str(end);
+            at += 1;
+            continue;
+        }
         let (text, taken) = amount(&words[at..]).unwrap_or_else(|| (term(words[at], at == 0), 1));
         plain.push(text);
         at += taken;
@@ -125,6 +146,12 @@ mod tests {
     }
 
     #[test]
+    fn a_refused_person_is_not_offered_the_roles_of_systems() {
+        let refused = "user/dana has tax; stockmesh.a.v1.AService/Get takes order-router or point-of-sale or buyer";
+        assert_eq!(for_people(refused), "dana has no access to this. It takes the role buyer; dana has tax.");
+    }
+
+    #[test]
     fn refusals_use_the_words_of_the_trade() {
         for (message, shown) in [
             ("node dc-9 is not registered", "Site dc-9 is not registered."),
@@ -134,6 +161,8 @@ mod tests {
             ("1250 minor units of GBP may be refunded", "£12.50 may be refunded."),
             ("the total is 500 minor units, not 600", "The total is 500 (in pence or cents), not 600."),
             ("9 minor units of invoice A-1", "9 (in pence or cents) of invoice A-1."),
+            ("it ends by a controller (ApproveCredit)", "It ends by a controller."),
+            ("the provider (PayPal) is down", "The provider (PayPal) is down."),
             ("goods need a stock key", "Goods need an item."),
             ("there is no journal J-1: `stockmesh-finance journals list` has them all", "There is no journal J-1."),
             ("user/dana asked for it", "dana asked for it."),

@@ -263,6 +263,7 @@ kit::texts! {
     reject_waiver(amount: &str) = "Reject waiver of {amount}";
     wants_waived(amount: &str, who: &str) = "{who} asks to waive {amount}";
     ships_unpaid(amount: &str) = "{amount} is not paid yet. Once released, the goods go out without that payment.";
+    ordered_through(channel: &str) = "Ordered: {channel}";
     on_hold(reason: &str) = "On hold: {reason}";
     release(reason: HoldReason) = "{RELEASE}: {}", hold(reason).to_lowercase();
 }
