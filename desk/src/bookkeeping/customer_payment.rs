@@ -139,7 +139,7 @@ async fn save(visitor: &Visitor, account: &Account, editor: &Editor, request_id:
         return Err(editor.blame(&RECEIVED, Reject::new(Reason::MissingField, say::NO_AMOUNT)));
     }
     if applied == 0 && !is_known(visitor, account).await? {
-        return Err(Reject::new(Reason::InvalidValue, say::UNKNOWN_CUSTOMER));
+        return Err(Reject::new(Reason::InvalidValue, say::NO_SUCH_CUSTOMER));
     }
     let done = if is_applying { say::UNAPPLIED_MONEY_APPLIED } else { say::PAYMENT_RECORDED };
     let voucher = VoucherRecorded {

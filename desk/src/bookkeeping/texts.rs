@@ -204,7 +204,7 @@ pub(super) const SUPPLIER: &str = "Supplier";
 pub(super) const SUPPLIER_HINT: &str = "Their code, as on purchase orders and earlier bills.";
 pub(super) const SUPPLIER_SPELLING: &str =
     "A supplier's code has letters, digits and . _ - /, and no spaces: write it like acme-lettings.";
-pub(super) const UNKNOWN_CUSTOMER: &str =
+pub(super) const NO_SUCH_CUSTOMER: &str =
     "No customer has this number. Check it under Customers, or enter this account's billing details first.";
 pub(super) const SUPPLIERS: &str = "Suppliers";
 pub(super) const SUSPENSE: &str = "Suspense";
