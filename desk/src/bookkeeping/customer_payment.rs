@@ -12,7 +12,8 @@ use maud::html;
 use stockmesh_proto::feed::v1::{VoucherLine, VoucherLineKind, VoucherRecorded};
 use stockmesh_proto::finance::v1::voucher_service_client::VoucherServiceClient;
 use stockmesh_proto::finance::v1::{OpenReceivable, RecordCustomerPaymentRequest};
-use stockmesh_types::{Reason, Reject};
+use stockmesh_service::request::new_request_id;
+use stockmesh_types::{Reason, Reject, RequestId};
 
 use super::chart::{BANK, Chart};
 use super::customer::{self, Account};
@@ -24,6 +25,8 @@ use crate::customers;
 pub(super) const ADDRESS: &str = "/receivables/payment";
 pub(super) const METHOD: &str = "stockmesh.finance.v1.VoucherService/RecordCustomerPayment";
 
+/// Names the voucher through all submissions. The request id changes after a refusal, even if an unanswered attempt before it was booked.
+const FORM_ID: Field = Field::hidden("form");
 const RECEIVED: Field = Field::money("received", say::AMOUNT_RECEIVED);
 const DATE: Field = Field::date("date", say::DATE);
 const REFERENCE: Field = Field::text("reason", say::REFERENCE).optional().hint(say::NO_NAMES);
@@ -71,6 +74,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     let (orders, chart) = (debts(&visitor, &account).await?, Chart::load(&visitor).await);
     let minor = if is_applying(&visitor) { account.unapplied_minor(&visitor.client()).await? } else { 0 };
     let editor = Editor::new(&visitor.locale).with(&DATE, today(&visitor)).with(&BANK, chart.only_bank());
+    let editor = editor.with(&FORM_ID, new_request_id());
     Ok(render(&visitor, &account, &with_orders(&visitor, editor, &orders, minor), &orders, &chart))
 }
 
@@ -88,7 +92,7 @@ pub(super) async fn submit(visitor: Visitor, form: Form) -> Reply {
     if form.get("do") == "spread" {
         match editor.money(&RECEIVED, &account.currency) {
             Ok(minor) => {
-                let kept = [RECEIVED, DATE, BANK, REFERENCE, Field::hidden("request")];
+                let kept = [RECEIVED, DATE, BANK, REFERENCE, FORM_ID, Field::hidden("request")];
                 let fresh =
                     kept.iter().fold(Editor::new(&visitor.locale), |fresh, field| fresh.with(field, editor.get(field)));
                 editor = with_orders(&visitor, fresh, &orders, minor);
@@ -142,8 +146,9 @@ async fn save(visitor: &Visitor, account: &Account, editor: &Editor, request_id:
         return Err(Reject::new(Reason::InvalidValue, say::NO_SUCH_CUSTOMER));
     }
     let done = if is_applying { say::UNAPPLIED_MONEY_APPLIED } else { say::PAYMENT_RECORDED };
+    let form_id = RequestId::new(editor.get(&FORM_ID))?.to_string();
     let voucher = VoucherRecorded {
-        voucher_id: document_id("RCPT", &request_id),
+        voucher_id: document_id("RCPT", &form_id),
         entity: account.entity.clone(),
         currency_code: account.currency.clone(),
         date: read_date(visitor, editor, &DATE)?,
@@ -155,6 +160,9 @@ async fn save(visitor: &Visitor, account: &Account, editor: &Editor, request_id:
     if let Err(reject) =
         ask!(client, finance, VoucherServiceClient::record_customer_payment, message).await.map_err(plain)
     {
+        if matches!(reject.reason, Reason::RequestIdReused | Reason::DocumentIdReused) {
+            return Err(Reject::new(reject.reason, say::RECORDED_BEFORE));
+        }
         // Finance counts only the lines that have an amount.
         let source = sources.iter().enumerate().find(|(n, _)| reject.field.starts_with(&format!("lines[{n}]")));
         return Err(match source {
@@ -202,6 +210,7 @@ fn render(visitor: &Visitor, account: &Account, editor: &Editor, orders: &[OpenR
                 @if !is_applying { footer { button name="do" value="spread" { (say::SPREAD) } } }
             }))
         }
+        (editor.field(&FORM_ID))
         (editor.savebar(note, title))
     };
     let action = visitor.query.address_with(ADDRESS, &[("entity", &account.entity), ("currency", &account.currency)]);

@@ -206,6 +206,7 @@ pub(super) const SUPPLIER_SPELLING: &str =
     "A supplier's code has letters, digits and . _ - /, and no spaces: write it like acme-lettings.";
 pub(super) const NO_SUCH_CUSTOMER: &str =
     "No customer has this number. Check it under Customers, or enter this account's billing details first.";
+pub(super) const RECORDED_BEFORE: &str = "This form has recorded a payment already, with other entries. Check the customer's account. For a further payment, open the form from there.";
 pub(super) const SUPPLIERS: &str = "Suppliers";
 pub(super) const SUSPENSE: &str = "Suspense";
 pub(super) const SUSPENSE_NOTE: &str = "Clearing books returned goods as found and a paid refund as an allowance; anything else is never posted. Large or unknown amounts wait for a controller.";

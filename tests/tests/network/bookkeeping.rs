@@ -127,6 +127,12 @@ async fn record_a_customers_payment(clerk: &Person<'_>) {
     let form = clerk.get(&path).await;
     let page = clerk.send_twice(&path, &filled(&form, "received=30&lines[0].part=10&do=save")).await;
     assert_shows(&page, "£20.00 stays on the account");
+    // The refusal's page has a new request id, which must not book the money again.
+    let mut page = form;
+    for _ in 0..2 {
+        page = clerk.post(&path, &filled(&page, "received=30&lines[0].part=12&do=save")).await;
+        assert_shows(&page, "recorded a payment already");
+    }
     assert_eq!(clerk.balance("Assets:Bank").await, before + 3_000);
 
     let path = format!("{path}&apply=yes");
