@@ -18,7 +18,7 @@ pub const ENTER_ADDRESS: &str = "Enter the delivery address.";
 
 pub const ITEMS: &str = "Items";
 pub const ITEM: &str = "Item";
-pub const AVAILABLE: &str = "Available";
+pub const AVAILABLE: &str = "Available online";
 pub const QUANTITY: &str = "Quantity";
 pub const LIST_PRICE: &str = "List price";
 pub const OTHER_PRICE: &str = "Other price";
@@ -81,7 +81,7 @@ pub const PROMISED: &str = "Promised for";
 pub const NOT_ENTERED: &str = "No order of this number was entered here.";
 
 kit::texts! {
-    available(units: &str) = "{units} available";
+    available(units: &str) = "{units} available online";
     promised(day: &str) = "{PROMISED} {day}";
     partly_promised(day: &str) = "Items in stock are promised for {day}";
     waiting(units: &str, name: &str) = "{units} × {name}";

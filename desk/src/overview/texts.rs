@@ -114,7 +114,7 @@ pub fn review(count: i64, is_late: bool) -> String {
 }
 
 pub fn view_all(count: &str) -> String {
-    format!("View all {count}")
+    if count == "1" { VIEW_ALL.to_owned() } else { format!("View all {count}") }
 }
 
 pub fn on_order(item: &str, incoming: i64) -> String {
