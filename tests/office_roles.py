@@ -1,0 +1,105 @@
+"""What each role is shown and refused, by plain HTTP, and the checks of every kind of page: for office.py."""
+
+import html
+import re
+import urllib.parse
+from collections import deque
+from collections.abc import Iterator
+
+from office_staff import OWNER, STAFF, Office, Session, kind_of
+
+STOCK = "stock incoming transfers"
+BOOKS = "sales sites reports payables receivables journal books"
+SELLING = "orders returns customers"
+# Each role's navigation after the overview, in its order.
+NAVIGATION = {
+    "owner": f"today {SELLING} {STOCK} counts held-goods prices {BOOKS} settings/sites settings/people settings/connections messages imports "
+    "settings/retention settings/audit",
+    "customer-service": f"today {SELLING} {STOCK} prices settings/connections messages imports",
+    "store-manager@store-1": f"today {SELLING} {STOCK} counts held-goods prices sales sites settings/sites imports",
+    "associate@store-1": f"today {SELLING} {STOCK} prices",
+    "loss-prevention": f"today returns {STOCK} counts held-goods",
+    "planner": f"today {STOCK} counts held-goods prices sales sites settings/sites imports",
+    "buyer": f"today {STOCK} held-goods prices sales imports",
+    "merchandiser": f"today {STOCK} prices sales messages imports",
+    "ar-clerk": f"{BOOKS} imports",
+    "ap-clerk": f"{BOOKS} settings/connections imports",
+    "controller": f"today returns {STOCK} counts held-goods prices {BOOKS} settings/connections imports settings/retention",
+    "tax": BOOKS,
+    "operator": f"today {STOCK} settings/sites settings/people settings/connections messages imports settings/retention settings/audit",
+    "auditor": f"today {SELLING} {STOCK} counts held-goods prices {BOOKS} settings/sites settings/people settings/connections imports "
+    "settings/retention settings/audit",
+}
+INTERNAL = re.compile(
+    r"\b(?:nodes?|facts?|feeds?|stock keys?|ranged|promise rights|minor units|command line|grpc)\b"
+    r"|\b(?:dc|store)-1\b|\bk\d+-\d+-\d+\b|\bpo/|(?-i:[A-Z]\w+Service/[A-Z])|stockmesh[-.]\w|`| --[a-z]",
+    re.IGNORECASE,
+)
+# Kinds of page that browser.py checks.
+CHECKED_ELSEWHERE = {"/today", "/orders/ID", "/prices", "/prices/item", "/messages", "/sites", "/books", "/books/accounts", "/books/entries"}
+
+
+def paths(role: str) -> list[str]:
+    return ["/overview", *(f"/{path}" for path in NAVIGATION[role].split())]
+
+
+def links(markup: str) -> list[str]:
+    return [html.unescape(link).split("#")[0] for link in re.findall(r'<a [^>]*href="(/[^"]*)"', markup)]
+
+
+def content(page: str) -> str:
+    return page.partition("<main")[2]
+
+
+def crawl(session: Session) -> Iterator[tuple[str, int, str]]:
+    """Address, status and page of every link, except those that differ from an earlier one only in a document, filter, period or sort."""
+    waiting, seen = deque(["/overview"]), set()
+    while waiting:
+        address = waiting.popleft()
+        query = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(address).query))
+        variant = (kind_of(address), *(query.get(name) for name in ("view", "by", "kind", "whose")), "site" in query, "number" in query)
+        if variant in seen or "export" in query:
+            continue
+        seen.add(variant)
+        status, page = session.request(address)
+        yield address, status, page
+        waiting.extend(links(page))
+
+
+def internal_words(address: str, page: str) -> set[str]:
+    text = html.unescape(re.sub(r"<[^>]*>", " ", "<" + content(page)))
+    if address.startswith("/settings/sites"):  # the one place that tells the codes, which devices and files need
+        text = re.sub(r"\b(?:dc|store)-1\b", "", text)
+    return {f"{kind_of(address)}: {' '.join(text[max(0, word.start() - 30) : word.end() + 20].split())!r}" for word in INTERNAL.finditer(text)}
+
+
+def report(office: Office, rule: str, findings: list[str]) -> None:
+    office.checks.that(not findings, rule + "".join(f"\n        {finding}" for finding in findings))
+
+
+def roles(office: Office) -> None:
+    """Each role sees its own pages, can open all that it is shown, and nothing else."""
+    words: set[str] = set()
+    for name, role in ({OWNER: "owner"} | STAFF).items():
+        session = office.session(name)
+        pages = list(crawl(session))
+        shown = links(pages[0][2].partition('<nav class="side"')[2].partition("</nav>")[0])
+        report(office, f"{role} has its navigation", [] if shown == paths(role) else [" ".join(shown)])
+        report(office, f"{role} opens all {len(pages)} kinds of link", [f"{status} {address}" for address, status, _ in pages if status != 200])
+        others = {path: session.request(path) for path in paths("owner") if path not in shown}
+        report(office, f"{role} is refused the other {len(others)} pages", [f"{status} {path}" for path, (status, _) in others.items() if status != 403])
+        if role == "auditor":
+            forms = [address for address, _, page in pages if 'method="post"' in content(page) and address != "/account"]
+            report(office, "the auditor is offered no form but that of their password", forms)
+        for address, _, page in [*pages, *((path, *answer) for path, answer in others.items())]:
+            words |= internal_words(address, page)
+    report(office, "no page has an internal word, a site's code or a command", sorted(words))
+
+
+def pages(office: Office) -> None:
+    """Inspects each kind of page that no day has inspected."""
+    office.become(OWNER)
+    for address, _, page in crawl(office.session(OWNER)):
+        if page and kind_of(address) not in office.inspected | CHECKED_ELSEWHERE:
+            office.open(address)
+            office.inspect()
