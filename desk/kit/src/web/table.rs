@@ -276,8 +276,10 @@ impl Grid<'_> {
             html! {
                 @for (at, cell) in row.iter().enumerate() {
                     @let label = self.columns[at].label.filter(|label| !label.is_empty());
-                    @if at == 0 { th scope="row" class=(classes[at]) { (cell.render(locale)) } }
-                    @else { td class=(classes[at]) data-label=[label] { (cell.render(locale)) } }
+                    @let content = cell.render(locale);
+                    // Screen readers can't name a row by an empty heading.
+                    @if at == 0 && !content.0.is_empty() { th scope="row" class=(classes[at]) { (content) } }
+                    @else { td class=(classes[at]) data-label=[label] { (content) } }
                 }
             }
         };

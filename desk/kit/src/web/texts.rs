@@ -102,7 +102,7 @@ pub(super) const NOT_SAVED: &str = "Not saved.";
 pub(super) const ENTRIES_KEPT: &str = "Your entries are kept.";
 
 texts! {
-    search_in(groups: &[&str]) = "Search {}", groups.join(", ").to_lowercase();
+    search_in(groups: &[&str]) = "Search {}{}", groups[..groups.len().min(4)].join(", ").to_lowercase(), if groups.len() > 4 { " and more" } else { "" };
     results(text: &str) = "Results for {}", quoted(text);
     nothing_found(text: &str) = "Nothing found for {}", quoted(text);
     not_searched(group: &str) = "{group} were not searched.";
