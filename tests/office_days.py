@@ -162,7 +162,7 @@ def history(yesterday: datetime.date) -> str:
 def planner(office: Office) -> None:
     """Brings in old sales, sets a minimum, and sends goods to the store."""
     office.become("pete")
-    office.upload("sales.csv", history(day(office, -1)))
+    office.upload("sales.csv", history(day(office, -1)), "Sales history")
     office.inspect("preview")
     office.save()
     office.sees("the old sales are imported", "122 rows imported")
@@ -210,8 +210,10 @@ def buyer(office: Office) -> None:
     office.save()
     office.go_to("/held-goods")
     office.wait("the site sends them back", lambda: GREY not in office.text("tbody tr"))
+    office.search(GREY)
+    office.sees("the warehouse has the good units only", "Daventry 22 ", "tbody tr")
     office.search("PO-1001")
-    office.sees("only the good units count as received", "Received 10 of 40")
+    office.sees("the purchase order counts all that arrived", "Received 12 of 40")
 
 
 def merchandiser(office: Office) -> None:
@@ -328,9 +330,7 @@ def operator(office: Office) -> None:
     office.go_to("/settings/connections")
     office.picture("connections")
     office.follow("kind=mail")
-    office.press("Send test mail")
-    office.fill({"address": "otto@example.com"})
-    office.browser.click(".action[open] button")
+    office.act("Send test mail", {"address": "otto@example.com"})
     mails = office.shop.folder / "mails"
     office.checks.that(bool(until(lambda: any(b"otto@example.com" in mail.read_bytes() for mail in mails.iterdir()))), "the test mail arrives")
 
@@ -341,8 +341,7 @@ def operator(office: Office) -> None:
     office.save()
     key = "return document.querySelector('#secret').value"
     first = office.browser.run(key)
-    office.press("Rotate key")
-    office.browser.click(".action[open] button")
+    office.act("Rotate key", {})
     office.checks.that(office.browser.run(key) not in ("", first), "the web shop gets a key, and then another")
 
     office.go_to("/settings/retention")
@@ -364,7 +363,7 @@ def auditor(office: Office) -> None:
     office.become("ada")
     office.go_to("/reports")
     office.follow("/reports/income-statement")
-    office.follow("account=Income")
+    office.follow("account=Income%3ASales%3AWeb")
     office.sees("a figure opens its entries", "SHOP-1001")
     office.browser.click("main tbody a[href*='number=']")
     office.inspect("one entry")

@@ -2,7 +2,7 @@
 
 import re
 
-from office_days import GREY
+from office_days import GREY, day
 from office_staff import OWNER, Office
 
 DAYS_BEFORE = ("planner", "buyer", "receivables", "payables")
@@ -26,7 +26,8 @@ def questions(office: Office) -> None:
     office.sees("the overview compares sales with last year", "last year", "h1")
     office.inspect(dark=True)
     office.picture("overview")
-    margins = office.session(OWNER).call("ReportService/GetMargin", {"entity": "retail", "by": "MARGIN_BY_CHANNEL"})["rows"]
+    by_channel = {"entity": "retail", "from_date": str(day(office, -29)), "to_date": str(day(office, 0)), "by": "MARGIN_BY_CHANNEL"}
+    margins = office.session(OWNER).call("ReportService/GetMargin", by_channel)["rows"]
     phone = next(row for row in margins if row.get("key") == "phone")
     owed, owing = balance(office, "Assets:AccountsReceivable"), -balance(office, "Liabilities:AccountsPayable")
     office.checks.that((owed, owing) == (5_500, 11_000), f"finance has the debts that the clerks left: {owed}, {owing}")
@@ -36,7 +37,7 @@ def questions(office: Office) -> None:
         ("what sold yesterday", ["main a[href*='by=item&period=yesterday']"], row, r"(?s)(?=.*MUG-BLUE.*£52\.50)(?=.*KETTLE-STEEL.*£58\.00)"),
         ("what is low", ["nav a[href='/stock']", "main a[href*='view=short']"], row, "PLATE-26.*Low"),
         ("where is item X", ["nav a[href='/stock']", "main a[href*='/item?item=HOODIE-BLUE-L']"], row, "Daventry 45 .*\nLeeds 8 "),
-        ("what is on order", ["nav a[href='/incoming']"], row, f"{GREY}.*PO-1001.*Daventry.* 30 "),
+        ("what is on order", ["nav a[href='/incoming']"], row, f"{GREY}.*PO-1001.*Daventry.* 28 "),
         ("which orders are late", ["main a[href*='/orders?view=late']"], ".tabs [aria-current]", "^Late 0$"),
         ("who owes me", ["nav a[href='/receivables']"], row, f"Model Cafe Ltd.*{pounds(owed)}"),
         ("what do I owe", ["nav a[href='/payables']"], row, f"example-knitwear.*{pounds(owing)}"),

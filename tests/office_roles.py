@@ -30,6 +30,8 @@ NAVIGATION = {
     "auditor": f"today {SELLING} {STOCK} counts held-goods prices {BOOKS} settings/sites settings/people settings/connections imports "
     "settings/retention settings/audit",
 }
+# Whoever sees stock may open these from the overview or the search, without the customers' names.
+WITH_STOCK = ("/orders", "/returns")
 INTERNAL = re.compile(
     r"\b(?:nodes?|facts?|feeds?|stock keys?|ranged|promise rights|minor units|command line|grpc)\b"
     r"|\b(?:dc|store)-1\b|\bk\d+-\d+-\d+\b|\bpo/|(?-i:[A-Z]\w+Service/[A-Z])|stockmesh[-.]\w|`| --[a-z]",
@@ -51,6 +53,10 @@ def content(page: str) -> str:
     return page.partition("<main")[2]
 
 
+def can_send(markup: str) -> bool:
+    return any("<button" in form for form in re.findall(r'(?s)<form[^>]* method="post".*?</form>', markup))
+
+
 def crawl(session: Session) -> Iterator[tuple[str, int, str]]:
     """Address, status and page of every link, except those that differ from an earlier one only in a document, filter, period or sort."""
     waiting, seen = deque(["/overview"]), set()
@@ -66,11 +72,12 @@ def crawl(session: Session) -> Iterator[tuple[str, int, str]]:
         waiting.extend(links(page))
 
 
-def internal_words(address: str, page: str) -> set[str]:
-    text = html.unescape(re.sub(r"<[^>]*>", " ", "<" + content(page)))
+def internal_words(address: str, page: str) -> dict[tuple[str, str], str]:
+    """One passage for each kind of page and word."""
+    text = html.unescape(re.sub(r"(?:<[^>]*>)+", " ", "<" + content(page)))
     if address.startswith("/settings/sites"):  # the one place that tells the codes, which devices and files need
         text = re.sub(r"\b(?:dc|store)-1\b", "", text)
-    return {f"{kind_of(address)}: {' '.join(text[max(0, word.start() - 30) : word.end() + 20].split())!r}" for word in INTERNAL.finditer(text)}
+    return {(kind_of(address), word[0].lower()): text[max(0, word.start() - 40) : word.end() + 30] for word in INTERNAL.finditer(text)}
 
 
 def report(office: Office, rule: str, findings: list[str]) -> None:
@@ -79,7 +86,7 @@ def report(office: Office, rule: str, findings: list[str]) -> None:
 
 def roles(office: Office) -> None:
     """Each role sees its own pages, can open all that it is shown, and nothing else."""
-    words: set[str] = set()
+    words: dict[tuple[str, str], str] = {}
     for name, role in ({OWNER: "owner"} | STAFF).items():
         session = office.session(name)
         pages = list(crawl(session))
@@ -87,13 +94,17 @@ def roles(office: Office) -> None:
         report(office, f"{role} has its navigation", [] if shown == paths(role) else [" ".join(shown)])
         report(office, f"{role} opens all {len(pages)} kinds of link", [f"{status} {address}" for address, status, _ in pages if status != 200])
         others = {path: session.request(path) for path in paths("owner") if path not in shown}
+        for path in WITH_STOCK:
+            if path in others and "/stock" in shown:
+                status, page = others.pop(path)
+                office.checks.that(status == 200 and "J. Example" not in page, f"{role} reads {path} without customers")
         report(office, f"{role} is refused the other {len(others)} pages", [f"{status} {path}" for path, (status, _) in others.items() if status != 403])
         if role == "auditor":
-            forms = [address for address, _, page in pages if 'method="post"' in content(page) and address != "/account"]
+            forms = [address for address, _, page in pages if can_send(content(page)) and address != "/account"]
             report(office, "the auditor is offered no form but that of their password", forms)
         for address, _, page in [*pages, *((path, *answer) for path, answer in others.items())]:
             words |= internal_words(address, page)
-    report(office, "no page has an internal word, a site's code or a command", sorted(words))
+    report(office, "no page has an internal word, a site's code or a command", [f"{kind}: {text!r}" for (kind, _), text in sorted(words.items())])
 
 
 def pages(office: Office) -> None:

@@ -166,12 +166,20 @@ class Office:
         if self.browser.all(".notice.stop"):
             raise Stuck("the form is refused")
 
-    def upload(self, name: str, content: str) -> None:
+    def act(self, title: str, entries: dict[str, str]) -> None:
+        """Unfolds one of a page's actions, unless it is open already, and sends its form."""
+        if title not in self.text(".action[open] > summary"):
+            self.press(title)
+        self.fill(entries)
+        self.browser.click(".action[open] button")
+
+    def upload(self, name: str, content: str, kind: str = "Recognise") -> None:
         """Takes a file to its preview under Imports."""
         file = self.shop.folder / name
         file.write_text(content)
         self.go_to("/imports")
         self.browser.ask("POST", f"/element/{self.browser.find('[name=file]')}/value", {"text": str(file)})
+        self.fill({"kind": kind})
         self.press("Preview")
 
     def text(self, css: str = "main") -> str:
@@ -181,7 +189,7 @@ class Office:
 
     def wait(self, what: str, is_there: Callable[[], bool]) -> None:
         """Reloads the page until something is there: sites and services answer in their own time."""
-        end = time.monotonic() + 40
+        end = time.monotonic() + 30
         while not is_there():
             if time.monotonic() > end:
                 raise Stuck(what)
