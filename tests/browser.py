@@ -358,7 +358,7 @@ def close_the_month(browser: Browser, checks: Checks, shop: Shop) -> None:
     debit, credit = re.findall(r"£[\d,.]+", browser.text("tfoot tr"))
     checks.that(debit == credit, f"debits and credits are alike: {debit}")
     checks.page("books-accounts")
-    browser.press("Expenses:Rent")
+    browser.press("Rent")
     checks.that("Rent of the month" in browser.text("main") and "£1,200.00" in browser.text("main"), "a figure opens its entries")
     headings, *postings = browser.load("a[href*=export]").splitlines()
     checks.that(headings.endswith("account,node,order,currency,amount") and postings[0].endswith(",GBP,1200.00"), "the export has them too")

@@ -39,8 +39,8 @@ mod payments;
 mod people;
 mod portal_pages;
 pub mod prices;
-mod retention;
 mod reports;
+mod retention;
 mod returns;
 mod sales;
 mod shipping;
@@ -100,10 +100,10 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &bookkeeping::Bookkeeping,
     &customer_pages::CustomerPages,
     &new_order::NewOrder,
+    &reports::Reports,
     &close::Close,
     &figures::Figures,
     &today::Today,
-    &reports::Reports,
     &overview::Overview,
     &data_migration::DataMigration,
     &imports::Imports,

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::service_client::{ServiceClient, ask, soon};
 use kit::web::{Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, export_menu};
@@ -14,6 +13,7 @@ use stockmesh_types::Reject;
 
 use super::books::MonthQuery;
 use super::{SHOW, texts as say};
+use crate::reports::{account_name, entry_description};
 
 pub const ENTRIES: &str = "/books/entries";
 pub const ACCOUNTS: &str = "/books/accounts";
@@ -35,14 +35,14 @@ pub fn side(minor: i64, currency: &str) -> Cell {
 }
 
 #[rustfmt::skip]
-fn table(locale: &Locale) -> Table<'_, (JournalEntry, Posting)> {
+fn table(visitor: &Visitor) -> Table<'_, (JournalEntry, Posting)> {
     Table::<(JournalEntry, Posting)>::new()
         .column(Column::new(say::ENTRY, "entry"), |(entry, _)| Cell::text(entry.number.to_string()))
         .column(Column::new(say::DATE, "date"), |(entry, _)| Cell::day(&entry.posting_date))
         .column(Column::export_only("entity"), |(entry, _)| Cell::text(&entry.entity))
-        .column(Column::new(say::DESCRIPTION, "description").class("full"), move |(entry, _)| Cell::text(&entry.description).shown(html! { (locale.with_site_names(&entry.description)) }))
+        .column(Column::new(say::DESCRIPTION, "description").class("full"), move |(entry, _)| Cell::text(&entry.description).shown(html! { (entry_description(visitor, entry)) }))
         .column(Column::export_only("rule"), |(entry, _)| Cell::text(&entry.rule))
-        .column(Column::new(say::ACCOUNT, "account").class("full"), move |(_, posting)| Cell::text(&posting.account).note(locale.site(&posting.node)))
+        .column(Column::new(say::ACCOUNT, "account").class("full"), move |(_, posting)| Cell::text(&posting.account).shown(html! { (account_name(visitor, &posting.account)) }).note(visitor.locale.site(&posting.node)))
         .column(Column::export_only("node"), |(_, posting)| Cell::text(&posting.node))
         .column(Column::export_only("order"), |(_, posting)| Cell::text(&posting.order_id))
         .column(Column::export_only("currency"), |(entry, _)| Cell::text(&entry.currency_code))
@@ -74,7 +74,7 @@ async fn load(client: &ServiceClient, selection: Selection) -> Result<Batch<(Jou
 /// Journal entries, one posting per row.
 pub async fn list(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
-    let (client, list) = (visitor.client(), LIST.open(&visitor, table(&visitor.locale))?);
+    let (client, list) = (visitor.client(), LIST.open(&visitor, table(&visitor))?);
     if list.is_export() {
         return list.export("entries", |selection| load(&client, selection)).await;
     }
@@ -95,7 +95,8 @@ pub async fn accounts(visitor: Visitor) -> Reply {
         let (minor, currency) = (balance.opening_minor + balance.moved_minor, &balance.currency_code);
         let (debit, credit) = sums.entry(currency).or_default();
         (*debit, *credit) = (debit.saturating_add(minor.max(0)), credit.saturating_sub(minor.min(0)));
-        let account = Cell::text(&balance.account).link(query.address(ENTRIES, ("account", &balance.account)));
+        let account = Cell::text(account_name(&visitor, &balance.account))
+            .link(query.address(ENTRIES, ("account", &balance.account)));
         rows.push([
             account,
             side(minor, currency),

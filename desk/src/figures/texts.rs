@@ -34,7 +34,7 @@ pub fn compared(amount: &str, better: Option<bool>, with_sites: bool) -> String 
 
 /// A formula of finance, in the words of pages.
 pub fn formula(formula: &str) -> String {
-    formula.replace("node", "site")
+    formula.replace("node", "site").replace("stock key", "item")
 }
 
 pub fn unit(value: &str, unit: &str) -> String {

@@ -55,8 +55,8 @@ pub(crate) use pages::{currency, describe};
 pub use quote::public_key;
 pub(crate) use quote::quote as quote_prices;
 pub use settings::Settings;
-pub(crate) use texts::limit;
 pub(crate) use tables::markets;
+pub(crate) use texts::limit;
 
 pub(crate) struct Prices;
 

@@ -10,11 +10,12 @@ pub fn account_name(visitor: &Visitor, account: &str) -> String {
     in_words(account, |part| {
         // Finance capitalises the ids in the names of accounts.
         let id = part.to_ascii_lowercase();
-        let site = visitor.desk.sites.get(&id).or_else(|_| visitor.desk.sites.get(part));
-        match site {
-            Ok(site) => site.name,
-            Err(_) if account.starts_with("Income:") => visitor.locale.channel(&id),
-            Err(_) => part.to_owned(),
+        let site = |id: &str| visitor.desk.sites.get(id).ok().map(|site| site.name);
+        let route = || id.split_once("-to-").and_then(|(from, to)| Some(format!("{} to {}", site(from)?, site(to)?)));
+        match site(&id).or_else(|| site(part)).or_else(route) {
+            Some(name) => name,
+            None if account.starts_with("Income:") => visitor.locale.channel(&id),
+            None => part.to_owned(),
         }
     })
 }

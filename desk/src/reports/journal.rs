@@ -69,7 +69,7 @@ pub async fn entries(
 }
 
 pub fn description(visitor: &Visitor, entry: &JournalEntry) -> String {
-    sentence(&visitor.locale.with_site_names(&entry.description))
+    sentence(&visitor.locale.with_site_names(&entry.description.replace(" po/", " ")))
 }
 
 /// The entries that an address selects.

@@ -28,6 +28,8 @@ use kit::{Capability, Desk};
 use maud::html;
 use stockmesh_types::Reject;
 
+pub use self::accounts::account_name;
+pub use self::journal::description as entry_description;
 pub use self::sales_scope::{Combined, SalesScope};
 pub use self::sales_summary::SalesSummary;
 pub use self::stock_value::{ADDRESS as STOCK_VALUE, SHOW as GET_STOCK_VALUE, values as stock_values};

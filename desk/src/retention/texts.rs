@@ -25,7 +25,7 @@ pub const NOTE_MONTHS: &str = "Erase notes on orders without a customer after (m
 pub const NOTE_HINT: &str = "1 to 600, once the order is finished. Other notes go with their customer. Empty: never.";
 pub const REMAINS: &str = "What remains";
 pub const REMAINS_TEXT: &str = "Orders, amounts and the books stay, without names. Backups keep what they hold until you delete them. \
-    Finance's own feed and its arrivals log keep billing details as they were entered.";
+    Finance's internal logs keep billing details as they were entered.";
 pub const SAVE: &str = "Save periods";
 pub const REVIEW: &str = "Review";
 pub const REVIEW_EFFECT: &str =

@@ -18,8 +18,8 @@ use crate::demo::quiet::{self, Positions, QuietError};
 use crate::network::Clients;
 use crate::network::clients::{desk_stock as desk_stock_client, stories as stories_client};
 
-use super::sales_agree::SalesEvidence;
 use super::desk_stock_agrees::{self, DeskStock};
+use super::sales_agree::SalesEvidence;
 use super::stories_told::differences;
 
 /// The journal, summed while it was read.

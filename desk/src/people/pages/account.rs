@@ -109,7 +109,7 @@ async fn page(visitor: &Visitor, refused: Option<Editor>) -> Reply {
     ]);
     let event = |entry: &AuditEntry| {
         let note = html! { (actor(entry)) ", " (locale.since(entry.time_ms, now_ms())) };
-        (html! { (say::label(&entry.action)) (changes(entry)) }, note)
+        (html! { (say::label(&entry.action)) (changes(locale, entry)) }, note)
     };
     let log = |filter: &str| address(AUDIT, &[(filter, &account.name)]);
     let events = html! {

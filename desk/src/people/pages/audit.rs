@@ -40,14 +40,23 @@ pub fn actor(entry: &AuditEntry) -> String {
     }
 }
 
+/// Names the sites in a logged value, also those of roles such as `associate@store-1`.
+fn with_names(locale: &Locale, value: &str) -> String {
+    let name = |word: &str| match word.split_once('@') {
+        Some((role, site)) if locale.with_site_names(site) != site => format!("{role} at {site}"),
+        _ => word.to_owned(),
+    };
+    locale.with_site_names(&value.split(' ').map(name).collect::<Vec<_>>().join(" "))
+}
+
 /// The values that an action changed, before and after.
-pub fn changes(entry: &AuditEntry) -> Markup {
+pub fn changes(locale: &Locale, entry: &AuditEntry) -> Markup {
     html! {
         @for FieldChange { field, before, after } in &entry.changes {
             div {
                 (say::label(field)) ": "
-                @if !before.is_empty() { del { (before) } " " }
-                @if !after.is_empty() { ins { (after) } }
+                @if !before.is_empty() { del { (with_names(locale, before)) } " " }
+                @if !after.is_empty() { ins { (with_names(locale, after)) } }
             }
         }
         @if entry.times > 1 { div { (say::times(entry.times)) } }
@@ -61,9 +70,9 @@ fn table(locale: &Locale) -> Table<'_, AuditEntry> {
     let when = move |entry: &AuditEntry| {
         Cell::time(entry.time_ms).note(Some(year(entry.time_ms)).filter(|year| *year != this_year).unwrap_or_default())
     };
-    let changed = |entry: &AuditEntry| {
+    let changed = move |entry: &AuditEntry| {
         let text = |change: &FieldChange| format!("{}: {} → {}", change.field, change.before, change.after);
-        Cell::text(entry.changes.iter().map(text).collect::<Vec<_>>().join("; ")).shown(changes(entry))
+        Cell::text(entry.changes.iter().map(text).collect::<Vec<_>>().join("; ")).shown(changes(locale, entry))
     };
     Table::<AuditEntry>::new()
         .column(Column::new(say::WHEN, "time"), when)
@@ -75,7 +84,7 @@ fn table(locale: &Locale) -> Table<'_, AuditEntry> {
         })
         .column(Column::new(say::SUBJECT, "subject"), move |entry| match entry.subject.as_str() {
             "" => Cell::default(),
-            subject => Cell::text(subject).link(only(&SUBJECT, subject)),
+            subject => Cell::text(subject).shown(html! { (with_names(locale, subject)) }).link(only(&SUBJECT, subject)),
         })
         .column(Column::new(say::CHANGES, "changes").class("full"), changed)
         .column(Column::export_only("times"), |entry| Cell::number(entry.times))
