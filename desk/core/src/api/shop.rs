@@ -175,7 +175,8 @@ mod tests {
     use crate::api::Contract;
 
     fn contract() -> Contract {
-        Contract::read(stockmesh_proto::FILE_DESCRIPTOR_SET, |_| true).unwrap()
+        let sets = [stockmesh_proto::FILE_DESCRIPTOR_SET, stockmesh_office_proto::FILE_DESCRIPTOR_SET].concat();
+        Contract::read(&sets, |_| true).unwrap()
     }
 
     /// Full names of all fields in and below a message.
