@@ -162,7 +162,7 @@ def history(yesterday: datetime.date) -> str:
 def planner(office: Office) -> None:
     """Brings in old sales, sets a minimum, and sends goods to the store."""
     office.become("pete")
-    office.upload("sales.csv", history(day(office, -1)), "Sales history")
+    office.upload("sales.csv", history(day(office, -1)))
     office.inspect("preview")
     office.save()
     office.sees("the old sales are imported", "122 rows imported")
@@ -172,7 +172,7 @@ def planner(office: Office) -> None:
     office.fill({"minimum-dc-1": "500"})
     office.press("Save minimums")
     office.go_to("/stock")
-    office.follow("view=short")
+    office.browser.click(".tabs a[href*='view=short']")
     office.sees("plates are under their new minimum", "PLATE-26.*Low", "tbody tr")
     office.go_to("/stock")
     office.inspect(dark=True)

@@ -35,7 +35,7 @@ def questions(office: Office) -> None:
     # Question, links to click, the part of the page with the answer, the answer.
     for question, links, part, answer in (
         ("what sold yesterday", ["main a[href*='by=item&period=yesterday']"], row, r"(?s)(?=.*MUG-BLUE.*£52\.50)(?=.*KETTLE-STEEL.*£58\.00)"),
-        ("what is low", ["nav a[href='/stock']", "main a[href*='view=short']"], row, "PLATE-26.*Low"),
+        ("what is low", ["nav a[href='/stock']", ".tabs a[href*='view=short']"], row, "PLATE-26.*Low"),
         ("where is item X", ["nav a[href='/stock']", "main a[href*='/item?item=HOODIE-BLUE-L']"], row, "Daventry 45 .*\nLeeds 8 "),
         ("what is on order", ["nav a[href='/incoming']"], row, f"{GREY}.*PO-1001.*Daventry.* 28 "),
         ("which orders are late", ["main a[href*='/orders?view=late']"], ".tabs [aria-current]", "^Late 0$"),
