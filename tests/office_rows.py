@@ -125,7 +125,7 @@ def items(db: Database, business: Business) -> None:
     (first_day,) = db.execute("SELECT min(first_day) FROM price").fetchone()
 
     def price(n: int) -> tuple[object, ...]:
-        details = message({1: sku(n), 3: "GBP", 6: 1, 7: message({1: 1, 2: 600 + n % 97 * 60}), 8: 200_000})
+        details = message({1: sku(n), 3: "GBP", 4: iso(first_day), 6: 1, 7: message({1: 1, 2: 600 + n % 97 * 60}), 8: 200_000})
         return sku(n), "", "GBP", first_day, UNKNOWN, details, n - business.items, 0
 
     insert(db, "price", "item, channel, currency, first_day, last_day, details, history, withdrawn", map(price, every))

@@ -65,7 +65,7 @@ SURNAMES = [
 MODELS = 200
 SAMPLE_ITEMS = ["MUG-BLUE", "TEA-500", "KETTLE-STEEL", "TEAPOT", "TOWEL", "PLATE-26", "LAMP"]
 # Signs of generated rows.
-ORDER, ITEM, CUSTOMER, MONEY = r"W-1\d{6}", r"SKU-1\d{5}", r"/customers/c-00000", r"£\d+,\d{3}"
+ORDER, ITEM, CUSTOMER, MONEY = r"W-1\d{6}", r"SKU-1\d{5}", r"/customers/(?:c-00000|model-)", r"£\d+,\d{3}"
 # Signs of a page that left its work undone.
 INCOMPLETE = r"be shown just now|does not answer"
 
