@@ -126,12 +126,29 @@ async fn a_shop_of_a_release_answers_as_before_and_goes_on() {
     }
 }
 
+/// The image's open order has missed its carrier since, so the coordinator plans it again. Its first promise stays among the events.
+fn drop_replanning(order: &mut Value) {
+    order["events"].as_array_mut().unwrap().retain(|event| !event["by"].as_str().unwrap().starts_with("coordinator/"));
+    for field in ["exceptions", "summary"] {
+        order[field].take();
+    }
+    for parcel in order["parcels"].as_array_mut().unwrap() {
+        for field in ["ship_date", "delivery_date", "promised_date", "late"] {
+            parcel[field].take();
+        }
+    }
+}
+
 async fn it_answers_as_before(shop: &Shop, release: &str) {
     let mut found = Vec::new();
     for line in file("shop-questions.txt").lines().filter(|line| !line.starts_with('#')) {
         let [name, process, words] = line.splitn(3, ' ').collect::<Vec<_>>()[..] else { panic!("{line}") };
         let before = serde_json::from_str(&file(&format!("{release}/shop-answers/{name}.json"))).unwrap();
-        differences(&before, &eventually(line, || shop.ask(process, words)).await, name, &mut found);
+        let mut answers = [before, eventually(line, || shop.ask(process, words)).await];
+        if name == "order" {
+            answers.iter_mut().for_each(drop_replanning);
+        }
+        differences(&answers[0], &answers[1], name, &mut found);
     }
     assert_eq!(found, [""; 0]);
 }
