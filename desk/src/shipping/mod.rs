@@ -64,15 +64,6 @@ fn problems(connection: &Connection, size: usize) -> Result<Vec<Problem>, StoreE
     Ok(tables::in_trouble(connection, "", i64::MAX, size)?.iter().filter_map(problem).collect())
 }
 
-/// Numbers of an order's parcels that have an open exception with this code.
-pub fn troubled_parcels(connection: &Connection, order_id: &str, code: u32) -> Result<Vec<u64>, StoreError> {
-    let mut parcels = tables::in_trouble(connection, order_id, i64::MAX, stockmesh_service::page::MAX_PAGE_SIZE)?;
-    parcels.retain(|parcel| {
-        parcel.order_id == order_id && tables::problem(parcel).is_some_and(|(known, _)| known.number() == code)
-    });
-    Ok(parcels.iter().filter_map(|parcel| u64::try_from(parcel.number).ok()).collect())
-}
-
 impl Capability for Shipping {
     fn name(&self) -> &'static str {
         "shipping"

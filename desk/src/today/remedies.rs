@@ -3,13 +3,18 @@
 use kit::web::flash::Flash;
 use kit::web::service_client::{ServiceClient, refusal};
 use prost::Message;
+use prost::bytes::Bytes;
 use stockmesh_desk_core::cases::{Document, Exception};
-use stockmesh_proto::desk::v1::{CloseParcelProblemRequest, ClosePaymentProblemRequest, CountStockDifferenceRequest};
+use stockmesh_proto::desk::v1::{
+    CloseParcelProblemRequest, ClosePaymentProblemRequest, CountStockDifferenceRequest, ListParcelsRequest,
+    ListParcelsResponse,
+};
 use stockmesh_types::{ExceptionCode, Reason, Reject};
 
 use super::texts as say;
 use crate::api::Services;
-use crate::shipping::troubled_parcels;
+
+const LIST_PARCELS: &str = "stockmesh.desk.v1.ParcelService/ListParcels";
 
 /// A button.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,12 +51,17 @@ const SETTLED_BY_MONEY: [ExceptionCode; 4] = [
 pub fn offered(client: &ServiceClient, exception: &Exception) -> Option<Remedy> {
     let remedy = match Document::of(&exception.subject.topic.document) {
         Document::Payment { .. } if !SETTLED_BY_MONEY.iter().any(|code| exception.is(*code)) => CLOSE_PAYMENT,
-        Document::Parcel => CLOSE_PARCEL,
+        Document::Parcel if client.may(LIST_PARCELS) => CLOSE_PARCEL,
         Document::PartnerStock { .. } => COUNT,
         _ => return None,
     };
     let node = &exception.node;
     (if node.is_empty() { client.may(remedy.method) } else { client.may_at(remedy.method, node) }).then_some(remedy)
+}
+
+async fn call(client: &ServiceClient, method: &str, request: Vec<u8>) -> Result<Bytes, Reject> {
+    let (services, method) = (Services::new(&client.desk), (method.to_owned(), "desk".to_owned()));
+    services.call(client.credentials(), method, request.into()).await.map_err(|status| refusal(&status))
 }
 
 /// The encoded requests of a remedy.
@@ -64,9 +74,12 @@ async fn requests(client: &ServiceClient, exception: &Exception) -> Result<Vec<V
             ]
         }
         Document::Parcel => {
-            let numbers =
-                client.desk.readers.read(move |connection| Ok(troubled_parcels(connection, &order_id, code)?)).await?;
-            numbers.into_iter().map(|number| CloseParcelProblemRequest { number }.encode_to_vec()).collect()
+            let request = ListParcelsRequest { order_id, problems: true, ..ListParcelsRequest::default() };
+            let listed = ListParcelsResponse::decode(call(client, LIST_PARCELS, request.encode_to_vec()).await?)
+                .map_err(|error| Reject::new(Reason::NoAnswer, error.to_string()))?;
+            let problem = ExceptionCode::from_number(code).map(ExceptionCode::code);
+            let troubled = listed.parcels.iter().filter(|parcel| Some(parcel.problem.as_str()) == problem);
+            troubled.map(|parcel| CloseParcelProblemRequest { number: parcel.number }.encode_to_vec()).collect()
         }
         Document::PartnerStock { partner, item } => {
             vec![CountStockDifferenceRequest { partner: partner.to_owned(), item: item.to_owned() }.encode_to_vec()]
@@ -77,10 +90,8 @@ async fn requests(client: &ServiceClient, exception: &Exception) -> Result<Vec<V
 
 pub async fn apply(client: &ServiceClient, exception: &Exception) -> Result<Flash, Reject> {
     let remedy = offered(client, exception).ok_or_else(|| Reject::new(Reason::NotAllowed, say::NOT_OFFERED))?;
-    let services = Services::new(&client.desk);
     for request in requests(client, exception).await? {
-        let method = (remedy.method.to_owned(), "desk".to_owned());
-        services.call(client.credentials(), method, request.into()).await.map_err(|status| refusal(&status))?;
+        call(client, remedy.method, request).await?;
     }
     Ok(Flash::done(say::DONE).with(say::STAYS_IF_OPEN))
 }
