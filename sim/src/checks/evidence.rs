@@ -228,6 +228,8 @@ async fn stories(clients: &Clients) -> Result<BTreeMap<String, String>, CallErro
 const HEARD_EVERY: Duration = Duration::from_secs(1);
 /// The desk is assumed to have everything after this long without a change.
 const HEARD_ALL: Duration = Duration::from_secs(5);
+/// A busy desk may work through facts that move no stock for many seconds.
+const STOCK_STALLED: Duration = Duration::from_secs(30);
 
 /// The desk's stories once it has caught up, or as they are when they stop changing.
 async fn settled_stories(clients: &Clients, orders: &[OrderStatus]) -> Result<BTreeMap<String, String>, CallError> {
@@ -274,7 +276,7 @@ async fn settled_stock(
     loop {
         let asked = Instant::now();
         let stock = desk_stock(clients).await?;
-        let is_stalled = stock == last && asked.duration_since(changed) >= HEARD_ALL;
+        let is_stalled = stock == last && asked.duration_since(changed) >= STOCK_STALLED;
         if is_stalled || desk_stock_agrees::differences(levels, tasks, &stock).is_empty() {
             return Ok(stock);
         }
