@@ -30,7 +30,7 @@ const SETTLEMENTS: Kind =
 const PAYOUTS: Kind = Kind { name: "payout_difference", read: payouts::LIST_METHOD, decide: payouts::METHOD };
 const TERMS: Kind = Kind { name: "customer_terms", read: ageing::OWING, decide: customer::APPROVE_TERMS };
 
-type Found = Result<Vec<Approval>, Reject>;
+type ApprovalsResult = Result<Vec<Approval>, Reject>;
 
 pub(super) fn sources(client: &ServiceClient) -> Vec<Source<'_>> {
     if client.desk.config.finance.is_empty() {
@@ -66,7 +66,7 @@ fn requested(client: &ServiceClient, by: &str, requested_time_ms: i64, minor: i6
     }
 }
 
-async fn of_bills(client: &ServiceClient) -> Found {
+async fn of_bills(client: &ServiceClient) -> ApprovalsResult {
     let message = ListInvoicesRequest { state: InvoiceState::Blocked.into(), ..Default::default() };
     let found = gather!(client, PayableServiceClient::list_invoices, message, invoices, 1).await?;
     let bills = found.rows.into_iter().map(Bill::from).filter(Bill::is_releasable).take(MAX_PENDING as usize);
@@ -85,7 +85,7 @@ async fn of_bills(client: &ServiceClient) -> Found {
     Ok(approvals.collect())
 }
 
-async fn of_payments(client: &ServiceClient) -> Found {
+async fn of_payments(client: &ServiceClient) -> ApprovalsResult {
     let approvals =
         payments::pending(client).await?.into_iter().map(|payments::Payment { document, record }| Approval {
             link: payments::link(&document.payment_id),
@@ -96,7 +96,7 @@ async fn of_payments(client: &ServiceClient) -> Found {
     Ok(approvals.collect())
 }
 
-async fn of_journals(client: &ServiceClient) -> Found {
+async fn of_journals(client: &ServiceClient) -> ApprovalsResult {
     let approvals = journals::pending(client).await?.into_iter().map(|journal| Approval {
         link: journals::link(&journal.document.journal_id),
         subject: journal.document.journal_id.clone(),
@@ -112,7 +112,7 @@ async fn of_journals(client: &ServiceClient) -> Found {
     Ok(approvals.collect())
 }
 
-async fn of_vouchers(client: &ServiceClient) -> Found {
+async fn of_vouchers(client: &ServiceClient) -> ApprovalsResult {
     let approvals = journals::pending_vouchers(client).await?.into_iter().map(|(document, record)| Approval {
         link: journals::link(&document.voucher_id),
         subject: document.voucher_id.clone(),
@@ -128,7 +128,7 @@ async fn of_vouchers(client: &ServiceClient) -> Found {
     Ok(approvals.collect())
 }
 
-async fn of_settlements(client: &ServiceClient) -> Found {
+async fn of_settlements(client: &ServiceClient) -> ApprovalsResult {
     let approvals = suspense::pending(client).await?.into_iter().map(|(document, record)| Approval {
         link: address(suspense::ADDRESS, &[("id", &document.resolution_id)]),
         subject: document.resolution_id,
@@ -139,7 +139,7 @@ async fn of_settlements(client: &ServiceClient) -> Found {
 }
 
 /// One approval for each payout, with the sum of its differences.
-async fn of_payouts(client: &ServiceClient) -> Found {
+async fn of_payouts(client: &ServiceClient) -> ApprovalsResult {
     let found = payouts::open(client).await?.rows;
     let approvals = found.chunk_by(|one, next| one.payout == next.payout).take(MAX_PENDING as usize).map(|lines| {
         let first = &lines[0];
@@ -153,7 +153,7 @@ async fn of_payouts(client: &ServiceClient) -> Found {
     Ok(approvals.collect())
 }
 
-async fn of_terms(client: &ServiceClient) -> Found {
+async fn of_terms(client: &ServiceClient) -> ApprovalsResult {
     let message = GetReceivablesAgeingRequest { without_unshipped: true, ..Default::default() };
     let customers = read!(client, ReceivableServiceClient::get_receivables_ageing, message).await?.customers;
     let proposed = customers.iter().filter(|one| !one.terms_proposed_by.is_empty()).take(MAX_PENDING as usize);
