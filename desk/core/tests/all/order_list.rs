@@ -160,7 +160,8 @@ fn the_total_has_charges_and_additions_and_no_cancelled_units() {
 #[test]
 fn a_note_is_a_short_text_in_lines() {
     assert_eq!(note_text(" Rang twice.\r\nNo answer.\n").unwrap(), "Rang twice.\nNo answer.");
-    assert!(note_text(&"é".repeat(2_000)).is_ok());
+    let longest = "é".repeat(2_000);
+    assert_eq!(note_text(&longest).unwrap(), longest, "the limit counts letters, not bytes");
     let long = "x".repeat(2_001);
     for (text, reason) in
         [(" \n", Reason::MissingField), (long.as_str(), Reason::TextTooLong), ("a\u{1b}b", Reason::InvalidValue)]
