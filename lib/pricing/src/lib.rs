@@ -6,9 +6,10 @@
 //!   order ── compare ──▶ lines that differ from the list price           signature ◀───────┘
 //! ```
 //!
-//! Reading order: [`price`], [`list`], [`basket`], [`compare`], [`signature`].
+//! Reading order: [`price`], [`list`], [`basket`], [`bundle`], [`compare`], [`signature`].
 
 pub mod basket;
+pub mod bundle;
 pub mod compare;
 pub mod list;
 pub mod price;
